@@ -282,6 +282,23 @@ def test_an_encrypted_client_rides_through_a_transfer_and_a_failover(strict: Ven
     assert numbers_by_session(stamped(journal))[client.session] == list(range(1, 2_002))
 
 
+def test_a_link_that_waits_for_its_node_drops_the_old_authority(strict: Venue, tmp_path: Path):
+    old, new, ingress = write_tls_files(tmp_path / "old"), write_tls_files(tmp_path / "new"), udp(free_port())
+    with small_node(tmp_path / "journal", None, *old.server_options, ingress=ingress) as node:
+        config = node.client_config(aeron_dir=strict.node.aeron_dir, tls_ca_file=old.ca, timeout_s=TIMEOUT_S)
+        with Link(config) as link:
+            node.stop()
+            wait_for(lambda: not link.is_connected, TIMEOUT_S)
+            with pytest.raises(Disconnected):
+                link.come_back(1)
+            link.set_tls_ca(new.ca.read_bytes())
+            node.start()
+            with pytest.raises(Disconnected):
+                link.come_back(4)
+            link.set_tls_ca(old.ca.read_bytes())
+            link.come_back(TIMEOUT_S)
+
+
 def test_gateways_adopt_a_new_authority_without_a_restart(tmp_path: Path):
     pytest.importorskip("grpc")
     with ExitStack() as stack:

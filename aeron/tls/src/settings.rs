@@ -54,14 +54,23 @@ pub(crate) fn server_name() -> ServerName<'static> {
 
 /// The certificate authorities that a client trusts.
 #[derive(Clone, Debug)]
-pub struct Authorities(pub(crate) Arc<ClientConfig>);
+pub struct Authorities {
+    pub(crate) config: Arc<ClientConfig>,
+    pem: Arc<[u8]>,
+}
+
+impl PartialEq for Authorities {
+    fn eq(&self, other: &Self) -> bool {
+        self.pem == other.pem
+    }
+}
 
 impl Authorities {
     /// Parses their certificates.
     pub fn new(pem: &[u8]) -> Result<Self, String> {
         let mut config = client_builder().with_root_certificates(roots(pem)?).with_no_client_auth();
         config.resumption = Resumption::disabled();
-        Ok(Self(Arc::new(config)))
+        Ok(Self { config: Arc::new(config), pem: pem.into() })
     }
 }
 

@@ -64,7 +64,7 @@ impl Tunnel {
 
     /// Creates a client's end, which asks for responses on this channel and stream.
     pub fn connect(authorities: &Authorities, channel: &str, stream_id: i32) -> Result<Self, Error> {
-        let tls = ClientConnection::new(authorities.0.clone(), server_name()).map_err(Error::Tls)?;
+        let tls = ClientConnection::new(authorities.config.clone(), server_name()).map_err(Error::Tls)?;
         let mut stream = MessageStream::new(tls.into(), RESPONSE_BYTES_MAX);
         let length = u16::try_from(channel.len()).map_err(|_| Error::Malformed("the response channel is too long"))?;
         let mut hello = [HELLO, &stream_id.to_le_bytes(), &length.to_le_bytes(), channel.as_bytes()].concat();

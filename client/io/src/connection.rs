@@ -81,7 +81,8 @@ impl AeronConnection {
             Err(reason) => return Ok(Status::Unavailable(reason.clone())),
         };
         if let Some(route) = self.route.clone().or_else(|| self.driver.relay_route()) {
-            self.streams = Some(Streams::add(client, &route, self.stream_id, self.response_stream)?);
+            let streams = self.streams.insert(Streams::add(client, &route, self.stream_id, self.response_stream)?);
+            streams.authorities = self.driver.authorities.borrow().clone().filter(|_| route.uses_udp);
         }
         Ok(Status::Unconnected)
     }
@@ -112,7 +113,7 @@ impl Streams {
             assembler: null_mut(),
             poll: Box::new(null_mut()),
             outbox: None,
-            authorities: route.authorities.clone(),
+            authorities: None,
             tunnel: None,
             response_channel: String::new(),
             ids: (0, 0, 0),
@@ -136,6 +137,10 @@ impl Streams {
                 && aeron_async_add_exclusive_publication(adding_publication, raw, requests.as_ptr(), stream_id) >= 0
         };
         if is_adding { Ok(streams) } else { Err(last_error()) }
+    }
+
+    fn has_old_authorities(&self, driver: &Driver) -> bool {
+        self.authorities.is_some() && self.authorities != *driver.authorities.borrow()
     }
 
     /// Collects the driver's responses, and creates the outbox after the last.
@@ -250,6 +255,10 @@ impl Connection for AeronConnection {
             (_, Some(streams)) if streams.client.is_closed() => {
                 self.streams.take_if(|streams| streams.received_bytes == 0); // it starts over with the next driver
                 Ok(Status::Unavailable("the media driver is gone".into()))
+            }
+            (_, Some(streams)) if streams.received_bytes == 0 && streams.has_old_authorities(&self.driver) => {
+                self.streams = None; // it starts over with the new ones
+                Ok(Status::Unconnected)
             }
             (_, Some(streams)) => streams.status(self.response_stream),
             (_, None) => self.begin(),

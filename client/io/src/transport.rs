@@ -39,14 +39,15 @@ pub struct Channels {
 pub(crate) struct Route {
     pub requests: String,
     pub responses: String,
-    /// Set if the route is encrypted.
-    pub authorities: Option<Authorities>,
+    /// False for a route within this machine, which is never encrypted.
+    pub uses_udp: bool,
 }
 
 /// The routes to all endpoints. Computing them may block, because it looks host names up.
 pub struct Routes {
     members: Vec<Route>,
     recorders: Vec<Route>,
+    authorities: Option<Authorities>,
 }
 
 impl Channels {
@@ -55,12 +56,13 @@ impl Channels {
         let route = |requests: &String, egress: Option<&String>| {
             let responses = egress.cloned().unwrap_or_else(|| response_channel(requests));
             let is_local = requests.starts_with(IPC) && responses.starts_with(IPC);
-            Route { requests: requests.clone(), responses, authorities: self.authorities.clone().filter(|_| !is_local) }
+            Route { requests: requests.clone(), responses, uses_udp: !is_local }
         };
         let to_recorder = |channel: &String| route(channel, self.egress.as_ref().filter(|_| !channel.starts_with(IPC)));
         Routes {
             members: self.members.iter().map(|channel| route(channel, self.egress.as_ref())).collect(),
             recorders: self.recorders.iter().map(to_recorder).collect(),
+            authorities: self.authorities.clone(),
         }
     }
 }
@@ -73,11 +75,13 @@ pub(crate) struct Driver {
     pub needs_check: Cell<bool>,
     /// The channel of the relay that carries the fallback. Connections that need one hold a reference to it.
     pub relay: Rc<RefCell<Option<String>>>,
+    /// The authorities that are trusted now, if connections over UDP are encrypted.
+    pub authorities: RefCell<Option<Authorities>>,
 }
 
 impl Driver {
     pub fn relay_route(&self) -> Option<Route> {
-        self.relay.borrow().clone().map(|requests| Route { requests, responses: IPC.into(), authorities: None })
+        self.relay.borrow().clone().map(|requests| Route { requests, responses: IPC.into(), uses_udp: false })
     }
 }
 
@@ -93,12 +97,15 @@ impl AeronTransport {
     /// Creates a transport that is closed until [`AeronTransport::open_routes`].
     pub fn new(aeron_dir: PathBuf) -> Self {
         let (client, needs_check, relay) = (RefCell::new(Err(String::new())), Cell::default(), Rc::default());
-        let routes = Routes { members: Vec::new(), recorders: Vec::new() };
-        Self { aeron_dir, routes, driver: Rc::new(Driver { client, needs_check, relay }), last_check_ns: 0 }
+        let routes = Routes { members: Vec::new(), recorders: Vec::new(), authorities: None };
+        let driver = Rc::new(Driver { client, needs_check, relay, authorities: RefCell::default() });
+        Self { aeron_dir, routes, driver, last_check_ns: 0 }
     }
 
-    /// Sets the routes of the connections that are opened from now on.
+    /// Sets the routes of the connections that are opened from now on. Their authorities also apply to open
+    /// connections whose server has not responded yet.
     pub fn open_routes(&mut self, routes: Routes) {
+        self.driver.authorities.replace(routes.authorities.clone());
         self.routes = routes;
     }
 
