@@ -97,6 +97,8 @@ struct Sessions<C> {
     sole_slot: Option<Slot>,
     /// The bytes in all inboxes, as of the last tick plus those added since.
     unread_bytes: usize,
+    /// Time at which the node denied the proof of a new key. The proof is repeated, because the node may reload later.
+    key_denied_ns: Option<i64>,
 }
 
 impl<C: Connection> Sessions<C> {
@@ -164,7 +166,17 @@ impl<T: Transport> Link<T> {
             active: None,
             previous: None,
             connector: None,
-            sessions: Sessions { all, free, routes, requests, logging_on, ready, sole_slot: None, unread_bytes: 0 },
+            sessions: Sessions {
+                all,
+                free,
+                routes,
+                requests,
+                logging_on,
+                ready,
+                sole_slot: None,
+                unread_bytes: 0,
+                key_denied_ns: None,
+            },
             recorders: Recorders::default(),
             catching_up: BTreeSet::new(),
             transport,

@@ -67,6 +67,8 @@ class DropCopies:
         """Advance without blocking. If no recorder responds the clients are disconnected, or they would take the
         silence for a quiet market.
         """
+        if self._delivered is not None and self._delivered[1] is not config:
+            self._deliver(self._delivered[0], config)  # the next list would skip an added source's first reports
         if not self._comp_ids or time.monotonic() < self._next_query_at:
             return
         self._query = self._query or self._new_query()
@@ -82,9 +84,12 @@ class DropCopies:
         self.close()
         self._next_query_at = time.monotonic() + POLL_INTERVAL_S
         if sessions and self._delivered != (sessions, config):
-            self._delivered = sessions, config
-            for client, comp_id in self._comp_ids.items():
-                self._gateway.deliver_sources(client, list(sources_of(comp_id, sessions, config)), sessions[-1].session)
+            self._deliver(sessions, config)
+
+    def _deliver(self, sessions: list[FixSession], config: FixConfig) -> None:
+        self._delivered = sessions, config
+        for client, comp_id in self._comp_ids.items():
+            self._gateway.deliver_sources(client, list(sources_of(comp_id, sessions, config)), sessions[-1].session)
 
     def close(self) -> None:
         """Drop the query in progress."""

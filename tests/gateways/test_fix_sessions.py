@@ -2,6 +2,8 @@
 
 import json
 import signal
+import socket
+import time
 from collections.abc import Iterator
 from contextlib import ExitStack, suppress
 from pathlib import Path
@@ -200,6 +202,52 @@ def test_good_till_orders_and_orderly_logouts_are_exempt_from_the_cancel(deploym
     wait_for(lambda: listed(deployment, "FIX.4.4:KEEPS->SERIATIM")["next_out"] > client.next_in, BOUND_S)
     log_on(client)
     assert [status(client, cl_ord_id) for cl_ord_id in ("tif 0", "tif 1")] == ["4", "0"]
+
+
+def test_a_logout_behind_a_waiting_request_keeps_the_orders(deployment: Deployment, stack: ExitStack):
+    reload(deployment, SETTINGS + 'HASTY = {cancel-on-disconnect = "0s", keep-on-logout = true}')
+    client = connect(stack, deployment, "HASTY")
+    request(client, "D", order("day", BUY, 1, "1"))
+    client.send("x", {320: "waits for the recorder", 559: 4})
+    client.send("5", {})
+    client._socket.shutdown(socket.SHUT_WR)
+    wait_for(lambda: not listed(deployment, "FIX.4.4:HASTY->SERIATIM")["connected"], BOUND_S)
+    assert status(connect(stack, deployment, "HASTY"), "day") == "0"
+
+
+def test_an_added_source_is_copied_at_once_without_values_that_the_version_lacks(
+    deployment: Deployment, stack: ExitStack
+):
+    settings = SETTINGS + 'FIRST = {}\nADDED = {}\nWATCH = {drop-copy-of = ["FIRST"]}'
+    reload(deployment, settings)
+    first, added, copy = (connect(stack, deployment, name) for name in ("FIRST", "ADDED", "WATCH"))
+    for source, role in (("D", 11), ("P", 122)):
+        assert request(first, "D", order(source, BUY, 1, "1") | {453: 1, 448: "7", 447: source, 452: role})[448] == "7"
+    assert [copy.receive(BOUND_S).get(448) for _ in range(2)] == ["7", None]
+    reload(deployment, settings.replace('["FIRST"]', '["FIRST", "ADDED"]'))
+    request(added, "D", order("at once", BUY, 1, "1"))
+    assert copy.receive(BOUND_S)[11] == "at once"
+
+
+def test_a_gateway_may_get_its_new_key_before_the_node(deployment: Deployment, stack: ExitStack):
+    def reload_servers() -> None:
+        for server in (deployment.node.venue, deployment.recorder):
+            server.log.clear()
+            popen(server).send_signal(signal.SIGHUP)
+            wait_for(lambda server=server: has_logged(server, "settings reloaded"), BOUND_S)
+        time.sleep(3)  # the gateway offers its key once a second
+
+    reload(deployment, SETTINGS + 'EARLY = {cancel-on-disconnect = "60s"}')
+    client, key_file = connect(stack, deployment, "EARLY"), deployment.node.folder / "gateway.key"
+    request(client, "D", order("rests", BUY, 1, "1"))
+    old_key_file = key_file.rename(f"{key_file}.retiring")
+    write_key(key_file)
+    hang_up(deployment)
+    assert status(client, "rests") == "0"
+    reload_servers()
+    old_key_file.unlink()
+    reload_servers()
+    assert status(client, "rests") == "0"
 
 
 def test_clients_are_added_rotated_and_revoked_without_disturbing_others(deployment: Deployment, stack: ExitStack):

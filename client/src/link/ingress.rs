@@ -4,6 +4,7 @@ use super::logons::LogonResponse;
 use super::{Link, PREFETCH_SESSIONS, Sessions, Slot};
 use crate::session::{Resend, State};
 use crate::transport::{Connection, Status, Transport};
+use messages::refusal_reason::RefusalReason;
 use sequencer::client::EGRESS_FRAME_BYTES_MIN;
 use sequencer::client::egress_frames::{EgressFrame, Opened, frames, read_resend};
 use sequencer::node::leadership::Leadership;
@@ -86,7 +87,9 @@ impl<T: Transport> Link<T> {
                     {
                         responses.push(LogonResponse::Refused { number, reason, expected });
                     }
-                    EgressFrame::Refused { number: super::logons::KEY_PROOF_ID, .. } => {}
+                    EgressFrame::Refused { number: super::logons::KEY_PROOF_ID, reason, .. } => {
+                        sessions.key_denied_ns = (reason == RefusalReason::LogonDenied).then_some(now_ns);
+                    }
                     EgressFrame::Refused { session, .. } => {
                         let logged_on = sole.filter(|slot| sessions.get(*slot).is_logged_on());
                         sessions.deliver(logged_on.or_else(|| sessions.route(session)), bytes, reader, now_ns);

@@ -45,12 +45,15 @@ impl<T: Transport> Link<T> {
         Ok(())
     }
 
-    /// Uses a new key, and proves it on the current connection, so that its logons outlast the old key. The proof is a
-    /// logon that resumes no session, which the node authenticates and then refuses.
+    /// Uses a new key, and proves it on the current connection, so that its logons outlast the old key.
     pub(super) fn set_key(&mut self, key: Vec<u8>) {
-        if std::mem::replace(&mut self.config.key, key) == self.config.key {
-            return;
+        if std::mem::replace(&mut self.config.key, key) != self.config.key {
+            self.prove_key();
         }
+    }
+
+    /// Sends a logon that resumes no session, which the node authenticates and then refuses.
+    fn prove_key(&mut self) {
         let Some(peer) = self.active.as_mut() else { return };
         let Some(nonce) = peer.handshake.nonce else { return };
         let claim = Claim { resumes: true, ..Claim::new(0) };
@@ -82,6 +85,9 @@ impl<T: Transport> Link<T> {
     }
 
     pub(super) fn maintain_logons(&mut self, now_ns: i64) {
+        if self.sessions.key_denied_ns.take_if(|denied_ns| now_ns - *denied_ns >= SECOND_NS).is_some() {
+            self.prove_key();
+        }
         for slot in self.sessions.logging_on.clone() {
             let has_previous = self.read_previous(slot, now_ns);
             let session = self.sessions.get(slot);

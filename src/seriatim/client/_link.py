@@ -149,7 +149,7 @@ class Link:
         return self._link.core.fileno()
 
     def set_key(self, key: bytes) -> None:
-        """Change to the user's new key, which the node must accept already. Open logons then outlast the old key."""
+        """Change to the user's new key. Once the node accepts it, open logons outlast the old key."""
         self._link.set_credentials(key, self.config.tls_ca)
         self.config = self._link.config
 

@@ -124,9 +124,6 @@ impl<'a> Echo<'a> {
     /// copy in an older version than the order's gets no component with a value that its version lacks.
     pub fn write(self, version: Version, body: &mut Body) {
         let is_newer = self.get(START).and_then(read_number) > Some(version as u64);
-        let is_valid = |component| {
-            all_fields(self.0).all(|(tag, value)| component_of(tag) != component || has_value(version, tag, value))
-        };
         for (tag, value) in all_fields(self.0) {
             let is_defined = match tag {
                 START | ACCOUNT | SIDE => false,
@@ -135,7 +132,7 @@ impl<'a> Echo<'a> {
                 RULE_80A | EXEC_BROKER | CLIENT_ID => version == Version::Fix42,
                 _ => version != Version::Fix42,
             };
-            if is_defined && (!is_newer || is_valid(component_of(tag))) {
+            if is_defined && (!is_newer || has_values(version, tag, self.0)) {
                 body.field(tag, value);
             }
         }
@@ -147,6 +144,13 @@ impl<'a> Echo<'a> {
             body.field(SECONDARY_CL_ORD_ID, id);
         }
     }
+}
+
+/// Returns false if `tag` belongs to an echoed component of which `fields` have a value that FIX 4.2 or 4.4 lacks.
+pub fn has_values(version: Version, tag: Tag, fields: &[u8]) -> bool {
+    let component = component_of(tag);
+    component.is_none()
+        || all_fields(fields).all(|(tag, value)| component_of(tag) != component || has_value(version, tag, value))
 }
 
 /// Returns true if FIX 4.2 or 4.4 defines this value for one of its fields.
