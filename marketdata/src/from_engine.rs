@@ -9,13 +9,12 @@ use engine::command::Instrument;
 use engine::{Engine, ListingStatus};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The successors of amended ids that did not trade before the engine's recent trades. The engine carries a last price
-/// over to them, which is not public. An old trade at exactly that price cannot be told from it.
-fn untraded_successors(engine: &Engine, has_recent_trade: impl Fn(u32) -> bool) -> BTreeSet<u32> {
+/// The successors of amended ids whose last price is still the one that the engine carried over, which is not public.
+/// A trade at exactly that price cannot be told from it.
+fn untraded_successors(engine: &Engine) -> BTreeSet<u32> {
     let untraded = |terms: &Instrument| match engine.listing_status(terms.id)? {
         ListingStatus::Amended { successor } => {
-            let is_carried = engine.carried_price(terms.id) == engine.last_price(successor);
-            (is_carried || has_recent_trade(terms.id)).then_some(successor)
+            (engine.carried_price(terms.id) == engine.last_price(successor)).then_some(successor)
         }
         _ => None,
     };
@@ -38,7 +37,7 @@ impl Builder {
             }
         }
         builder.history = PriceHistory::without_bars(trades);
-        let untraded = untraded_successors(engine, |instrument| last_prices.contains_key(&instrument));
+        let untraded = untraded_successors(engine);
         for terms in engine.instruments() {
             let earlier = engine.last_price(terms.id).filter(|_| !untraded.contains(&terms.id));
             let last = last_prices.get(&terms.id).copied().unwrap_or(earlier);

@@ -49,7 +49,7 @@ class Events:
     attribution: bytes = b""
     """The encoded users, session names and client order ids of these events' records. Only sinks request it."""
     listings: np.ndarray = field(init=False, compare=False)
-    """`terms` as a LISTING array, which also says which ids are retired."""
+    """`terms` as a LISTING array, which also says which ids are retired. `where` keeps that, and `replace` does not."""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "listings", as_listings(self.terms))

@@ -179,5 +179,5 @@ def test_parquet_takes_back_instruments_that_share_a_symbol(one_symbol: Events, 
 
 
 def test_redis_adds_the_positions_of_instruments_that_share_a_symbol(one_symbol: Events):
-    instruments = InstrumentTable.from_listings(one_symbol.terms)
+    instruments = InstrumentTable.from_listings(one_symbol.listings)
     assert redis_values.position_fields({(9, 0, 1): 5, (9, 0, 2): -7}, instruments) == {"9/OAK": "-2"}

@@ -23,7 +23,7 @@ class OrderCodec:
 
     def __new__(cls) -> Self: ...
     def add(self, terms: NDArray[Any]) -> None:
-        """Add or update the instruments of a TERMS array."""
+        """Add or update the instruments of a LISTING array."""
 
     def clear(self) -> None:
         """Forget all instruments."""

@@ -22,7 +22,7 @@ class Recording:
     ) -> tuple[
         int, Any, bytearray, list[tuple[int, int]], list[tuple[int, int]], list[tuple[int, int, int]], bytes, bytes
     ]:
-        """Execute blocks. Return the fields of `Recorded`, with `EVENT` and `TERMS` rows for its events."""
+        """Execute blocks. Return the fields of `Recorded`, with `EVENT` and `LISTING` rows for its events."""
 
     def hash_at(self, seq: int) -> int | None: ...
 
