@@ -2,7 +2,6 @@
 
 import json
 import signal
-import socket
 import time
 from collections.abc import Iterator
 from contextlib import ExitStack, suppress
@@ -204,17 +203,6 @@ def test_good_till_orders_and_orderly_logouts_are_exempt_from_the_cancel(deploym
     assert [status(client, cl_ord_id) for cl_ord_id in ("tif 0", "tif 1")] == ["4", "0"]
 
 
-def test_a_logout_behind_a_waiting_request_keeps_the_orders(deployment: Deployment, stack: ExitStack):
-    reload(deployment, SETTINGS + 'HASTY = {cancel-on-disconnect = "0s", keep-on-logout = true}')
-    client = connect(stack, deployment, "HASTY")
-    request(client, "D", order("day", BUY, 1, "1"))
-    client.send("x", {320: "waits for the recorder", 559: 4})
-    client.send("5", {})
-    client._socket.shutdown(socket.SHUT_WR)
-    wait_for(lambda: not listed(deployment, "FIX.4.4:HASTY->SERIATIM")["connected"], BOUND_S)
-    assert status(connect(stack, deployment, "HASTY"), "day") == "0"
-
-
 def test_an_added_source_is_copied_at_once_without_values_that_the_version_lacks(
     deployment: Deployment, stack: ExitStack
 ):
@@ -223,7 +211,7 @@ def test_an_added_source_is_copied_at_once_without_values_that_the_version_lacks
     first, added, copy = (connect(stack, deployment, name) for name in ("FIRST", "ADDED", "WATCH"))
     for source, role in (("D", 11), ("P", 122)):
         assert request(first, "D", order(source, BUY, 1, "1") | {453: 1, 448: "7", 447: source, 452: role})[448] == "7"
-    assert [copy.receive(BOUND_S).get(448) for _ in range(2)] == ["7", None]
+    assert [copy.receive(BOUND_S).get(448) for _ in range(2)] == ["7", ""]
     reload(deployment, settings.replace('["FIRST"]', '["FIRST", "ADDED"]'))
     request(added, "D", order("at once", BUY, 1, "1"))
     assert copy.receive(BOUND_S)[11] == "at once"

@@ -129,8 +129,6 @@ pub(super) struct OrderEntryHandler {
     first_unsent_command: u64,
     /// The logon was accepted, and neither a logout nor the end of the connection has followed.
     is_logged_on: bool,
-    /// A `Logout` from the client would be orderly. This outlasts the connection, whose input may still be waiting.
-    is_in_good_standing: bool,
     /// The client has yet to learn that the venue was restored.
     is_stale: bool,
     /// The event up to which an outstanding `TestRequest` requests a receipt.
@@ -197,10 +195,7 @@ impl SessionHandler for Context<'_> {
                 handler.log_on();
                 handler.copy_next(self.instruments); // the first positions are logged along with the `Logon`
             }
-            LOGOUT => {
-                handler.is_in_good_standing = handler.logout.is_some();
-                handler.stop_carrying_over();
-            }
+            LOGOUT => handler.stop_carrying_over(),
             _ => {}
         }
     }
@@ -274,7 +269,6 @@ impl OrderEntryHandler {
             reset_command: None,
             first_unsent_command: u64::MAX,
             is_logged_on: false,
-            is_in_good_standing: false,
             is_stale: logon.is_stale,
             receipt_requested: None,
             logout: None,
@@ -322,7 +316,7 @@ impl OrderEntryHandler {
 
     /// Handles an accepted logon, whose response has been queued.
     fn log_on(&mut self) {
-        (self.is_logged_on, self.is_in_good_standing) = (true, true);
+        self.is_logged_on = true;
         self.state.delivery.expect_logon();
         self.begin_session_status();
         self.confirm_logon();

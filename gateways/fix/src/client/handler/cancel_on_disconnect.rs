@@ -21,7 +21,8 @@ impl OrderEntryHandler {
     /// Handles a client's `Logout` that gives no reason. If so configured, it turns cancel on disconnect off until the
     /// next logon, unless it responds to an error or a refused logon.
     pub(super) fn keep_orders_after_logout(&mut self) {
-        if self.is_in_good_standing && self.options.keeps_on_logout && self.cancel_after_ns > 0 {
+        let is_orderly = self.is_logged_on || self.logout.is_some();
+        if is_orderly && self.options.keeps_on_logout && self.cancel_after_ns > 0 {
             encode_cancel_on_disconnect(0, CancelOn::default(), self.next_in, &mut self.command);
             self.push();
             if !self.is_logged_on {
