@@ -10,12 +10,15 @@ from pathlib import Path
 from unittest.mock import patch
 
 import pytest
+from xdist.scheduler import LoadFileScheduling
 
 from seriatim._common.log import Log, emit_to_structlog
 from seriatim.tools.supervisor.process import SupervisedProcess
 from tests.bus.bus_help import external_driver
 
+CLUSTER_TESTS = "tests/cluster/"
 LONGEST = (
+    CLUSTER_TESTS,
     "tests/test_cargo.py",
     "tests/simulator/test_simulator_runs.py",
     "tests/tools/test_drill.py",
@@ -50,10 +53,26 @@ def pytest_sessionstart(session: pytest.Session) -> None:
         os.setsid()
 
 
+def work_unit(nodeid: str) -> str:
+    """The tests that one worker runs in a row: a file, or all cluster tests. Several clusters at once starve each
+    other on two cores, until their members' handshakes time out.
+    """
+    return CLUSTER_TESTS if nodeid.startswith(CLUSTER_TESTS) else nodeid.partition("::")[0]
+
+
+class WorkUnitScheduling(LoadFileScheduling):
+    def _split_scope(self, nodeid: str) -> str:
+        return work_unit(nodeid)
+
+
+def pytest_xdist_make_scheduler(config: pytest.Config, log) -> WorkUnitScheduling | None:
+    return WorkUnitScheduling(config, log) if config.getoption("dist") == "loadfile" else None
+
+
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     if hasattr(config, "workerinput"):  # set by pytest-xdist in a worker
         ranks = {path: rank for rank, path in enumerate(LONGEST)}
-        items.sort(key=lambda item: ranks.get(item.nodeid.partition("::")[0], len(LONGEST)))
+        items.sort(key=lambda item: ranks.get(work_unit(item.nodeid), len(LONGEST)))
 
 
 def pytest_collection_finish() -> None:

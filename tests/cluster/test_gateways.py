@@ -210,6 +210,7 @@ def test_a_client_without_udp_trades_over_grpc_while_the_leader_fails(venue: Gat
     assert trader.accepted == Counter(trader.sent) == Counter(journal_orders(events, trader.sent)[0].keys())
 
 
+@pytest.mark.serial
 def test_gateways_reach_a_member_that_is_added_to_their_cluster_file(venue: GatewayVenue, tmp_path: Path):
     text, added = venue.cluster.file.read_text(), followers(venue.cluster)[0]
     (tmp_path / "cluster").mkdir()
@@ -233,8 +234,6 @@ def test_gateways_reach_a_member_that_is_added_to_their_cluster_file(venue: Gate
                 stack.enter_context(suspended(venue.publishers[member.id]))
         fix.send("D", order("added", 2, 1, "100", "OAK4"))
         assert fix.receive(BOUND_S)[150] == "0"
-        # A logon needs a recorder. If the only live one is slow, the two that hang use up the query's time.
-        wait_for(lambda: web.request("GET", "/orders", who="bob").status == 200, BOUND_S)
         assert web.order("sell", 2, "100", who="bob", instrument="OAK4").body["filled"] == "2"
         for subscriber in subscribers:
             subscriber.read_until(2)

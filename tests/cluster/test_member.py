@@ -132,6 +132,8 @@ def test_a_leader_that_gets_sigterm_hands_over_without_an_election_timeout(tmp_p
     with new_cluster(tmp_path, election_timeout_ms=3_000) as cluster:
         seq = trade(cluster, 1)
         leader, others = cluster.leader(), followers(cluster)
+        for member in others:  # the successor needs the third member, which may still be connecting
+            wait_executed(member, seq)
         term = leader.counters()["term"]
         assert leader.stop()["seq"] >= seq
         assert any("stepped down" in line for line in leader.log)
