@@ -4,14 +4,15 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from itertools import zip_longest
 from pathlib import Path
-from typing import Any
 
+from seriatim._common.pickles import loads_older_pickles
 from seriatim.journal.errors import JournalDamaged, JournalError
 from seriatim.journal.maintenance.stretches import Stretch, read_stretches
 from seriatim.journal.storage.meta_pages import entry_count, used_bytes
 from seriatim.journal.storage.segment import Segment
 
 
+@loads_older_pickles
 @dataclass(frozen=True, slots=True)
 class SegmentReport:
     """The result of verifying one segment. `blocks` counts those before the first problem, and the `last_*` fields
@@ -37,9 +38,6 @@ class SegmentReport:
     """One for each further damaged block."""
     stretches: tuple[Stretch, ...] = ()
     """The valid blocks that the tree leads to."""
-
-    def __setstate__(self, values: list[Any]) -> None:
-        self.__init__(*values)  # an earlier release has pickled fewer fields
 
 
 def check_segments(

@@ -3,8 +3,8 @@
 from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Any
 
+from seriatim._common.pickles import loads_older_pickles
 from seriatim.journal.errors import JournalDamaged, JournalError, NotAJournal, NotReadable, UnknownFormat
 from seriatim.journal.format.layout import META_NAME, Contents, check_name, scan, segment_path
 from seriatim.journal.format.position import START, Position
@@ -21,6 +21,7 @@ from seriatim.journal.storage.wal import WAL_BYTES_MAX
 from seriatim.journal.system.write_back import HEAD_BYTES, cache_only_pages
 
 
+@loads_older_pickles
 @dataclass(frozen=True, slots=True)
 class Report:
     """The result of `verify`. The journal is intact up to block `last_good_index` (0 if there is no valid block).
@@ -37,9 +38,6 @@ class Report:
     """The blocks that are lost: a salvage cannot save them."""
     salvageable_blocks: int | None = None
     """In a damaged journal, the number of blocks that a salvage saves."""
-
-    def __setstate__(self, values: list[Any]) -> None:
-        self.__init__(*values)  # an earlier release has pickled fewer fields
 
     @property
     def blocks(self) -> int:

@@ -10,6 +10,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
+from seriatim._common.pickles import loads_older_pickles
 from seriatim.engine import EVENT, LISTING, TERMS, Event, EventArray, Instrument, events_of, instrument_of
 from seriatim.engine.terms import as_listings
 from seriatim.journal.errors import EventLogDamaged
@@ -39,6 +40,7 @@ class SequencedEvent:
     event: Event
 
 
+@loads_older_pickles
 @dataclass(frozen=True, slots=True, repr=False)
 class Events:
     """Events as an EVENT array, sorted by (seq, index); a fill names both parties."""
