@@ -264,6 +264,7 @@ def test_a_request_that_its_client_gave_up_does_not_take_the_session_back(venue:
         assert json.loads(stream.recv(BOUND_S))["orders"][0]["status"] == "cancelled"
 
 
+@pytest.mark.proof
 def test_gateways_that_are_cut_off_send_their_clients_away(venue: GatewayVenue, tmp_path: Path):
     """Without its media driver a gateway reaches its clients, but no member."""
     first, second = (HttpClient(site.http.port) for site in venue.sites)
@@ -293,6 +294,7 @@ def test_gateways_that_are_cut_off_send_their_clients_away(venue: GatewayVenue, 
 
 
 @pytest.mark.parametrize("role", ["LEADER", "FOLLOWER"])
+@pytest.mark.proof
 def test_clients_continue_at_another_gateway_when_a_machine_dies(venue: GatewayVenue, tmp_path: Path, role: str):
     fix, http = buyers(venue, tmp_path, role)
     with drop_copy(venue, tmp_path, role, fix), trading(venue, fix, http):

@@ -107,6 +107,7 @@ def under_load(cluster: SupervisedCluster) -> Iterator[None]:
     assert journal_state(cluster.members[-1].journal, key=cluster.key)["live_orders"] == len(trader.sent)
 
 
+@pytest.mark.proof
 def test_members_are_replaced_added_and_removed_while_a_client_trades(cluster: SupervisedCluster):
     with under_load(cluster):
         lost = followers(cluster)[0]

@@ -24,6 +24,7 @@ def time_of(moment: datetime) -> str:
 
 
 @pytest.mark.parametrize("kind", [QuickFixThreaded, QuickFixJ])
+@pytest.mark.proof
 def test_both_sides_reset_sequence_numbers_although_their_days_start_at_different_times(
     kind: type[Firm], tmp_path: Path
 ):

@@ -18,6 +18,7 @@ OWN = {"durability": "fsync", "window": 64, "orders_per_second": 1_000_000, "rtt
 
 
 @pytest.mark.timeout(300)
+@pytest.mark.proof
 def test_it_prints_the_rows_of_the_table_in_the_manual(tmp_path: Path, capsys):
     table = PAGE.read_text().split("## Headline figures")[1].split("\n## ")[0]
     rows = re.findall(r"^\| ([^|]+) \|.*`seriatim bench (\w+)[^|]*\|$", table, re.MULTILINE)

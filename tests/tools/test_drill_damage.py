@@ -19,6 +19,7 @@ from tests.command_line import run_main
 SINGLE_NODES = [name for name, layout in LAYOUTS.items() if not layout.is_member]
 
 
+@pytest.mark.proof
 def test_no_damage_is_missed_and_no_intact_block_is_left_out():
     completed = run_main("drill", "damage", "--journals", 25, "--seed", 0, "--json")
     verdict = json.loads(completed.stdout)

@@ -36,6 +36,7 @@ MS = 1_000_000
 
 
 @pytest.mark.timeout(600)
+@pytest.mark.proof
 def test_a_cluster_loses_nothing_in_a_drill_whose_checker_detects_each_kind_of_fault(tmp_path: Path):
     """The checks share one test, because a drill is slow."""
     record = run_faults(FailoverSettings(kills=1, seed=5, clients=2, sessions=3, rate=300), tmp_path)
@@ -99,6 +100,7 @@ def faulty_records(record: FailoverRecord, other_journal: Path) -> list[tuple[st
 
 
 @pytest.mark.timeout(600)
+@pytest.mark.proof
 def test_a_power_cut_of_all_members_loses_nothing_unless_they_do_not_sync(tmp_path: Path):
     traced = trace_cluster(3, 7, tmp_path, batches=20)
     verdict = cut_power(traced, 2, 7)

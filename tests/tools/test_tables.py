@@ -64,6 +64,7 @@ def quick_engine(monkeypatch: pytest.MonkeyPatch) -> None:
         "bench journal read {folder} --mib 1",
     ],
 )
+@pytest.mark.proof
 def test_benchmark_output_fits_80_columns(command_line: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setenv("COLUMNS", str(COLUMNS))
     arguments = [word.format(folder=tmp_path) for word in command_line.split()]

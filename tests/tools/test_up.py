@@ -96,6 +96,7 @@ def test_a_venue_trades_survives_a_node_crash_and_leaves_nothing_running(tmp_pat
 
 
 @pytest.mark.timeout(400)
+@pytest.mark.proof
 def test_a_cluster_trades_restarts_its_killed_leader_and_continues_in_the_next_run(tmp_path: Path):
     folder, aeron_dir, ports = tmp_path / "venue", Path(f"/dev/shm/seriatim-up-cluster-{os.getpid()}"), free_ports(4)
     with up(folder, aeron_dir, ports, flags=("--nodes", "3")) as (process, printed_info):
