@@ -63,6 +63,7 @@ CHANGES_THE_MACHINE = {
     "ln -sfT member-2/journal /var/lib/seriatim/journal",
     "install -D --mode 644 --backup deploy/cluster/options /etc/seriatim/options",
     "systemctl enable --now seriatim.target seriatim-{driver,member,recorder,marketdata,metrics}",
+    "systemctl reload",
     "docker compose --file deploy/compose.cluster.yaml up --build",
     "docker compose --file deploy/compose.yaml up --build",
     "docker compose --file deploy/compose.yaml logs venue",
