@@ -55,8 +55,20 @@ TESTED_ELSEWHERE = {
     "seriatim bench catch-up": (
         "tools/test_cluster_demo.py::test_the_catch_up_benchmark_measures_the_leader_before_and_meanwhile"
     ),
+    "seriatim admin calendar assign equities 1": (
+        "cluster/test_routine_changes.py::test_no_change_disconnects_another_client_or_loses_an_order"
+    ),
+    "seriatim admin fix-session disconnect DESK": (
+        "gateways/test_fix_sessions.py::test_an_operator_lists_disconnects_and_renumbers_a_session"
+    ),
+    **{
+        f"seriatim admin {command}": (
+            "root/test_reload_procedures.py::test_each_change_is_made_on_three_members_and_disturbs_nobody_else"
+        )
+        for command in ("reload", "api-key remove bot", "fix-client remove ACME", "operator-key revoke-old")
+    },
 }
-"""Commands that make a venue or journal of their own, and the tests that run a shorter form."""
+"""Commands that make or need a venue or journal of their own, and the tests that run a form of them."""
 
 CHANGES_THE_MACHINE = {
     *shell_lines(BLOCK.findall(SECTIONS["running", "With systemd"])[0][1]),  # tests/deploy/clean_root.py runs these

@@ -71,7 +71,8 @@ def administer(operator: Operator) -> None:
         operator.run_section("administration", "From Python")
         trade_id = next(trade for trade, lots in history.trades.items() if lots)
         for line in operator.read("administration", "Commands"):
-            operator.type(line, replacing=("4711", trade_id))
+            if line not in TESTED_ELSEWHERE:
+                operator.type(line, replacing=("4711", trade_id))
         operator.read("administration", "Users")
         tenant_session = history.session_by_account[1]
         operator.type("seriatim admin user kill --of-session 7", replacing=("7", tenant_session))
