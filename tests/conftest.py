@@ -55,7 +55,7 @@ def pytest_sessionstart(session: pytest.Session) -> None:
 
 def work_unit(nodeid: str) -> str:
     """The tests that one worker runs in a row: a file, or all cluster tests. Several clusters at once starve each
-    other on two cores, until their members' handshakes time out.
+    other on two cores.
     """
     return CLUSTER_TESTS if nodeid.startswith(CLUSTER_TESTS) else nodeid.partition("::")[0]
 

@@ -10,7 +10,7 @@ use engine::{Engine, ListingStatus};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The successors of amended ids whose last price is still the one that the engine carried over, which is not public.
-/// A trade at exactly that price cannot be told from it.
+/// This includes a successor whose last trade had exactly the carried price.
 fn untraded_successors(engine: &Engine) -> BTreeSet<u32> {
     let untraded = |terms: &Instrument| match engine.listing_status(terms.id)? {
         ListingStatus::Amended { successor } => {

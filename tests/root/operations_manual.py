@@ -101,7 +101,11 @@ def instructions(section: str) -> list[str]:
 
 
 def unfollowed(
-    followed: set[tuple[tuple[str, str], str]], *, of_cluster: bool, pages: Collection[str] = ("cluster",)
+    followed: set[tuple[tuple[str, str], str]],
+    *,
+    of_cluster: bool,
+    pages: Collection[str] = ("cluster",),
+    exempt: Collection[str] = TESTED_ELSEWHERE,
 ) -> list[tuple[tuple[str, str], str]]:
     """The instructions on these of a cluster's pages, or on a single node's, that are neither followed nor listed
     above.
@@ -112,5 +116,5 @@ def unfollowed(
         for instruction in instructions(section)
         if (place[0] in pages if of_cluster else place[0] not in OWN_TESTS)
         and (place, instruction) not in followed
-        and instruction not in (*TESTED_ELSEWHERE, *CHANGES_THE_MACHINE)
+        and instruction not in (*exempt, *CHANGES_THE_MACHINE)
     ]

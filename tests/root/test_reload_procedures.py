@@ -225,4 +225,4 @@ def test_each_change_is_made_on_three_members_and_disturbs_nobody_else(tmp_path:
         bystanders = range(flow.acks[0].session, flow.acks[0].session + 3)  # the flow, FIX and HTTP
         assert logons(venue.cluster.members[0].journal, bystanders) == list(bystanders)
         miss_a_member(venue)
-    assert unfollowed(venue.followed, of_cluster=True, pages=("reloading",)) == []
+    assert unfollowed(venue.followed, of_cluster=True, pages=("reloading",), exempt=()) == []

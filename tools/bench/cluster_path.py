@@ -14,7 +14,7 @@ from seriatim.client import Client, administer
 from seriatim.cluster.admin.init import init_cluster
 from seriatim.config import ClientConfig
 from seriatim.errors import NodeFailed, SeriatimError
-from seriatim.tools.bench.load import fill_book, load, terms, trading, turnover, wait_prepared
+from seriatim.tools.bench.load import load, prepare_flow, terms, wait_prepared
 from seriatim.tools.bench.machine import machine
 from seriatim.tools.bench.percentiles import percentiles_us
 from seriatim.tools.output import progress
@@ -92,7 +92,7 @@ def measure_client(settings: ClusterPathSettings, config: ClientConfig) -> dict[
     """Measure round trips and then throughput, through one client."""
     with Client(config) as client:
         administer(client, terms())
-        flow = turnover(fill_book(client, settings.resting)) if settings.resting else trading()
+        flow = prepare_flow(client, settings.resting)
         load(client, 1, WARM_UP_S, flow)
         round_trips = load(client, 1, settings.seconds / 2, flow)
         throughput = load(client, settings.window, settings.seconds, flow)

@@ -17,7 +17,7 @@ from seriatim.cluster.clients import venue_config
 from seriatim.engine import NewOrder, Side
 from seriatim.errors import NoAnswer
 from seriatim.tools.bench.cluster_path import TIMEOUT_S, ClusterPathSettings
-from seriatim.tools.bench.load import INSTRUMENT, LOAD_ORDERS, fill_book, load, terms, trading, turnover, wait_prepared
+from seriatim.tools.bench.load import INSTRUMENT, LOAD_ORDERS, load, prepare_flow, terms, wait_prepared
 from seriatim.tools.bench.peers.cluster import AERON
 from seriatim.tools.bench.percentiles import percentiles_us
 from seriatim.tools.keygen import write_tls_files
@@ -54,7 +54,7 @@ class OwnVenue:
     def __init__(self, cluster: SupervisedCluster | None, client: Client, settings: ClusterPathSettings) -> None:
         self._cluster, self._client, self._is_hot = cluster, client, settings.idle_mode == "hot"
         administer(client, terms())
-        self._flow = turnover(fill_book(client, settings.resting)) if settings.resting else trading()
+        self._flow = prepare_flow(client, settings.resting)
 
     @property
     def cluster(self) -> SupervisedCluster:

@@ -114,7 +114,7 @@ def load(
     """Send the flow for `seconds`, with up to `window` commands in flight.
 
     With a `rate` per second the loop is open, and latency counts from the time at which a command was due. A hot client
-    never parks; by default that is one with a single command in flight.
+    spins when idle; by default that is one with a single command in flight.
     """
     rows, is_hot = flow.next_cycle(), window == 1 if is_hot is None else is_hot
     samples = LATENCIES_MAX if rate is None else round(rate * seconds) + 1
@@ -136,6 +136,11 @@ def fill_book(client: Client, count: int) -> np.ndarray:
         for reason in events["reason"][events["kind"] == EventKind.REJECTED][:1].tolist():
             raise CommandRejected(f"a resting order was rejected: {reject_text(reason)}", reason)
     return orders
+
+
+def prepare_flow(client: Client, resting: int) -> CyclicFlow:
+    """Fill the book with `resting` orders and return their turnover; with 0, return orders that trade."""
+    return turnover(fill_book(client, resting)) if resting else trading()
 
 
 def wait_prepared(journal: Path) -> None:

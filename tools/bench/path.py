@@ -26,7 +26,7 @@ from seriatim.tools.bench.cluster_path import ClusterPathSettings, measure_clust
 from seriatim.tools.bench.cluster_peer import compare_clusters
 from seriatim.tools.bench.disk import PageWriter
 from seriatim.tools.bench.journal import measure_sustained
-from seriatim.tools.bench.load import CyclicFlow, fill_book, load, terms, trading, turnover, wait_prepared
+from seriatim.tools.bench.load import CyclicFlow, load, prepare_flow, terms, wait_prepared
 from seriatim.tools.bench.machine import machine
 from seriatim.tools.bench.open_loop import MESSAGES_MAX
 from seriatim.tools.bench.options import RESTING_MAX, WINDOW_MAX, benchmark, core_option
@@ -73,7 +73,7 @@ def measure(settings: PathSettings, folder: Path) -> dict[str, Any]:
             with Client(venue.client_config(timeout_s=30)) as client:
                 administer(client, terms())
                 wait_prepared(venue.journal)
-                flow = turnover(fill_book(client, resting)) if resting else trading()
+                flow = prepare_flow(client, resting)
                 load(client, 1, 0.2, flow)
                 rtt_us, write_us = round_trips(client, flow, folder, seconds / 2)
                 advance_to(seconds)

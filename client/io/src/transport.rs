@@ -39,7 +39,7 @@ pub struct Channels {
 pub(crate) struct Route {
     pub requests: String,
     pub responses: String,
-    /// False for a route within this machine, which is never encrypted.
+    /// False if both channels are IPC, which is never encrypted.
     pub uses_udp: bool,
 }
 
