@@ -6,7 +6,6 @@ from dataclasses import replace
 from pathlib import Path
 
 import click
-from click.core import ParameterSource
 
 from seriatim._common.log import Log
 from seriatim.cluster.clients import venue_config
@@ -25,7 +24,7 @@ from seriatim.gateways.http.settings import read_config as read_http_config
 from seriatim.gateways.settings import certificate_files, cluster_file_of
 from seriatim.marketdata import publishers_of
 from seriatim.tools.options.gateway_settings import SettingsFile
-from seriatim.tools.options.shared import FILE, client_options, driver_option, option, tls_ca_option
+from seriatim.tools.options.shared import FILE, client_options, driver_option, is_given, option, tls_ca_option
 from seriatim.tools.runtime.gateway_reload import serve_reloading
 from seriatim.tools.runtime.reload import Reloader
 from seriatim.tools.runtime.service import service
@@ -48,7 +47,7 @@ def refuse_venue_options(cluster_file: Path | None, key_file: Path | None, user:
 def checked_settings_file(path: Path | None, venue: ClientConfig, aeron_dir: str) -> SettingsFile:
     """The settings file, which `venue` was read from. Raises ConfigError if it contradicts --aeron-dir."""
     file = SettingsFile(path)
-    if click.get_current_context().get_parameter_source("aeron_dir") is ParameterSource.COMMANDLINE:
+    if is_given("aeron_dir"):
         file.check_driver(venue, aeron_dir)
     return file
 

@@ -15,9 +15,8 @@ from seriatim.journal.storage.bounds import journal_end
 from seriatim.marketdata import Publisher, PublisherConfig
 from seriatim.marketdata.settings import NO_PUBLISHER
 from seriatim.tools.options.param_types import Integer, NonEmptyPath, Number
-from seriatim.tools.options.placement import is_given
 from seriatim.tools.options.retention import retention_options
-from seriatim.tools.options.shared import FILE, channels_option, driver_option, key_file_option, option
+from seriatim.tools.options.shared import FILE, channels_option, driver_option, is_given, key_file_option, option
 from seriatim.tools.output import progress
 from seriatim.tools.runtime.service import service
 from seriatim.tools.runtime.signals import stop_signals

@@ -17,13 +17,13 @@ from seriatim.journal import Meta
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.recorder import Recorder
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
-from seriatim.tools.options.placement import is_given
 from seriatim.tools.options.retention import fix_hold_option, retention_options
 from seriatim.tools.options.shared import (
     FILE,
     beyond_loopback_option,
     channels_option,
     driver_option,
+    is_given,
     option,
     server_tls_options,
     user_options,

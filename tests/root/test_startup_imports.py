@@ -44,3 +44,6 @@ def test_the_node_and_journal_tools_import_no_heavy_modules(tmp_path: Path):
 
     gateway_modules = loaded_by("seriatim", "gateway", "fix", "--help")
     assert gateway_modules & HEAVY == {"numpy", "seriatim.client", "seriatim.engine"}
+
+    assert "asyncio" not in loaded_by("seriatim", "recorder", "--help")
+    assert not loaded_by("seriatim.tools.drill.mutant", "nosync", "--help") & HEAVY

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from seriatim.tools.demo import verdicts_of
+from seriatim.tools.demo.cli import verdicts_of
 from seriatim.tools.demo.proof import verify_cluster
 from seriatim.tools.drill.journal_checker import read_history
 from seriatim.tools.journal.state import journal_state

@@ -12,7 +12,7 @@ from written_journal import Written
 
 from seriatim.tools.bench import engine_curves, engine_flow
 from seriatim.tools.bench.journal import commits_table, read_sizes, reads_table
-from seriatim.tools.demo import RATE_FIELDS
+from seriatim.tools.demo.cli import RATE_FIELDS
 from seriatim.tools.demo.run import DemoRun
 from seriatim.tools.demo.stats import percentiles_us
 from seriatim.tools.demo.table import render

@@ -16,8 +16,7 @@ from seriatim.cluster.peer_service.protocol import REQUEST_BYTES_MAX, CopyFailed
 from seriatim.cluster.peer_service.source import Source
 from seriatim.cluster.status import local_tls, query_members
 from seriatim.errors import ConfigError
-from seriatim.tools.options.placement import is_given
-from seriatim.tools.options.shared import FILE, driver_option, json_option, option, stacked
+from seriatim.tools.options.shared import FILE, driver_option, is_given, json_option, option, stacked
 
 CONNECT_TIMEOUT_S = 10.0
 MEMBER_TIMEOUT_S = 4 * TIMEOUT_S

@@ -6,9 +6,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 import click
-from click.core import ParameterSource
 
 from seriatim.sequencer.node import Node
+from seriatim.tools.options.shared import is_given
 
 if TYPE_CHECKING:
     from seriatim.cluster.config import ClusterConfig
@@ -49,11 +49,6 @@ def place_node(
         aeron_dir = member.aeron_dir
     create = partial(ClusterMember, cluster=cluster, member_id=member.id)
     return Placement(member.journal, member.ingress, aeron_dir, create, (member.certificate, cluster.ca))
-
-
-def is_given(parameter: str) -> bool:
-    """True if the current command's parameter is on the command line."""
-    return click.get_current_context().get_parameter_source(parameter) is ParameterSource.COMMANDLINE
 
 
 def _local_member(cluster: "ClusterConfig") -> int:

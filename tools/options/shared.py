@@ -5,6 +5,7 @@ from functools import reduce
 from typing import Any, TypeVar
 
 import click
+from click.core import ParameterSource
 
 from seriatim.cluster.config import CLUSTER_SIZES
 from seriatim.config import DURABILITIES, IPC, default_aeron_dir
@@ -17,6 +18,11 @@ FILE = NonEmptyPath(exists=True, dir_okay=False)
 def option(*names: str, **settings: Any) -> Callable[[F], F]:
     """A click option whose help shows its default, unless that is empty."""
     return click.option(*names, **{"show_default": settings.get("default", "") != "", **settings})
+
+
+def is_given(parameter: str) -> bool:
+    """True if the current command's parameter is on the command line."""
+    return click.get_current_context().get_parameter_source(parameter) is ParameterSource.COMMANDLINE
 
 
 def stacked(*decorators: Callable[[Any], Any]) -> Callable[[Any], Any]:

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
-__all__ = ["lazy_exports", "np", "structlog", "zipfile"]
+__all__ = ["asyncio", "lazy_exports", "np", "structlog", "zipfile"]
 
 
 class Deferred:
@@ -37,11 +37,13 @@ def lazy_exports(
 
 
 if TYPE_CHECKING:
+    import asyncio
     import zipfile
 
     import numpy as np
     import structlog
 else:
+    asyncio = Deferred("asyncio")
     np = Deferred("numpy")
     structlog = Deferred("structlog")
     zipfile = Deferred("zipfile")

@@ -1,12 +1,12 @@
 """Runs the blocking steps of an asyncio object in a thread of its own, and loses no result to a cancellation."""
 
-import asyncio
 import os
 from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import suppress
 from typing import Any, Generic, Self, TypeVar
 
+from seriatim._common.deferred import asyncio
 from seriatim.errors import UsedAfterFork
 
 T = TypeVar("T")
