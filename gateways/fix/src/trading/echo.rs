@@ -17,7 +17,7 @@ const START: Tag = 20_011;
 const BYTES_MAX: usize = 2_048;
 /// Maximum length of a value in an abridged echo.
 const ABRIDGED_VALUE_BYTES_MAX: usize = 64;
-/// More than the number of components. Only a custom dictionary lets a request repeat one.
+/// Maximum fields in an abridged echo. A request exceeds it only if a custom dictionary lets it repeat a field.
 const ABRIDGED_FIELDS_MAX: usize = 16;
 
 /// Encoded fields from [`START`] on; usually empty.
@@ -109,8 +109,8 @@ impl<'a> Echo<'a> {
         field(self.0, tag)
     }
 
-    /// Appends the echo after a request about the order: the components that it states, and the order's others. A
-    /// request that `states_side` and echoes none is not for a short sale.
+    /// Appends this echo as updated by a cancel or replace, whose components override the order's. `Side` (54) is
+    /// echoed only for a short sale, so with `states_side` the order's is dropped even if `request` has none.
     pub fn append_updated(self, request: Echo, states_side: bool, out: &mut Vec<u8>) {
         out.extend_from_slice(request.0);
         let is_stated = |tag| (tag == SIDE && states_side) || request.get(component_of(tag).unwrap_or(tag)).is_some();
@@ -120,10 +120,8 @@ impl<'a> Echo<'a> {
         }
     }
 
-    /// Writes the fields that an execution report has in this version, except `Account` (1) and `Side` (54). A drop
-    /// copy in an older version than the order's gets no component with a value that its version lacks.
+    /// Writes the fields that an execution report has in this version, except `Account` (1) and `Side` (54).
     pub fn write(self, version: Version, body: &mut Body) {
-        let is_newer = self.get(START).and_then(read_number) > Some(version as u64);
         for (tag, value) in all_fields(self.0) {
             let is_defined = match tag {
                 START | ACCOUNT | SIDE => false,
@@ -132,7 +130,7 @@ impl<'a> Echo<'a> {
                 RULE_80A | EXEC_BROKER | CLIENT_ID => version == Version::Fix42,
                 _ => version != Version::Fix42,
             };
-            if is_defined && (!is_newer || has_values(version, tag, self.0)) {
+            if is_defined {
                 body.field(tag, value);
             }
         }
@@ -146,15 +144,28 @@ impl<'a> Echo<'a> {
     }
 }
 
-/// Returns false if `tag` belongs to an echoed component of which `fields` have a value that FIX 4.2 or 4.4 lacks.
-pub fn has_values(version: Version, tag: Tag, fields: &[u8]) -> bool {
-    let component = component_of(tag);
-    component.is_none()
-        || all_fields(fields).all(|(tag, value)| component_of(tag) != component || has_value(version, tag, value))
+/// Writes a report's `fields` for a drop copy, without the echoed components that have a value which `version` does not
+/// define. The recipient's dictionary would reject such a report.
+pub fn write_defined(fields: &[u8], version: Version, body: &mut Body) {
+    let undefined = || all_fields(fields).filter(move |&(tag, value)| !defines_value(version, tag, value));
+    if version == Version::Fix50 || undefined().next().is_none() {
+        return body.fields(fields);
+    }
+    let omitted = ENUMERATED_COMPONENTS
+        .map(|component| undefined().any(|(tag, _)| component_of(tag) == Some(component)).then_some(component));
+    for (tag, value) in all_fields(fields) {
+        if component_of(tag).is_none_or(|component| !omitted.contains(&Some(component))) {
+            body.field(tag, value);
+        }
+    }
 }
 
+/// The components whose fields [`defines_value`] restricts.
+const ENUMERATED_COMPONENTS: [Tag; 5] =
+    [SECURITY_ID, NO_PARTY_IDS, ORDER_CAPACITY, ORDER_RESTRICTIONS, CUST_ORDER_CAPACITY];
+
 /// Returns true if FIX 4.2 or 4.4 defines this value for one of its fields.
-fn has_value(version: Version, tag: Tag, value: &[u8]) -> bool {
+fn defines_value(version: Version, tag: Tag, value: &[u8]) -> bool {
     match tag {
         SECURITY_ID_SOURCE if version == Version::Fix42 => matches!(value, [b'1'..=b'9']),
         SECURITY_ID_SOURCE => matches!(value, [b'1'..=b'9' | b'A'..=b'J']),

@@ -1,7 +1,9 @@
 //! The client's fields that reports return, and account names.
 
 use crate::harness::OrderFixture;
+use fix::trading::echo::write_defined;
 use fix::trading::execution::Version::{Fix42, Fix44, Fix50};
+use fix::wire::write::Body;
 
 const TERMS: &str = "55=OAK 38=10 40=2 44=50";
 
@@ -36,7 +38,9 @@ fn parties_return_in_the_standards_order_and_only_in_a_version_that_has_their_va
         (Fix42, "|151=10|"),
     ] {
         fixture.clients[0].version = version;
-        let report = &fixture.replay_reports(1, 1)[0];
+        let (fields, mut copy) = (fixture.replay_reports(1, 1)[0].replace('|', "\x01"), Vec::new());
+        write_defined(fields.as_bytes(), version, &mut Body::new(&mut copy));
+        let report = String::from_utf8_lossy(&copy).replace('\x01', "|");
         assert!(report.ends_with(end), "{report}");
     }
 }

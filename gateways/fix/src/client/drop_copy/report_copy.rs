@@ -2,11 +2,11 @@
 
 use super::Source;
 use crate::client::copy_batch::STATUS_EXEC_ID;
-use crate::trading::echo::has_values;
+use crate::trading::echo;
 use crate::trading::execution::Version;
 use crate::trading::order_tags::*;
 use crate::trading::report::Report;
-use crate::wire::fields::{all_fields, field, first_field};
+use crate::wire::fields::{field, first_field};
 use crate::wire::message::read_number;
 use crate::wire::tags::{MSG_TYPE, TEXT, Tag};
 use crate::wire::write::Body;
@@ -32,11 +32,8 @@ pub fn write(report: &Report, is_stored: bool, source: &Source, version: Version
     report.route().iter().filter(|(tag, _)| DELIVER_TO.contains(tag)).for_each(|(tag, value)| body.field(*tag, value));
     if is_stored && source.version != version {
         convert_reject(report.fields, version, &mut body);
-    } else if version == Version::Fix50 {
-        body.fields(report.fields);
     } else {
-        let defined = all_fields(report.fields).filter(|(tag, _)| has_values(version, *tag, report.fields));
-        defined.for_each(|(tag, value)| body.field(tag, value));
+        echo::write_defined(report.fields, version, &mut body);
     }
     if version != Version::Fix42 {
         body.field(COPY_MSG_INDICATOR, b"Y");
