@@ -1,4 +1,4 @@
-"""Notices amended and delisted instruments, so that a gateway's symbols lead to the current ids.
+"""Detects amended and delisted instruments, so that a gateway's symbols resolve to the current ids.
 
 Correctness does not depend on it: the engine rejects an order for a retired id.
 """

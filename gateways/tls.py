@@ -50,7 +50,7 @@ def _server_context(tls: Tls, authorities: bytes | None) -> ssl.SSLContext:
 
 
 class SwitchingContext(ssl.SSLContext):
-    """The context of an asyncio server, which cannot be given another. Each connection uses the `current` settings."""
+    """The context of an asyncio server, which cannot be replaced. Each connection uses the `current` settings."""
 
     current: LoadedTls
 

@@ -64,8 +64,8 @@ class DropCopies:
             self.close()
 
     def poll(self, config: FixConfig) -> None:
-        """Advance without blocking. If no recorder responds the clients are disconnected, or they would take the
-        silence for a quiet market.
+        """Advance without blocking. If no recorder responds the clients are disconnected, so that they do not mistake
+        the silence for a quiet market.
         """
         if self._delivered is not None and self._delivered[1] is not config:
             self._deliver(self._delivered[0], config)  # the next list would skip an added source's first reports

@@ -183,7 +183,7 @@ class FixGateway:
                 self._gateway.refuse(client, f"revoked by a reload: {reason}")
 
     def _revocation(self, admitted: AdmittedClient) -> str:
-        """Return the reason for which the current settings would not admit a client as it is, if any."""
+        """Return the reason for which the current settings revoke a client's admission, or "" if they do not."""
         try:
             rights = self._admit(admitted.logon), self._is_drop_copy(admitted.logon)
         except NotAdmitted as error:

@@ -19,8 +19,8 @@ log = Log("seriatim.fix")
 PAUSE_S = 0.02
 """Minimum time between lookups. It bounds the load that unknown symbols put on the recorder."""
 TIMEOUT_S = 2.0
-"""After this long a single recorder counts as unavailable, and requests complete without it until it is back. Several
-have the client's timeout, because a query waits this long before it asks the second.
+"""After this long a single recorder counts as unavailable, and requests complete without it until it is back. With
+several recorders the client's timeout applies instead, because a query waits this long before it tries the next one.
 """
 RETRY_S = 1.0
 NO_INSTRUMENTS = np.empty(0, LISTING)

@@ -16,7 +16,9 @@ log = Log("seriatim.fix")
 
 LIST_TIMEOUT_S = 15.0
 LOGOUT_TIMEOUT_S = 3.0
-"""A client has two seconds to respond to a `Logout`, but none can be sent while the venue is down."""
+"""Time after which a connection is closed without a logout. It exceeds the two seconds in which a client must respond,
+and applies when the venue is down, so that no `Logout` can be sent.
+"""
 PAGE_SESSIONS = 200
 """Sessions per response, which must fit into one control message."""
 

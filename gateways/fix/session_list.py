@@ -32,7 +32,7 @@ class FixSession(NamedTuple):
 
 @lru_cache(maxsize=16_384)
 def logon_of(name: str, target: str) -> Logon | None:
-    """Return the ids of which a session's name consists, or None if it is not a session with the venue `target`."""
+    """Parse a session's name into its logon fields. Return None if it is not a session with the venue `target`."""
     version, _, rest = name.partition(":")
     comp_id, _, sub_ids = rest.partition(f"->{target}")
     fields = {int(tag): value.replace("//", "/") for tag, value in SUB_ID.findall(sub_ids)}

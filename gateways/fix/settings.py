@@ -28,7 +28,7 @@ from seriatim.marketdata.settings import PublisherChannels
 
 LISTEN = "127.0.0.1:9878"
 MARKET_DATA = "127.0.0.1:9978"
-"""Not the port after the order entry port, which is often used for a second gateway."""
+"""The default market data address. It avoids port 9879, which a second gateway often uses for order entry."""
 VERSIONS = "FIX.4.2", "FIX.4.4", "FIXT.1.1"
 SEQUENCE_NUMBER_MAX = 2**31 - 1
 """The highest sequence number that an operator may set. Many FIX engines hold them in 32 bits."""

@@ -61,7 +61,7 @@ impl Client {
     /// Creates a client. `state` is from an earlier connection; newer events are requested through
     /// [`Client::take_query`].
     pub fn new(profile: &Profile, logon: NodeLogon, state: SessionState, now_ns: i64) -> Self {
-        let next = NextSeqNums { from_client: logon.next_in, from_venue: logon.next_event + 1 - logon.counts_from };
+        let next = NextSeqNums { from_client: logon.next_in, from_venue: logon.next_event + 1 - logon.sequence_start };
         let mut session = Session::new(profile.comp_ids.clone(), Rc::clone(&profile.dictionary), next, now_ns);
         if logon.is_stale {
             session.mark_stale();

@@ -162,7 +162,7 @@ impl Session {
         self.next_out = next_out;
     }
 
-    /// Makes the coming logon depend on a sequence reset, because the venue was restored from a backup.
+    /// Requires a sequence reset at the next logon, because the venue was restored from a backup.
     pub fn mark_stale(&mut self) {
         self.is_stale = true;
     }

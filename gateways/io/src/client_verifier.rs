@@ -1,4 +1,4 @@
-//! Verifies client certificates, including two forms that `openssl` creates by default and OpenSSL's ports accept:
+//! Verifies client certificates, including two forms that `openssl` creates by default and that OpenSSL accepts:
 //! X.509 version 1, and a leaf that is marked as a CA.
 //!
 //! webpki refuses both, so it gets a rewritten leaf and makes all of its checks on that. Only the issuer's signature is
@@ -61,8 +61,12 @@ impl ClientCertVerifier for ClientVerifier {
     ) -> Result<ClientCertVerified, rustls::Error> {
         let leaf = rewrite(leaf)?;
         let (body, signed_body) = (leaf.body.as_slice(), leaf.signed_body.as_slice());
-        let wrapped: Vec<_> =
-            self.algorithms.all.iter().map(|&algorithm| OverOriginal { algorithm, body, signed_body }).collect();
+        let wrapped: Vec<_> = self
+            .algorithms
+            .all
+            .iter()
+            .map(|&algorithm| OriginalBodyVerifier { algorithm, body, signed_body })
+            .collect();
         let algorithms: Vec<_> = wrapped.iter().map(|each| each as &dyn SignatureVerificationAlgorithm).collect();
         EndEntityCert::try_from(&leaf.certificate)
             .map_err(certificate_error)?
@@ -112,13 +116,13 @@ fn certificate_error(error: webpki::Error) -> CertificateError {
 /// An algorithm that checks the signature of the rewritten `body` against `signed_body`. An intermediate with that body
 /// gains nothing: without basic constraints it cannot be an issuer.
 #[derive(Debug)]
-struct OverOriginal<'a> {
+struct OriginalBodyVerifier<'a> {
     algorithm: &'static dyn SignatureVerificationAlgorithm,
     body: &'a [u8],
     signed_body: &'a [u8],
 }
 
-impl SignatureVerificationAlgorithm for OverOriginal<'_> {
+impl SignatureVerificationAlgorithm for OriginalBodyVerifier<'_> {
     fn verify_signature(&self, public_key: &[u8], message: &[u8], signature: &[u8]) -> Result<(), InvalidSignature> {
         let signed = if message == self.body { self.signed_body } else { message };
         self.algorithm.verify_signature(public_key, signed, signature)

@@ -109,7 +109,7 @@ impl Connection {
             Some(tls) => tls.read(&mut self.socket, buffer),
         };
         match read {
-            Ok(0) => self.close_reason = Some("the client has hung up".into()),
+            Ok(0) => self.close_reason = Some("the client has closed the connection".into()),
             Ok(length) => {
                 self.input.extend_from_slice(&buffer[..length]);
                 return true;

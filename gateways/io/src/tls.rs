@@ -21,8 +21,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 /// Maximum of encrypted output buffered for a client that does not read.
 const BUFFER_BYTES: usize = 64 * 1024;
 
-/// The certificate chain, leaf first, and its key, as PEM. With the third, the authorities, each client needs a
-/// certificate that one of them has signed.
+/// The certificate chain (leaf first), its key, and optional client authorities, as PEM. With authorities, each client
+/// needs a certificate that one of them has signed.
 pub type Pems = (Vec<u8>, Vec<u8>, Option<Vec<u8>>);
 type Chain = Vec<CertificateDer<'static>>;
 

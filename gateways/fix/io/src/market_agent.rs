@@ -165,7 +165,8 @@ impl MarketAgent {
                 self.books = books;
                 let previous_feed = std::mem::take(&mut self.feed);
                 if previous_feed.instruments.all().next().is_some() {
-                    let reason = "the venue was restored, or the market data now come from another venue; log on again";
+                    let reason =
+                        "the venue was restored, or the market data now comes from another venue; log on again";
                     self.logouts.extend(self.connections.keys().map(|id| (*id, reason.into())));
                 }
             }

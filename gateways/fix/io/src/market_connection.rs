@@ -119,7 +119,7 @@ impl MarketConnection {
         }
         let is_timed_out = now_ns - self.progress_ns >= TIMEOUT_NS;
         let reason = connection.close_reason().or(subscriber.close_reason().filter(|_| !has_pending_output));
-        let reason = reason.or(is_timed_out.then_some("the client does not read what it is sent"));
+        let reason = reason.or(is_timed_out.then_some("slow consumer: the client has stopped reading"));
         self.close_reason = self.close_reason.take().or(reason.map(Into::into));
         has_progress && !has_pending_output && subscriber.has_pending_updates()
     }

@@ -233,7 +233,7 @@ impl OrderConnection {
                 active.client.tick(&shared.instruments, now_ns);
                 if is_timed_out {
                     let reason = self.transport.close_reason().or(active.client.close_reason());
-                    let reason = reason.unwrap_or("the client does not read what it is sent");
+                    let reason = reason.unwrap_or("slow consumer: the client has stopped reading");
                     self.close_reason = self.close_reason.take().or(Some(reason.into()));
                 }
             }
@@ -303,7 +303,7 @@ impl OrderConnection {
             next_command: logon.next_number,
             next_event: logon.next_event,
             next_in: logon.numbers.next_in,
-            counts_from: logon.numbers.counts_from,
+            sequence_start: logon.numbers.counts_from,
             is_stale: logon.numbers.is_stale,
             epoch: logon.log_epoch,
         };

@@ -59,8 +59,8 @@ struct SourceRead {
     session: u32,
     last_event: u64,
     history: HistoryRead,
-    /// An application message was not copied, and no later position is logged. A recorder would keep it for this
-    /// session.
+    /// An application message was skipped since the last logged position. Until a later position is logged, a
+    /// recorder retains that message for this session.
     has_unlogged_skip: bool,
     /// Reports could not be copied, and the client has yet to learn that.
     has_loss: bool,

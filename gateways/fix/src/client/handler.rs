@@ -146,8 +146,8 @@ pub(super) struct OrderEntryHandler {
     /// Events up to here come from a recorder.
     missed_last: u64,
     history: HistoryRead,
-    /// See [`NodeLogon::counts_from`].
-    logon_counts_from: u64,
+    /// See [`NodeLogon::sequence_start`].
+    logon_sequence_start: u64,
     needs_lookup: bool,
     /// Number of outstanding instrument lookups.
     lookups: u32,
@@ -281,7 +281,7 @@ impl OrderEntryHandler {
             epoch: logon.epoch,
             missed_last: 0,
             history: HistoryRead::default(),
-            logon_counts_from: logon.counts_from,
+            logon_sequence_start: logon.sequence_start,
             needs_lookup: false,
             lookups: 0,
             has_new_phases: false,
@@ -601,7 +601,7 @@ impl OrderEntryHandler {
 
     /// Returns the time at which the current sequence began, or 0 if the session has no message.
     pub fn sequence_start_ns(&self) -> i64 {
-        self.state.began_ns
+        self.state.sequence_start_ns
     }
 
     pub fn close_reason(&self) -> Option<&str> {

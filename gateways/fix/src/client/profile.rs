@@ -53,7 +53,7 @@ pub struct NodeLogon {
     /// Expected `MsgSeqNum` (34) of the client's next message.
     pub next_in: u64,
     /// Number of the event that became outbound message 1.
-    pub counts_from: u64,
+    pub sequence_start: u64,
     /// True if the sequence numbers have not been reset since the venue was restored from a backup.
     pub is_stale: bool,
     /// Epoch of the log.

@@ -22,7 +22,7 @@ impl Renumbering {
     pub fn commands(self, next_in: u64, is_stale: bool) -> Vec<Vec<u8>> {
         let (mut commands, mut command, mut fields) = (Vec::new(), Vec::new(), Vec::new());
         if is_stale {
-            // The reset clears the mark of the restore. An unconfirmed notice is rewritten at the next logon.
+            // The reset clears the `is_stale` flag. An unconfirmed notice is rewritten at the next logon.
             news::write_restored(0, &mut Body::new(&mut fields));
             let notice = OutboundMessage { kind: NEWS, route: &[], fields: &fields, resets_sequence: false };
             encode_message(&notice, next_in, &mut command);

@@ -35,11 +35,11 @@ pub struct SessionState {
     /// Its positions in its sources, if the session is a drop copy.
     pub copies: CopyPositions,
     /// Number of the event with which the outbound sequence began.
-    pub counts_from: u64,
+    pub sequence_start: u64,
     /// `MsgSeqNum` (34) of that event: 1, unless it is an operator's reset.
     pub(super) first_number: u64,
     /// Time of that event; 0 before it.
-    pub began_ns: i64,
+    pub sequence_start_ns: i64,
     /// The value of [`Profile::cancel_after_ns`](crate::client::Profile) last sent to the node.
     pub cancel_after_ns: i64,
     secret: Secret,
@@ -68,9 +68,9 @@ impl SessionState {
             resend_cache,
             delivery,
             copies: CopyPositions::default(),
-            counts_from: 1,
+            sequence_start: 1,
             first_number: 1,
-            began_ns: 0,
+            sequence_start_ns: 0,
             cancel_after_ns: 0,
             secret,
         }
@@ -98,7 +98,7 @@ impl SessionState {
 
     /// Returns the `MsgSeqNum` (34) of an event of the current sequence.
     pub(super) fn number_of(&self, event: u64) -> u64 {
-        (event + self.first_number).saturating_sub(self.counts_from)
+        (event + self.first_number).saturating_sub(self.sequence_start)
     }
 
     /// Returns the last event that may be a report.
@@ -154,13 +154,13 @@ impl SessionState {
                     Some(Annotation::NextOut(next)) => next - 1,
                     _ => 1,
                 };
-                self.counts_from = event_number;
+                self.sequence_start = event_number;
                 self.delivery.reset(event_number);
             }
             self.cancel_after_ns = decode_cancel_on_disconnect(command).unwrap_or(self.cancel_after_ns);
         }
-        if event_number == self.counts_from {
-            self.began_ns = event.time_ns;
+        if event_number == self.sequence_start {
+            self.sequence_start_ns = event.time_ns;
         }
         self.number_of(event_number)
     }
@@ -188,8 +188,8 @@ impl GatewayState for SessionState {
         }
         out.push(CHECKPOINT_FORMAT);
         let out = &mut Encoder(out);
-        [self.cursor.next_event, self.counts_from].into_iter().for_each(|event| out.unsigned(event));
-        [self.began_ns, self.cancel_after_ns].into_iter().for_each(|time_ns| out.signed(time_ns));
+        [self.cursor.next_event, self.sequence_start].into_iter().for_each(|event| out.unsigned(event));
+        [self.sequence_start_ns, self.cancel_after_ns].into_iter().for_each(|time_ns| out.signed(time_ns));
         self.delivery.write(out);
         self.cursor.orders.write(out);
     }
@@ -200,15 +200,15 @@ impl GatewayState for SessionState {
             None => (1, CopyPositions::default(), bytes),
         };
         let input = &mut Decoder(bytes.strip_prefix(&[CHECKPOINT_FORMAT])?);
-        let (next_event, counts_from) = (input.unsigned()?, input.unsigned()?);
-        let (began_ns, cancel_after_ns, delivery) = (input.signed()?, input.signed()?, Delivery::read(input)?);
+        let (next_event, sequence_start) = (input.unsigned()?, input.unsigned()?);
+        let (sequence_start_ns, cancel_after_ns, delivery) = (input.signed()?, input.signed()?, Delivery::read(input)?);
         let cursor = LogCursor { orders: Orders::read(input, secret)?, next_event };
-        let is_valid = input.0.is_empty() && (1..=next_event).contains(&counts_from);
+        let is_valid = input.0.is_empty() && (1..=next_event).contains(&sequence_start);
         is_valid.then(|| Self {
             copies,
-            counts_from,
+            sequence_start,
             first_number,
-            began_ns,
+            sequence_start_ns,
             cancel_after_ns,
             ..Self::at(cursor, delivery, secret)
         })

@@ -1,8 +1,8 @@
 //! Backlog: the time for which the gateway has kept a client's messages waiting, because of the throttle, the node or
 //! the recorder.
 
-/// A backlog counts for this long after the last wait: socket buffers on both sides still hold messages that are as
-/// old.
+/// Time for which a backlog still applies after it has ended, because the socket buffers on both sides hold further
+/// delayed messages.
 const DRAIN_NS: i64 = 10_000_000_000;
 
 /// The latest period in which messages had to wait.

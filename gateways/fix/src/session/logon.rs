@@ -108,7 +108,7 @@ impl Session {
     fn send_logon(&mut self, logon: &Message, resets_sequence: bool, handler: &mut impl SessionHandler) {
         let next_in = self.next_in;
         self.is_accepted = true;
-        self.resets_next_outbound |= std::mem::take(&mut self.is_stale); // only a reset clears the mark in the log
+        self.resets_next_outbound |= std::mem::take(&mut self.is_stale); // only a reset clears the flag in the log
         self.send_routed(tags::LOGON, &[], resets_sequence, handler, |body| {
             body.field(tags::ENCRYPT_METHOD, b"0");
             body.number(tags::HEART_BT_INT, logon.number(tags::HEART_BT_INT).unwrap_or_default());

@@ -86,7 +86,7 @@ fn push_alias<Origin>(aliases: &mut VecDeque<Alias<Origin>>, alias: Alias<Origin
 }
 
 /// Returns false if so many trades lie between these two ids that the first can no longer be busted. A restore skips
-/// ids, up to less than `TRADES_KEPT` after the first id of its generation.
+/// ids: the next one is among the first `TRADES_KEPT` of the new generation.
 fn may_be_busted(trade: u64, later_trade: u64) -> bool {
     let (kept, generation) = (TRADES_KEPT as u64, later_trade / IDS_PER_GENERATION);
     let may_span_restore = generation >= RESTORED_GENERATION_MIN.into() && generation > trade / IDS_PER_GENERATION;
@@ -191,7 +191,7 @@ impl Orders {
         field(&self.record(order.order_id)?.fields, DELIVER_TO_COMP_ID)
     }
 
-    /// Returns the fields that an order's reports return.
+    /// Returns the fields that an order's reports echo.
     pub fn echo_of(&self, order: &Order) -> Echo<'_> {
         let slot =
             if order.order_id == 0 { self.slot_by_cl_ord_id(order.cl_ord_id) } else { self.slot(order.order_id) };
@@ -269,9 +269,9 @@ impl Orders {
         self.retire(slot);
     }
 
-    /// Adds the order of a busted trade, which had ended before a checkpoint that was made without the session's
-    /// earlier events. Only that trade is known of it.
-    pub fn add_forgotten(&mut self, bust: &EventRow) {
+    /// Reconstructs an unknown order from the bust of its trade. A checkpoint that was made without the session's
+    /// earlier events lacks the orders that had already ended.
+    pub fn add_from_bust(&mut self, bust: &EventRow) {
         let order = Order {
             state: State::Filled,
             ord_type: OrdType::Limit as u8,

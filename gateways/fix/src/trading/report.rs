@@ -307,7 +307,7 @@ fn apply<'a>(
     let (kind, missing) = (u16::from(event.kind), MissingData::Order(event.order_id));
     let is_new = [accepted_codec::SBE_TEMPLATE_ID, accepted_extended_codec::SBE_TEMPLATE_ID].contains(&kind);
     if kind == trade_busted_codec::SBE_TEMPLATE_ID && orders.get(event.order_id).is_none() {
-        orders.add_forgotten(event);
+        orders.add_from_bust(event);
     }
     let previous_id = orders.get(event.order_id).map(|order| order.id);
     if !is_new && previous_id.is_none() {

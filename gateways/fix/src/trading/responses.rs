@@ -55,7 +55,7 @@ impl Responder {
         Route::reply_to(message, ID_BYTES_MAX).fields().iter().for_each(|(tag, value)| body.field(*tag, value));
     }
 
-    /// Collects the fields of `message` that its reports return.
+    /// Collects the fields of `message` that its reports echo.
     pub fn read_echo(&mut self, message: &Message) {
         echo::encode(message, self.version, &mut self.echo);
     }

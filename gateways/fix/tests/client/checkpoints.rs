@@ -151,7 +151,7 @@ fn a_session_continues_from_its_live_orders_alone() {
     assert!(firm.client.take_query().is_some());
     let partial = SessionState::resume(logon.next_event, live, 0);
     firm.client.on_checkpoint(logon.next_event - 1, partial, now_ns).expect("the connection continues");
-    assert_eq!(values(&firm.request("A", RESUME), 34), (logon.next_event + 1 - logon.counts_from).to_string());
+    assert_eq!(values(&firm.request("A", RESUME), 34), (logon.next_event + 1 - logon.sequence_start).to_string());
     firm.node.bust(1);
     let bust = firm.read();
     assert_eq!([150, 19, 14].map(|tag| values(&bust, tag)), ["H", "T1B", "0"]);

@@ -142,7 +142,7 @@ impl Node {
         let Session { next_number, event_count, numbers, .. } = self.session();
         let GatewayNumbers { next_in, counts_from, is_stale } = *numbers;
         let (session, next_command, next_event) = (self.client.session, *next_number, event_count + 1);
-        NodeLogon { session, next_command, next_event, next_in, counts_from, is_stale, epoch: 1 }
+        NodeLogon { session, next_command, next_event, next_in, sequence_start: counts_from, is_stale, epoch: 1 }
     }
 
     /// Performs the next step that the client waits for. Returns false if there is none.

@@ -30,7 +30,7 @@ pub fn rows(ledger: &FixLedger, replica: &Replica, user: UserName, is_gateway: b
     let rows = replica.sessions().iter().filter_map(|(id, session)| {
         let name = **session.name.as_ref().filter(|name| name.starts_with(b"FIX"))?;
         let counted = session.event_count + 2 - session.numbers.counts_from;
-        let state = states.get(&id).filter(|state| state.counts_from == session.numbers.counts_from);
+        let state = states.get(&id).filter(|state| state.sequence_start == session.numbers.counts_from);
         may_log_on(user, is_gateway, session.owner).then(|| FixSessionRow {
             session: id,
             is_connected: session.open.into(),

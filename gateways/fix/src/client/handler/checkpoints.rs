@@ -12,7 +12,7 @@ use crate::wire::write::Body;
 
 /// The error for a connection that has fallen behind the recorder's retention. The client's next logon starts from the
 /// checkpoint.
-const OVERTAKEN: &str = "the recorder has deleted events that this connection has missed";
+const EVENTS_DELETED: &str = "the recorder has deleted events that this connection has missed";
 
 impl OrderEntryHandler {
     /// Returns true if nothing of this connection is in the log, so that no missed event has to become a message.
@@ -34,12 +34,12 @@ impl OrderEntryHandler {
         }
         if checkpoint.next_event() > self.state.next_event() {
             if !self.can_skip_missed_events() || checkpoint.next_event() > self.missed_last + 1 {
-                return Err(OVERTAKEN);
+                return Err(EVENTS_DELETED);
             }
             self.state = checkpoint;
-            if self.logon_counts_from < self.state.next_event() {
+            if self.logon_sequence_start < self.state.next_event() {
                 // A checkpoint that was made without the session's earlier events does not know their resets.
-                self.state.counts_from = self.state.counts_from.max(self.logon_counts_from);
+                self.state.sequence_start = self.state.sequence_start.max(self.logon_sequence_start);
             }
         }
         self.history.continue_at(self.state.next_event());

@@ -23,14 +23,14 @@ impl OrderEntryHandler {
         }
         let (mut resender, start) = (Resender::default(), self.state.first_number);
         if first < start {
-            resender.skip(first, last.min(start - 1), now_ns); // an operator has made the sequence begin later
+            resender.skip(first, last.min(start - 1), now_ns); // an operator has skipped these numbers
         }
         if last < start {
             resender.end(&self.comp_ids, now_ns, &mut self.outbox.writer);
             return true;
         }
         let first = first.max(start);
-        let [first_event, last_event] = [first, last].map(|number| number - start + self.state.counts_from);
+        let [first_event, last_event] = [first, last].map(|number| number - start + self.state.sequence_start);
         self.state.delivery.resend(first_event, last_event);
         if first_event >= self.state.resend_cache.first() {
             let (comp_ids, writer) = (&self.comp_ids, &mut self.outbox.writer);

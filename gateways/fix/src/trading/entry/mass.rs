@@ -98,7 +98,7 @@ impl CommandEncoder {
     }
 }
 
-/// The engine does not distinguish short sales, so it cannot select them.
+/// Returns the filter of Side (54). The engine does not distinguish short sales, so it cannot select them.
 fn side_filter_of(message: &Message) -> Result<OptionalSide, RequestError> {
     match message.get(SIDE) {
         None | Some(b"1" | b"2") => optional_side_of(message),
