@@ -6,6 +6,7 @@ use cluster::wire::MESSAGE_BYTES_MAX;
 use cluster_io::peers::certificates::{Identity, generate};
 use cluster_io::peers::envelope::{ENVELOPE_BYTES, Envelope};
 use cluster_io::peers::{Mesh, PeersConfig, Source, Transport};
+use std::collections::VecDeque;
 
 const CLUSTER: ClusterId = [0xab; 16];
 const STEP_MS: i64 = 5;
@@ -116,6 +117,22 @@ impl Network {
                 }
             }
         }
+    }
+
+    /// Runs for this long, with member 2 paused until the last step.
+    fn run_starved(&mut self, duration_ms: i64) {
+        self.processes[1].is_paused = true;
+        self.run(duration_ms - STEP_MS);
+        self.processes[1].is_paused = false;
+        self.run(STEP_MS);
+    }
+
+    /// Restarts member 2, and checks that it is connected within a second.
+    fn assert_restart_is_fast(&mut self) {
+        self.processes.pop();
+        self.start(&self.authority.config(2));
+        self.run(800);
+        self.assert_undisturbed(200);
     }
 
     fn step(&mut self, index: usize) {
@@ -247,6 +264,38 @@ fn a_paused_member_reconnects_at_once() {
     network.processes[1].is_paused = false;
     network.run(30);
     network.assert_undisturbed(1_000);
+    network.assert_restart_is_fast();
+}
+
+#[test]
+fn a_member_that_seldom_runs_is_connected_and_loses_no_message() {
+    for period_ms in [300, 700, 1_500] {
+        let mut network = Network::new(1);
+        network.start(&network.authority.config(2));
+        (0..20).for_each(|_| network.run_starved(period_ms));
+        for _ in 0..10 {
+            assert!(network.send(0, 2, Lane::Blocks, b"block"), "{period_ms} ms");
+            assert!(network.send(1, 1, Lane::Control, b"ack"), "{period_ms} ms");
+            network.run_starved(period_ms);
+        }
+        network.run(4_500); // the timeouts are short again
+        assert_eq!((network.take(0).len(), network.take(1).len()), (10, 10), "{period_ms} ms");
+        network.assert_restart_is_fast();
+    }
+}
+
+#[test]
+fn members_connect_although_a_round_trip_takes_seconds() {
+    let mut network = Network::new(1);
+    network.start(&network.authority.config(2));
+    let mut in_transit = VecDeque::from(vec![Vec::new(); (2_200 / STEP_MS) as usize]);
+    while network.now_ms < 25_000 {
+        network.run(STEP_MS);
+        in_transit.push_back(std::mem::take(&mut network.processes[0].inbox));
+        network.processes[0].inbox = in_transit.pop_front().unwrap();
+        let is_connected = network.processes[0].mesh.is_connected(2) && network.processes[1].mesh.is_connected(1);
+        assert!(is_connected || network.now_ms < 15_000, "at {} ms", network.now_ms);
+    }
 }
 
 #[test]

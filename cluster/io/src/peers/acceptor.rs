@@ -3,10 +3,10 @@
 //! A new handshake runs beside the established connection, and replaces it only once it has succeeded. While that
 //! connection is alive, no other process is accepted under the same member id.
 
-use super::SILENCE_NS;
 use super::connection::{Connection, Failure, Frame, Transport};
 use super::credentials::{Credentials, server_name};
 use super::envelope::Envelope;
+use super::{SILENCE_NS, TIMEOUT_NS_MAX};
 use rustls::{ServerConfig, ServerConnection};
 use std::sync::Arc;
 
@@ -86,7 +86,7 @@ impl Acceptor {
                 let ongoing = self.rival_ns.filter(|(_, last_ns)| now_ns - last_ns <= 2 * SILENCE_NS);
                 let first_ns = ongoing.map_or(now_ns, |(first_ns, _)| first_ns);
                 self.rival_ns = Some((first_ns, now_ns));
-                let is_duplicate = established.heard_ns - first_ns > SILENCE_NS;
+                let is_duplicate = established.received_ns - first_ns > SILENCE_NS;
                 return if is_duplicate { Err(Refusal::Duplicate) } else { Ok(()) };
             }
             if new.attempt.wrapping_sub(old.attempt) as i32 <= 0 {
@@ -132,8 +132,8 @@ impl Acceptor {
 
     /// Sends keepalives, and whatever the transport did not take before. Returns the number of frames.
     pub fn maintain(&mut self, now_ns: i64, transport: &mut dyn Transport) -> usize {
-        self.handshakes.retain(|connection| now_ns - connection.heard_ns < SILENCE_NS);
-        if let Some(connection) = &mut self.established {
+        self.handshakes.retain(|connection| now_ns - connection.received_ns < TIMEOUT_NS_MAX);
+        if let Some(connection) = self.established.as_mut().filter(|connection| connection.is_alive(now_ns)) {
             connection.keep_alive(now_ns);
         }
         self.established.iter_mut().chain(&mut self.handshakes).map(|connection| connection.flush(transport)).sum()

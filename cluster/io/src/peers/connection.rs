@@ -68,8 +68,8 @@ pub struct Connection {
     /// Aeron session id of the stream on which the other end sends, known from its first frame on.
     session: Option<i32>,
     received_frames: u64,
-    /// Time at which the authenticated other end was last heard, or else the time of creation.
-    pub heard_ns: i64,
+    /// Time at which the last authenticated frame arrived, or else the time of creation.
+    pub received_ns: i64,
     sent_ns: i64,
     /// True once a message or a keepalive has arrived, which shows that the other end has accepted this end's
     /// certificate.
@@ -90,7 +90,7 @@ impl Connection {
             unverified_name: Some(name),
             session: None,
             received_frames: 0,
-            heard_ns: now_ns,
+            received_ns: now_ns,
             sent_ns: now_ns - KEEPALIVE_NS,
             is_confirmed: false,
         }
@@ -115,7 +115,7 @@ impl Connection {
     }
 
     pub fn is_alive(&self, now_ns: i64) -> bool {
-        self.is_authenticated() && now_ns - self.heard_ns < SILENCE_NS
+        self.is_authenticated() && now_ns - self.received_ns < SILENCE_NS
     }
 
     pub fn has_sent(&self) -> bool {
@@ -138,7 +138,7 @@ impl Connection {
 
     /// Queues an empty message if nothing else has been sent for a while.
     pub fn keep_alive(&mut self, now_ns: i64) {
-        if self.is_alive(now_ns) && now_ns - self.sent_ns >= KEEPALIVE_NS && !self.stream.tls.wants_write() {
+        if self.is_authenticated() && now_ns - self.sent_ns >= KEEPALIVE_NS && !self.stream.tls.wants_write() {
             self.queue(&[], &[], now_ns);
         }
     }
@@ -171,7 +171,7 @@ impl Connection {
                 self.verify_name(now_ns).map_err(Failure::Tls)?;
             }
             if has_plain_text && self.is_authenticated() {
-                (self.heard_ns, self.is_confirmed) = (now_ns, true);
+                (self.received_ns, self.is_confirmed) = (now_ns, true);
                 self.stream.read(&mut |message| {
                     take(message);
                     true
@@ -188,7 +188,7 @@ impl Connection {
             let certificate = certificate.ok_or(rustls::Error::NoCertificatesPresented)?;
             verify_server_name(&ParsedCertificate::try_from(certificate)?, name)?;
             self.unverified_name = None;
-            self.heard_ns = now_ns;
+            self.received_ns = now_ns;
         }
         Ok(())
     }

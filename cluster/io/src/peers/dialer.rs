@@ -1,5 +1,6 @@
 //! The sending end of one lane to one peer: a TLS client that dials again whenever the peer falls silent.
 
+use super::backoff::Backoff;
 use super::connection::{Connection, Failure, Frame, Transport};
 use super::credentials::server_name;
 use super::envelope::Envelope;
@@ -22,11 +23,12 @@ pub struct Dialer {
     connection: Option<Connection>,
     /// Earliest time of the next attempt.
     retry_ns: i64,
+    backoff: Backoff,
 }
 
 impl Dialer {
     pub fn new(config: Arc<ClientConfig>, envelope: Envelope) -> Self {
-        Self { config, envelope, connection: None, retry_ns: 0 }
+        Self { config, envelope, connection: None, retry_ns: 0, backoff: Backoff::default() }
     }
 
     /// Dials again at once, so that the peer sees the certificate in `config`.
@@ -59,11 +61,17 @@ impl Dialer {
         self.connection.as_mut().map_or(0, |connection| connection.flush(transport))
     }
 
-    /// Handles a reply. A reply to an earlier attempt, or to another process with this member's id, is ignored.
+    /// Handles a reply. One to an earlier attempt only shows that the peer is slow, and one to another process with
+    /// this member's id is ignored.
     pub fn receive(&mut self, frame: &Frame, now_ns: i64, transport: &mut dyn Transport) -> Result<(), Failure> {
         let Some(connection) = self.connection.as_mut().filter(|connection| connection.owns(frame)) else {
+            let (current, replied) = (self.envelope.connection, frame.envelope.connection);
+            if replied.incarnation == current.incarnation && replied.attempt != current.attempt {
+                self.backoff.on_late_reply(current.attempt, now_ns);
+            }
             return Ok(());
         };
+        self.backoff.on_reply(now_ns - connection.received_ns, now_ns);
         let received = connection.receive(frame, now_ns, &mut |_| {});
         connection.flush(transport); // the handshake, or an alert
         received.inspect_err(|_| self.connection = None)
@@ -73,9 +81,11 @@ impl Dialer {
     pub fn maintain(&mut self, now_ns: i64) -> Result<(), Failure> {
         if let Some(connection) = &mut self.connection {
             if !connection.has_sent() {
-                connection.heard_ns = now_ns; // the transport is not connected yet
+                connection.received_ns = now_ns; // the transport is not connected yet
             }
-            if now_ns - connection.heard_ns < if connection.is_confirmed { SILENCE_NS } else { HANDSHAKE_NS } {
+            let round_trip_ns = self.backoff.timeout_ns(now_ns);
+            let timeout_ns = if connection.is_confirmed { round_trip_ns.max(SILENCE_NS) } else { round_trip_ns };
+            if now_ns - connection.received_ns < timeout_ns {
                 connection.keep_alive(now_ns);
                 return Ok(());
             }

@@ -5,6 +5,7 @@
 
 mod acceptor;
 mod aeron;
+mod backoff;
 pub mod certificates;
 mod connection;
 mod credentials;
@@ -26,8 +27,10 @@ const KEEPALIVE_NS: i64 = 100_000_000;
 /// Silence after which the other end of a connection counts as gone.
 const SILENCE_NS: i64 = 500_000_000;
 /// Time that a dialer waits for each of the two round trips of a handshake. It is short, so that a member that
-/// restarts is found soon.
+/// restarts is found soon; it grows only for a peer whose replies arrive late.
 const HANDSHAKE_NS: i64 = 250_000_000;
+/// Longest wait for a slow peer.
+const TIMEOUT_NS_MAX: i64 = 4_000_000_000;
 
 /// Addresses and credentials of one member's connections.
 #[derive(Clone)]
