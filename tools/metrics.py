@@ -108,7 +108,7 @@ def histogram(name: str, help_line: str, counters: Iterable[Count]) -> Metric:
 def readiness(aeron_dir: str) -> tuple[bool, str]:
     """Return True if the venue accepts orders, and a message with the reason."""
     node = node_counts(aeron_dir)
-    if not node:
+    if not node.keys() >= {"intake stopped", "time ns", "wall clock ahead ns"}:  # counters appear and vanish one by one
         return False, "no node is running"
     if node.get("leader id") == 0:
         return False, "this member knows no leader; see `seriatim cluster status`"

@@ -3,28 +3,32 @@
 import json
 import subprocess
 from pathlib import Path
+from typing import Any
 
 import pytest
 
+from seriatim.client import Client
 from seriatim.metrics._activity import Activity
-from seriatim.metrics.counters import counts, percentile_ns
+from seriatim.metrics.counters import Count, counts, percentile_ns
 from seriatim.tools.metrics import readiness
 from seriatim.tools.supervisor.services import RecorderProcess
-from seriatim.tools.testing import NodeProcess
-from tests.bus.bus_help import instrument, order, wait_for
+from tests.bus.bus_help import instrument, order, small_node, wait_for
 from tests.cluster.cluster_help import BOUND_S, followers, new_cluster
-from tests.command_line import SERIATIM
+from tests.command_line import SERIATIM, output_of
 
 
-def top(aeron_dir: str, *options: str) -> str:
-    command = [*SERIATIM, "top", "--once", "--aeron-dir", aeron_dir, *options]
+def top_json(aeron_dir: str) -> dict[str, Any]:
+    return json.loads(output_of("top", "--once", "--interval", 0.1, "--aeron-dir", aeron_dir, "--json"))
+
+
+def top(aeron_dir: str) -> str:
+    command = [*SERIATIM, "top", "--once", "--aeron-dir", aeron_dir]
     return subprocess.run(command, capture_output=True, text=True, check=True, timeout=60, env={"COLUMNS": "80"}).stdout
 
 
 def test_rates_latencies_and_positions_follow_the_venue(tmp_path: Path):
-    with NodeProcess(tmp_path) as node, node.client() as client:
-        assert node.venue is not None
-        aeron_dir = node.venue.aeron_dir
+    with small_node(tmp_path / "journal") as node, Client(node.client_config()) as client:
+        aeron_dir = node.aeron_dir
         with RecorderProcess(node.journal, tmp_path / "log", aeron_dir=aeron_dir):
             activity = Activity(aeron_dir)
             activity.sample()
@@ -38,7 +42,8 @@ def test_rates_latencies_and_positions_follow_the_venue(tmp_path: Path):
             rates = sample["per_second"]
             assert rates["orders"] / rates["commands"] == pytest.approx(50 / 52)
             assert 0 < sample["latency_us"]["all"]["p50"] <= sample["latency_us"]["all"]["p999"] < 1e7
-            printed = json.loads(top(aeron_dir, "--json"))
+            wait_for(lambda: activity.sample()["positions"]["recorder"] >= 52)
+            printed = top_json(aeron_dir)
             assert printed["node"] == "runs"
             assert printed["state"]["live_orders"] == 50
             assert printed["positions"]["recorder"] >= 52
@@ -46,7 +51,7 @@ def test_rates_latencies_and_positions_follow_the_venue(tmp_path: Path):
             text = top(aeron_dir)
             assert max(map(len, text.splitlines())) <= 80
             assert "recorder" in text
-    assert json.loads(top(aeron_dir, "--json"))["node"] == "none"
+    assert top_json(aeron_dir)["node"] == "none"
 
 
 def test_a_percentile_lies_in_the_bucket_that_holds_it():
@@ -59,14 +64,23 @@ def test_a_percentile_lies_in_the_bucket_that_holds_it():
 
 
 def test_top_and_readiness_show_a_members_role(tmp_path: Path):
-    with new_cluster(tmp_path) as cluster:
+    with new_cluster(tmp_path, election_timeout_ms=5_000, stall_timeout_ms=30_000) as cluster:
         leader, (follower, other) = cluster.leader(), followers(cluster)
         assert f"member {leader.id}: leader, term " in top(leader.aeron_dir)
         wait_for(lambda: readiness(follower.aeron_dir)[0], BOUND_S)
         member = Activity(follower.aeron_dir).sample()["member"]
         assert (member["id"], member["role"], member["leader"]) == (follower.id, "follower", leader.id)
-        assert 0 < abs(follower.counters()["wall clock ahead ns"]) < 1e9
+        wait_for(lambda: 0 < abs(follower.counters()["wall clock ahead ns"]) < 1e9)  # a late message adds its delay
         leader.kill()
         other.kill()
         wait_for(lambda: "knows no leader" in readiness(follower.aeron_dir)[1], BOUND_S)
         assert Activity(follower.aeron_dir).sample()["member"]["role"] == "no leader"
+
+
+def test_a_node_that_has_only_its_first_counters_is_sampled_and_not_ready(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+):
+    first = [Count("node", "stamped seq", 0, {})]
+    monkeypatch.setattr("seriatim.metrics.counters._read_aeron_counters", lambda _: first)
+    assert Activity(str(tmp_path)).sample()["positions"] == {"stamped": 0}
+    assert readiness(str(tmp_path)) == (False, "no node is running")

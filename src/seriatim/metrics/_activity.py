@@ -1,7 +1,7 @@
 """Current activity of a venue: rates, latencies, and the log position of each process."""
 
 import time
-from collections import defaultdict
+from collections import Counter, defaultdict
 from typing import Any
 
 from seriatim.metrics._retention import retention_by_log
@@ -45,9 +45,9 @@ class Activity:
         """
         counters, now = counts(self._aeron_dir), time.monotonic()
         if node_dir is not None:
-            further = counts(node_dir)
-            kinds = {count.who for count in further}
-            counters = [*further, *(count for count in counters if count.who not in kinds)]
+            node_counters = counts(node_dir)
+            kinds = {count.who for count in node_counters}
+            counters = [*node_counters, *(count for count in counters if count.who not in kinds)]
         if node_dir != self._node_dir:
             self._node_dir, self._previous = node_dir, {}
         elapsed_s, self._sampled_at = now - self._sampled_at, now
@@ -55,7 +55,8 @@ class Activity:
         self._previous = {_key(count): count.value for count in counters}
         # A restarted process counts from 0.
         deltas = [(count, max(0, count.value - previous.get(_key(count), count.value))) for count in counters]
-        state = {count.name: count.value for count in counters if count.who == "node" and not count.labels}
+        # A node that is starting or exiting has only some of its counters; the others read as 0.
+        state = Counter({count.name: count.value for count in counters if count.who == "node" and not count.labels})
         return {
             "node": "none" if not state else "takes no orders" if state["intake stopped"] else "runs",
             "member": _member(state),
@@ -73,7 +74,7 @@ class Activity:
 
 
 def _member(state: dict[str, int]) -> dict[str, Any] | None:
-    """The node's place in its cluster; None for a single node."""
+    """The node's id, role, term and leader in its cluster; None for a single node."""
     if not state.get("member id"):
         return None
     role = "leader" if state["is leader"] else "follower" if state["leader id"] else "no leader"
