@@ -1,26 +1,25 @@
 """The demo and the benchmarks on three nodes."""
 
 import json
-import subprocess
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
+import numpy as np
 import pytest
 
-from seriatim.tools.demo.cli import verdicts_of
+from seriatim.tools.demo.cli import verdicts_of, watch
 from seriatim.tools.demo.proof import verify_cluster
+from seriatim.tools.demo.stats import STATS
+from seriatim.tools.demo.venues import ClusterVenue
 from seriatim.tools.drill.journal_checker import read_history
 from seriatim.tools.journal.state import journal_state
 from seriatim.tools.output.labels import field_rows
-from tests.command_line import run_process
-
-
-def seriatim(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
-    return run_process(*arguments, cwd=folder, timeout=280)
+from tests.command_line import error_of, run_process
 
 
 def result_of(folder: Path, *arguments: str) -> dict[str, Any]:
-    completed = seriatim(folder, *arguments, "--json")
+    completed = run_process(*arguments, "--json", cwd=folder, timeout=280)
     assert completed.returncode == 0, completed.stderr
     result = json.loads(completed.stdout)
     assert [label for label, *_ in field_rows(result) if "_" in label] == [], "fields without a label"
@@ -66,7 +65,15 @@ def test_the_catch_up_benchmark_measures_the_leader_before_and_meanwhile(tmp_pat
 
 
 @pytest.mark.parametrize("command", [("demo",), ("bench", "path")], ids=" ".join)
-def test_a_cluster_refuses_another_durability(tmp_path: Path, command: tuple[str, ...]):
-    refused = seriatim(tmp_path, *command, "--nodes", "3", "--durability", "relaxed")
-    assert refused.returncode == 2
-    assert "--durability" in refused.stderr
+def test_a_cluster_refuses_another_durability(
+    tmp_path: Path, command: tuple[str, ...], monkeypatch: pytest.MonkeyPatch
+):
+    monkeypatch.chdir(tmp_path)
+    assert "--durability" in error_of(*command, "--nodes", "3", "--durability", "relaxed", code=2)
+
+
+def test_the_demo_kills_a_leader_that_is_elected_only_after_the_time_is_up(tmp_path: Path):
+    venue, leader = ClusterVenue(tmp_path, 3, 2), Mock()
+    venue.cluster = Mock(current_leader=Mock(side_effect=[None, leader, leader]))
+    watch(Mock(venue=venue, stats=np.zeros(1, STATS)), 0.01, quiet=True)
+    leader.kill.assert_called_once()

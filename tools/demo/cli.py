@@ -130,8 +130,8 @@ def verdicts_of(summary: dict[str, Any]) -> list[tuple[str, bool]]:
 
 
 def watch(run: DemoRun, seconds: float, quiet: bool) -> None:
-    """Show the live view until the time is up or a stop signal arrives."""
-    deadline, venue = time.monotonic() + seconds, run.venue
+    """Show the live view until a stop signal, or until the time is up and a cluster's leader has been killed."""
+    venue = run.venue
     with stop_signals() as stopped, ExitStack() as stack:
         live = None
         if not quiet and console.is_terminal:
@@ -139,8 +139,11 @@ def watch(run: DemoRun, seconds: float, quiet: bool) -> None:
         elif not quiet:
             print_line(PLAIN_HEADER)
         previous_stats, previous_time = np.array(run.stats), time.monotonic()
-        next_line = previous_time + PLAIN_REFRESH_S
-        while (left_s := deadline - time.monotonic()) > 0 and not stopped.wait(min(REFRESH_S, left_s)):
+        deadline, next_line = previous_time + seconds, previous_time + PLAIN_REFRESH_S
+        while previous_time < deadline or (isinstance(venue, ClusterVenue) and venue.killed is None):
+            left_s = max(deadline - previous_time, 0)
+            if stopped.wait(min(REFRESH_S, left_s) or REFRESH_S):
+                return
             run.check()
             news = venue.advance(seconds - left_s, seconds) if isinstance(venue, ClusterVenue) else None
             if news and not quiet:

@@ -116,6 +116,7 @@ def main(
                     trader.receive()
         deadline = time.monotonic() + config.timeout_s
         while trader.has_in_flight and time.monotonic() < deadline:
+            client.wait(1 / BATCHES_PER_S)
             trader.receive()
 
 
