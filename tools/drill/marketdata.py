@@ -39,6 +39,11 @@ CHANNELS = ("multicast", "udp", "ipc")
 SNAPSHOT_INTERVAL_S = 0.05
 TIMEOUT_S = 60.0
 CHUNK = 256
+LEAD_S = 2 * SNAPSHOT_INTERVAL_S
+"""The sender's maximum lead over the last snapshot packet, in seconds of flow. Without a limit, a stalled process would
+turn the flow into one burst, with few packets to lose and few snapshots to check.
+"""
+IDLE_S = 0.001
 UNRELIABLE = "|reliable=false|tether=false"
 """Subscription parameters: Aeron neither requests lost packets nor waits for a slow subscriber."""
 
@@ -128,6 +133,8 @@ class SnapshotSampler:
     subscription: Any
     instrument: int
     samples: list[BookSample] = field(default_factory=list)
+    packets: int = 0
+    """Number of snapshot packets received."""
     _batch: MessageBatch = field(default_factory=MessageBatch)
     _pieces: list[bytes] = field(default_factory=list)
     _number: int = 0
@@ -136,6 +143,7 @@ class SnapshotSampler:
         """Process the snapshot packets that have arrived."""
         while self.subscription.poll_batch(self._batch):
             for message in self._batch:
+                self.packets += 1
                 self._take(bytes(message))
 
     def _take(self, piece: bytes) -> None:
@@ -222,11 +230,15 @@ def marketdata_drill(
 def send(
     run: MarketDataRun, client: Client, commands: np.ndarray, rate: int, on_progress: Callable[[int], None]
 ) -> float:
-    """Send all commands at `rate` while polling the receiver. Returns the elapsed seconds."""
+    """Send all commands at up to `rate` while polling the receiver. Returns the elapsed seconds."""
     last = run.first_number + len(commands) - 1
     start_s, sent, deadline = time.monotonic(), 0, time.monotonic() + TIMEOUT_S
+    allowed_count = snapshot_packets = 0
     while client.answered < last:
-        due_count = min(len(commands), int((time.monotonic() - start_s) * rate) + 1)
+        if run.snapshots.packets > snapshot_packets:
+            snapshot_packets, acknowledged = run.snapshots.packets, client.answered - run.first_number + 1
+            allowed_count = min(len(commands), acknowledged + int(LEAD_S * rate) + 1)
+        due_count = min(allowed_count, int((time.monotonic() - start_s) * rate) + 1)
         if sent < due_count:
             sent += client.send(commands[sent : min(due_count, sent + CHUNK)])
         events = client.poll()
@@ -235,7 +247,9 @@ def send(
             deadline = time.monotonic() + TIMEOUT_S
             on_progress(client.answered - run.first_number + 1)
         elif time.monotonic() > deadline:
-            raise NoAnswer(f"command {client.answered + 1} has had no response for {TIMEOUT_S:.0f} s")
+            raise NoAnswer(f"no response or snapshot has followed command {client.answered} for {TIMEOUT_S:.0f} s")
+        elif sent == allowed_count:
+            client.wait(IDLE_S)
         run.poll()
     return time.monotonic() - start_s
 
@@ -254,6 +268,7 @@ def catch_up(run: MarketDataRun, aeron_dir: str) -> None:
             return
         if time.monotonic() > deadline:
             raise NoAnswer(f"the receiver did not catch up in {TIMEOUT_S:.0f} s: {feed_state}; published: {counters}")
+        time.sleep(IDLE_S)
 
 
 def published(aeron_dir: str) -> dict[str, int]:
