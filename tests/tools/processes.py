@@ -22,7 +22,7 @@ def is_alive(pid: int) -> bool:
     """True if the process exists and is not a zombie."""
     try:
         return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] != "Z"
-    except FileNotFoundError:
+    except (FileNotFoundError, ProcessLookupError):  # the latter if it is reaped between the open and the read
         return False
 
 

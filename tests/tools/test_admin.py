@@ -14,7 +14,7 @@ from processes import wait_for
 
 from seriatim import administer
 from seriatim.auth.keys import read_key, write_key
-from seriatim.client import Client
+from seriatim.client import Client, fetch_instruments
 from seriatim.engine import (
     BustTrade,
     EventKind,
@@ -228,6 +228,7 @@ def test_with_a_recorder_an_instrument_can_be_named_by_its_symbol(setup: VenueWi
     recorder = RecorderProcess(setup.venue.journal, tmp_path / "log", aeron_dir=setup.venue.aeron_dir)
     recorder.command += ["--key-file", str(setup.keys / "venue.key"), "--users", str(setup.keys / "users.toml")]
     with recorder:
+        wait_for(lambda: 20 in fetch_instruments(setup.venue.client_config(key_file=setup.keys / "venue.key")))
         assert admin("halt TEAK") == "instrument 20 is in phase halt\n"
         assert admin("halt TEAK --resume") == "instrument 20 is in phase continuous\n"
         assert admin("instrument phase TEAK pre-open") == "instrument 20 is in phase pre-open\n"
@@ -242,7 +243,7 @@ def test_with_a_recorder_an_instrument_can_be_named_by_its_symbol(setup: VenueWi
 
 
 def test_a_scheduled_phase_takes_effect_and_a_cleared_one_does_not(admin: Admin, oak: int, desk: Client):
-    soon = f"{datetime.now(UTC) + timedelta(seconds=2):%Y-%m-%dT%H:%M:%S.%f}"
+    soon = f"{datetime.now(UTC) + timedelta(seconds=8):%Y-%m-%dT%H:%M:%S.%f}"  # must not pass before it arrives
     assert f"instrument {oak} will enter phase halt at 20" in admin(
         f"instrument schedule {oak} --at {soon} --phase halt"
     )

@@ -70,11 +70,12 @@ def test_the_same_session_id_in_another_log_is_not_taken_over(tmp_path: Path):
             assert execute(venue) == 2
 
 
-@pytest.mark.parametrize("damage", [b"", b"{", b"[]", b'{"session": 0, "instance": 1}', b'{"session": "1"}', b"\xff"])
-def test_a_corrupt_session_file_is_rewritten(venue: SupervisedNode, damage: bytes):
+def test_a_corrupt_session_file_is_rewritten(venue: SupervisedNode):
     execute(venue)
-    session_file(venue).write_bytes(damage)
-    assert (execute(venue), execute(venue)) == (2, 2)
+    contents = b"", b"{", b"[]", b'{"session": 0, "instance": 1}', b'{"session": "1"}', b"\xff"
+    for new_session, content in enumerate(contents, 2):
+        session_file(venue).write_bytes(content)
+        assert (execute(venue), execute(venue)) == (new_session, new_session), content
 
 
 def test_without_a_writable_session_file_each_command_opens_a_session(venue: SupervisedNode):

@@ -29,6 +29,8 @@ COLUMNS = 80
 BUSY, IDLE, UNOPENED = 2, 3, 77
 """Session IDs. Session 1 is the one that the admin commands share."""
 DAY_NS = 24 * 3_600 * 10**9
+NEXT_CLOSE = datetime.now(UTC) + timedelta(hours=12)
+"""A daily close that does not come during the tests."""
 
 
 def run(*arguments: str, code: int = 0) -> str:
@@ -64,7 +66,7 @@ ADMIN_COMMANDS = (
     "instrument rules 1 --tick-size 0.01 --lot-size 1 --band 90.00 110.00 --collar 2.50 --reference-price 100 "
     "--max-quantity 12345 --max-value 250000",
     "instrument rules 2 --max-value 4000",
-    "instrument schedule 1 --at 17:30 --phase closed --daily",
+    f"instrument schedule 1 --at {NEXT_CLOSE:%H:%M} --phase closed --daily",
     "instrument schedule 1 --at 2200-01-01T09:00 --phase opening-auction",
     "halt 2",
     f"limits set session {BUSY} --max-quantity 1000 --max-value 2500000 --max-position 5000 --max-open-orders 50 "
@@ -109,9 +111,7 @@ def test_rules_are_shown_as_they_were_given(show: Show):
 
 
 def test_the_schedule_is_shown_by_time(show: Show):
-    evening = datetime.now(UTC).replace(hour=17, minute=30, second=0)
-    evening += timedelta(days=evening < datetime.now(UTC))
-    daily = f"1 OAK closed {evening:%Y-%m-%d} 17:30:00 24 h"
+    daily = f"1 OAK closed {NEXT_CLOSE:%Y-%m-%d %H:%M}:00 24 h"
     assert f"\n{daily}\n1 OAK opening-auction 2200-01-01 09:00:00 once\n" in show()
 
 

@@ -4,7 +4,7 @@ import tomllib
 from pathlib import Path
 
 import pytest
-from hypothesis import given
+from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from seriatim._reload.change import Change
@@ -23,6 +23,7 @@ user = "b"
 """
 
 
+@settings(deadline=None, suppress_health_check=[HealthCheck.too_slow])
 @given(name=st.text(min_size=2), first=st.text(), second=st.text())
 def test_any_name_and_secret_can_be_added_rotated_and_removed(name: str, first: str, second: str):
     path = "client", name

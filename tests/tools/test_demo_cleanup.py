@@ -1,5 +1,6 @@
 """The demo cleans up its processes and files however it is stopped."""
 
+import os
 import signal
 import subprocess
 import tempfile
@@ -13,6 +14,13 @@ from processes import children, driver_folders, wait_for
 
 from seriatim.tools.runtime.scratch import LOCK, scratch_folder
 from tests.command_line import SERIATIM
+
+MUTE_NODE = """
+import os, sys
+if "node" in sys.orig_argv:
+    sys.stderr = open(os.devnull, "w")
+"""
+"""A `sitecustomize` module that discards the node's log, so that the demo keeps waiting for the node's start."""
 
 
 @pytest.fixture
@@ -43,7 +51,11 @@ def wait_until_trading(process: subprocess.Popen[str]) -> None:
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGHUP, signal.SIGINT], ids=lambda number: number.name)
-def test_a_demo_that_is_ended_while_its_node_starts_leaves_nothing(temp: Path, tmp_path: Path, number: signal.Signals):
+def test_a_demo_that_is_ended_while_its_node_starts_leaves_nothing(
+    temp: Path, tmp_path: Path, number: signal.Signals, monkeypatch: pytest.MonkeyPatch
+):
+    (tmp_path / "sitecustomize.py").write_text(MUTE_NODE)
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path), prepend=os.pathsep)
     with demo(tmp_path / "here") as process:
         wait_for(lambda: list(temp.glob("*/journal")))
         nodes = children(process.pid)
@@ -70,6 +82,7 @@ def test_a_demo_with_a_page_serves_it_until_the_end_and_leaves_nothing(temp: Pat
         address = next(line for line in process.stdout if "page" in line).split()[2].rstrip(",")
         with urlopen(address, timeout=30) as response:
             assert b"<title>Seriatim</title>" in response.read()
+        wait_until_trading(process)
         process.send_signal(signal.SIGTERM)
         assert process.wait(90) == 0
     assert list(temp.iterdir()) == list((tmp_path / "here").iterdir()) == []

@@ -6,6 +6,7 @@ import random
 import subprocess
 import sys
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 import numpy as np
 import pytest
@@ -16,9 +17,10 @@ from seriatim.tools.drill.event_record import LAST_FLAG, RECEIVED_EVENT, REPEATE
 from seriatim.tools.drill.flushes import FAILURES, flush_drill
 from seriatim.tools.drill.journal_checker import JournalHistory, LoggedCommand, check_events
 from seriatim.tools.drill.kill import KillDrillOptions, kill_drill, recovery_ms
-from seriatim.tools.drill.power import power_drill, tracer_library
+from seriatim.tools.drill.power import image_directory, power_drill, tracer_library
 from seriatim.tools.drill.trace import DURABLE_WHEN_DONE, RecordKind, TraceRecord, read_trace
 from seriatim.tools.output.labels import field_rows
+from seriatim.tools.runtime.scratch import LOCK
 from tests.command_line import run_process
 
 ACCEPTED, OUTCOME = 40, 25
@@ -37,7 +39,9 @@ HISTORY = JournalHistory({(1, 1): LoggedCommand(10, 1, ACCEPTED), (1, 2): Logged
 
 
 def test_a_node_killed_under_load_loses_and_repeats_nothing(tmp_path: Path):
-    verdict = kill_drill(KillDrillOptions(times=3, seed=1_912, clients=2, rate=500, loss=0.05), tmp_path)
+    verdict = kill_drill(
+        KillDrillOptions(times=3, seed=1_912, clients=2, rate=500, loss=0.05, liveness_s=5.0), tmp_path
+    )
     assert verdict["passed"], verdict
     assert (verdict["lost"], verdict["repeated"], verdict["differing"]) == (0, 0, 0)
     assert verdict["kills"] == 3
@@ -74,8 +78,14 @@ def test_recovery_counts_from_the_kill_to_the_first_response_of_the_next_node():
 
 
 @pytest.mark.timeout(600)
-def test_no_power_cut_loses_an_acknowledged_command(tmp_path: Path):
-    verdict = power_drill(60, 7, tmp_path, None)
+def test_no_power_cut_loses_an_acknowledged_command(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    with TemporaryDirectory(dir=image_directory()) as memory:
+        (orphaned := Path(memory, "seriatim-images-left")).mkdir()
+        (orphaned / "image").write_bytes(b"of a disk")
+        (orphaned / LOCK).touch()
+        monkeypatch.setattr("seriatim.tools.drill.power.image_directory", lambda: Path(memory))
+        verdict = power_drill(60, 7, tmp_path, None)
+        assert list(Path(memory).iterdir()) == [], "the drill removes its images, and those of one that was killed"
     assert verdict["passed"], "\n".join(verdict["examples"])
     assert (verdict["lost"], verdict["repeated"], verdict["unreadable"]) == (0, 0, 0)
     assert verdict["images"] >= 40

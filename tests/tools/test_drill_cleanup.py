@@ -9,11 +9,10 @@ from pathlib import Path
 import pytest
 from processes import children, driver_folders, is_alive, wait_for
 
-from seriatim.tools.drill.power import image_directory, power_drill
+from seriatim.tools.drill.power import image_directory
 from seriatim.tools.runtime.scratch import LOCK, scratch_folder
-from tests.command_line import SERIATIM
+from tests.command_line import SERIATIM, output_of
 
-EXIT_TIMEOUT_S = 10.0
 NODE_OWNER_SCRIPT = """
 import sys
 from pathlib import Path
@@ -34,7 +33,7 @@ def test_a_killed_drill_leaves_nothing(tmp_path: Path):
             assert driver_folders(drill.pid)
         finally:
             drill.kill()
-    wait_for(lambda: not any(map(is_alive, pids)), EXIT_TIMEOUT_S)
+    wait_for(lambda: not any(map(is_alive, pids)))
     assert driver_folders(drill.pid) == []
     assert list(tmp_path.iterdir()) == []
 
@@ -49,35 +48,20 @@ def test_a_killed_test_leaves_no_node_and_no_driver(tmp_path: Path):
         finally:
             owner.kill()
     assert len(pids) == 2
-    wait_for(lambda: not any(map(is_alive, pids)), EXIT_TIMEOUT_S)
+    wait_for(lambda: not any(map(is_alive, pids)))
     assert driver_folders(owner.pid) == []
 
 
-def test_any_drill_removes_the_images_of_a_power_drill_that_was_killed(tmp_path: Path):
+def test_any_drill_removes_the_images_of_a_power_drill_that_was_killed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     orphaned = image_directory() / f"seriatim-images-left-{os.getpid()}"
-    command = [*SERIATIM, "drill", "marketdata", "--channel", "ipc", "--operations", "1"]
+    monkeypatch.chdir(tmp_path)
     try:
         with scratch_folder("seriatim-images-", image_directory()) as in_use:
             orphaned.mkdir()
             (orphaned / "image").write_bytes(b"of a disk")
             (orphaned / LOCK).touch()
-            completed = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=60, check=False)
-            assert completed.returncode == 0, completed.stderr
+            output_of("drill", "marketdata", "--channel", "ipc", "--operations", 1)
             assert in_use.exists(), "a running drill's images must stay"
         assert not orphaned.exists()
     finally:
         shutil.rmtree(orphaned, ignore_errors=True)
-
-
-def test_a_power_drill_removes_the_images_of_one_that_was_killed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
-    memory = tmp_path / "memory"
-    orphaned, drill = memory / "seriatim-images-left", tmp_path / "drill"
-    orphaned.mkdir(parents=True)
-    (orphaned / "image").write_bytes(b"of a disk")
-    (orphaned / LOCK).touch()
-    drill.mkdir()
-    monkeypatch.setattr("seriatim.tools.drill.power.image_directory", lambda: memory)
-    monkeypatch.setattr("seriatim.tools.drill.power.BATCHES", 40)  # the amount of trading does not matter here
-    verdict = power_drill(5, 7, drill, None)
-    assert verdict["passed"], verdict
-    assert list(memory.iterdir()) == []

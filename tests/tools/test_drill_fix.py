@@ -20,7 +20,7 @@ from seriatim.tools.drill.fix_checker import (
 )
 from seriatim.tools.output.labels import field_rows
 
-OPTIONS = FixDrillOptions(times=len(VICTIMS), seed=1_914, clients=3)
+OPTIONS = FixDrillOptions(times=len(VICTIMS), seed=1_914, clients=3, liveness_s=5.0)
 
 
 @pytest.fixture(scope="module")

@@ -28,6 +28,11 @@ def dumped(folder: Path, *arguments: object) -> list[dict[str, Any]]:
     return [json.loads(line) for line in run("dump", folder, "--json", *arguments).splitlines()]
 
 
+def seqs_without_ticks(folder: Path) -> list[int]:
+    """A node that is idle for a second writes a tick, which shifts all later seqs."""
+    return [message["seq"] for message in dumped(folder) if message["body"]["message"] != "Tick"]
+
+
 def test_state_gives_the_hashes_that_the_node_gave_when_it_stopped(written: Written):
     state = json.loads(run("state", written.folder, "--json"))
     assert {key: state[key] for key in STATE_KEYS} == {key: written.state[key] for key in STATE_KEYS}
@@ -76,7 +81,7 @@ def test_dump_names_every_message_and_its_fields(written: Written):
     messages = dumped(written.folder)
     assert [message["seq"] for message in messages] == list(range(1, written.state["seq"] + 1))
     names = [message["body"]["message"] for message in messages]
-    assert names[:3] == ["OpenEpoch", "OpenSession", "DefineInstrument"]
+    assert [name for name in names if name != "Tick"][:3] == ["OpenEpoch", "OpenSession", "DefineInstrument"]
     assert names.count("NewOrder") == 101
     buy = next(message["body"] for message in messages if message["body"]["fields"].get("side") == "BUY")
     assert (buy["session"], buy["number"]) == (1, 102)
@@ -102,9 +107,9 @@ def test_dump_reports_where_it_stopped_and_how_to_continue(written: Written):
     def stderr(*arguments: object) -> str:
         return CliRunner().invoke(command, ["dump", str(written.folder), *map(str, arguments)]).stderr
 
-    last_seq = written.state["seq"]
-    hint = "continue with --from-seq 51, or raise --count"
-    assert stderr() == f"stopped after 50 messages, at seq 50 of {last_seq}: {hint}\n"
+    last_seq, stop_seq = written.state["seq"], seqs_without_ticks(written.folder)[49]
+    hint = f"continue with --from-seq {stop_seq + 1}, or raise --count"
+    assert stderr() == f"stopped after 50 messages, at seq {stop_seq} of {last_seq}: {hint}\n"
     assert stderr("--from-seq", last_seq - 49) == ""  # the last 50
     assert stderr("--count", 3) == stderr("--json") == ""
 
@@ -134,17 +139,19 @@ def test_dump_names_the_roles_of_the_operator_and_of_a_user(written: Written, tm
 
 
 def test_dump_as_text_has_one_message_per_line(written: Written):
-    header, line = run("dump", written.folder, "--from-seq", 3, "--count", 1).splitlines()
+    seq = seqs_without_ticks(written.folder)[2]
+    header, line = run("dump", written.folder, "--from-seq", seq, "--count", 1).splitlines()
     assert header.split() == ["seq", "time,", "UTC", "message", "[block", "and", "frame]"]
     message, _, frame = line.partition("  [")
-    assert re.fullmatch(r" +3  [-0-9]{10} [:.0-9]{18}  DefineInstrument instrument=1 symbol=OAK .*", message)
+    assert re.fullmatch(rf" +{seq}  [-0-9]{{10}} [:.0-9]{{18}}  DefineInstrument instrument=1 symbol=OAK .*", message)
     assert "tick_size={mantissa=1 exponent=0}" in message
     assert "crc=" not in message
     assert re.fullmatch(r"block=\d+ epoch=1 number=1 .*session=1 .*crc=\d+ body_length=\d+\]", frame)
 
 
 def test_dump_raw_gives_the_bytes(written: Written):
-    raw = bytes.fromhex(dumped(written.folder, "--raw", "--from-seq", 3, "--count", 1)[0]["body"])
+    seq = seqs_without_ticks(written.folder)[2]
+    raw = bytes.fromhex(dumped(written.folder, "--raw", "--from-seq", seq, "--count", 1)[0]["body"])
     assert DefineInstrument.wrap(raw, Command.wrap(raw).encoded_length).symbol == "OAK"
 
 
@@ -194,7 +201,7 @@ def test_dump_reports_undecodable_frames_and_continues(tmp_path: Path):
 
 @pytest.mark.parametrize("name", ["state", "info", "dump"])
 def test_a_directory_without_a_journal_gives_one_error_line_and_exit_code_1(name: str, tmp_path: Path):
-    completed = run_process("journal", name, tmp_path)
+    completed = run_main("journal", name, tmp_path)
     assert completed.returncode == 1
     assert completed.stdout == ""
     assert completed.stderr.startswith("seriatim: there is no journal in")

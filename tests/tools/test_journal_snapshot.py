@@ -143,11 +143,11 @@ def test_a_snapshot_of_a_tail_that_the_journal_has_lost_is_refused(full_journal:
     with SupervisedNode(longer, options=SMALL_SEGMENTS) as venue, Client(venue.client_config()) as client:
         client.call(instrument())
         venue.stop()
-    write_snapshot(longer, tmp_path / "snapshot")
+    lost_messages = write_snapshot(longer, tmp_path / "snapshot")["seq"] - journal_state(full_journal)["seq"]
     with pytest.raises(SnapshotRefused, match=r"the copy in .* ends before it"):
         journal_state(full_journal, snapshot=tmp_path / "snapshot")
     with SupervisedNode(full_journal, options=SMALL_SEGMENTS) as venue, Client(venue.client_config()) as client:
-        for _ in range(5):
+        for _ in range(lost_messages):
             client.call(instrument())
         venue.stop()
     with pytest.raises(SnapshotRefused, match="has a different block there"):

@@ -5,12 +5,13 @@ from pathlib import Path
 
 from prometheus_client.parser import text_string_to_metric_families
 
+from seriatim.client import Client
 from seriatim.tools.metrics import CounterCollector, readiness
+from seriatim.tools.supervisor.driver import supervised_driver
 from seriatim.tools.supervisor.helpers import free_port, freeze
 from seriatim.tools.supervisor.process import SupervisedProcess
 from seriatim.tools.supervisor.services import RecorderProcess
-from seriatim.tools.testing import NodeProcess
-from tests.bus.bus_help import instrument, order, wait_for
+from tests.bus.bus_help import instrument, order, small_node, wait_for
 
 
 def test_metrics_follow_the_venue_and_show_when_the_node_is_down(tmp_path: Path):
@@ -21,9 +22,11 @@ def test_metrics_follow_the_venue_and_show_when_the_node_is_down(tmp_path: Path)
             families = text_string_to_metric_families(response.read().decode())
             return {sample.name: sample.value for family in families for sample in family.samples}
 
-    with NodeProcess(tmp_path) as node, node.client() as client:
-        assert node.venue is not None
-        aeron_dir = node.venue.aeron_dir
+    with (
+        supervised_driver() as aeron_dir,
+        small_node(tmp_path / "journal", aeron_dir) as node,
+        Client(node.client_config()) as client,
+    ):
         metrics = SupervisedProcess(
             ("metrics", "--listen", f"127.0.0.1:{port}", "--aeron-dir", aeron_dir), "metrics started"
         )

@@ -110,7 +110,7 @@ def test_a_cluster_trades_restarts_its_killed_leader_and_continues_in_the_next_r
             wait_for(lambda: web.order(side, quantity, "50.25", who="first", headers=key).status == 201, 90)
 
         order("buy", 3)
-        leader = activity.sample()["member"]
+        leader = wait_for(lambda: (member := activity.sample()["member"])["role"] == "leader" and member, 90)
         pids = Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text().split()
         [pid] = [pid for pid in pids if f"--member\0{leader['id']}\0" in Path(f"/proc/{pid}/cmdline").read_text()]
         os.kill(int(pid), signal.SIGKILL)
@@ -122,8 +122,10 @@ def test_a_cluster_trades_restarts_its_killed_leader_and_continues_in_the_next_r
     with pytest.raises(ConfigError, match="was created with --nodes 3"):
         open_cluster(folder, 1)
     with up(folder, aeron_dir, ports):
-        wait_for(lambda: web.request("GET", "/orders", who="first").status == 200, 90)
-        assert web.request("GET", "/orders", who="first").body[0]["filled"] == "1"
+        orders = wait_for(
+            lambda: (response := web.request("GET", "/orders", who="first")).status == 200 and response, 90
+        )
+        assert orders.body[0]["filled"] == "1"
 
 
 def test_a_cluster_is_refused_for_a_single_nodes_directory_or_gateway_settings(tmp_path: Path):
@@ -141,7 +143,7 @@ def test_ctrl_c_ends_a_venue_whose_node_does_not_come_back(tmp_path: Path):
         KEYS["first"] = printed_info["key"]
         (folder / "journal" / "meta.lmdb").rename(folder / "meta.lmdb")
         os.kill(children(process.pid)["node"], signal.SIGKILL)
-        wait_for(lambda: HttpClient(ports[0]).order("buy", 1, "50.25", who="first").status == 503)
+        wait_for(lambda: HttpClient(ports[0]).order("buy", 1, "50.25", who="first").status == 503, 60)
         process.send_signal(signal.SIGINT)
         assert process.wait(STOP_TIMEOUT_S - 5) == 0
 

@@ -4,7 +4,6 @@ import json
 import os
 import re
 import signal
-import subprocess
 from datetime import date, time
 from decimal import Decimal
 from pathlib import Path
@@ -25,9 +24,10 @@ from seriatim.tools.venue.file import VenueFile, read_venue_file
 from seriatim.tools.venue.listing import InstrumentEntry, Listing, plan_steps
 from seriatim.tools.venue.settings_files import SettingsFiles, create_keys, settings_files
 from tests.bus.bus_help import wait_for
+from tests.command_line import output_of
 from tests.gateways.http_venue import KEYS, HttpClient
 from tests.root.page_reader import blocks, pages
-from tests.tools.test_up import SERIATIM, free_ports, up
+from tests.tools.test_up import free_ports, up
 
 EXAMPLE = next(blocks(pages()["operations/venue-file"].read_text())).text
 HOLIDAYS = "holidays = [2030-12-25, 2030-12-26]"
@@ -146,11 +146,11 @@ def test_a_running_venue_applies_routine_changes_and_refuses_a_bad_file_as_a_who
 
     def order_status(client: FixClient, symbol: str, cl_ord_id: str) -> str:
         client.send("D", {11: cl_ord_id, 55: symbol, 54: 2, 38: 1, 40: 2, 44: "50.5", 60: "20261224-10:00:00"})
-        return client.receive()[39]
+        return client.receive(BOUND_S)[39]
 
     with (
         up(folder, Path(aeron_dir), ports) as (process, printed),
-        FixClient("127.0.0.1", ports[1], sender="DESK", target="SERIATIM", timeout_s=BOUND_S) as desk,
+        FixClient("127.0.0.1", ports[1], sender="DESK", target="SERIATIM", timeout_s=BOUND_S, heartbeat_s=600) as desk,
         Client(config("bob")) as bob,
     ):
         KEYS["first"], web = printed["key"], HttpClient(ports[0])
@@ -180,7 +180,7 @@ def test_a_running_venue_applies_routine_changes_and_refuses_a_bad_file_as_a_who
             Client(config("bob")).connect()
         with FixClient("127.0.0.1", ports[1], sender="NEW", target="SERIATIM", timeout_s=BOUND_S) as added:
             assert order_status(added, "BTC/USD", "1") == order_status(desk, "BTC/USD", "1") == "0"
-    shown = json.loads(subprocess.check_output([*SERIATIM, "admin", "show", folder / "journal", "--json"]))
+    shown = json.loads(output_of("admin", "show", folder / "journal", "--json"))
     [calendar] = shown["calendars"]
     assert (calendar["instruments"], calendar["hours"]["mon"]["08:00:00"]) == ([3], "CLOSED")
     assert shown["instruments"][-1]["phase"] == "CLOSED"

@@ -40,7 +40,6 @@ UNDER_LOAD_S_MAX = 0.5
 RESENDS = 0.5
 """Fraction of kills that follow right after a client requests a full resend."""
 RESEND_S_MAX = 0.1
-LIVENESS_S = 2.0
 RESPONSE_TIMEOUT_S, FINISH_TIMEOUT_S, RESEND_TIMEOUT_S, LOG_TIMEOUT_S = 60.0, 60.0, 120.0, 60.0
 POLL_S = 0.01
 READ_BATCH_BYTES = 1 << 20
@@ -57,6 +56,8 @@ class FixDrillOptions:
     """No process is killed after this many seconds."""
     rate: int = 100
     """Requests per second per client."""
+    liveness_s: float = 2.0
+    """Time until the driver detects a dead process."""
 
 
 @dataclass(slots=True)
@@ -91,7 +92,7 @@ def trade(
     """Trade through the kills. Returns each client's session record, and the kill and logon counts."""
     journal, log = folder / "journal", folder / "log"
     with ExitStack() as stack:
-        aeron_dir = stack.enter_context(supervised_driver(liveness_s=LIVENESS_S))
+        aeron_dir = stack.enter_context(supervised_driver(liveness_s=options.liveness_s))
         node = stack.enter_context(SupervisedNode(journal, aeron_dir=aeron_dir, options=("--segment-mib", "16")))
         node.administer(definition(1, SYMBOL, tick_exponent=-2))
         recorder = stack.enter_context(RecorderProcess(journal, log, aeron_dir=aeron_dir))
