@@ -14,6 +14,7 @@ from seriatim.tools.drill.damage.checker import Result, check_files, check_seed,
 from seriatim.tools.drill.damage.faults import Files
 from seriatim.tools.drill.damage.originals import LAYOUTS
 from seriatim.tools.drill.damage.torn_end import recent_records
+from seriatim.tools.output.labels import LABELS
 from tests.command_line import run_main
 
 SINGLE_NODES = [name for name, layout in LAYOUTS.items() if not layout.is_member]
@@ -25,6 +26,10 @@ def test_no_damage_is_missed_and_no_intact_block_is_left_out():
     verdict = json.loads(completed.stdout)
     assert (verdict["problems"], verdict["passed"], completed.returncode) == ([], True, 0)
     assert min(verdict["found_by_verify"], verdict["lost_blocks"], verdict["salvaged_blocks"]) > 10
+
+
+def test_every_field_of_the_result_has_a_label():
+    assert set(damage_drill(range(0))) <= set(LABELS)
 
 
 def name_seed_or_die(seed: int) -> Result:

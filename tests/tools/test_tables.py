@@ -18,6 +18,7 @@ from seriatim.tools.demo.stats import percentiles_us
 from seriatim.tools.demo.table import render
 from seriatim.tools.demo.venues import NodeVenue
 from seriatim.tools.main import cli
+from seriatim.tools.output import emit
 from seriatim.tools.output.labels import LABELS, field_rows, human, size
 from tests.command_line import run_process
 
@@ -179,3 +180,8 @@ def test_a_nested_field_has_a_label_and_a_unit():
         ("order to last event, p99.9", "5.5", "µs"),
         ("journal size (without preallocation)", "1.5 MiB", ""),
     ]
+
+
+def test_brackets_in_a_value_are_not_parsed_as_markup(capsys: pytest.CaptureFixture[str]):
+    emit({"file": "day[old].png"}, as_json=False)
+    assert "day[old].png" in capsys.readouterr().out

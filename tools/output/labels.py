@@ -102,6 +102,7 @@ LABELS = {
     "damaged_journals": Label("journals damaged"),
     "injected_faults": Label("faults injected"),
     "found_by_verify": Label("journals that verify rejects"),
+    "like_torn_writes": Label("journals whose damage looks like a torn write"),
     "harmless": Label("journals with only unused bytes changed"),
     "salvaged_blocks": Label("blocks salvaged"),
     "lost_blocks": Label("blocks lost"),

@@ -6,6 +6,7 @@ from typing import Any
 from rich import box
 from rich.console import Console
 from rich.table import Table
+from rich.text import Text
 
 from seriatim.tools.output.labels import LABELS, field_rows
 
@@ -33,7 +34,7 @@ def print_results(results: Sequence[Mapping[str, Any]], title: str = "") -> None
         side_by_side = [list(field_rows(result)) for result in results[start : start + COLUMNS_MAX]]
         table = plain_table("field", *[""] * len(side_by_side), "unit", show_header=False)
         for cells in zip(*side_by_side, strict=True):
-            table.add_row(cells[0][0], *(value for _, value, _ in cells), cells[0][2])
+            table.add_row(cells[0][0], *(Text(value) for _, value, _ in cells), cells[0][2])
         print_line(title)
         console.print(table)
 
