@@ -125,7 +125,7 @@ def journal_books(journal: Path, key_file: Path | None, at: Moment | None) -> tu
         try:
             replica = source.replica_at(seq, LedgerReplica)
             day_volumes = replica.ledger and replica.ledger.day_volumes()
-        except PositionGone:  # perhaps only for lack of a snapshot with a ledger
+        except PositionGone:  # a snapshot without a ledger may still cover this seq
             replica, day_volumes = source.replica_at(seq), None
     moment = PastMoment(seq, replica.state.time_ns, day_volumes)
     with MarketReplica.continuing(replica, FEED) as market:

@@ -34,8 +34,8 @@ from seriatim.tools.runtime.systemd import notify_ready
 @option(
     "--cluster",
     type=FILE,
-    help="Cluster file, if JOURNAL is a member's: also use the channels that it names for this member, and give "
-    "messages the numbers that the other members' publishers give them.",
+    help="Cluster file, if JOURNAL is a member's: also use the channels that it names for this member, and number "
+    "messages as the other members' publishers do.",
 )
 @driver_option("Media driver directory; the driver may start later or restart")
 @channels_option("--channel", "channels", description="Aeron channel to publish on")

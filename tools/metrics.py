@@ -92,9 +92,8 @@ def histogram(name: str, help_line: str, counters: Iterable[Count]) -> Metric:
     """Convert latency buckets to a Prometheus histogram, whose buckets are cumulative."""
     by_labels: dict[tuple[tuple[str, str], ...], dict[str, int]] = defaultdict(dict)
     for counter in counters:
-        by_labels[tuple((label, value) for label, value in counter.labels.items() if label != "le")][
-            counter.labels["le"]
-        ] = counter.value
+        series = tuple((label, value) for label, value in counter.labels.items() if label != "le")
+        by_labels[series][counter.labels["le"]] = counter.value
     metric = HistogramMetricFamily(name, help_line, labels=[label for label, _ in next(iter(by_labels))])
     for labels, buckets in by_labels.items():
         sum_ns, total, cumulative = buckets.pop("sum", 0), 0, []

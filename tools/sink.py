@@ -132,7 +132,7 @@ def redis(address: str, keep: int | None, **common: Any) -> None:
     "interval_s",
     type=Integer(1),
     metavar="SECONDS",
-    help="Longest pause between batches. Each batch adds files. [default: 600]",
+    help="Maximum time between batches. Each batch adds files. [default: 600]",
 )
 @option(
     "--merge-after",

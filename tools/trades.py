@@ -96,7 +96,7 @@ def command(
 
 
 class TradePrinter:
-    """Prints the trades of some instruments, of the past only the `last` ones unless that is None."""
+    """Prints the trades of the selected instruments. `last` limits the number of past trades; None prints all."""
 
     def __init__(self, instruments: tuple[int, ...], last: int | None, as_json: bool) -> None:
         self._instruments, self._last = instruments, last
@@ -105,7 +105,7 @@ class TradePrinter:
         self._earlier = np.zeros(0, UPDATE)
 
     def on_past_updates(self, books: Books, updates: np.ndarray) -> None:
-        """Print their trades, or keep the last ones for `end_past`."""
+        """Print the trades in past updates, or keep the last ones for `end_past`."""
         trades = trades_of(books, updates, self._instruments)
         if self._last is not None:
             earlier = np.concatenate((self._earlier, trades))
@@ -119,7 +119,7 @@ class TradePrinter:
         self.print(books, self._earlier)
 
     def print(self, books: Books, trades: np.ndarray) -> None:
-        """Print trades, the first time below the header."""
+        """Print trades. The first call also prints the header."""
         lines, self._header = [*self._header, *(self._format(books, trade) for trade in trades)], []
         if lines:
             print("\n".join(lines), flush=True)

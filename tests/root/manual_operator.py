@@ -64,7 +64,7 @@ class Operator(Reader):
     def at_noon(self) -> Iterator[None]:
         """Run the block in the middle of a day on which all clients trade, then check the clients and the stores."""
         try:
-            with self.drill.day("procedure", is_complete=True):
+            with self.drill.day("procedure", all_present=True):
                 yield
             assert self.drill.checker.examples == []
         except BaseException:

@@ -31,7 +31,9 @@ def test_under_packet_loss_every_book_matches_the_engine(channel: str, tmp_path:
 
 
 def test_snapshots_alone_rebuild_the_book_after_each_loss(tmp_path: Path):
-    options = MarketDataDrillOptions("ipc", loss=0.02, seed=7, rate=5_000, asks=False, port=free_ports(1, width=2)[0])
+    options = MarketDataDrillOptions(
+        "ipc", loss=0.02, seed=7, rate=5_000, requests_retransmissions=False, port=free_ports(1, width=2)[0]
+    )
     verdict = marketdata_drill(options, engine_flow.generate(OPERATIONS, lambda _: None), engine_flow.TERMS, tmp_path)
     assert verdict["passed"], verdict
     assert verdict["requests"] == 0

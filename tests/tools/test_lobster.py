@@ -12,7 +12,7 @@ from seriatim.dataset.importing import numeric_text
 from seriatim.engine import COMMAND, CommandKind, Engine
 from seriatim.errors import ConfigError, NodeFailed
 from seriatim.schemas import DefineInstrument
-from seriatim.tools.flow import lobster, through_the_bus
+from seriatim.tools.flow import lobster, run_flow
 from tests.command_line import output_of, run_process
 
 VALID_LINE = "34200.004241176,1,16113575,18,5853300,1\n"
@@ -191,8 +191,8 @@ def test_executions_of_omitted_orders_are_not_blamed_on_the_engine(tmp_path: Pat
     path.write_text(DAY + "34203,4,16113999,18,5853400,-1\n")
     flow = lobster.read(path)
     assert flow.executions_left_out() == 1
-    assert "level 1" in lobster.note(2, 1)
-    assert lobster.note(4_067, 12) == ""  # a file of 50 levels: orders older than the day
+    assert "level 1" in lobster.caveat(2, 1)
+    assert lobster.caveat(4_067, 12) == ""  # a file of 50 levels: orders older than the day
 
 
 def test_the_command_reports_the_error_in_one_line(tmp_path: Path):
@@ -222,4 +222,4 @@ def test_a_definition_that_the_venue_refuses_ends_the_flow_with_its_reason():
     )
     settings = {"durability": "relaxed", "channel": "ipc", "udp_port": 0, "journal": None, "segment_mib": 2}
     with pytest.raises(NodeFailed, match="define instrument was rejected: "):
-        through_the_bus(np.zeros(0, COMMAND), terms, 0, lambda *_: {}, **settings)
+        run_flow(np.zeros(0, COMMAND), terms, 0, lambda *_: {}, **settings)

@@ -13,7 +13,7 @@ def command() -> None:
 
     Each subcommand logs on, sends one command and prints the result. It needs the operator's key or the key of a user
     with the role `administer`, unless the node runs without keys. A rejected command prints the reason and exits with
-    code 1. `show` is the exception: it reads the settings from the journal.
+    code 1. `show` does not log on: it reads the settings from the journal.
 
     The commands that add, rotate or remove credentials do not log on either: they edit the settings files of the
     running processes, and `reload` them.

@@ -83,11 +83,11 @@ def assign_command(name: str, **selection: Any) -> Action:
     return lambda config, as_json: send(config, assignments(config, name, **selection), as_json)
 
 
-@command.command("unassign", short_help="Take instruments off their calendar.")
+@command.command("unassign", short_help="Detach instruments from their calendar.")
 @INSTRUMENTS
 @sends_command
 def unassign_command(**selection: Any) -> Action:
-    """Make INSTRUMENTS follow no calendar. They stay in their current phase.
+    """Detach INSTRUMENTS from their calendar. They stay in their current phase.
 
     \b
     Examples:
@@ -111,7 +111,7 @@ def remove_command(name: str) -> Action:
 
 
 def assignments(config: ClientConfig, name: str, *, instruments: Sequence[int], all_instruments: bool) -> list[Change]:
-    """The changes that assign a calendar, or none. All symbols are resolved first."""
+    """The changes that assign the calendar `name`; an empty name unassigns. All symbols are resolved first."""
     if all_instruments == bool(instruments):
         raise click.UsageError("give either INSTRUMENTS or --all.")
     if all_instruments or any(isinstance(each, BySymbol) for each in instruments):

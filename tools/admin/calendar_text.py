@@ -17,7 +17,7 @@ DAY_NAMES = {number: name for name, number in WEEKDAYS.items()}
 
 
 def calendar_rows(settings: Settings) -> Iterator[tuple[str, ...]]:
-    """A row for each calendar, with its first instruments."""
+    """A row for each calendar, with an abbreviated list of its instruments."""
     for calendar in settings.calendars:
         symbols = [each.terms.symbol for each in settings.instruments if each.calendar == calendar.name]
         yield calendar.name, calendar.zone, abbreviate(symbols)

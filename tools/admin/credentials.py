@@ -42,7 +42,7 @@ def _subcommand(group: click.Group, example: str, *parameters: Any) -> Callable[
 
 
 def _secret(file: Path) -> str:
-    """Read or create a secret. Because it is in a file, a command that has missed a member can be repeated."""
+    """Read or create a secret. Because it is in a file, a command that did not reach a member can be repeated."""
     if not file.exists():
         write_key(file)
     secret = read_key(file).decode("latin-1")
@@ -81,7 +81,7 @@ def add_user(
 
 @_subcommand(user, "rotate desk desk-2.key --keep-old", name_argument, file_argument, keep_old_option)
 def rotate_user_key(*, name: str, file: Path, keep_old: bool, **options: Any) -> None:
-    """Replace a user's key, and end the logons of the old one."""
+    """Replace a user's key, and end logons that use the old one."""
     deliver(Change("rotate", "users", name, _secret(file), keeps_old=keep_old), RELOAD_GATEWAYS, **options)
 
 
@@ -99,7 +99,7 @@ def remove_user(*, name: str, **options: Any) -> None:
 
 @_subcommand(operator_key, "rotate venue-2.key --keep-old", file_argument, keep_old_option)
 def rotate_operator_key(*, file: Path, keep_old: bool, **options: Any) -> None:
-    """Replace the key, and end the logons of the old one."""
+    """Replace the key, and end logons that use the old one."""
     deliver(Change("rotate", "key", secret=_secret(file), keeps_old=keep_old), RELOAD_GATEWAYS, **options)
 
 

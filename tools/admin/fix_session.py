@@ -18,7 +18,7 @@ session_argument = click.argument("session")
 json_option = option("--json", "as_json", is_flag=True, help="Print one JSON line per session.")
 
 
-class _Listed(NamedTuple):
+class _ListedSession(NamedTuple):
     fields: dict[str, Any]
     gateway: LocalProcess
     """The local gateway to which the session is connected, or else any that serves it."""
@@ -35,19 +35,19 @@ def _gateways(aeron_dir: str) -> list[LocalProcess]:
     return gateways
 
 
-def _sessions(aeron_dir: str) -> list[_Listed]:
-    sessions: dict[int, _Listed] = {}
+def _sessions(aeron_dir: str) -> list[_ListedSession]:
+    sessions: dict[int, _ListedSession] = {}
     for gateway in _gateways(aeron_dir):
         after = 0
         while page := gateway.request("sessions", after=after):
             after = page[-1]["session"]
             for fields in page:
                 if fields["address"] or fields["session"] not in sessions:
-                    sessions[fields["session"]] = _Listed(fields, gateway)
+                    sessions[fields["session"]] = _ListedSession(fields, gateway)
     return [sessions[session] for session in sorted(sessions)]
 
 
-def _matching(name: str, aeron_dir: str) -> list[_Listed]:
+def _matching(name: str, aeron_dir: str) -> list[_ListedSession]:
     """The sessions with this name or CompID, or else the one with this id. Raises ConfigError if there is none."""
     sessions = _sessions(aeron_dir)
     for key in ("name", "comp_id", "session"):

@@ -55,12 +55,12 @@ def resolve_instrument(instrument: int, listed: Iterable[tuple[int, str]]) -> in
 def resolve_terms(instrument: int, table: InstrumentTable) -> Instrument:
     """The definition with this ID, or the listed one with this symbol. Raises ConfigError or InstrumentLookupError."""
     if isinstance(instrument, BySymbol) and instrument.symbol not in table and table.history(instrument.symbol):
-        return table[instrument.symbol]  # its error says what became of the instrument
+        return table[instrument.symbol]  # raises an error that reports the renaming or delisting
     return table[resolve_instrument(instrument, ((terms.id, terms.symbol) for terms in table))]
 
 
 def resolve_history(names: Iterable[int], table: InstrumentTable) -> frozenset[int]:
-    """The named IDs. A symbol stands for all IDs of the instrument that has it, or else had it last."""
+    """The named IDs. A symbol stands for all IDs of the instrument that currently or last had it."""
     ids: set[int] = set()
     for name in names:
         if not isinstance(name, BySymbol):

@@ -170,11 +170,11 @@ def _check_unambiguous(instrument: int, table: InstrumentTable) -> None:
     """Refuse an ID whose digits are or were another instrument's symbol, because retiring it cannot be undone."""
     if isinstance(instrument, BySymbol) or instrument not in table:
         return
-    meant = table.current(instrument)
+    by_id = table.current(instrument)
     for other in (*table, *(table[each] for each in table.retired)):
-        if other.symbol.isdecimal() and int(other.symbol) == instrument and table.current(other.id) != meant:
+        if other.symbol.isdecimal() and int(other.symbol) == instrument and table.current(other.id) != by_id:
             raise click.UsageError(
-                f"{other.symbol} is an ID and a symbol; write symbol:{meant.symbol} or symbol:{other.symbol}."
+                f"{other.symbol} is an ID and a symbol; write symbol:{by_id.symbol} or symbol:{other.symbol}."
             )
 
 

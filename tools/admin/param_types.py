@@ -166,7 +166,7 @@ def next_time_ns(text: str, zone: tzinfo, now: datetime) -> int:
     """
     try:
         day, _, clock = text.strip().replace("T", " ").rpartition(" ")
-        time_of_day = _time_of_day(clock, is_alone=not day)
+        time_of_day = _time_of_day(clock, has_date=bool(day))
         zone = time_of_day.tzinfo or zone  # an explicit offset wins: its date may differ from that in `zone`
         when = datetime.combine(date.fromisoformat(day) if day else now.astimezone(zone).date(), time_of_day, zone)
         when = when if day or when > now else when + timedelta(days=1)
@@ -181,7 +181,7 @@ def next_time_ns(text: str, zone: tzinfo, now: datetime) -> int:
     return time_ns
 
 
-def _time_of_day(text: str, *, is_alone: bool) -> time:
+def _time_of_day(text: str, *, has_date: bool) -> time:
     """Parse a time of day. Raises ValueError also for input that `time.fromisoformat` would misread.
 
     Examples: 09.30 (read as 0.3 s after nine), a date, and 09:00-17:30 (the end read as a UTC offset).
@@ -193,7 +193,7 @@ def _time_of_day(text: str, *, is_alone: bool) -> time:
     time_of_day = time.fromisoformat(clock + offset)
     utc_offset = time_of_day.utcoffset() or timedelta(0)
     is_range = (
-        is_alone
+        not has_date
         and utc_offset < timedelta(0)
         and -utc_offset >= timedelta(hours=time_of_day.hour, minutes=time_of_day.minute)
     )

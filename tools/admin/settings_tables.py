@@ -101,11 +101,11 @@ def settings_tables(
 def instrument_rows(instruments: Iterable[InstrumentSettings], retired: Mapping[int, int | None]) -> Rows:
     for instrument in instruments:
         terms, last = instrument.terms, price(instrument.last_price, instrument.terms)
-        fate = f"amended to {successor}" if (successor := retired.get(terms.id)) else "delisted"
+        retirement = f"amended to {successor}" if (successor := retired.get(terms.id)) else "delisted"
         yield (
             str(terms.id),
             terms.symbol,
-            fate if terms.id in retired else phase_name(instrument.phase),
+            retirement if terms.id in retired else phase_name(instrument.phase),
             f"{terms.tick_size:f}",
             f"{terms.lot_size:f}",
             last,

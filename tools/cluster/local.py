@@ -38,7 +38,7 @@ def open_cluster(directory: Path, nodes: int | None, retention: RetentionPolicy 
 
 
 def check_gateway_venue(cluster: SupervisedCluster, settings_file: Path, venue: ClientConfig) -> None:
-    """Raise ConfigError unless `venue`, as read from a gateway's settings file, leads to the cluster."""
+    """Raise ConfigError unless `venue`, as read from a gateway's settings file, connects to the cluster."""
     if venue.members != client_config(cluster.config).members:
         raise ConfigError(f"{settings_file} does not name the venue's cluster; it needs these lines:\n{VENUE_TABLE}")
 

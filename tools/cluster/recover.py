@@ -17,7 +17,7 @@ from seriatim.tools.output.labels import utc
 from seriatim.tools.output.logs import set_up_logs
 
 WOULD_REFUSE = 3
-"""Exit code of a dry run that has found an objection; other errors use 1 and 2."""
+"""Exit code of a dry run that has found a reason to refuse; other errors use 1 and 2."""
 
 
 @click.command("recover", short_help="Continue after a lost majority, or promote a standby.")
@@ -101,7 +101,7 @@ def print_next_steps(result: dict[str, Any], file: Path) -> None:
     """Print what the recovery has done, and how to continue."""
     print(f"Opened generation {result['generation']}. Every instrument is halted until `seriatim admin halt --resume`.")
     if result["halted_before"]:
-        print(f"Halted already before the recovery: {', '.join(result['halted_before'])}.")
+        print(f"Already halted before the recovery: {', '.join(result['halted_before'])}.")
     print(f"Give the new {file.name} to all members, gateways and clients, and the new ca.pem to the members.")
     print_start_commands(file)
 

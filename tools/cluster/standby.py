@@ -95,9 +95,9 @@ def run_command(
       seriatim cluster standby run cluster.toml --key-file operator.key --keep 100
     """
     cluster = load_cluster(file)
-    own = _choose(cluster, standby_id)
-    config = NodeConfig(journal=own.journal, key=read_key(key_file), segment_bytes=segment_mib << 20, **settings)
-    with stop_signals() as stopped, Standby(config, cluster, own.id) as standby:
+    chosen = _choose(cluster, standby_id)
+    config = NodeConfig(journal=chosen.journal, key=read_key(key_file), segment_bytes=segment_mib << 20, **settings)
+    with stop_signals() as stopped, Standby(config, cluster, chosen.id) as standby:
         notify_ready()
         return standby.run(lambda: stopped.is_set() or parent_exited())
 

@@ -86,9 +86,9 @@ def command(
             summary = finish(run, "quorum" if nodes > 1 else durability)
     emit(summary, as_json, "summary and journal replay")
     verdicts = verdicts_of(summary)
-    for text, holds in () if as_json else verdicts:
-        console.print(f"[bold {'green' if holds else 'red'}]{text}[/]")
-    if not all(holds for _, holds in verdicts):
+    for text, has_passed in () if as_json else verdicts:
+        console.print(f"[bold {'green' if has_passed else 'red'}]{text}[/]")
+    if not all(has_passed for _, has_passed in verdicts):
         sys.exit(1)
 
 
@@ -145,9 +145,9 @@ def watch(run: DemoRun, seconds: float, quiet: bool) -> None:
             if stopped.wait(min(REFRESH_S, left_s) or REFRESH_S):
                 return
             run.check()
-            news = venue.advance(seconds - left_s, seconds) if isinstance(venue, ClusterVenue) else None
-            if news and not quiet:
-                print_line(news)
+            announcement = venue.advance(seconds - left_s, seconds) if isinstance(venue, ClusterVenue) else None
+            if announcement and not quiet:
+                print_line(announcement)
             book, now = run.follow(), time.monotonic()
             stats = np.array(run.stats)
             rates = {

@@ -153,7 +153,7 @@ class Disk:
         while self._name_changes and self._name_changes[0].durable:
             change = self._name_changes.pop(0)
             self._directory_is_durable |= change.record.kind is RecordKind.MAKE_FOLDER
-            rename(self._names, change)
+            apply_name_change(self._names, change)
 
     def uncertain(self) -> list[DiskChange]:
         """The started changes that may or may not be on the disk, in order."""
@@ -185,7 +185,7 @@ class Disk:
         for change in self._name_changes:
             if change.durable or change.record.id in image.chosen:
                 directory_exists |= change.record.kind is RecordKind.MAKE_FOLDER
-                rename(names, change)
+                apply_name_change(names, change)
         if not directory_exists:
             return
         folder.mkdir()
@@ -238,7 +238,7 @@ def grow(content: bytearray, size: int) -> None:
     content.extend(bytes(max(size - len(content), 0)))
 
 
-def rename(names: dict[str, TracedFile], change: DiskChange) -> None:
+def apply_name_change(names: dict[str, TracedFile], change: DiskChange) -> None:
     """Apply a change to a directory's entries. A change to an entry that does not exist is ignored."""
     record = change.record
     match record.kind:

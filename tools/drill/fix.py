@@ -33,11 +33,11 @@ from seriatim.tools.synthetic import definition
 GATEWAY, NODE, RECORDER = "gateway", "node", "recorder"
 VICTIMS = (GATEWAY,), (NODE,), (RECORDER,), (NODE, GATEWAY), (RECORDER, GATEWAY)
 """The processes killed together, in rotation."""
-EARLY_KILLS = 0.2
+EARLY_KILL_SHARE = 0.2
 """Fraction of kills that do not wait until every client has had a response again."""
 EARLY_S_MAX = 2.5
 UNDER_LOAD_S_MAX = 0.5
-RESENDS = 0.5
+RESEND_SHARE = 0.5
 """Fraction of kills that follow right after a client requests a full resend."""
 RESEND_S_MAX = 0.1
 RESPONSE_TIMEOUT_S, FINISH_TIMEOUT_S, RESEND_TIMEOUT_S, LOG_TIMEOUT_S = 60.0, 60.0, 120.0, 60.0
@@ -124,14 +124,14 @@ def _kill_repeatedly(run: FixRun, options: FixDrillOptions, on_progress: Callabl
     rng, start_s = random.Random(options.seed), time.monotonic()
     _await_outcomes(run, start_s)
     for number in range(options.times):
-        if rng.random() < EARLY_KILLS:
+        if rng.random() < EARLY_KILL_SHARE:
             time.sleep(rng.uniform(0, EARLY_S_MAX))
         else:
             _await_outcomes(run, time.monotonic())
             time.sleep(rng.uniform(0, UNDER_LOAD_S_MAX))
         if time.monotonic() - start_s > options.seconds:
             return number
-        if rng.random() < RESENDS:
+        if rng.random() < RESEND_SHARE:
             rng.choice(run.traders).wants_resend = True
             time.sleep(rng.uniform(0, RESEND_S_MAX))
         run.kill(VICTIMS[number % len(VICTIMS)])

@@ -23,15 +23,15 @@ HEARTBEATS_S = 30, 5, 2
 MID_TICKS = 10_000
 CANCEL_SHARE, REPLACE_SHARE, IMMEDIATE_SHARE = 0.2, 0.1, 0.15
 """Fractions of the requests (cancels, replaces) and of the new orders (immediate)."""
-DISCONNECTS = 0.002
+DISCONNECT_SHARE = 0.002
 """Fraction of requests that are replaced by a disconnect and an immediate logon."""
-RESUBMITS = 0.5
+RESUBMIT_SHARE = 0.5
 """Fraction of the orders without an outcome that are resubmitted after a logon."""
 IN_FLIGHT_MAX = 400
 ORDERS_KEPT = 50
 """Number of recent orders that are candidates for a cancel or replace."""
 RETRY_S = 0.1
-LISTEN_S = 0.01
+RECEIVE_TIMEOUT_S = 0.01
 
 
 class FixTrader(threading.Thread):
@@ -71,7 +71,7 @@ class FixTrader(threading.Thread):
                 last = messages[0].number
                 while client.next_in <= last and time.monotonic() < deadline:
                     with suppress(NoAnswer):  # the last message may be a gap fill
-                        client.receive(LISTEN_S)
+                        client.receive(RECEIVE_TIMEOUT_S)
                 if client.next_in > last:
                     client.log_out()
                     return messages
@@ -113,14 +113,14 @@ class FixTrader(threading.Thread):
                 self.wants_resend = False
                 self._client.send("2", {7: 1, 16: 0})
             if self._finish_at == float("inf") and now >= next_request_at and len(self._in_flight) < IN_FLIGHT_MAX:
-                if self._random.random() < DISCONNECTS:
+                if self._random.random() < DISCONNECT_SHARE:
                     self._disconnect()
                     return
                 self._request()
-                next_request_at = max(next_request_at + 1 / self._rate, now - LISTEN_S)
+                next_request_at = max(next_request_at + 1 / self._rate, now - RECEIVE_TIMEOUT_S)
                 continue
             with suppress(NoAnswer):
-                self._on_message(self._client.receive(LISTEN_S))
+                self._on_message(self._client.receive(RECEIVE_TIMEOUT_S))
 
     def _disconnect(self) -> None:
         """Log out without waiting for messages in flight."""
@@ -159,5 +159,5 @@ class FixTrader(threading.Thread):
 
     def _resubmit(self) -> None:
         for request, fields in list(self._in_flight.items()):
-            if self.requests[request] == "D" and self._random.random() < RESUBMITS:
+            if self.requests[request] == "D" and self._random.random() < RESUBMIT_SHARE:
                 self._client.send("D", {**fields, 97: True})

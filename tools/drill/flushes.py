@@ -1,6 +1,6 @@
 """The failed flushes of `drill power`: fails one flush, restarts the node, trades on, and cuts the power.
 
-A journal's life is a few steps, each a real process under the I/O tracer. A first run counts the flushes of every step
+The scenario has a few steps, each a real process under the I/O tracer. A first run counts the flushes of every step
 and keeps the files that the step began with. A case repeats one step on those files with one of its flushes failing.
 """
 
@@ -247,7 +247,7 @@ def _ordered_cases(flushes: list[Flush], rng: random.Random) -> Iterator[tuple[F
 
 def _run_case(run: FlushRun, flush: Flush, failure: str, *, stops: bool) -> tuple[list[TraceRecord], int | None]:
     """Run one case. Returns the trace and the index of the failed flush; None if this run had fewer flushes."""
-    with suppress(SeriatimError):  # the failed flush may end it
+    with suppress(SeriatimError):  # the failed flush may end the process
         STEPS[flush.step][1](run, f"{flush.number}:{FAILURES[failure]}:{flush.files}")
     run.node(NO_FAULT, BLOCKS, stops=stops)
     records = read_trace(run.trace)

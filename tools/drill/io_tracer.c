@@ -31,7 +31,8 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-enum { DONE = 1, WRITE, TRUNCATE, ALLOCATE, SYNC, CREATE, RENAME, UNLINK, MAKE_FOLDER, SYNC_FOLDER, SYNC_PARENT, FLUSH };
+enum { DONE = 1, WRITE, TRUNCATE, ALLOCATE, SYNC, CREATE, RENAME, UNLINK, MAKE_FOLDER, SYNC_FOLDER, SYNC_PARENT, FLUSH 
+    };
 enum { DURABLE_WHEN_DONE = 1, ZEROS = 2, FAILS = 4 };
 enum { FDS_MAX = 4096, PATH_BYTES_MAX = 4096, NAME_BYTES_MAX = 64 };
 
@@ -177,12 +178,26 @@ static int open_as(const char *function, int at, const char *path, int flags, mo
 
 #define MODE_ARGUMENT(flags, mode) \
     mode_t mode = 0; \
-    if ((flags) & (O_CREAT | O_TMPFILE)) { va_list rest; va_start(rest, flags); mode = va_arg(rest, mode_t); va_end(rest); }
+    if ((flags) & (O_CREAT | O_TMPFILE)) { \
+        va_list rest; va_start(rest, flags); mode = va_arg(rest, mode_t); va_end(rest); \
+    }
 
-int open(const char *path, int flags, ...) { MODE_ARGUMENT(flags, mode) return open_as("openat", AT_FDCWD, path, flags, mode); }
-int open64(const char *path, int flags, ...) { MODE_ARGUMENT(flags, mode) return open_as("openat64", AT_FDCWD, path, flags, mode); }
-int openat(int at, const char *path, int flags, ...) { MODE_ARGUMENT(flags, mode) return open_as("openat", at, path, flags, mode); }
-int openat64(int at, const char *path, int flags, ...) { MODE_ARGUMENT(flags, mode) return open_as("openat64", at, path, flags, mode); }
+int open(const char *path, int flags, ...) {
+    MODE_ARGUMENT(flags, mode)
+    return open_as("openat", AT_FDCWD, path, flags, mode);
+}
+int open64(const char *path, int flags, ...) {
+    MODE_ARGUMENT(flags, mode)
+    return open_as("openat64", AT_FDCWD, path, flags, mode);
+}
+int openat(int at, const char *path, int flags, ...) {
+    MODE_ARGUMENT(flags, mode)
+    return open_as("openat", at, path, flags, mode);
+}
+int openat64(int at, const char *path, int flags, ...) {
+    MODE_ARGUMENT(flags, mode)
+    return open_as("openat64", at, path, flags, mode);
+}
 
 int close(int fd) {
     if (fd >= 0 && fd < FDS_MAX) {
@@ -201,7 +216,9 @@ static uint64_t record_write(int fd, const void *bytes, size_t length, off_t off
     write_fails = opened[fd].is_dsync && flush_fails(fd);
     bool zeros = is_zeros(bytes, length);
     uint32_t flags = (opened[fd].is_dsync ? DURABLE_WHEN_DONE : 0) | (zeros ? ZEROS : 0) | (write_fails ? FAILS : 0);
-    record_t entry = {.kind = WRITE, .flags = flags, .inode = opened[fd].inode, .offset = offset, .length = (int64_t)length};
+    record_t entry = {
+        .kind = WRITE, .flags = flags, .inode = opened[fd].inode, .offset = offset, .length = (int64_t)length
+    };
     entry.payload = zeros ? 0 : length;
     return record(entry, bytes);
 }
@@ -220,8 +237,12 @@ static ssize_t pwrite_as(const char *function, int fd, const void *bytes, size_t
     return written(id, real(fd, bytes, length, offset));
 }
 
-ssize_t pwrite(int fd, const void *bytes, size_t length, off_t offset) { return pwrite_as("pwrite", fd, bytes, length, offset); }
-ssize_t pwrite64(int fd, const void *bytes, size_t length, off_t offset) { return pwrite_as("pwrite64", fd, bytes, length, offset); }
+ssize_t pwrite(int fd, const void *bytes, size_t length, off_t offset) {
+    return pwrite_as("pwrite", fd, bytes, length, offset);
+}
+ssize_t pwrite64(int fd, const void *bytes, size_t length, off_t offset) {
+    return pwrite_as("pwrite64", fd, bytes, length, offset);
+}
 
 ssize_t write(int fd, const void *bytes, size_t length) {
     ssize_t (*real)(int, const void *, size_t) = dlsym(RTLD_NEXT, "write");
@@ -268,8 +289,12 @@ static ssize_t pwritev_as(const char *function, int fd, const struct iovec *part
     return written(id, real(fd, parts, count, offset));
 }
 
-ssize_t pwritev(int fd, const struct iovec *parts, int count, off_t offset) { return pwritev_as("pwritev", fd, parts, count, offset); }
-ssize_t pwritev64(int fd, const struct iovec *parts, int count, off_t offset) { return pwritev_as("pwritev64", fd, parts, count, offset); }
+ssize_t pwritev(int fd, const struct iovec *parts, int count, off_t offset) {
+    return pwritev_as("pwritev", fd, parts, count, offset);
+}
+ssize_t pwritev64(int fd, const struct iovec *parts, int count, off_t offset) {
+    return pwritev_as("pwritev64", fd, parts, count, offset);
+}
 
 static int truncate_as(const char *function, int fd, off_t length) {
     int (*real)(int, off_t) = dlsym(RTLD_NEXT, function);
@@ -298,8 +323,12 @@ static int posix_allocate_as(const char *function, int fd, off_t offset, off_t l
     return error;
 }
 
-int posix_fallocate(int fd, off_t offset, off_t length) { return posix_allocate_as("posix_fallocate", fd, offset, length); }
-int posix_fallocate64(int fd, off_t offset, off_t length) { return posix_allocate_as("posix_fallocate64", fd, offset, length); }
+int posix_fallocate(int fd, off_t offset, off_t length) {
+    return posix_allocate_as("posix_fallocate", fd, offset, length);
+}
+int posix_fallocate64(int fd, off_t offset, off_t length) {
+    return posix_allocate_as("posix_fallocate64", fd, offset, length);
+}
 
 static int allocate_as(const char *function, int fd, int mode, off_t offset, off_t length) {
     int (*real)(int, int, off_t, off_t) = dlsym(RTLD_NEXT, function);
@@ -314,8 +343,12 @@ static int allocate_as(const char *function, int fd, int mode, off_t offset, off
     return (int)done(id, real(fd, mode, offset, length));
 }
 
-int fallocate(int fd, int mode, off_t offset, off_t length) { return allocate_as("fallocate", fd, mode, offset, length); }
-int fallocate64(int fd, int mode, off_t offset, off_t length) { return allocate_as("fallocate64", fd, mode, offset, length); }
+int fallocate(int fd, int mode, off_t offset, off_t length) {
+    return allocate_as("fallocate", fd, mode, offset, length);
+}
+int fallocate64(int fd, int mode, off_t offset, off_t length) {
+    return allocate_as("fallocate64", fd, mode, offset, length);
+}
 
 static int sync_as(const char *function, int fd) {
     int (*real)(int) = dlsym(RTLD_NEXT, function);

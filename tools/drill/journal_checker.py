@@ -59,13 +59,13 @@ def read_history(journal: Path) -> JournalHistory:
     history = JournalHistory()
     with JournalReader(journal) as reader, RecordingReplica() as replica:
         for block in reader:
-            _note_epochs(history, block)
-            _note_first_events(history, replica.record(block.data).events.rows)
+            _record_epochs(history, block)
+            _record_first_events(history, replica.record(block.data).events.rows)
         history.outcome_hash = replica.state.outcome_hash
     return history
 
 
-def _note_epochs(history: JournalHistory, block: Block) -> None:
+def _record_epochs(history: JournalHistory, block: Block) -> None:
     for frame in block.frames():
         data = bytes(frame.body)
         header = Command.wrap(data)
@@ -74,7 +74,7 @@ def _note_epochs(history: JournalHistory, block: Block) -> None:
             history.terms.append(block.term)
 
 
-def _note_first_events(history: JournalHistory, rows: np.ndarray) -> None:
+def _record_first_events(history: JournalHistory, rows: np.ndarray) -> None:
     """Record each command's first event for its own session. Events caused by ticks or others have no number."""
     own = rows[rows["number"] > 0]
     _, first_events = np.unique(own["seq"], return_index=True)

@@ -35,7 +35,7 @@ from seriatim.tools.supervisor.node import UDP_INGRESS, SupervisedNode
 from seriatim.tools.supervisor.services import RecorderProcess, await_truncated
 from seriatim.tools.synthetic import definition
 
-EARLY_KILLS = 0.2
+EARLY_KILL_SHARE = 0.2
 """Fraction of kills that do not wait until every client has had a response again."""
 EARLY_S_MAX = 2.5
 UNDER_LOAD_S_MAX = 0.3
@@ -103,7 +103,7 @@ def _start_traders(traders: Traders, options: KillDrillOptions, venue: Supervise
 def _kill_repeatedly(run: KillRun, options: KillDrillOptions, on_progress: Callable[[int], None]) -> None:
     rng = random.Random(options.seed)
     for number in range(options.times):
-        if rng.random() < EARLY_KILLS:
+        if rng.random() < EARLY_KILL_SHARE:
             time.sleep(rng.uniform(0, EARLY_S_MAX))
         else:
             run.traders.await_responses()

@@ -57,8 +57,8 @@ class MarketDataDrillOptions:
     seed: int
     rate: int
     """Commands per second."""
-    asks: bool = True
-    """True if the receiver requests retransmissions; otherwise it recovers from snapshots only."""
+    requests_retransmissions: bool = True
+    """If False, the receiver recovers from snapshots only."""
     port: int = 9_310
 
 
@@ -72,7 +72,7 @@ class FeedChannels:
     flags: tuple[str, ...] = ()
 
 
-def route(channel: str, port: int) -> FeedChannels:
+def feed_channels(channel: str, port: int) -> FeedChannels:
     """The channels for one of `CHANNELS`."""
     if channel == "ipc":
         return FeedChannels(IPC, f"{IPC}?tether=false", IPC)
@@ -144,9 +144,9 @@ class SnapshotSampler:
         while self.subscription.poll_batch(self._batch):
             for message in self._batch:
                 self.packets += 1
-                self._take(bytes(message))
+                self._on_packet(bytes(message))
 
-    def _take(self, piece: bytes) -> None:
+    def _on_packet(self, piece: bytes) -> None:
         header = SnapshotPacket.wrap(piece)
         if header.piece == 0:
             self._pieces, self._number = [], header.next_number
@@ -198,7 +198,7 @@ def marketdata_drill(
     on_progress: Callable[[int], None] = lambda _: None,
 ) -> dict[str, Any]:
     """Run the drill in the empty directory `folder` and check the result. Raises NodeFailed or NoAnswer."""
-    channels = route(options.channel, options.port)
+    channels = feed_channels(options.channel, options.port)
     on_network = options.channel != "ipc"
     loss = None if on_network else PacketDropper(options.loss, options.seed)
     with ExitStack() as stack:
@@ -211,7 +211,11 @@ def marketdata_drill(
         aeron = stack.enter_context(Aeron(aeron_dir, driver_timeout_ms=DRIVER_TIMEOUT_MS))
         books = SampledBooks(terms.instrument, loss)
         receiver = Receiver(
-            channels.receive, requests=channels.requests, aeron_dir=aeron_dir, asks=options.asks, books=books
+            channels.receive,
+            requests=channels.requests,
+            aeron_dir=aeron_dir,
+            asks=options.requests_retransmissions,
+            books=books,
         )
         stack.enter_context(receiver)
         snapshots = aeron.add_subscription(channels.receive, SNAPSHOT_STREAM)
@@ -259,7 +263,7 @@ def catch_up(run: MarketDataRun, aeron_dir: str) -> None:
     last_seq, deadline = int(run.seqs.max(initial=0)), time.monotonic() + TIMEOUT_S
     while True:
         run.poll()
-        feed_state, counters = run.receiver.standing, published(aeron_dir)
+        feed_state, counters = run.receiver.standing, publisher_counters(aeron_dir)
         number = counters.get("public number", 0) + 1
         is_done = (
             counters.get("public seq", 0) >= last_seq and feed_state.is_current and feed_state.next_number == number
@@ -271,8 +275,8 @@ def catch_up(run: MarketDataRun, aeron_dir: str) -> None:
         time.sleep(IDLE_S)
 
 
-def published(aeron_dir: str) -> dict[str, int]:
-    """The publisher's counters."""
+def publisher_counters(aeron_dir: str) -> dict[str, int]:
+    """The publisher's counters, by label."""
     with CncFile(aeron_dir) as file:
         return {counter.label: counter.value for counter in file.counters.find(MARKET_COUNTER_TYPE_ID)}
 
@@ -346,7 +350,7 @@ def command(file: Path | None, *, operations: int, snapshots_only: bool, **setti
       seriatim drill marketdata --channel ipc --loss 0.2 --json
       seriatim drill marketdata --snapshots-only --loss 0.01
     """
-    options = MarketDataDrillOptions(asks=not snapshots_only, **settings)
+    options = MarketDataDrillOptions(requests_retransmissions=not snapshots_only, **settings)
     if file is not None:
         commands, terms = lobster.read(file).commands, lobster.TERMS
     else:

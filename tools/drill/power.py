@@ -35,7 +35,7 @@ from seriatim.sequencer.replica import Replica
 from seriatim.tools.drill.coverage import filled_segments, packed_blocks
 from seriatim.tools.drill.disk import Disk, DiskImage
 from seriatim.tools.drill.orders import noise, orders
-from seriatim.tools.drill.trace import Acknowledgements, TraceRecord, read_trace
+from seriatim.tools.drill.trace import Acknowledgements, RecordKind, TraceRecord, read_trace
 from seriatim.tools.runtime.scratch import remove_stale, scratch_folder
 from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.supervisor.services import RecorderProcess, await_truncated
@@ -115,9 +115,7 @@ def power_drill(
         "unreadable": cuts.unreadable,
         "kinds": cuts.kinds,
         "records": len(records),
-        "acknowledged": max(
-            (record.result for record in records if record.kind == record.kind.ACKNOWLEDGED), default=0
-        ),
+        "acknowledged": max((record.result for record in records if record.kind is RecordKind.ACKNOWLEDGED), default=0),
         "mutant": mutant,
         "seed": seed,
         "examples": cuts.examples,
@@ -257,7 +255,7 @@ def remove_stale_images() -> None:
 
 
 def check_image(
-    cuts: CutTotals, written: dict[int, tuple[str, str]], recovered: Future[dict[str, Any]], image: DiskImage, cut: Cut
+    cuts: CutTotals, written: BlockHashes, recovered: Future[dict[str, Any]], image: DiskImage, cut: Cut
 ) -> None:
     """Check what was recovered from one image, and add it to the totals."""
     result = recovered.result()

@@ -37,15 +37,15 @@ FINISH_S = 60.0
 RECONNECT_S = 120.0
 PAUSE_S = 0.005
 
-Ready = Callable[[float], Sequence[Client]]
-"""Waits up to so many seconds for events, and returns the sessions that have some."""
+WaitForEvents = Callable[[float], Sequence[Client]]
+"""Waits up to the given number of seconds for events, and returns the sessions that have some."""
 
 
 class RecordingTrader:
     """Generates commands, sends them on its sessions in turn, and records them and their events."""
 
     def __init__(
-        self, sessions: Sequence[Client], ready: Ready, commands: BinaryIO, events: BinaryIO, seed: int
+        self, sessions: Sequence[Client], ready: WaitForEvents, commands: BinaryIO, events: BinaryIO, seed: int
     ) -> None:
         self._sessions, self._ready, self._commands, self._events = sessions, ready, commands, events
         self._session_ids = [session.session for session in sessions]
@@ -67,16 +67,16 @@ class RecordingTrader:
             if number - session.answered > IN_FLIGHT_MAX or not (taken := session.send(rows)):
                 break
             for offset in range(taken):
-                self._note(turn, number + offset, due_ns, sent_ns, rows[offset : offset + 1].tobytes())
+                self._record_sent(turn, number + offset, due_ns, sent_ns, rows[offset : offset + 1].tobytes())
             self._unsent, self._sent_count, sent = self._unsent[taken:], self._sent_count + taken, sent + taken
         return sent
 
     def send_noise(self) -> None:
-        """Perhaps send noise, but not while commands are in flight: it would pile up while the node is down."""
+        """Send noise at random, but not while commands are in flight: it would pile up while the node is down."""
         session = self._sessions[0]
         if session.answered == session.next_number - 1 and self._rng.random() < NOISE_FRACTION:
             command, sent_ns = noise(self._rng), time.monotonic_ns()
-            self._note(0, session.submit(command), sent_ns, sent_ns, bytes(COMMAND.itemsize))
+            self._record_sent(0, session.submit(command), sent_ns, sent_ns, bytes(COMMAND.itemsize))
 
     def receive(self, timeout_s: float) -> None:
         """Wait for events, and record them."""
@@ -93,11 +93,11 @@ class RecordingTrader:
         """True while a command is unacknowledged."""
         return any(session.answered < session.next_number - 1 for session in self._sessions)
 
-    def _note(self, turn: int, number: int, due_ns: int, sent_ns: int, command: bytes) -> None:
+    def _record_sent(self, turn: int, number: int, due_ns: int, sent_ns: int, command: bytes) -> None:
         self._commands.write(SENT_HEADER.pack(due_ns, sent_ns, self._session_ids[turn], number) + command)
 
 
-def log_on(stack: ExitStack, config: ClientConfig, sessions: int) -> tuple[Sequence[Client], Ready]:
+def log_on(stack: ExitStack, config: ClientConfig, sessions: int) -> tuple[Sequence[Client], WaitForEvents]:
     """Log on one session as a `Client`, or several on a `Link`."""
     if sessions > 1:
         link = stack.enter_context(Link(config))

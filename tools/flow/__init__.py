@@ -87,8 +87,8 @@ def lobster_command(file: Path, as_json: bool, **settings: Any) -> None:
             "executions_left_out": left_out,
         }
 
-    result = through_the_bus(flow.commands, lobster.TERMS, flow.rows, extra_results, **settings)
-    if note := lobster.note(executions, left_out):
+    result = run_flow(flow.commands, lobster.TERMS, flow.rows, extra_results, **settings)
+    if note := lobster.caveat(executions, left_out):
         result["note"] = note
     emit(result, as_json, f"{file.name} through the bus")
 
@@ -109,11 +109,11 @@ def synthetic_command(operations: int, as_json: bool, **settings: Any) -> None:
     """
     with progress("generating the flow", operations) as advance_to:
         commands = engine_flow.generate(operations, advance_to)
-    result = through_the_bus(commands, engine_flow.TERMS, operations, lambda *_: {}, **settings)
+    result = run_flow(commands, engine_flow.TERMS, operations, lambda *_: {}, **settings)
     emit(result, as_json, "synthetic flow through the bus")
 
 
-def through_the_bus(
+def run_flow(
     commands: np.ndarray,
     terms: DefineInstrument,
     messages: int,

@@ -66,7 +66,7 @@ def same_order_as_exchange(flow: Flow, events: np.ndarray, first_number: int) ->
     return sum(makers_by_seq.get(seq) == {order} for seq, order in pairs)
 
 
-def note(executions: int, left_out: int) -> str:
+def caveat(executions: int, left_out: int) -> str:
     """A caveat for the result if more than 1 % of the executions cannot match; otherwise empty."""
     if left_out * 100 <= executions:
         return ""

@@ -115,7 +115,7 @@ def compare(
 
 
 def print_diff(diff: "Diff", count: int) -> None:
-    """Print a comparison for people."""
+    """Print a comparison as text."""
     for name, log in (("A", diff.a), ("B", diff.b)):
         extent = f"seq {log.first_seq} to {log.last_seq}" if log.first_seq <= log.last_seq else "no commands"
         print_line(f"{name}: {log.name}, {extent}, {log.rejects:,} rejected")

@@ -45,7 +45,7 @@ def intact(folder: Path, since: Moment | None, until: Moment | None, key: bytes,
 def salvaged(folder: Path, since: Moment | None, until: Moment | None) -> Iterator[Selected]:
     """Select all intact blocks of a range, and log the journal's gaps."""
     if isinstance(since, int | None) and isinstance(until, int | None) and not is_locked(folder):
-        first_seq, last_seq = since or 1, TIME_NS_MIN if until is None else until
+        first_seq, last_seq = since or 1, TIME_NS_MIN if until is None else until  # every seq is below TIME_NS_MIN
     else:
         source = _range(folder, since, until)
         first_seq, last_seq = source.first_seq, source.last_seq

@@ -30,7 +30,7 @@ CONTENTS = {
     "auction_executions": "executions in auctions",
     "executions": "executions",
     "executed_quantity": "executed quantity",
-    "times_adjusted": "times moved up to the previous message's",
+    "times_adjusted": "out-of-order timestamps adjusted",
 }
 
 
@@ -97,7 +97,7 @@ def _columns(_context: click.Context, _parameter: click.Parameter, pairs: tuple[
     help="CSV column of a field: time, date, id, action, side, price, quantity or symbol. Repeatable.",
 )
 @option(
-    "--trades", type=FILE, help="CSV file of the exchange's trades, to compare with those that a CSV's orders make."
+    "--trades", type=FILE, help="CSV file of the exchange's trades, to compare with those from the imported orders."
 )
 @option(
     "--findings",

@@ -33,7 +33,7 @@ class Layout(NamedTuple):
 
 def layout_of(message: Message) -> Layout | None:
     """The layout of messages with the header of this one. None if they have groups, var-data, floats or arrays of
-    numbers, as no command has.
+    numbers; no command has those.
     """
     fields, text = [], ""
     for piece in _pieces(type(message), message.acting_version, 0):

@@ -1,4 +1,4 @@
-"""`seriatim journal order`: the life of an order."""
+"""`seriatim journal order`: the history of an order."""
 
 import json
 from collections.abc import Iterator
@@ -21,7 +21,7 @@ TERMS = ("stop_price", "display_quantity", "minimum_quantity", "expire_time", "s
 """Optional terms that are shown with a new order."""
 
 
-@click.command("order", short_help="Show the life of an order, with its queue position.")
+@click.command("order", short_help="Show the history of an order, with its queue position.")
 @JOURNAL
 @click.argument("order", metavar="ID")
 @option("--by", type=click.Choice(["order-id", "client-order-id"]), help="The kind of ID. [default: either]")
@@ -59,16 +59,16 @@ def order_command(
     owner = int(session) if session and session.isascii() and session.isdecimal() else session
     kind = None if by is None else "order_id" if by == "order-id" else "client_order_id"
     with journal_range(folder, key_file, since, until) as source:
-        life = Journal(source, DECIMALS_MAX).order(order, by=kind, user=user, session=owner)
+        history = Journal(source, DECIMALS_MAX).order(order, by=kind, user=user, session=owner)
     from seriatim.tools.output.rows import json_rows  # noqa: PLC0415 - `order` has checked for pyarrow
 
-    orders = by_order(json_rows(life.events), json_rows(life.queue))
+    orders = by_order(json_rows(history.events), json_rows(history.queue))
     for position, each in enumerate(orders):
         if as_json:
             print(json.dumps(each))
         else:
             print("\n" * (position > 0) + printable(title(each["events"])))
-            print_life(each["events"], each["queue"])
+            print_history(each["events"], each["queue"])
     if len(orders) > 1 and not as_json:
         advice = "--by, --user, --session and --since select among them"
         click.echo(f"{len(orders):,} orders or requests have had this ID; {advice}", err=True)
@@ -95,7 +95,7 @@ def title(events: list[Row]) -> str:
     return f"{name}: {terms}{'; ' * bool(terms)}user {first['user']}, {session}{account}"
 
 
-def print_life(events: list[Row], queue: list[Row]) -> None:
+def print_history(events: list[Row], queue: list[Row]) -> None:
     """Print events and moves in the queue in order. A command's last event shows the position after it."""
     from seriatim.tools.output.rows import print_table  # noqa: PLC0415 - as above
 

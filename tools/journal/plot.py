@@ -48,7 +48,7 @@ def plot_command(
     """
     path = path or Path(f"{folder.resolve().name}.png")
     if path.suffix.lower() not in SUFFIXES:
-        raise click.UsageError(f"FILE must end in .png or .html, unlike {path}")
+        raise click.UsageError(f"FILE must end in .png or .html, but is {path}")
     typed_zone = next((each.zone for each in (since, until) if isinstance(each, PartialTime) and each.zone), UTC)
     axis_zone = typed_zone if zone is None else parse_zone(zone)
     since, until = (each.in_zone(axis_zone) if isinstance(each, PartialTime) else each for each in (since, until))

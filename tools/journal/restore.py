@@ -92,7 +92,7 @@ def restore(
         with JournalReader(staged) as reader, restore_replica(reader, key, log) as replica:
             replay(remaining_blocks(reader), replica)
             state = replica.state
-        _give_to_owner(staged, folder)
+        _copy_ownership(staged, folder)
         _check_replaceable(source, folder)  # a node may have been started meanwhile
     except BaseException:
         shutil.rmtree(staged)
@@ -159,7 +159,7 @@ def _make_staging_folder(source: Path, staged: Path, folder: Path) -> None:
         shutil.copymode(folder, staged)
 
 
-def _give_to_owner(staged: Path, folder: Path) -> None:
+def _copy_ownership(staged: Path, folder: Path) -> None:
     """Keep the journal's owner and group, even if root restores it."""
     if folder.exists():
         status = folder.stat()

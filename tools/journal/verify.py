@@ -12,10 +12,8 @@ from seriatim.journal.format.layout import scan
 from seriatim.journal.maintenance.inventory import Gap
 from seriatim.tools.journal.options import JOURNAL
 from seriatim.tools.options.param_types import NonEmptyPath
-from seriatim.tools.options.shared import option
+from seriatim.tools.options.shared import FILE, option
 from seriatim.tools.output import emit, progress
-
-FILE = NonEmptyPath(exists=True, dir_okay=False)
 
 
 @click.command("verify", short_help="Check the journal for corruption, or against a seal.")

@@ -120,7 +120,7 @@ def _receiver(channel: str, aeron_dir: str, cluster: Path | None) -> Iterator[Re
 
 
 def current_instruments(books: Books) -> list[int]:
-    """The IDs that are not retired. A retired ID is closed, and its symbol no longer leads to it."""
+    """The IDs that are not retired. A retired ID is closed, and its symbol no longer resolves to it."""
 
     def is_closed(instrument: int) -> bool:
         statistics = books.statistics(instrument)

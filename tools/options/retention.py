@@ -18,19 +18,19 @@ SEGMENTS_PER_LIMIT = 8
 """Whole segments are removed, so a log keeps close to its size limit only if that spans several."""
 
 
-def retention_options(what: str, default: str = "everything") -> Callable[[Any], Any]:
-    """`--keep`, `--keep-days` and `--archive` for the log `what`, as the fields of `RetentionPolicy`."""
+def retention_options(log_name: str, default: str = "everything") -> Callable[[Any], Any]:
+    """`--keep`, `--keep-days` and `--archive` for the log `log_name`, as the fields of `RetentionPolicy`."""
     return stacked(
         keep_option(
-            f"Keep this many GiB of {what}. Older segments are removed once they are no longer needed.", default
+            f"Keep this many GiB of {log_name}. Older segments are removed once they are no longer needed.", default
         ),
         option(
             "--keep-days",
             "keep_ns",
             type=Number(0, KEEP_DAYS_MAX),
-            callback=_times(DAY_NS),
+            callback=_scaled_by(DAY_NS),
             metavar="DAYS",
-            help=f"Keep this many days of {what}. With --keep, the limit that is reached first applies.",
+            help=f"Keep this many days of {log_name}. With --keep, the limit that is reached first applies.",
         ),
         option(
             "--archive",
@@ -45,7 +45,7 @@ def keep_option(text: str, default: str = "everything") -> Callable[[Any], Any]:
     """`--keep`, as `keep_bytes`."""
     size = Number(0, KEEP_GIB_MAX)
     return option(
-        "--keep", "keep_bytes", type=size, callback=_times(GIB), show_default=default, metavar="GIB", help=text
+        "--keep", "keep_bytes", type=size, callback=_scaled_by(GIB), show_default=default, metavar="GIB", help=text
     )
 
 
@@ -56,7 +56,7 @@ def fix_hold_option(command: Any) -> Any:
         "fix_hold_ns",
         type=Number(0, KEEP_DAYS_MAX),
         default=FIX_HOLD_NS // DAY_NS,
-        callback=_times(DAY_NS),
+        callback=_scaled_by(DAY_NS),
         metavar="DAYS",
         help="Keep reports that a FIX client has not confirmed for this many days, even beyond --keep and --keep-days.",
     )(command)
@@ -78,5 +78,5 @@ def _segment_mib(keep_bytes: int) -> int:
     return grown_bytes(keep_bytes // SEGMENTS_PER_LIMIT, SEGMENT_BYTES) >> 20
 
 
-def _times(unit: int) -> Callable[[click.Context, click.Parameter, float | None], int | None]:
+def _scaled_by(unit: int) -> Callable[[click.Context, click.Parameter, float | None], int | None]:
     return lambda _context, _parameter, value: None if value is None else int(value * unit)

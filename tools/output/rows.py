@@ -58,7 +58,7 @@ def first_rows(reader: pa.RecordBatchReader, count: int) -> pa.Table:
 
 def print_rows(table: pa.Table) -> None:
     """Print rows as a table for people."""
-    columns = (_for_people(column.combine_chunks()).fill_null("").to_pylist() for column in table.columns)
+    columns = (_display_text(column.combine_chunks()).fill_null("").to_pylist() for column in table.columns)
     print_table(table.schema.names, list(zip(*columns, strict=True)), [_is_number(kind) for kind in table.schema.types])
 
 
@@ -149,7 +149,7 @@ def _decimal_text(column: pa.Array) -> pa.Array:
     return pc.ascii_rtrim(pc.ascii_rtrim(text, "0"), ".")
 
 
-def _for_people(column: pa.Array) -> pa.Array:
+def _display_text(column: pa.Array) -> pa.Array:
     if not pa.types.is_timestamp(column.type):
         return as_text(column)
     text = column.cast(pa.string())

@@ -1,4 +1,4 @@
-"""Sends standard error to a file that SIGHUP reopens, as log rotation needs it."""
+"""Sends standard error to a file that SIGHUP reopens, for log rotation."""
 
 import _thread
 import os
@@ -18,7 +18,7 @@ STDERR = 2
 
 @contextmanager
 def logging_to(file: Path) -> Iterator[None]:
-    """Redirect standard error for good, so that the file also gets a final error. Raises ConfigError."""
+    """Redirect standard error permanently, so that the file also gets a final error. Raises ConfigError."""
 
     def reopen() -> None:
         try:

@@ -77,7 +77,7 @@ A cluster has these instead of clock-back and old-streams:
     help=f"Steps per seed before faults stop. [default: {STEPS}; {CLUSTER_STEPS} in a cluster]",
 )
 @option("--clients", type=Integer(0, CLIENTS_MAX), default=CLIENTS, help="Simulated clients.")
-@option("--real-clients", is_flag=True, help="Use the production client, with recorders and a fallback.")
+@option("--real-clients", is_flag=True, help="Use the production client, with recorders and a fallback route.")
 @option("--faults", default="all", help="Faults to inject: all, none, or a comma-separated list of those below.")
 @option(
     "--durability",

@@ -99,7 +99,7 @@ class SupervisedCluster:
         start_together(member for member in self.members if not member.is_running)
 
     def current_leader(self, after_term: int = 0) -> SupervisedMember | None:
-        """The member that serves clients in the newest term, if there is one and that is later than `after_term`."""
+        """The member that serves clients in the newest term, if that term is after `after_term`; otherwise None."""
         states = [(member.counters(), member) for member in self.members]
         newest_term = max(counters.get("term", 0) for counters, _ in states)
         for counters, member in states:
@@ -117,7 +117,7 @@ class SupervisedCluster:
         raise NoAnswer(f"the cluster elected no leader within {timeout_s} s\n{self.log_tails()}")
 
     def await_caught_up(self, timeout_s: float = 120.0) -> float:
-        """Wait until every member has executed what the leader has now, and return the seconds that this took. Raises
+        """Wait until every member has reached the leader's current seq, and return the seconds that this took. Raises
         NoAnswer on timeout, and NodeFailed if a member has exited.
         """
         started_at, seq = time.monotonic(), 0

@@ -4,7 +4,7 @@ from collections.abc import Callable, Sequence
 
 
 def shrink_faults(faults: Sequence[int], fails: Callable[[Sequence[int]], bool]) -> Sequence[int]:
-    """Return a part of `faults` with which the test still `fails`. It tries to leave out ever smaller runs of them."""
+    """Return a subset of `faults` with which the test still `fails`, by removing chunks of decreasing size."""
     size = len(faults)
     while faults and size:
         before, start = len(faults), 0

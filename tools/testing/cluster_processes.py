@@ -180,14 +180,16 @@ class ClusterProcesses(FailoverVenue):
         for sender, receiver in permutations(cluster.config.members, 2):
             self._relay_ports[sender.id, receiver.id] = self._network.add_relay(receiver.address[1])
         for member in cluster.members:
-            member.command[member.command.index(str(self.cluster_file))] = str(self._write_own_file(member.id))
+            member.command[member.command.index(str(self.cluster_file))] = str(
+                self._write_member_cluster_file(member.id)
+            )
         recorders = {f"recorder {n}": recorder for n, recorder in cluster.recorders(*SMALL_SEGMENTS).items()}
         self._run({f"member {member.id}": member for member in cluster.members} | recorders)
         self._await_converged()
         self.running.append(self)
         self._stack.callback(self.running.remove, self)
 
-    def _write_own_file(self, member_id: int) -> Path:
+    def _write_member_cluster_file(self, member_id: int) -> Path:
         """Write a cluster file in which this member's peers have the addresses of its relays to them."""
         text, file = self.cluster_file.read_text(), self.folder / f"cluster-of-member-{member_id}.toml"
         peers = {f'peer = "{peer.peer}"': peer.id for peer in self._cluster.config.members if peer.id != member_id}
@@ -233,26 +235,26 @@ class ClusterProcesses(FailoverVenue):
         process = self._cluster.members[member - 1]
         self._check_running()
         if fault == "kill":
-            self._note(f"kills member {member}")
+            self._record_action(f"kills member {member}")
             self._killed.add(process)
             process.kill()
         elif fault == "pause":
-            self._note(f"pauses member {member}")
+            self._record_action(f"pauses member {member}")
             self._paused_at.setdefault(process, time.monotonic())
             process.pause()
         else:
-            self._note(f"fills the disk of member {member}")
+            self._record_action(f"fills the disk of member {member}")
             _limit_file_size(process, 0)
 
     def _cut(self, first: int, second: int) -> None:
         self._check_running()
-        self._note(f"cuts member {first} off from {second}")
+        self._record_action(f"cuts member {first} off from {second}")
         cuts = self._cuts | {frozenset((first, second))}
         self._network.cut([port for pair, port in self._relay_ports.items() if frozenset(pair) in cuts])
 
     def _heal(self) -> None:
         self._check_running()
-        self._note("clears the faults")
+        self._record_action("clears the faults")
         self._network.cut([])
         for member in self._cluster.members:
             _limit_file_size(member, resource.RLIM_INFINITY)
@@ -303,7 +305,7 @@ class ClusterProcesses(FailoverVenue):
             if not process.is_running and process not in self._killed and process not in self._paused_at:
                 raise NodeFailed(f"{name} has exited: {process.exit_reason()}\n{process.log_tail()}")
 
-    def _note(self, action: str) -> None:
+    def _record_action(self, action: str) -> None:
         self._actions.append((datetime.now(UTC), "the test", action))
 
 

@@ -22,7 +22,7 @@ EMBEDDED = "user", "http", "fix", "grpc"
 """Tables that hold the content of another settings file."""
 SUPPLIED = {"aeron-dir", "cluster", "member", "key-file", "user", "users", "outside-driver", "once", "log"}
 SUPPLIED |= {"json", "log-file", "with-parent", "parent-pid"}
-"""Options that `seriatim up` decides for its processes."""
+"""Options that `seriatim up` sets for its processes, and that the file therefore cannot set."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,4 +1,4 @@
-"""The instruments and calendars of a venue file, and the commands that give them to a running venue."""
+"""The instruments and calendars of a venue file, and the commands that apply them to a running venue."""
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
@@ -28,7 +28,7 @@ from seriatim.tools.admin.param_types import Price, Symbol
 log = Log("seriatim.up")
 
 Step = tuple[str, Command]
-"""The table that asks for a command, and that command."""
+"""A command, preceded by the name of the TOML table that it comes from."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -62,19 +62,21 @@ def read_listing(document: Mapping[str, Any]) -> Listing:
 
 
 def _read_instrument(symbol: str, table: Mapping[str, Any], calendars: list[str]) -> InstrumentEntry:
-    what = f"[instrument.{symbol}]"
+    table_name = f"[instrument.{symbol}]"
     if nested := next((key for key, value in table.items() if isinstance(value, dict)), None):
-        raise ConfigError(f'{what} has a table {nested}; quote a symbol with a dot: [instrument."{symbol}.{nested}"]')
-    check_keys(table, ("tick-size", "lot-size", "calendar"), what)
+        raise ConfigError(
+            f'{table_name} has a table {nested}; quote a symbol with a dot: [instrument."{symbol}.{nested}"]'
+        )
+    check_keys(table, ("tick-size", "lot-size", "calendar"), table_name)
     if (calendar := table.get("calendar", "")) not in calendars:
-        raise ConfigError(f"{what} names the calendar {calendar!r}, but there is no table [calendar.{calendar}]")
+        raise ConfigError(f"{table_name} names the calendar {calendar!r}, but there is no table [calendar.{calendar}]")
     try:
         tick_size, lot_size = (Price().convert(str(table[key]), None, None) for key in ("tick-size", "lot-size"))
         return InstrumentEntry(Symbol().convert(symbol, None, None), tick_size, lot_size, calendar)
     except KeyError as error:
-        raise ConfigError(f"{what} lacks {error.args[0]}; add it") from None
+        raise ConfigError(f"{table_name} lacks {error.args[0]}; add it") from None
     except click.BadParameter as error:
-        raise ConfigError(f"{what}: {error.message}") from None
+        raise ConfigError(f"{table_name}: {error.message}") from None
 
 
 def plan_steps(listing: Listing, previous: Listing | None, table: InstrumentTable) -> list[Step]:
@@ -85,9 +87,9 @@ def plan_steps(listing: Listing, previous: Listing | None, table: InstrumentTabl
     engine = Engine()
     for instrument in table:
         engine.apply(1, instrument)
-    for what, command in (*_calendar_steps(listing, None), *steps):
+    for table_name, command in (*_calendar_steps(listing, None), *steps):
         if isinstance(event := engine.apply(1, command)[0], Rejected):
-            raise ConfigError(f"{what}: {reject_text(event.reason)}")
+            raise ConfigError(f"{table_name}: {reject_text(event.reason)}")
     return [*_calendar_steps(listing, previous), *steps]
 
 
@@ -98,13 +100,15 @@ def _calendar_steps(listing: Listing, previous: Listing | None) -> Iterator[Step
 
 
 def _instrument_steps(listing: Listing, previous: Listing | None, table: InstrumentTable) -> Iterator[Step]:
-    """Sizes that the venue has replaced come back only if they are written anew while it runs. Otherwise an outdated
-    file would undo an operator's amendment or delisting at the next start, and cancel orders.
+    """Yield the commands for the instrument tables.
+
+    Tick and lot sizes that the venue has retired are applied again only if their table is edited while it runs.
+    Otherwise an outdated file would undo an operator's amendment or delisting at the next start, and cancel orders.
     """
     before = {entry.symbol: entry for entry in (previous or listing).instruments}
     new_ids = count(table.next_id)
     for entry in listing.instruments:
-        what, old = f"[instrument.{entry.symbol}]", before.get(entry.symbol)
+        table_name, old = f"[instrument.{entry.symbol}]", before.get(entry.symbol)
         if previous is not None and entry == old:
             continue
         known = [terms for terms in table.history(entry.symbol) if terms == entry.terms(terms.id)]
@@ -112,10 +116,12 @@ def _instrument_steps(listing: Listing, previous: Listing | None, table: Instrum
         if known and known[-1].id not in table.retired:
             terms = known[-1]
         elif known and not is_edited:
-            log.warning("an instrument was amended or delisted since its table was written; update it", table=what)
+            log.warning(
+                "an instrument was amended or delisted since its table was written; update it", table=table_name
+            )
             terms = table.current(known[-1].id)
         else:
             terms = entry.terms(next(new_ids))
-            yield what, AmendInstrument(table[entry.symbol].id, terms) if entry.symbol in table else terms
+            yield table_name, AmendInstrument(table[entry.symbol].id, terms) if entry.symbol in table else terms
         if terms.id not in table.retired:
-            yield what, AssignCalendar(terms.id, entry.calendar)
+            yield table_name, AssignCalendar(terms.id, entry.calendar)

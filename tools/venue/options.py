@@ -12,19 +12,19 @@ from seriatim.errors import ConfigError
 
 
 def arguments_of(
-    command: click.Command, table: Any, what: str, folder: Path, reserved: Collection[str] = ()
+    command: click.Command, table: Any, table_name: str, folder: Path, reserved: Collection[str] = ()
 ) -> tuple[str, ...]:
-    """Return the options that a table sets, in a fixed order. `what` names the table in errors, and relative paths
+    """Return the options that a table sets, in a fixed order. `table_name` is used in errors, and relative paths
     start at `folder`. Raises ConfigError.
     """
     options = {max(each.opts, key=len)[2:]: each for each in command.params if isinstance(each, click.Option)}
-    check_keys(table, options.keys() - set(reserved), what)
+    check_keys(table, options.keys() - set(reserved), table_name)
     arguments: list[str] = []
     for key, option in options.items():
         if key in table:
-            arguments += _option_arguments(option, key, table[key], f"{what}: {key}", folder)
+            arguments += _option_arguments(option, key, table[key], f"{table_name}: {key}", folder)
         elif option.required:
-            raise ConfigError(f"{what} lacks {key}; add it")
+            raise ConfigError(f"{table_name} lacks {key}; add it")
     return tuple(arguments)
 
 

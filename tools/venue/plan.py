@@ -113,7 +113,7 @@ def plan_components(
 
 
 def _check_gateways(directory: Path, files: SettingsFiles, aeron_dir: str, cluster: SupervisedCluster | None) -> None:
-    """Raise ConfigError unless the gateways' files lead to this venue. Creates a missing one if it is needed."""
+    """Raise ConfigError unless the gateways' files point to this venue. Creates a missing one if it is needed."""
     if not (table := venue_table(directory)):
         return
     if not files.paths["fix"].exists():

@@ -42,7 +42,7 @@ class RunningVenue:
     files: SettingsFiles
     components: list[Component]
     _sinks: dict[tuple[str, tuple[str, ...]], Component] = field(default_factory=dict)
-    _unreached: list[Component] = field(default_factory=list)
+    _pending_reload: list[Component] = field(default_factory=list)
     """Components that were starting during a reload, and may have read the previous files."""
 
     def plan(self, listing: Listing, previous: Listing | None, stopped: Event) -> list[Step]:
@@ -58,14 +58,16 @@ class RunningVenue:
         if not steps:
             return
         with operator_client(self._operator()) as client:
-            for what, command in steps:
+            for table_name, command in steps:
                 try:
                     administer(client, command)
                 except CommandRejected as error:
                     is_unassignment = isinstance(command, AssignCalendar) and not command.calendar
                     if is_unassignment and error.reason == RejectReason.UNKNOWN_COMMAND:
                         continue  # the venue's logic version has no calendars
-                    raise ConfigError(f"{what}: {error}; earlier calendars and instruments were applied") from None
+                    raise ConfigError(
+                        f"{table_name}: {error}; earlier calendars and instruments were applied"
+                    ) from None
 
     def _operator(self) -> ClientConfig:
         aeron_dir = self.cluster.leader().aeron_dir if self.cluster else self.aeron_dir
@@ -107,8 +109,8 @@ class RunningVenue:
 
     def poll(self) -> None:
         """Reload the components that a reload could not reach."""
-        if self._unreached:
-            self._reload_or_log(self._unreached)
+        if self._pending_reload:
+            self._reload_or_log(self._pending_reload)
 
     def _reload_or_log(self, components: list[Component]) -> None:
         for refusal in self._reload_components(components):
@@ -131,7 +133,7 @@ class RunningVenue:
     def _reload_components(self, components: list[Component]) -> list[str]:
         """Reload them in start order, so that nodes know a key before a gateway uses it. Return the refusals."""
         by_pid = {process.pid: process for process in local_processes()}
-        refusals, self._unreached = [], []
+        refusals, self._pending_reload = [], []
         for component in components:
             child = component.supervised.process
             if child is not None and child.pid in by_pid:
@@ -142,7 +144,7 @@ class RunningVenue:
                 except NoAnswer as error:  # the request stays in its queue
                     log.warning("a process has not confirmed the reload", error=str(error))
             elif component.supervised.is_running and component.supervised.subcommand in RELOADING:
-                self._unreached.append(component)
+                self._pending_reload.append(component)
         return refusals
 
 

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from seriatim.tools.drill.damage.checker import Result
 
 MEMORY = Path("/dev/shm")
-"""Flushes to a disk would take most of the time, and no check depends on them."""
+"""Scratch space. Flushes to a disk would take most of the time, and no check depends on them."""
 FAILURES_SHOWN = 10
 SEEDS_PER_WORKER_MIN = 100
 """Each worker first writes its own originals and reads them with every command."""
@@ -38,8 +38,8 @@ def command(*, journals: int, seed: int) -> dict[str, Any]:
     """Damage journals of every format, and compare what is read with the original.
 
     Each journal gets one to three faults in its segments, write-ahead log, metadata or snapshots: flipped bits, zeroed
-    or overwritten sectors, misdirected pages, and cut or missing files. Its files also hold blocks that were never
-    committed, and commands that imitate blocks.
+    or overwritten sectors, misdirected pages, and truncated or missing files. Its files also hold blocks that were
+    never committed, and commands that imitate blocks.
 
     The drill fails if `journal verify` misses damage or misstates a gap, a salvage leaves out an intact block, corrupt
     data is returned as valid, a reader changes a file, or a command crashes. Damage that leaves the same bytes as a
@@ -48,7 +48,7 @@ def command(*, journals: int, seed: int) -> dict[str, Any]:
     \b
     Examples:
       seriatim drill damage --journals 5000 --json
-      seriatim drill damage --journals 1 --seed 4711       repeats one
+      seriatim drill damage --journals 1 --seed 4711       repeat one seed
     """
     with progress("damaging", journals) as advance_to:
         return damage_drill(range(seed, seed + journals), advance_to)
@@ -94,7 +94,7 @@ def _results(seeds: range) -> Generator["Result", None, None]:
 
 
 def _worker_results(seeds: range) -> Generator["Result", None, None]:
-    """Check the seeds in a child process, and in a new one after each that is killed by a fault."""
+    """Check the seeds in a child process, and start a new one whenever a fault kills it."""
     from seriatim.tools.drill.damage.checker import Result, check_seed  # noqa: PLC0415 - loads the engine
 
     while seeds:

@@ -83,29 +83,29 @@ def _seal(model: Model) -> bytes:
     if not Path(SIGNING_KEY).exists():
         run_command(f"keygen --seal {SIGNING_KEY}")
     Path(SEAL).unlink(missing_ok=True)
-    _put(Path(ORIGINAL), model.original.files)
+    _replace_files(Path(ORIGINAL), model.original.files)
     run_command(f"journal seal {ORIGINAL} {SEAL} --signing-key {SIGNING_KEY}")
     return Path(SEAL).read_bytes()
 
 
 @cache
 def _expected(model: Model, line: str) -> Outcome:
-    _put(FOLDER, model.original.files)
+    _replace_files(FOLDER, model.original.files)
     if (outcome := _run(model, line)).exit_code:
         raise AssertionError(f"`{line}` fails on the undamaged journal of {model.original.layout}")
     return outcome
 
 
 def _run(model: Model, line: str) -> Outcome:
-    _put(Path(SCRATCH), {})
+    _replace_files(Path(SCRATCH), {})
     if SIGNING_KEY in line:
         Path(SEAL).write_bytes(_seal(model))
     if ORIGINAL in line.split():
-        _put(Path(ORIGINAL), model.original.files)
+        _replace_files(Path(ORIGINAL), model.original.files)
     return run_command(line)
 
 
-def _put(folder: Path, files: Files) -> None:
+def _replace_files(folder: Path, files: Files) -> None:
     shutil.rmtree(folder, ignore_errors=True)
     write_files(folder, files)
 
@@ -117,10 +117,10 @@ class _Check:
         changed = [name for name, file in model.original.files.items() if files.get(name) != file]
         self._last_read = 0
         self._is_meta_changed = META_NAME in changed
-        self._has_fewer_snapshots = any(name.endswith(".snapshot") for name in changed)
+        self._has_damaged_snapshot = any(name.endswith(".snapshot") for name in changed)
 
     def failures(self, expected: dict[str, Outcome]) -> Iterator[str]:
-        _put(FOLDER, self._files)
+        _replace_files(FOLDER, self._files)
         report = _run(self._model, f"journal verify {JOURNAL} --json")
         self._result.is_found = report.exit_code != 0
         # Before format 4, `meta` has no checksum: a changed value in it may hide blocks, but must not invent any.
@@ -131,7 +131,7 @@ class _Check:
         if self._is_meta_changed and not (is_exact and _meta_opens()):  # restore `meta`, as the manual advises
             yield from self._check_unchanged()
             self._files[META_NAME] = self._model.original.files[META_NAME]
-            _put(FOLDER, self._files)
+            _replace_files(FOLDER, self._files)
             report = _run(self._model, f"journal verify {JOURNAL} --json")
         yield from self._check_salvage(json.loads(report.output)["gaps"])
         yield from self._check_unchanged()
@@ -167,7 +167,7 @@ class _Check:
     def _check_command(self, line: str, expected: Outcome, is_exact: bool) -> Iterator[str]:
         outcome = _run(self._model, line)
         self._result.commands += 1
-        may_differ = not is_exact or (self._has_fewer_snapshots and self._model.original.layout.is_truncated)
+        may_differ = not is_exact or (self._has_damaged_snapshot and self._model.original.layout.is_truncated)
         if line in TOLERANT or may_differ:
             return
         has_last = not self._last_read or f'"index": {self._last_read},' in outcome.output

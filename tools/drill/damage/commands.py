@@ -38,7 +38,7 @@ if find_spec("duckdb") and find_spec("pyarrow"):
     READERS += (f"journal sql {JOURNAL} 'SELECT count(*), sum(quantity) FROM trades' --json",)
 SLOW_READERS = (f"journal plot {JOURNAL} {SCRATCH}/day.png --json",) if find_spec("matplotlib") else ()
 TOLERANT = (f"journal info {JOURNAL}", f"journal dump {JOURNAL} --salvage --json")
-"""These report damage and still succeed."""
+"""Commands that report damage and still succeed."""
 _VARIABLE = re.compile(r'"(seconds|messages_per_second|snapshots_copied|sealed_at)": [^,}]+')
 
 

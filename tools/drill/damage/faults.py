@@ -17,7 +17,7 @@ Files = dict[str, File]
 
 
 class Copy(NamedTuple):
-    """A place where a journal stores a block. LMDB leaves further copies in the pages that it frees."""
+    """A byte range that holds a block. LMDB leaves further copies in the pages that it frees."""
 
     name: str
     start: int
@@ -25,7 +25,7 @@ class Copy(NamedTuple):
 
 
 class Model:
-    """The places of an original's blocks, found by searching for their bytes."""
+    """The locations of an original's blocks, found by searching for their bytes."""
 
     def __init__(self, original: Original) -> None:
         self.original = original
@@ -40,23 +40,27 @@ class Model:
 
     def surviving(self, files: Files) -> set[int]:
         """The blocks of which a copy is unchanged."""
-        return {index for index, copies in self.copies.items() if any(self._is_kept(files, *copy) for copy in copies)}
+        return {
+            index for index, copies in self.copies.items() if any(self._is_unchanged(files, *copy) for copy in copies)
+        }
 
     def intact(self, files: Files) -> set[int]:
-        """The surviving blocks that can be told from foreign ones: those whose page or record has kept its header, and
-        their neighbours in the same file.
+        """The surviving blocks that can be distinguished from forged or stale ones: those whose page or record header
+        is intact, and their neighbours in the same file.
         """
         intact: set[int] = set()
         for name in files:
             kept = {
-                index: [copy for copy in copies if copy.name == name and self._is_kept(files, *copy)]
+                index: [copy for copy in copies if copy.name == name and self._is_unchanged(files, *copy)]
                 for index, copies in self.copies.items()
             }
-            found = {index for index, copies in kept.items() if any(self._is_listed(files, copy) for copy in copies)}
+            found = {
+                index for index, copies in kept.items() if any(self._has_intact_header(files, copy) for copy in copies)
+            }
             for step in (-1,) if name == WAL_NAME else (-1, 1):
                 for index in sorted(kept)[::step]:
                     found |= {index} if kept[index] and index - step in found else set()
-            if name.endswith(".lmdb") and not self._is_kept(files, name, 0, 2 * PAGE_BYTES):
+            if name.endswith(".lmdb") and not self._is_unchanged(files, name, 0, 2 * PAGE_BYTES):
                 last = max((index for index in kept if kept[index]), default=0)
                 found -= {last} if self._is_unconfirmed(files, last) else set()
             intact |= found
@@ -66,22 +70,24 @@ class Model:
         """True if nothing after this last block of a file without meta pages shows that it was committed."""
         return index + 1 in self.copies and index + 1 not in self.surviving(files)
 
-    def _is_listed(self, files: Files, copy: Copy) -> bool:
+    def _has_intact_header(self, files: Files, copy: Copy) -> bool:
         page, content = copy.start // PAGE_BYTES * PAGE_BYTES, self.original.files[copy.name].content
         if copy.name == WAL_NAME:
-            has_salt = any(self._is_kept(files, WAL_NAME, start, start + WAL_HEADER_BYTES) for start in (0, PAGE_BYTES))
+            has_salt = any(
+                self._is_unchanged(files, WAL_NAME, start, start + WAL_HEADER_BYTES) for start in (0, PAGE_BYTES)
+            )
             # Only the next record, or the index, shows that a member's block is committed.
-            is_confirmed = self._is_kept(files, WAL_NAME, page, copy.end + NEXT_RECORD_BYTES) or (
+            is_confirmed = self._is_unchanged(files, WAL_NAME, page, copy.end + NEXT_RECORD_BYTES) or (
                 not self.original.layout.is_member or files.get(WAL_INDEX_NAME) == self.original.files[WAL_INDEX_NAME]
             )
-            return has_salt and is_confirmed and self._is_kept(files, WAL_NAME, page, copy.start)
+            return has_salt and is_confirmed and self._is_unchanged(files, WAL_NAME, page, copy.start)
         if copy.name == TAIL_NAME or copy.start == page + 16:  # it begins an overflow page
-            return self._is_kept(files, copy.name, page, copy.start)
+            return self._is_unchanged(files, copy.name, page, copy.start)
         end = page + int.from_bytes(content[page + 12 : page + 14], "little")
         nodes = memoryview(content[page + 16 : end - end % 2]).cast("H")  # a page's unused space may hold older copies
-        return copy.start - page - 16 in nodes and self._is_kept(files, copy.name, page, end)
+        return copy.start - page - 16 in nodes and self._is_unchanged(files, copy.name, page, end)
 
-    def _is_kept(self, files: Files, name: str, start: int, end: int) -> bool:
+    def _is_unchanged(self, files: Files, name: str, start: int, end: int) -> bool:
         return name in files and files[name].content[start:end] == self.original.files[name].content[start:end]
 
 
@@ -116,12 +122,12 @@ def _flip(files: Files, name: str, offset: int, rng: random.Random) -> str:
     return _overwrite(files, name, offset, bytes([files[name].content[offset] ^ 1 << rng.randrange(8)]))
 
 
-def _start_of(files: Files, name: str, unit_bytes: int, rng: random.Random) -> int:
+def _random_offset(files: Files, name: str, unit_bytes: int, rng: random.Random) -> int:
     return rng.randrange(0, len(files[name].content), unit_bytes)
 
 
 def _flip_anywhere(files: Files, name: str, rng: random.Random, _: Model) -> str:
-    return _flip(files, name, _start_of(files, name, 1, rng), rng)
+    return _flip(files, name, _random_offset(files, name, 1, rng), rng)
 
 
 def _flip_in_block(files: Files, name: str, rng: random.Random, model: Model) -> str:
@@ -131,35 +137,35 @@ def _flip_in_block(files: Files, name: str, rng: random.Random, model: Model) ->
 
 
 def _flip_in_structure(files: Files, name: str, rng: random.Random, _: Model) -> str:
-    page = _start_of(files, name, PAGE_BYTES, rng) if rng.random() < 0.7 else rng.choice((0, PAGE_BYTES))
+    page = _random_offset(files, name, PAGE_BYTES, rng) if rng.random() < 0.7 else rng.choice((0, PAGE_BYTES))
     return _flip(files, name, page + rng.randrange(rng.choice((24, STRUCTURE_BYTES))), rng)
 
 
 def _zero_sectors(files: Files, name: str, rng: random.Random, _: Model) -> str:
     size_bytes = rng.choice((SECTOR_BYTES, PAGE_BYTES, 4 * PAGE_BYTES))
-    return _overwrite(files, name, _start_of(files, name, size_bytes, rng), bytes(size_bytes))
+    return _overwrite(files, name, _random_offset(files, name, size_bytes, rng), bytes(size_bytes))
 
 
 def _write_garbage(files: Files, name: str, rng: random.Random, _: Model) -> str:
-    return _overwrite(files, name, _start_of(files, name, SECTOR_BYTES, rng), rng.randbytes(SECTOR_BYTES))
+    return _overwrite(files, name, _random_offset(files, name, SECTOR_BYTES, rng), rng.randbytes(SECTOR_BYTES))
 
 
 def _misdirect_page(files: Files, name: str, rng: random.Random, _: Model) -> str:
-    """A page of another file, other than one of LMDB's meta pages, lands here."""
+    """Overwrite a page with one from another file, other than an LMDB meta page."""
     others = [file.content for other, file in files.items() if other != name and len(file.content) > 2 * PAGE_BYTES]
     content = rng.choice(others or [bytes(3 * PAGE_BYTES)])
     start = rng.randrange(2 * PAGE_BYTES, len(content), PAGE_BYTES)
-    return _overwrite(files, name, _start_of(files, name, PAGE_BYTES, rng), content[start : start + PAGE_BYTES])
+    return _overwrite(files, name, _random_offset(files, name, PAGE_BYTES, rng), content[start : start + PAGE_BYTES])
 
 
-def _cut(files: Files, name: str, rng: random.Random, _: Model) -> str:
+def _truncate(files: Files, name: str, rng: random.Random, _: Model) -> str:
     content = files[name].content
     size_bytes = rng.choice((max(len(content) - PAGE_BYTES, 0), *rng.choices(range(len(content)), k=2)))
     files[name] = File(content[:size_bytes], size_bytes)
     return f"{name} to {size_bytes} bytes"
 
 
-def _remove(files: Files, name: str, _chance: random.Random, _: Model) -> str:
+def _remove(files: Files, name: str, _rng: random.Random, _: Model) -> str:
     del files[name]
     return name
 
@@ -171,6 +177,6 @@ FAULTS: dict[str, Callable[[Files, str, random.Random, Model], str]] = {
     "zeroed sectors": _zero_sectors,
     "garbage sector": _write_garbage,
     "misdirected page": _misdirect_page,
-    "cut file": _cut,
+    "cut file": _truncate,
     "missing file": _remove,
 }

@@ -24,7 +24,9 @@ from seriatim.tools.journal.snapshot import write_snapshot
 
 EPOCHS, BLOCKS_PER_EPOCH, TAIL_BLOCKS = 3, 40, 4
 UNCOMMITTED_BLOCKS = 13
-"""More pages than three faults overwrite: the loss of a member's last commit index looks like a torn write."""
+"""Number of a member's uncommitted blocks, each in a page that repeats the commit index. Three faults must not be able
+to overwrite them all, because that would be indistinguishable from a torn write.
+"""
 SEGMENT_BYTES = 1 << 20
 START_NS = 1_767_261_600 * 10**9  # 2026-01-01 10:00 UTC
 
@@ -202,7 +204,7 @@ class _Log:
         for remaining in range(BLOCKS_PER_EPOCH - 3, 0, -1):
             count = 1 if remaining <= TAIL_BLOCKS else self._random.choice((1, 1, 1, 1, 2, 5, 20, 90))
             frames = [self._command(self._order(), epoch) for _ in range(count)]
-            if remaining % 5 == 0:  # a client sends the image of a block, which a raw scan must not take for one
+            if remaining % 5 == 0:  # a client sends the image of a block, which a raw scan must not mistake for one
                 after = Position(self._end.index + 1, bytes(32), self._end.next_seq + count + 1, 1, self._end.time_ns)
                 frames.append(self._command(bytes(_block(after, [_frame(b"forged")], epoch).data), epoch))
             yield frames

@@ -19,7 +19,7 @@ SLOT = struct.Struct("<4I")
 
 
 def without_torn_end(model: Model, files: Files) -> Model:
-    """The model of the shorter log if the damage passes for a torn write; otherwise `model` itself."""
+    """The model of the shorter log if the damage is indistinguishable from a torn write; otherwise `model` itself."""
     name, original = _recent_name(model), model.original
     if not original.layout.is_crashed or name not in files or files[name].size_bytes != original.files[name].size_bytes:
         return model

@@ -36,8 +36,8 @@ class Outage(NamedTuple):
     """The id of the member that it hit first."""
     hit_leader: bool
     start_ns: int
-    struck_ns: int
-    """A time at which a kill or a machine's loss had certainly happened."""
+    signalled_ns: int
+    """The time just after the fault's first signal was sent."""
     end_ns: int
     """A time at which every client was served again."""
 
@@ -72,7 +72,7 @@ class FaultInjector:
         self._rng.shuffle(followers)
         spares_leader = fault in (Fault.PAUSE, Fault.PARTITION) and self._rng.random() >= LEADER_SHARE
         victim = followers[0] if spares_leader or fault is Fault.FOLLOWER_KILL else leader
-        start_ns, struck_ns = self._strike(fault, victim)
+        start_ns, signalled_ns = self._send_first_signal(fault, victim)
         match fault:
             case Fault.LEADER_KILL:
                 self._cluster.leader(after_term=term)
@@ -82,7 +82,7 @@ class FaultInjector:
             case Fault.FOLLOWER_KILL:
                 for follower in followers[: self._rng.randint(1, len(followers) // 2)]:
                     follower.kill()
-                self._outlast_election()
+                self._wait_out_election_timeout()
             case Fault.MAJORITY_KILL:
                 self._kill_followers(followers)
             case Fault.MACHINE_LOSS:
@@ -90,25 +90,25 @@ class FaultInjector:
                     self._cluster.leader(after_term=term)
                     self._await_responses()
             case Fault.PAUSE:
-                self._hold()
+                self._sustain_fault()
                 victim.resume()
             case Fault.PARTITION:
                 assert self._site.network is not None
                 with self._site.network.dropping(self._links_to_cut(victim)):
-                    self._hold()
+                    self._sustain_fault()
         self._await_responses()
-        return Outage(fault, victim.id, victim is leader, start_ns, struck_ns, time.monotonic_ns())
+        return Outage(fault, victim.id, victim is leader, start_ns, signalled_ns, time.monotonic_ns())
 
-    def _strike(self, fault: Fault, victim: SupervisedMember) -> tuple[int, int]:
+    def _send_first_signal(self, fault: Fault, victim: SupervisedMember) -> tuple[int, int]:
         """Send the signal with which a fault begins, if any. Return the times before and after it."""
         assert victim.process is not None
         start_ns = time.monotonic_ns()
         if first_signal := FIRST_SIGNALS.get(fault):
             victim.process.send_signal(first_signal)
-        struck_ns = time.monotonic_ns()
+        signalled_ns = time.monotonic_ns()
         if first_signal is signal.SIGKILL:
             victim.kill()  # waits for the exit
-        return start_ns, struck_ns
+        return start_ns, signalled_ns
 
     def _kill_followers(self, followers: list[SupervisedMember]) -> None:
         time.sleep(self._rng.choice((0, self._rng.uniform(1, 2) * self._election_timeout_s)))
@@ -117,15 +117,15 @@ class FaultInjector:
         self._site.repair()
         self._cluster.leader()
 
-    def _hold(self) -> None:
+    def _sustain_fault(self) -> None:
         """Let a fault last: either for about an election timeout, or until the clients are served despite it."""
         if self._rng.getrandbits(1):
             time.sleep(self._rng.uniform(0.2, 2) * self._election_timeout_s)
         else:
-            self._outlast_election()
+            self._wait_out_election_timeout()
             self._await_responses()
 
-    def _outlast_election(self) -> None:
+    def _wait_out_election_timeout(self) -> None:
         time.sleep(2 * self._election_timeout_s)
 
     def _links_to_cut(self, victim: SupervisedMember) -> list[Link]:

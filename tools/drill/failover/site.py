@@ -78,7 +78,7 @@ class Site:
     def repair(self) -> None:
         """Start the processes that are not running. Raises NodeFailed if one has exited by itself."""
         self.cluster.check_running()
-        self._note_leaders()
+        self._record_leaders()
         for service in chain(*self._stages):
             if service.process is not None and service.process.poll() not in (None, -signal.SIGKILL):
                 raise NodeFailed(f"a service has exited: {service.exit_reason()}\n{service.log_tail()}")
@@ -107,7 +107,7 @@ class Site:
             for supervised in processes:
                 supervised.kill()
 
-    def _note_leaders(self) -> None:
+    def _record_leaders(self) -> None:
         for member in self.cluster.members:
             self.leaders |= {
                 json.loads(line)["term"]: member.id for line in list(member.log) if LEADER_LOG_EVENT in line

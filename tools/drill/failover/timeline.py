@@ -31,10 +31,10 @@ class Latencies(NamedTuple):
         return cls(trader.sent["session"][order], trader.sent["due_ns"][order], acknowledged_ns[order])
 
     def failovers_ms(self, outage: Outage) -> np.ndarray:
-        """The time from the fault to the acknowledgement of the first command that was due after it, for each session
-        that had one due before this client got such an acknowledgement.
+        """Each session's time from the fault to the acknowledgement of its first command that was due after the fault.
+        Sessions that had no command due until the client was served again are left out.
         """
-        first = np.searchsorted(self.due_ns, outage.struck_ns)
+        first = np.searchsorted(self.due_ns, outage.signalled_ns)
         if first == len(self.due_ns):
             return np.zeros(0)
         waiting = slice(first, np.searchsorted(self.due_ns, self.acknowledged_ns[first:].min(), "right"))
@@ -93,7 +93,7 @@ class Timeline:
         return max(client.longest_wait_ms(outage) for client in self.clients)
 
     def leader_changes(self, fault: Fault) -> list[Outage]:
-        """The faults of this kind that caused an election. One may miss a leader that has just been replaced."""
+        """The faults of this kind that caused an election. A fault causes none if its target no longer leads."""
         return [term.cause for term in self.terms if term.cause and term.cause.fault is fault]
 
     def latencies(self) -> tuple[np.ndarray, np.ndarray]:
@@ -116,9 +116,9 @@ def explain_elections(times_ns: Sequence[int], outages: Sequence[Outage], timeou
     """
     causes: list[Outage | None] = [None] * len(times_ns)
     for outage in reversed([outage for outage in outages if outage.hit_leader]):
-        is_lasting = outage.fault in (Fault.PAUSE, Fault.PARTITION)
-        end_ns = outage.end_ns + is_lasting * LATE_ELECTION_TIMEOUTS * timeout_ns
+        is_sustained = outage.fault in (Fault.PAUSE, Fault.PARTITION)
+        end_ns = outage.end_ns + is_sustained * LATE_ELECTION_TIMEOUTS * timeout_ns
         during = [index for index, time_ns in enumerate(times_ns) if outage.start_ns <= time_ns <= end_ns]
-        for index in during[: None if is_lasting else 1 + (outage.fault is Fault.MAJORITY_KILL)]:
+        for index in during[: None if is_sustained else 1 + (outage.fault is Fault.MAJORITY_KILL)]:
             causes[index] = causes[index] or outage
     return causes

@@ -11,7 +11,9 @@ IdTable = dict[Hashable, Hashable]
 
 @dataclass(slots=True)
 class Holdings:
-    """The trades, live orders and positions of a venue or of one client, in lots. None: a reader cannot know them."""
+    """The trades, live orders and positions of a venue or of one client, in lots. A field is None if the reader
+    cannot provide it.
+    """
 
     trades: dict[int, int] | None = None
     """Quantity by trade id, less busts."""

@@ -26,12 +26,12 @@ from seriatim.tools.drill.years.traders.python import PythonTrader, new_order
 from seriatim.tools.drill.years.venue import HTTP_ACCOUNTS, DrillVenue, run_command
 from seriatim.tools.synthetic import MID_TICKS, definition
 
-VISITOR_ACCOUNTS = 1_000
+ONE_DAY_ACCOUNT_BASE = 1_000
 """Each day a new session sends an order, with this account number plus the day."""
-ABSENCES = 0.4
+ABSENCE_PROBABILITY = 0.4
 """Probability that the second client of a protocol stays away for a day. The first one comes every day."""
 BATCH_ORDERS = 200
-LASTING_ORDERS = 4
+GOOD_TILL_CANCEL_ORDERS = 4
 """Good-till-cancel orders per client and half day. The others last for the day."""
 ORDERS_KEPT = 8
 """Each morning a client cancels its orders, except the oldest and this many of the newest."""
@@ -67,7 +67,7 @@ class YearsDrill:
         self._log_on(self.traders)
         while len(self.oracle.catch_up().trades) < TRADES_RETAINED:
             for trader in self.traders:
-                orders = (self._random_order(is_lasting=False) for _ in range(BATCH_ORDERS))
+                orders = (self._random_order(is_good_till_cancel=False) for _ in range(BATCH_ORDERS))
                 trader.trade([order._replace(price=MID_TICKS) for order in orders])
         self._close_day(self.traders)
         self.check_stores(WARM_UP_TIMEOUT_S)
@@ -75,18 +75,22 @@ class YearsDrill:
     def trade_day(self, incident: Incident) -> None:
         """Trade for a day with an incident at noon, close, and check."""
         with self.day(incident):
-            self._cause(incident)
+            self._inject(incident)
 
     @contextmanager
-    def day(self, incident: str, *, is_complete: bool = False) -> Iterator[None]:
-        """Like `trade_day`, with the `with` block as the incident. With `is_complete` no client is absent."""
+    def day(self, incident: str, *, all_present: bool = False) -> Iterator[None]:
+        """Like `trade_day`, with the `with` block as the incident. With `all_present` no client is absent."""
         self.checker.day += 1
         self._logon_ms = {}
-        present = [each for each in self.traders if each.account % 2 or self._random.random() > ABSENCES or is_complete]
+        present = [
+            each
+            for each in self.traders
+            if each.account % 2 or self._random.random() > ABSENCE_PROBABILITY or all_present
+        ]
         for trader in self.traders:
             if trader not in present and trader.protocol != FixTrader.protocol:  # only FIX reports are held
                 trader.expected_notices.add("gap")
-        self.venue.administer(new_order(1, BARRIER, VISITOR_ACCOUNTS + self.checker.day))
+        self.venue.administer(new_order(1, BARRIER, ONE_DAY_ACCOUNT_BASE + self.checker.day))
         self._log_on(present)
         for trader in present:
             for order_id in sorted(trader.live_orders())[1:-ORDERS_KEPT]:
@@ -143,12 +147,14 @@ class YearsDrill:
         for first in range(0, count, BATCH_ORDERS):
             for trader in traders:
                 numbers = range(first, min(first + BATCH_ORDERS, count))
-                trader.trade([self._random_order(is_lasting=number < LASTING_ORDERS) for number in numbers])
+                trader.trade(
+                    [self._random_order(is_good_till_cancel=number < GOOD_TILL_CANCEL_ORDERS) for number in numbers]
+                )
 
-    def _random_order(self, *, is_lasting: bool) -> Order:
+    def _random_order(self, *, is_good_till_cancel: bool) -> Order:
         side, distance = self._random.choice((Side.BUY, Side.SELL)), self._random.randint(-3, 5)
         price = MID_TICKS + (distance if side == Side.SELL else -distance)
-        time_in_force = TimeInForce.GOOD_TILL_CANCEL if is_lasting else TimeInForce.DAY
+        time_in_force = TimeInForce.GOOD_TILL_CANCEL if is_good_till_cancel else TimeInForce.DAY
         return Order(side, self._random.randint(1, 100), price, time_in_force)
 
     def _bust_a_trade(self) -> None:
@@ -157,7 +163,7 @@ class YearsDrill:
         if latest := [trade for trade, lots in islice(trades, min(self._orders, BUSTABLE_MAX)) if lots]:
             self.venue.administer(BustTrade(self._random.choice(latest)))
 
-    def _cause(self, incident: Incident) -> None:
+    def _inject(self, incident: Incident) -> None:
         venue = self.venue
         if incident == Incident.BACKUP:
             self._back_up()
@@ -214,12 +220,12 @@ class YearsDrill:
     def check_stores(self, timeout_s: float = TIMEOUT_S) -> None:
         """Compare each store with the journal. One that differs has `timeout_s` to catch up."""
         history = self.oracle.catch_up()
-        self._await(lambda: self._sinks_have(history.seq), timeout_s)
+        self._await(lambda: self._sinks_have_reached(history.seq), timeout_s)
         readers = {kind: store.read for kind, store in self.venue.stores.items()} | {"market data": self._read_book}
         for name, read in readers.items():
             self._check_store(name, read, history.of_venue(), timeout_s)
 
-    def _sinks_have(self, seq: int) -> bool:
+    def _sinks_have_reached(self, seq: int) -> bool:
         seqs = [count.value for count in counts(self.venue.aeron_dir) if (count.who, count.name) == ("sink", "seq")]
         return sum(sink_seq >= seq for sink_seq in seqs) >= len(self.venue.sinks)
 

@@ -34,7 +34,7 @@ Rows = list[tuple[int, ...]]
 
 
 class Reader(NamedTuple):
-    """A function that returns the executions that a reader has now, and those that it must have in the end."""
+    """A reader of executions: `read` returns those that it has now, and it must end with `expected`."""
 
     read: Callable[[], Rows]
     expected: Rows
@@ -71,13 +71,13 @@ class Attached:
         feed = {"cluster_file": str(self._cluster.file), "aeron_dir": aeron_dir}
         self._receiver = Child(stack, "receiver", folder, launcher, **feed)
         self._receiver.wait_for(Line.CONNECTED)
-        own_settings = {
+        settings_by_client = {
             "quickfix": {"gateways": access.fix, "store": str(folder)},
             "http": {"gateways": access.http, "ca": str(self._cluster.config.ca)},
         }
         for name, account in ACCOUNTS.items():
             common = {"secret": access.secret, "account": account, "seed": settings.seed + account}
-            self._traders[name] = Child(stack, f"{name}_client", folder, launcher, **common, **own_settings[name])
+            self._traders[name] = Child(stack, f"{name}_client", folder, launcher, **common, **settings_by_client[name])
 
     def await_responses(self) -> None:
         """Wait until each gateway's client has the response to an order sent from now on. Raises NodeFailed."""

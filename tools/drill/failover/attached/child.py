@@ -44,7 +44,7 @@ class Line(StrEnum):
     STOPPED = "stopped"
 
 
-class Note(Protocol):
+class LineWriter(Protocol):
     """Appends a line to the child's file, from any thread."""
 
     def __call__(self, line: Line, *values: int | str) -> None: ...
@@ -65,15 +65,15 @@ def random_order(rng: random.Random) -> Order:
 
 
 def run_child(main: Callable[..., None]) -> None:
-    """Call `main(note, stopped, **settings)`."""
+    """Call `main(write_line, stopped, **settings)`."""
     settings = json.loads(sys.argv[1])
     die_with_parent(settings.pop("parent_pid"))
     with stop_signals() as stopped, open(settings.pop("record"), "ab", buffering=0) as file:
 
-        def note(line: Line, *values: int | str) -> None:
+        def write_line(line: Line, *values: int | str) -> None:
             file.write(f"{' '.join(map(str, (line, *values)))}\n".encode())
 
-        main(note, stopped, **settings)
+        main(write_line, stopped, **settings)
 
 
 class Child:

@@ -14,7 +14,14 @@ from itertools import count, cycle
 from typing import Any
 from urllib.parse import urlencode
 
-from seriatim.tools.drill.failover.attached.child import ORDER_INTERVAL_S, SYMBOL, Line, Note, random_order, run_child
+from seriatim.tools.drill.failover.attached.child import (
+    ORDER_INTERVAL_S,
+    SYMBOL,
+    Line,
+    LineWriter,
+    random_order,
+    run_child,
+)
 
 TIMEOUT_S = 3.0
 """Initial request timeout. It doubles on each expiry, or slow gateways would keep taking over each other's session."""
@@ -24,12 +31,12 @@ RETRIED = HTTPStatus.SERVICE_UNAVAILABLE, HTTPStatus.GATEWAY_TIMEOUT
 class Gateways:
     """One connection at a time, to any of the gateways."""
 
-    def __init__(self, note: Note, addresses: list[tuple[str, int]], secret: str, ca: str) -> None:
+    def __init__(self, write_line: LineWriter, addresses: list[tuple[str, int]], secret: str, ca: str) -> None:
         tls = ssl.create_default_context(cafile=ca)
         tls.check_hostname = False  # the gateways have their members' certificates, which name no address
         self._connections = cycle([HTTPSConnection(*address, timeout=TIMEOUT_S, context=tls) for address in addresses])
         self._connection, self._is_new = next(self._connections), True
-        self._note, self._headers = note, {"Authorization": f"Bearer {secret}"}
+        self._write_line, self._headers = write_line, {"Authorization": f"Bearer {secret}"}
 
     def request(self, method: str, path: str, body: object = None, key: str | None = None) -> Any:
         """Repeat a request until it has a final response, and return that; None if it was refused."""
@@ -49,18 +56,18 @@ class Gateways:
             self._connection.timeout = timeout_s
             time.sleep(ORDER_INTERVAL_S)
         if self._is_new:
-            self._note(Line.CONNECTED)
+            self._write_line(Line.CONNECTED)
             if self._connection.sock:
                 self._connection.sock.settimeout(TIMEOUT_S)
             self._is_new = False
         if response.status < HTTPStatus.BAD_REQUEST:
             return json.loads(content)
-        self._note(Line.REFUSED, method, path, response.status, content.decode())
+        self._write_line(Line.REFUSED, method, path, response.status, content.decode())
         return None
 
 
 def main(
-    note: Note,
+    write_line: LineWriter,
     stopped: threading.Event,
     *,
     gateways: list[tuple[str, int]],
@@ -70,19 +77,19 @@ def main(
     ca: str,
 ) -> None:
     """Trade until `stopped`, and then only poll."""
-    client, rng, numbers, query = Gateways(note, gateways, secret, ca), random.Random(seed), count(1), ""
+    client, rng, numbers, query = Gateways(write_line, gateways, secret, ca), random.Random(seed), count(1), ""
     while True:
         if stopped.is_set():
-            note(Line.STOPPED)
+            write_line(Line.STOPPED)
         else:
             number, order = next(numbers), random_order(rng)
             body = {"instrument": SYMBOL, "account": account, "quantity": order.quantity, "price": order.price}
             body |= {"side": "buy" if order.is_buy else "sell", "time_in_force": "ioc" if order.is_immediate else "gtc"}
-            note(Line.SENT, number, time.monotonic_ns())
+            write_line(Line.SENT, number, time.monotonic_ns())
             if accepted := client.request("POST", "/orders", body, str(number)):
-                note(Line.ACCEPTED, number, time.monotonic_ns(), accepted["id"])
+                write_line(Line.ACCEPTED, number, time.monotonic_ns(), accepted["id"])
         for execution in client.request("GET", f"/executions{query}") or ():
-            note(Line.EXECUTION, execution["trade_id"], execution["order_id"], execution["quantity"])
+            write_line(Line.EXECUTION, execution["trade_id"], execution["order_id"], execution["quantity"])
             query = f"?{urlencode({'cursor': execution['cursor']})}"
         time.sleep(ORDER_INTERVAL_S)
 

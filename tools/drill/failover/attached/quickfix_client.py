@@ -13,7 +13,14 @@ from itertools import count
 from pathlib import Path
 from typing import Any
 
-from seriatim.tools.drill.failover.attached.child import ORDER_INTERVAL_S, SYMBOL, Line, Note, random_order, run_child
+from seriatim.tools.drill.failover.attached.child import (
+    ORDER_INTERVAL_S,
+    SYMBOL,
+    Line,
+    LineWriter,
+    random_order,
+    run_child,
+)
 
 quickfix: Any = import_module("quickfix")
 
@@ -36,13 +43,13 @@ DEFAULTS = "[DEFAULT]\nReconnectInterval=1\n"
 class Initiator(quickfix.Application):
     """Records its logons and its execution reports."""
 
-    def __init__(self, note: Note, password: str) -> None:
+    def __init__(self, write_line: LineWriter, password: str) -> None:
         super().__init__()
-        self._note, self._password = note, password
+        self._write_line, self._password = write_line, password
         self.has_logged_on = threading.Event()
 
     def onLogon(self, _session: Any) -> None:  # noqa: N802
-        self._note(Line.CONNECTED)
+        self._write_line(Line.CONNECTED)
         self.has_logged_on.set()
 
     def toAdmin(self, message: Any, _session: Any) -> None:  # noqa: N802
@@ -52,11 +59,11 @@ class Initiator(quickfix.Application):
     def fromApp(self, message: Any, _session: Any) -> None:  # noqa: N802
         exec_type = message.getField(150) if message.isSetField(150) else None
         if exec_type == "0":
-            self._note(Line.ACCEPTED, message.getField(11), time.monotonic_ns(), message.getField(37))
+            self._write_line(Line.ACCEPTED, message.getField(11), time.monotonic_ns(), message.getField(37))
         elif exec_type == "F":
-            self._note(Line.EXECUTION, *(message.getField(tag) for tag in (37, 32, 151)))
+            self._write_line(Line.EXECUTION, *(message.getField(tag) for tag in (37, 32, 151)))
         elif exec_type != "4":
-            self._note(Line.REFUSED, message.toString().replace("\x01", "|"))
+            self._write_line(Line.REFUSED, message.toString().replace("\x01", "|"))
 
     def ignore(self, *_: object) -> None:
         """Ignore all other callbacks."""
@@ -65,7 +72,7 @@ class Initiator(quickfix.Application):
 
 
 def main(
-    note: Note,
+    write_line: LineWriter,
     stopped: threading.Event,
     *,
     gateways: list[tuple[str, int]],
@@ -81,7 +88,7 @@ def main(
     )
     file = Path(store, "quickfix.cfg")
     file.write_text(DEFAULTS + SETTINGS.format(folder=store) + "".join(hosts))
-    settings, application = quickfix.SessionSettings(str(file)), Initiator(note, secret)
+    settings, application = quickfix.SessionSettings(str(file)), Initiator(write_line, secret)
     factory = quickfix.FileStoreFactory(settings)
     initiator = quickfix.ThreadedSocketInitiator(application, factory, settings)
     initiator.start()
@@ -94,9 +101,9 @@ def main(
         fields |= {54: 1 if order.is_buy else 2, 59: 3 if order.is_immediate else 1}
         for tag, value in {**fields, 60: f"{datetime.now(UTC):%Y%m%d-%H:%M:%S}"}.items():
             message.setField(tag, str(value))
-        note(Line.SENT, number, time.monotonic_ns())
+        write_line(Line.SENT, number, time.monotonic_ns())
         quickfix.Session.sendToTarget(message, session)
-    note(Line.STOPPED)
+    write_line(Line.STOPPED)
     threading.Event().wait()
 
 

@@ -41,7 +41,7 @@ class Fill(NamedTuple):
 
 
 class Trader(ABC):
-    """A client with an account number of its own. Its methods raise a SeriatimError if the venue fails it."""
+    """A client with an account number of its own. Its methods raise a SeriatimError if a request fails."""
 
     protocol: str
 
