@@ -35,7 +35,7 @@ class ListingStatus(IntEnum):
     LISTED = 0
     DELISTED = 1
     AMENDED = 2
-    """The instrument continues with other terms under another id."""
+    """The instrument was relisted with new terms under a new id."""
 
 
 def as_listings(terms: np.ndarray) -> np.ndarray:
@@ -54,7 +54,7 @@ def retirements(terms: np.ndarray) -> dict[int, int | None]:
     }
 
 
-def own_terms(events: np.ndarray, terms: np.ndarray) -> np.ndarray:
+def listings_changed_by(events: np.ndarray, terms: np.ndarray) -> np.ndarray:
     """Return the rows of `terms` for the instruments that `events` define or retire.
 
     `terms` covers whole commands, and `events` is any subset of those commands' `EVENT` rows. A retirement belongs to

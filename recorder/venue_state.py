@@ -7,7 +7,7 @@ import numpy as np
 from seriatim._core.ledger import Ledger
 from seriatim.engine import LISTING
 from seriatim.engine.order_state import ORDER_STATE
-from seriatim.engine.terms import latest_rows, own_terms
+from seriatim.engine.terms import latest_rows, listings_changed_by
 from seriatim.errors import PositionGone
 from seriatim.journal.errors import EventLogMismatch
 from seriatim.recorder.event_log import EventLog
@@ -67,7 +67,7 @@ def venue_state(log: EventLog, at_seq: int | None = None) -> VenueState:
         seq, epoch = min(record.next_seq - 1, last_seq), record.epoch
         time_ns = record.time_ns if seq == record.next_seq - 1 else int(rows["time_ns"].max(initial=time_ns))
         if len(defined):
-            terms.append(own_terms(rows, defined))
+            terms.append(listings_changed_by(rows, defined))
     instruments, orders = np.concatenate(terms, dtype=LISTING), np.frombuffer(ledger.orders(), VENUE_ORDER)
     instruments["phase"] = 0
     instruments = latest_rows(instruments)

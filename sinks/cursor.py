@@ -5,7 +5,7 @@ from threading import Event
 import numpy as np
 
 from seriatim._common.limits import RESTORED_GENERATION_MIN
-from seriatim.engine.terms import own_terms
+from seriatim.engine.terms import listings_changed_by
 from seriatim.errors import LogRewound, PositionGone
 from seriatim.journal import HistoryTruncated
 from seriatim.recorder.event_log import EventLog, Events, Record
@@ -144,4 +144,4 @@ def needed_seq(checkpoint: Checkpoint) -> int:
 
 def with_own_terms(rows: np.ndarray, terms: np.ndarray, attribution: bytes = b"") -> Events:
     """Return the rows with only the instruments that they define. A restore may reassign the ids of later ones."""
-    return Events(rows, own_terms(rows, terms), attribution)
+    return Events(rows, listings_changed_by(rows, terms), attribution)
