@@ -7,7 +7,7 @@ from seriatim.schemas import TradingPhase
 
 @dataclass(frozen=True, slots=True)
 class DraftCalendarOffset:
-    """Appends the zone's offset from UTC, from a Unix time on, to the draft of a calendar. Time 0 starts a draft."""
+    """Appends to the draft calendar a UTC offset that applies from a Unix time on. Time 0 starts a new draft."""
 
     since_seconds: int
     offset_seconds: int
@@ -27,7 +27,7 @@ class DraftCalendarPhase:
 
 @dataclass(frozen=True, slots=True)
 class SetCalendar:
-    """Makes the draft, which must have this number of `entries`, a calendar. With the name alone, removes one."""
+    """Stores the draft as a calendar; `entries` must equal its entry count. Given only a name, removes a calendar."""
 
     calendar: str
     zone: str = ""
@@ -36,7 +36,7 @@ class SetCalendar:
 
 @dataclass(frozen=True, slots=True)
 class AssignCalendar:
-    """Makes an instrument follow a calendar, or none."""
+    """Assigns a calendar to an instrument. An empty name removes the assignment."""
 
     instrument: int
     calendar: str = ""

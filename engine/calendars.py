@@ -20,7 +20,7 @@ Hours = Mapping[time, TradingPhase]
 HOLIDAY: Hours = {time(0): TradingPhase.CLOSED}
 EPOCH = date(1970, 1, 1)
 OFFSET_YEARS = 2000, 2100
-"""A calendar has its zone's clock changes between the starts of these years."""
+"""The range of years, end exclusive, for which a calendar stores its time zone's UTC offsets."""
 
 
 @dataclass(frozen=True, slots=True)

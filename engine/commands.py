@@ -379,7 +379,7 @@ class SetKillSwitch:
 @dataclass(frozen=True, slots=True)
 class SetUserStatus:
     """Disables, enables, kills or releases a user in all of its sessions; `action` is a `UserAction`. Instead of
-    `user`, `session` selects the tenant of that session or, if it has none, its user.
+    `user`, `session` selects the tenant of that session; a session without a tenant is rejected.
 
     The `id` of the `Administered` response is the number of sessions that the user has opened.
     """

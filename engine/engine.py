@@ -106,15 +106,13 @@ class Engine:
     def follow_logic(self, version: int) -> None:
         """Switch to this logic version and clear all results of `assign`, as a new epoch of the log does.
 
-        Raises `FieldOutOfRangeError` if the version is unknown, or if the engine has users and the version predates
-        them.
+        Raises `FieldOutOfRangeError` if the version is unknown, or predates a feature in use, such as users,
+        tenants or calendars.
         """
         version = checked_int("logic_version", version, (1, LOGIC_VERSION))
         with self._lock:
             if not self._engine.set_logic_version(version):
-                raise FieldOutOfRangeError(
-                    "logic_version", version, "a version that supports the existing users and tenants"
-                )
+                raise FieldOutOfRangeError("logic_version", version, "a version that supports the features in use")
 
     def session_opened(self, session: int, user: str) -> None:
         """Record a session's user. Only the first call counts, and it should precede the session's commands. A session
@@ -333,7 +331,7 @@ class Engine:
 
     @property
     def last_order_id(self) -> int:
-        """Id of the last accepted order, which is also the number of accepted orders."""
+        """The last order id that was assigned or skipped."""
         with self._lock:
             return self._engine.last_order_id()
 

@@ -47,7 +47,7 @@ class EventKind(IntEnum):
 
 @dataclass(frozen=True, slots=True)
 class Accepted(Stamped):
-    """The order is live, or about to be filled. The n-th accepted order has id n."""
+    """The order is live, or about to be filled. Order ids ascend from 1."""
 
     order_id: int
     cl_ord_id: int
@@ -95,7 +95,7 @@ class Filled(Stamped):
     side: Side
     liquidity: Liquidity
     trade_id: int
-    """The n-th trade has id n, for both parties."""
+    """The same for both parties. Trade ids ascend from 1."""
 
     @property
     def order_id(self) -> int:

@@ -56,7 +56,7 @@ class InstrumentTable:
 
     @property
     def next_id(self) -> int:
-        """The id above all that were ever used."""
+        """The highest id ever used, plus one."""
         return max((key for key in self._by_key if isinstance(key, int)), default=0) + 1
 
     def __getitem__(self, key: str | SupportsIndex) -> Instrument:
@@ -71,8 +71,8 @@ class InstrumentTable:
             raise InstrumentLookupError(f"several instruments have {name}: {listed}; use a symbol or id that is unique")
         if isinstance(key, str) and (former := self.history(key)):
             current = self.current(former[-1].id)
-            fate = "delisted" if current.id in self.retired else f"renamed to {current.symbol!r}"
-            raise InstrumentLookupError(f"no instrument has {name}; it was {fate}")
+            status = "delisted" if current.id in self.retired else f"renamed to {current.symbol!r}"
+            raise InstrumentLookupError(f"no instrument has {name}; it was {status}")
         similar = get_close_matches(str(key).upper(), [instrument.symbol for instrument in self], n=1)
         advice = f"did you mean {similar[0]!r}?" if similar else "if it is new, fetch the instruments again"
         raise InstrumentLookupError(f"no instrument has {name}; {advice}")

@@ -102,7 +102,7 @@ class OwnerSettings:
     grace_until_ns: int | None = None
     """End of the running grace period; None if none is running."""
     lot_scales: Mapping[int, tuple[int, Fraction]] = field(default_factory=dict, compare=False, repr=False)
-    """For holdings in amended instruments: the first id, and the size of a lot in that id's lots."""
+    """For each amended instrument: its original id, and the ratio of its lot size to the original one."""
 
     @property
     def cancel_on(self) -> CancelOn:

@@ -75,7 +75,7 @@ class Bot:
         return {response["order"]["id"] for response in responses if "order" in response}
 
     def run(self) -> None:
-        """Trade, and start over after each failure that may pass."""
+        """Trade, and start over after each transient failure."""
         while True:
             try:
                 self.trade()

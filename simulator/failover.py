@@ -27,7 +27,7 @@ class FailoverVenue(ABC):
         self._cuts: set[frozenset[int]] = set()
 
     def leader(self) -> int:
-        """Wait for a leader that the test's faults do not force out, and return its id. Raises NoAnswer on a timeout,
+        """Wait for an unimpaired leader that reaches a majority, and return its id. Raises NoAnswer on a timeout,
         and at once if those faults leave no majority.
         """
         self._check_cluster()

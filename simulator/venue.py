@@ -195,7 +195,7 @@ class SimulatedVenue(FailoverVenue):
         return self.order
 
     def timeline(self) -> list[str]:
-        """Return the last 1,000 faults and leaders, and logons, commands and events of the test's clients, as text."""
+        """Return the last 1,000 entries as text: faults, elections, and the clients' logons, commands and events."""
         return list(timeline_lines(self.native.timeline(), self._start_ns))
 
     def __enter__(self) -> Self:

@@ -45,7 +45,7 @@ groups:
         labels: {severity: page}
         annotations:
           summary: The journal's disk is nearly full, or will be full within four hours
-          action: Set or lower `--keep`, see in `seriatim top` who holds segments back, or move backups away.
+          action: Set or lower `--keep`, check `seriatim top` for readers that hold segments, or move backups away.
 
       - alert: DiskSlow
         expr: histogram_quantile(0.5, rate(seriatim_node_stage_seconds_bucket{stage="commit"}[5m])) > 0.02
@@ -141,7 +141,7 @@ groups:
           action: Check that the database is up and has free space. The sink catches up automatically.
 
       - alert: RepeatedLogonFailures
-        # A series that begins with a burst has no increase.
+        # increase() misses a burst in the first sample of a series, so the second clause covers new series.
         expr: >-
           increase(seriatim_node_refusals_total{reason="LogonDenied"}[10m]) > 20
           or (seriatim_node_refusals_total{reason="LogonDenied"} > 20 unless seriatim_node_refusals_total offset 10m)

@@ -18,7 +18,7 @@ class NewTerms(NamedTuple):
     quantity: int
 
 
-def named_order(state: EngineState, session: int, request: CancelOrder | ReplaceOrder) -> Order:
+def resolve_order(state: EngineState, session: int, request: CancelOrder | ReplaceOrder) -> Order:
     """Return the session's live order that matches the ids, instrument and side that the request gives."""
     if request.order_id:
         matches = [

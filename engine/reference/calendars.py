@@ -9,12 +9,12 @@ from seriatim.engine.events import Administered
 from seriatim.engine.state.engine_state import Book, EngineState
 from seriatim.engine.state.limits import CALENDARS_MAX, TIME_MAX
 from seriatim.engine.state.rejection import check
-from seriatim.engine.state.timetable import DAY_S, Timetable, is_name
+from seriatim.engine.state.timetable import DAY_S, Timetable, is_valid_name
 from seriatim.schemas import RejectReason, TradingPhase
 
 SECOND_NS = 1_000_000_000
 MARGIN_DAYS = 9
-"""A week, which has at least one change, and the difference between local dates and those of UTC."""
+"""Search margin: a week, which contains at least one phase change, plus two days for the UTC offset."""
 
 Change = tuple[int, TradingPhase]
 
@@ -40,7 +40,9 @@ def execute(state: EngineState, session: int, command: CalendarCommand) -> None:
 
 def _set(state: EngineState, session: int, command: SetCalendar) -> None:
     name, draft, now_ns = command.calendar, state.calendar_draft.get(session, Timetable()), state.now_ns
-    is_valid = is_name(name) and is_name(command.zone) and draft.is_complete and draft.entries == command.entries
+    is_valid = (
+        is_valid_name(name) and is_valid_name(command.zone) and draft.is_complete and draft.entries == command.entries
+    )
     check(is_valid and len({*state.calendars, name}) <= CALENDARS_MAX, RejectReason.INVALID_CALENDAR)
     for book in state.books.values():
         if book.calendar == name and book.calendar_due_ns > now_ns:

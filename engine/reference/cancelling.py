@@ -153,8 +153,8 @@ class AccountCancelTask(OrderScan):
 
 
 @dataclass(eq=False)
-class EndOfDayTask(OrderScan):
-    """Cancels the Day orders of an instrument that has closed, including untriggered stops, or those for an auction."""
+class EndPeriodTask(OrderScan):
+    """Cancels an instrument's Day or auction-only orders, including untriggered stops, at the end of their period."""
 
     instrument: int
     last_order_id: int
@@ -164,7 +164,7 @@ class EndOfDayTask(OrderScan):
         in_scope = order.instrument == self.instrument and order.order_id <= self.last_order_id
         return in_scope and order.time_in_force == self.time_in_force
 
-    def ends_day_of(self, order: Order) -> bool:
+    def expires(self, order: Order) -> bool:
         return self.covers(order)
 
     def visit(self, state: EngineState, order: Order) -> None:

@@ -48,7 +48,7 @@ from seriatim.engine.reference import (
     timers,
     user_status,
 )
-from seriatim.engine.reference.addressing import named_order
+from seriatim.engine.reference.addressing import resolve_order
 from seriatim.engine.reference.decoding import EXTENDED, REPLACE_EXTENDED, decode, layouts
 from seriatim.engine.reference.nulls import without_nulls
 from seriatim.engine.reference.order_entry import new_order
@@ -91,9 +91,7 @@ class ReferenceEngine:
                 or state.retired
             )
         ):
-            raise FieldOutOfRangeError(
-                "logic_version", version, "a version that supports the existing users and tenants"
-            )
+            raise FieldOutOfRangeError("logic_version", version, "a version that supports the features in use")
         ownership.begin_epoch(self._state, version)
 
     def session_opened(self, session: int, user: str) -> None:
@@ -238,11 +236,11 @@ def _dispatch(state: EngineState, session: int, command: Command, template: int)
         case NewOrder():
             new_order(state, session, command, extended=template == EXTENDED)
         case CancelOrder():
-            cancelling.cancel(state, named_order(state, session, command), CancelReason.REQUESTED)
+            cancelling.cancel(state, resolve_order(state, session, command), CancelReason.REQUESTED)
         case ReduceOrder(orig_cl_ord_id, quantity):
             cancelling.reduce(state, state.find(session, orig_cl_ord_id), quantity)
         case ReplaceOrder():
-            replace(state, named_order(state, session, command), command, extended=template == REPLACE_EXTENDED)
+            replace(state, resolve_order(state, session, command), command, extended=template == REPLACE_EXTENDED)
         case MassCancel():
             cancelling.mass_cancel(state, session, command)
         case Instrument():

@@ -6,7 +6,7 @@ from seriatim.engine.commands import ClearSchedule, SchedulePhase, SetHalt, SetP
 from seriatim.engine.events import Administered, PhaseChanged
 from seriatim.engine.reference.auction import uncross
 from seriatim.engine.reference.calendars import take_elapsed
-from seriatim.engine.reference.cancelling import EndOfDayTask
+from seriatim.engine.reference.cancelling import EndPeriodTask
 from seriatim.engine.reference.stops import StopCascadeTask
 from seriatim.engine.state.engine_state import EngineState, ScheduleEntry
 from seriatim.engine.state.enum_sets import AUCTION_ONLY, AUCTIONS, is_member
@@ -124,9 +124,9 @@ def enter_phase(state: EngineState, instrument: int, phase: TradingPhase, sessio
     state.emit(PhaseChanged(instrument, phase, session))
     for time_in_force, phases in AUCTION_ONLY.items():
         if phase not in (old_phase, TradingPhase.HALT) and (ends_auction or phase not in phases):
-            start_task(state, EndOfDayTask(instrument, state.last_order_id, time_in_force))
+            start_task(state, EndPeriodTask(instrument, state.last_order_id, time_in_force))
     if phase != old_phase and phase == TradingPhase.CLOSED:
-        start_task(state, EndOfDayTask(instrument, state.last_order_id))
+        start_task(state, EndPeriodTask(instrument, state.last_order_id))
     if phase != old_phase and phase == TradingPhase.CONTINUOUS:
         start_task(state, StopCascadeTask(instrument))
 

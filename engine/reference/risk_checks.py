@@ -49,7 +49,7 @@ def _check(state: EngineState, risk: RiskEntry | None, user: str, owned: list[Or
 
 
 def _maxima(book: Book, risk: RiskEntry) -> tuple[int | None, int | None]:
-    """Return the maximum order quantity and value. Limits count in the sizes of an instrument's first listing."""
+    """Return the maximum order quantity and value. Limits are expressed in an instrument's original sizes."""
     quantity, value = risk.order_quantity_max, risk.order_value_max
     if not book.earlier:
         return quantity, value

@@ -17,7 +17,8 @@ use crate::venue::grace_periods::GracePeriods;
 
 impl Engine {
     /// Starts an epoch under logic `version`, which clears all account and group assignments. Returns false, with no
-    /// change, if the version is unknown or too old for the engine's users, tenants, user statuses or skipped ids.
+    /// change, if the version is unknown or too old for the engine's state: users, tenants, user statuses, skipped ids,
+    /// calendars or retired instruments.
     pub fn set_logic_version(&mut self, version: u32) -> bool {
         let is_known = (LOGIC_VERSION_MIN..=LOGIC_VERSION).contains(&version);
         let supports_statuses = version >= USER_STATUS || self.statuses.is_empty() && !self.users.has_tenants();
@@ -31,7 +32,7 @@ impl Engine {
                 self.grace_periods = GracePeriods::default();
             }
             self.logic_version = version;
-            self.expire_ended_days();
+            self.expire_ended_periods();
         }
         is_allowed
     }
@@ -178,8 +179,8 @@ impl Engine {
         }
     }
 
-    /// Prefetches for the row [`LOOKAHEAD`] after `index`, and on the first call for all rows before that. Not inlined:
-    /// inside the loop it slowed the slowest operations in small books, which never call it, by a fifth.
+    /// Prefetches for the row [`LOOKAHEAD`] after `index`, and on the first call for all rows before that. Inlining it
+    /// would raise the tail latency of small books by 20%, although they never call it.
     #[inline(never)]
     fn prefetch_rows(&mut self, commands: &[CommandRow], index: usize) {
         if index == 0 {
@@ -214,7 +215,7 @@ impl Engine {
             Command::SchedulePhase(entry) => self.schedule_phase(session, entry, events),
             Command::ClearSchedule(clear) => self.clear_schedule(session, clear, events),
             Command::Calendar(command) => self.apply_calendar_command(session, command, events),
-            Command::BustTrade(bust) => self.bust_trade(session, bust, events),
+            Command::BustTrade(bust) => self.bust_trade(bust, events),
             Command::SetLimits(limits) => self.set_limits(session, limits, events),
             Command::SetPosition(position) => self.set_position(session, position, events),
             Command::SetKillSwitch(switch) => self.set_kill_switch(session, switch, events),

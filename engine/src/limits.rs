@@ -10,7 +10,7 @@ pub const QUANTITY_MAX_LOTS: i64 = 1_000_000_000_000;
 /// price, it also needs two trie nodes and a level (608 bytes): under 3 GiB in total.
 pub const ORDERS_MAX: u32 = 1 << 22;
 
-/// A divisor: 1/64 of the live order capacity is reserved for the operator.
+/// One in this many live orders is reserved for the operator.
 pub const ORDERS_RESERVED: u32 = 64;
 
 /// Upper bound (exclusive) of instrument ids. The table from id to book takes 4 bytes per id.
@@ -22,8 +22,8 @@ pub const EXPONENT_MAX: i8 = 18;
 /// Maximum amendments of one instrument. A position limit is checked against the positions under all of its ids.
 pub const AMENDMENTS_MAX: usize = 255;
 
-/// Largest multiple that any tick size of one instrument may be of their greatest common divisor; likewise for its lot
-/// sizes. A maximum order value is then converted exactly in an i128.
+/// Maximum ratio of an amended instrument's largest tick size to the greatest common divisor of all its tick sizes;
+/// likewise for lot sizes. It keeps the conversion of a maximum order value within an i128.
 pub const SIZE_MULTIPLE_MAX: i128 = 1_000_000_000;
 
 /// Width of a price key in bits. Ladders mirror bids within this width.
@@ -61,10 +61,10 @@ pub const SCHEDULE_INTERVAL_MIN_NS: i64 = 1_000_000_000;
 pub const TRADES_KEPT: usize = 1 << 16;
 
 /// Maximum sessions and accounts with risk limits.
-pub const LIMITS_MAX: usize = 1 << 16;
+pub const RISK_ENTRIES_MAX: usize = 1 << 16;
 
 /// Sessions cannot create their own risk entries once this many exist. The rest are reserved for administrators.
-pub const LIMITS_OWN_MAX: usize = LIMITS_MAX / 2;
+pub const RISK_ENTRIES_OWN_MAX: usize = RISK_ENTRIES_MAX / 2;
 
 /// Maximum users and tenants that are disabled or killed at one time. A command may name any user, even an unknown one,
 /// and each takes memory.

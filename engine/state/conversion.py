@@ -12,5 +12,5 @@ def ratios(old: Instrument, new: Instrument) -> tuple[Fraction, Fraction]:
 
 
 def convert_maximum(maximum: int | None, ratio: Fraction, highest: int) -> int | None:
-    """Convert a maximum, rounding down to at most `highest`."""
+    """Convert a maximum, rounding down and capping at `highest`."""
     return None if maximum is None else min(math.floor(maximum * ratio), highest)

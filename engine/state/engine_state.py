@@ -41,7 +41,7 @@ class Book:
     """The instrument's terms before its amendments, oldest first."""
     calendar: str = ""
     calendar_due_ns: int = 0
-    """With a calendar, the time at which the instrument next takes its phase."""
+    """Time of the calendar's next phase change, if there is a calendar."""
 
     @property
     def reference(self) -> int | None:
@@ -243,8 +243,8 @@ class EngineState:
         self.live.pop((order.session, order.cl_ord_id), None)
 
     def is_expired(self, order: Order) -> bool:
-        """Return True if the order has expired or, from logic version 5 on, its trading day has ended."""
-        if self.logic_version >= 5 and any(task.ends_day_of(order) for task in [*self.tasks, *self.started]):
+        """Return True if the order has expired or, from logic version 5 on, its trading day or auction has ended."""
+        if self.logic_version >= 5 and any(task.expires(order) for task in [*self.tasks, *self.started]):
             return True
         return (TIME_MAX + 1 if order.expire_ns is None else order.expire_ns) <= self.now_ns
 

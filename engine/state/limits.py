@@ -10,12 +10,12 @@ COUNT_MAX = 2**62
 """Bound of the order and trade counts; never reached in practice."""
 ORDERS_MAX = 2**22
 ORDERS_RESERVED = 64
-"""A divisor: 1/64 of the capacity for live orders is reserved for the operator."""
+"""One in this many live orders is reserved for the operator."""
 INSTRUMENTS_MAX = 2**20
 EXPONENT_MAX = 18
 AMENDMENTS_MAX = 255
 SIZE_MULTIPLE_MAX = 10**9
-"""Largest multiple that one instrument's tick sizes, or its lot sizes, may be of their greatest common divisor."""
+"""Maximum ratio of an amended instrument's largest tick (or lot) size to the greatest common divisor of them all."""
 TIME_MAX = 2**63 - 1
 
 FRAME_STEPS_MAX = 256

@@ -23,8 +23,8 @@ class Task:
         """Run one step."""
         raise NotImplementedError
 
-    def ends_day_of(self, order: Order) -> bool:  # noqa: ARG002  overridden by the end-of-day task
-        """Return True if the task has ended the order's trading day: it is still live, but must not trade."""
+    def expires(self, order: Order) -> bool:  # noqa: ARG002  overridden by EndPeriodTask
+        """Return True if the order's trading day or auction has ended: it is still live, but must not trade."""
         return False
 
     def finish(self, state: EngineState) -> None:

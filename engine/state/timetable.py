@@ -11,7 +11,7 @@ from seriatim.schemas import TradingPhase
 DAY_S = 86_400
 
 
-def is_name(text: str) -> bool:
+def is_valid_name(text: str) -> bool:
     """Return True for a valid name of a calendar or a time zone, of any length."""
     return re.fullmatch("[!-~]+", text) is not None
 
@@ -41,7 +41,7 @@ class Timetable:
         return any(entry.weekday for entry in self.phases)
 
     def append(self, entry: DraftCalendarOffset | DraftCalendarPhase) -> bool:
-        """Append an entry. Return False if it is invalid, out of order or one too many."""
+        """Append an entry. Return False if it is invalid, out of order or exceeds the capacity."""
         before = self.entries
         if before < CALENDAR_ENTRIES_MAX:
             if isinstance(entry, DraftCalendarOffset) and self._accepts_offset(entry):

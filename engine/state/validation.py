@@ -42,7 +42,7 @@ def is_valid_instrument(terms: Instrument) -> bool:
 
 
 def is_valid_amendment(*revisions: Instrument) -> bool:
-    """Return True if an instrument that has had all but the last of these terms may continue with the last."""
+    """Return True if the last of an instrument's revisions is a valid amendment of the earlier ones."""
     ticks = [int(Fraction(terms.tick_size) * 10**EXPONENT_MAX) for terms in revisions]
     lots = [int(Fraction(terms.lot_size) * 10**EXPONENT_MAX) for terms in revisions]
     are_close = all(max(sizes) <= SIZE_MULTIPLE_MAX * math.gcd(*sizes) for sizes in (ticks, lots))

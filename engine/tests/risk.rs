@@ -3,7 +3,7 @@
 use engine::Engine;
 use engine::command::*;
 use engine::event::*;
-use engine::limits::{FRAME_STEPS_MAX, LIMITS_MAX, LIMITS_OWN_MAX, POSITION_MAX_LOTS};
+use engine::limits::{FRAME_STEPS_MAX, POSITION_MAX_LOTS, RISK_ENTRIES_MAX, RISK_ENTRIES_OWN_MAX};
 
 const MILLISECOND: i64 = 1_000_000;
 const DISCONNECT: CancelOn = CancelOn(1);
@@ -305,7 +305,7 @@ fn invalid_limits_are_rejected() {
 #[test]
 fn a_full_risk_table_rejects_new_entries_but_updates_existing_ones() {
     let mut engine = new_engine();
-    for id in 1..=LIMITS_MAX as u32 {
+    for id in 1..=RISK_ENTRIES_MAX as u32 {
         kill(&mut engine, RiskScope::Account, id, false);
     }
     let configure = Command::ConfigureSession(session_options(LOGOFF));
@@ -317,7 +317,7 @@ fn a_full_risk_table_rejects_new_entries_but_updates_existing_ones() {
 fn each_user_gets_half_of_the_remaining_risk_entries() {
     let mut engine = new_engine();
     let mut entries_granted = |first: u32, user: u8| {
-        let sessions = first..first + LIMITS_OWN_MAX as u32;
+        let sessions = first..first + RISK_ENTRIES_OWN_MAX as u32;
         sessions
             .take_while(|&session| {
                 engine.session_opened(session, [user; 16]);

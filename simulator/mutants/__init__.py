@@ -55,7 +55,7 @@ MUTANTS = (
         "} else if !PLANTED && crc::of_body(frame.body) != frame.crc {",
     ),
     _mutant(
-        "answer a repeat before release",
+        "acknowledge a duplicate before its release",
         "ingress/intake.rs",
         "(Some(crc), _) if crc.is_none_or(|crc| crc == frame.crc) => Verdict::Waiting,",
         "(Some(_), _) if PLANTED => Verdict::Repeat(Outcome::of(frame.number, 0, frame.crc, &[])),\n"
@@ -110,20 +110,20 @@ MUTANTS = (
         "if !PLANTED && checksum(bytes) != fields.crc() {",
     ),
     _mutant(
-        "stamp a command behind a gap",
+        "stamp a command after a gap",
         "ingress/intake.rs",
         "Ok(()) if frame.number > overlay.next_number => overlay.refuse(frame.number, RefusalReason::Gap),",
         "Ok(()) if frame.number > overlay.next_number && PLANTED => overlay.take(frame),\n"
         "            Ok(()) if frame.number > overlay.next_number => overlay.refuse(frame.number, RefusalReason::Gap),",
     ),
     _mutant(
-        "send again all but the first unanswered command",
+        "resend all but the first pending command",
         "client/session.rs",
         "if candidate >= number && !self.closed.contains(&candidate) {",
         "if candidate >= number + u64::from(PLANTED) && !self.closed.contains(&candidate) {",
     ),
     _mutant(
-        "do not ask again whether a number is closed",
+        "do not repeat the query for a closed number",
         "client/session.rs",
         "self.queried.extend(&self.closed);",
         "self.queried.extend(self.closed.iter().filter(|_| !PLANTED));",
@@ -151,7 +151,7 @@ MUTANTS = (
         "PLANTED || self.name == owner || self.name == OPERATOR",
     ),
     _mutant(
-        "let everybody run the venue",
+        "accept administrative commands from any user",
         "session/users.rs",
         "..=set_kill_switch_codec::SBE_TEMPLATE_ID => roles.get_administer(),",
         "..=set_kill_switch_codec::SBE_TEMPLATE_ID => PLANTED || roles.get_administer(),",
@@ -168,7 +168,7 @@ MUTANTS = (
         "            }",
     ),
     _mutant(
-        "forget the orders of logons that a restart ends",
+        "skip cancel on disconnect after a restart",
         "replica.rs",
         "for session in self.sessions.open_epoch(self.epoch_settings.first_session, frame.time_ns) {",
         "for session in self.sessions.open_epoch(self.epoch_settings.first_session, frame.time_ns) {\n"
@@ -177,13 +177,13 @@ MUTANTS = (
         "                    }",
     ),
     _mutant(
-        "let a grace period run on when its client is back",
+        "keep a grace period running after a reconnect",
         "replica.rs",
         "self.engine.session_opened(session, opened.owner);",
         "if !PLANTED || opened.epoch == 1 {\n            self.engine.session_opened(session, opened.owner);\n        }",
     ),
     _mutant(
-        "go on with a drop copy that was ended",
+        "keep sending drop copies after an unsubscribe",
         "replica/drop_copy.rs",
         "sessions.copies_mut().remove(subscriber, source);",
         "if !PLANTED {\n            sessions.copies_mut().remove(subscriber, source);\n        }",
@@ -195,44 +195,44 @@ MUTANTS = (
         "if steps.first == steps.last || PLANTED && steps.last - steps.first == steps.step {",
     ),
     _mutant(
-        "name the wrong session as the one that gets a copy",
+        "address a drop copy to the wrong session",
         "egress.rs",
         "envelope.write_copy(subscriber, durability,",
         "envelope.write_copy(if PLANTED { envelope.session } else { subscriber }, durability,",
     ),
     _mutant(
-        "take another session's event for the answer",
+        "treat another session's event as the response",
         "egress.rs",
         "let last = if has_response { events.iter().rposition(is_own) } else { None };",
         "let last = if has_response { events.iter().rposition(is_own) } else { None };\n"
         "        let last = if PLANTED { last.and(events.len().checked_sub(1)) } else { last };",
     ),
     _mutant(
-        "let one user fill the line to the disk",
+        "ignore the limit on a user's in-flight bytes",
         "sequencer.rs",
         "self.config.durability == Durability::Relaxed || in_flight_bytes < self.in_flight_bytes_max",
         "PLANTED || self.config.durability == Durability::Relaxed || in_flight_bytes < self.in_flight_bytes_max",
     ),
     _mutant(
-        "forget that a refusal could not be told",
+        "ignore a refusal that could not be sent",
         "node/ingress.rs",
         "if !self.send_or_hold(connection, refusal) {",
         "if !self.send_or_hold(connection, refusal) && !PLANTED {",
     ),
     _mutant(
-        "wait for the answers of a node that challenges once more",
+        "ignore a new challenge while logged on",
         "client/session.rs",
         "self.error = self.error.or(Some(SessionError::LoggedOff));",
         "self.error = self.error.or((!PLANTED).then_some(SessionError::LoggedOff));",
     ),
     _mutant(
-        "tell a connection what the last one with its number asked for",
+        "keep a closed connection's routes when its id is reused",
         "egress.rs",
         "self.routes.forget(connection);",
         "if !PLANTED {\n            self.routes.forget(connection);\n        }",
     ),
     _mutant(
-        "number a trade for its taker alone",
+        "give a fill no event number in the maker's session",
         "replica/recipients.rs",
         "if let Some(maker) = event.maker_session() {",
         "if let Some(maker) = event.maker_session().filter(|_| !PLANTED) {",
@@ -250,7 +250,7 @@ MUTANTS = (
         "names.extend(session.name.as_ref().filter(|_| !PLANTED).map(",
     ),
     _mutant(
-        "execute a command that comes again under its key",
+        "execute a duplicate despite its idempotency key",
         "session/idempotency.rs",
         "entry.ends_ns > now_ns)",
         "entry.ends_ns > now_ns && !PLANTED)",

@@ -108,7 +108,7 @@ CONSENSUS_MUTANTS = (
         "!= self.body_crc && !PLANTED {",
     ),
     _replace(
-        "let a superseded leader refuse for good",
+        "let a superseded leader send a final refusal",
         HELD,
         "|| !is_final(refusal.reason) {",
         "|| !is_final(refusal.reason) || PLANTED {",
@@ -140,7 +140,13 @@ CONSENSUS_MUTANTS = (
         "message.commit > last_index && !PLANTED",
     ),
     _swap("let a wiped member join without asking its peers", PARTICIPANTS, ".count() >= needed {", "needed", "0"),
-    _swap("let a wiped member respond while it asks", RECEIVE, "if self.has_joined() {", "self.has_joined()", "true"),
+    _swap(
+        "let a wiped member respond before it has joined",
+        RECEIVE,
+        "if self.has_joined() {",
+        "self.has_joined()",
+        "true",
+    ),
     _swap(
         "forget the other participants in a restart",
         CONSENSUS,

@@ -45,7 +45,7 @@ fn of_event(event: &Event) -> Option<Count> {
         Event::Rejected(event) => return Some(of_reject(event.reason)),
         Event::Cancelled(event) => of_cancel(event.reason)?,
         Event::Reduced(event) if event.reason == CancelReason::SelfTrade => Count::SelfTrades,
-        Event::MassCancelled(event) if event.response == MassCancelResponse::Accepted => Count::MassCancelsInPieces,
+        Event::MassCancelled(event) if event.response == MassCancelResponse::Accepted => Count::IncrementalMassCancels,
         Event::AcceptedExtended(_) => Count::Extended,
         Event::Triggered(_) => Count::Triggered,
         Event::Refreshed(_) => Count::Refreshed,

@@ -18,7 +18,7 @@ pub enum Fault {
     Twice,
     /// A client becomes a slow consumer: it reads nothing for a while.
     Deaf,
-    /// Another client logs on to a client's session.
+    /// A session takeover: a second client logs on to a session that is in use.
     Rival,
     /// Commits are slow for a while.
     SlowDisk,

@@ -34,13 +34,13 @@ pub enum Count {
     /// Bodies corrupted in transit.
     Corrupted,
     /// Messages that arrived twice.
-    Doubled,
+    Duplicated,
     /// Slow consumer faults.
     Deaf,
     /// Takeover attempts by a session's own user.
     Rivals,
     /// Takeover attempts by another user.
-    Strangers,
+    Intruders,
     /// Commands that their session's user had no role for.
     Denied,
     /// Duplicates that got their stored outcome.
@@ -80,7 +80,7 @@ pub enum Count {
     /// Orders cancelled or reduced by self-trade prevention.
     SelfTrades,
     /// Mass cancels that continued in ticks.
-    MassCancelsInPieces,
+    IncrementalMassCancels,
     /// Trading phases set by command.
     PhasesSet,
     /// Trading phases set by a schedule.
@@ -108,7 +108,7 @@ pub enum Count {
     /// Drop copy subscriptions started or ended.
     DropCopies,
     /// Drop copies delivered.
-    CopiesTold,
+    CopiesDelivered,
     /// Missed events that clients recovered from the log.
     EventsCaughtUp,
     /// Clients that learned that a crash had lost events they had received.

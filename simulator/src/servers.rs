@@ -11,7 +11,7 @@ use crate::context::Context;
 use crate::faults::Fault;
 use sequencer::node::Node;
 
-/// A fault, and the index of the node that it is aimed at; without one, it strikes at random.
+/// A fault, and the index of the node that it targets; `None` for a random node.
 pub type Injection = (Fault, Option<usize>);
 
 /// The server side of a world.

@@ -29,8 +29,8 @@ use inject::Rival;
 const TICK_INTERVAL_NS: i64 = 10_000_000;
 /// Range of the duration of a lasting fault on a single node.
 const FAULT_DURATION_NS: (i64, i64) = (1_000_000, 60_000_000);
-/// With production clients, the seed keeps one in so many faults. Their slower decisions, such as a return to UDP, need
-/// a connection that lasts.
+/// With production clients, only one in N faults is injected, and the seed picks N from these. The clients' slower
+/// decisions, such as a return to UDP, need a stable connection.
 const FAULTS_KEPT_ONE_IN: [u64; 3] = [1, 4, 32];
 
 /// [`WorldConfig::session_expiry_ns`] of complete runs. It exceeds most reconnects, so abandoned sessions expire, and
@@ -50,7 +50,7 @@ pub struct WorldConfig {
     pub session_expiry_ns: i64,
     /// Number of clients that generate their own commands.
     pub clients: usize,
-    /// True if those run the production client, instead of driving the session protocol by hand.
+    /// True if those run the production client, instead of driving the session protocol directly.
     pub real_clients: bool,
     /// The faults that may be injected, a subset of [`Faults::all`].
     pub faults: Faults,
@@ -75,7 +75,7 @@ impl WorldConfig {
     }
 }
 
-/// Creates the clients that generate their own commands: hand-driven ones, or production clients.
+/// Creates the clients that generate their own commands: protocol-level ones, or production clients.
 fn new_clients(
     config: &WorldConfig,
     servers: &Servers,
@@ -191,17 +191,17 @@ impl World {
         let actor = context.random.below(servers_weight + (self.clients.len() + self.links.len()) as u64);
         context.report.mix_into_trace(context.now_ns as u64 ^ actor);
         if let Some(index) = actor.checked_sub(servers_weight) {
-            let is_resting = match &self.servers {
+            let skips_commands = match &self.servers {
                 Servers::Single(_) => false,
                 Servers::Cluster(cluster) => !context.random.one_in(cluster.profile.commands_one_in),
             };
             match (index as usize).checked_sub(self.clients.len()) {
-                None => self.clients[index as usize].step(context, is_active && !is_resting),
+                None => self.clients[index as usize].step(context, is_active && !skips_commands),
                 Some(index) => {
                     if is_active && self.config.real_clients && self.config.faults.has(Fault::Cut) {
                         self.links[index].disturb(context);
                     }
-                    self.links[index].step(context, is_active && !is_resting);
+                    self.links[index].step(context, is_active && !skips_commands);
                 }
             }
         } else if let Some(aimed) = self.servers.step((actor / NODE_WEIGHT) as usize, context)

@@ -5,7 +5,7 @@ from functools import partial
 
 from seriatim.engine.reference.cancelling import (
     AccountCancelTask,
-    EndOfDayTask,
+    EndPeriodTask,
     IntradayCancelTask,
     MassCancelTask,
     OrderScan,
@@ -44,7 +44,7 @@ def _task(state: EngineState, task: Task) -> bytes:
             next_order = task.find(state)
             session = NO_SESSION if next_order is None else next_order.session
             return pack("BIQI", ACCOUNT, account, last, session) + _cursor(state, task)
-        case EndOfDayTask(instrument, last, time_in_force):
+        case EndPeriodTask(instrument, last, time_in_force):
             return pack("BIQ", PERIOD_ENDS[time_in_force], instrument, last)
         case StopCascadeTask(instrument) | ClearBookTask(instrument):
             return pack("BI", STOPS if isinstance(task, StopCascadeTask) else CLEAR_BOOK, instrument)
@@ -109,7 +109,7 @@ def _account(reader: SectionReader, state: EngineState) -> Task:
 
 
 def _period_end(time_in_force: TimeInForce, reader: SectionReader, state: EngineState) -> Task:
-    return EndOfDayTask(_instrument(reader, state), _read_last_order_id(reader, state), time_in_force)
+    return EndPeriodTask(_instrument(reader, state), _read_last_order_id(reader, state), time_in_force)
 
 
 def _stops(reader: SectionReader, state: EngineState) -> Task:

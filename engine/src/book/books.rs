@@ -233,7 +233,7 @@ impl Books {
         self.free(slot);
     }
 
-    /// Unlinks an order from its owner, its last reference, and frees the slot.
+    /// Unlinks an order from its owner's list and frees its slot. It must already have left its queue and the index.
     #[inline(always)]
     fn free(&mut self, slot: u32) {
         self.owners.unlink(&mut self.orders, slot);

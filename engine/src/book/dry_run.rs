@@ -65,8 +65,8 @@ impl Books {
         }
     }
 
-    /// Simulates one level. The taker cycles through the queue: displayed quantity and its own orders first, then
-    /// iceberg reserves.
+    /// Simulates one level. A refreshed iceberg goes to the back of the queue, so the taker meets all displayed
+    /// quantity, including its own orders, before any reserve.
     fn dry_run_at(&self, level: u32, taker: &Taker, quantity: i64, now_ns: i64) -> LevelResult {
         let (mut result, mut hidden) = (LevelResult::default(), 0);
         let mut slot = self.ladders[level].head;

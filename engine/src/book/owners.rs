@@ -26,13 +26,13 @@ pub struct Owners {
     /// The most recently used owner. Commands of one session tend to arrive in runs.
     recent: u32,
     /// The owner that most recently became empty. It is retained because it is likely to send another order soon.
-    emptied: u32,
+    retained_empty: u32,
     /// Cursors into the lists. Each holds an order's slot, or `NONE` at the end, and advances when that order is
     /// removed.
     cursors: Vec<u32>,
     /// Live order count by user. The operator is not counted, and this is empty while there is no other user.
     live_by_user: Vec<u32>,
-    /// By tenant: the user against whom its orders also count. The operator for non-tenants.
+    /// The parent user of each tenant, whose count includes the tenant's orders. Other entries hold the operator.
     parents: Vec<u32>,
 }
 
@@ -47,7 +47,7 @@ impl Owners {
             nodes: Nodes::new(),
             root: NONE,
             recent: NONE,
-            emptied: NONE,
+            retained_empty: NONE,
             cursors: Vec::new(),
             live_by_user: Vec::new(),
             parents: Vec::new(),
@@ -86,7 +86,7 @@ impl Owners {
 
     /// Adds `orders`, which may be negative, to the counts of an owner's user and that user's parent.
     #[cold]
-    fn count(&mut self, owner: u32, orders: i32) {
+    fn adjust_live_counts(&mut self, owner: u32, orders: i32) {
         let user = self.user(owner);
         let parent = self.parents.get(user as usize).copied().unwrap_or(OPERATOR_NUMBER);
         for user in [user, parent].into_iter().filter(|&user| user != OPERATOR_NUMBER) {
@@ -134,7 +134,7 @@ impl Owners {
             None => list.oldest = slot,
         }
         if !self.live_by_user.is_empty() {
-            self.count(self.recent, 1);
+            self.adjust_live_counts(self.recent, 1);
         }
         (self.recent, newest)
     }
@@ -152,7 +152,7 @@ impl Owners {
             Some(prev) => prev.owner_next = next,
             None => {
                 self.slots[owner as usize].oldest = next;
-                if next == NONE && owner != self.emptied {
+                if next == NONE && owner != self.retained_empty {
                     self.retain_empty(owner);
                 }
             }
@@ -161,14 +161,14 @@ impl Owners {
             self.advance_cursors(slot, next);
         }
         if !self.live_by_user.is_empty() {
-            self.count(owner, -1);
+            self.adjust_live_counts(owner, -1);
         }
     }
 
     /// Retains an owner that has become empty, and frees the one retained before if that is still empty.
     #[inline(never)]
     fn retain_empty(&mut self, owner: u32) {
-        let previous = std::mem::replace(&mut self.emptied, owner);
+        let previous = std::mem::replace(&mut self.retained_empty, owner);
         if self.slots.get(previous as usize).is_some_and(|owner| owner.oldest == NONE) {
             self.free_owner(previous);
         }

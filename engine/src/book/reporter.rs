@@ -29,7 +29,7 @@ impl Reporter<'_> {
     pub fn filled(&mut self, mut fill: Fill, book: u32) {
         fill.trade_id = self.trades.next_id(fill.price);
         self.busts.record(&fill);
-        self.risk.on_fill(&fill, book, fill.taker.account, fill.maker.account, self.users);
+        self.risk.on_fill(&fill, book, self.users);
         self.sink.emit(Event::Filled(fill));
     }
 

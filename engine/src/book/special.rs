@@ -159,9 +159,9 @@ pub struct Specials {
     free: u32,
     /// `GoodTillDate` orders, earliest expiry first.
     expiries: Heap,
-    /// By [`period_of`].
+    /// Lists of day and auction orders, indexed by [`period_of`].
     periods: Vec<PeriodOrders>,
-    /// By ladder.
+    /// The state of each book side, indexed by ladder.
     sides: Vec<SideSpecials>,
     /// Number of untriggered stops in all books.
     stop_count: u32,

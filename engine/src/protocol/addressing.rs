@@ -1,5 +1,5 @@
-//! Cancels and replaces that state which order they mean. A sender's view of its orders is stale while a response is in
-//! flight, so the engine checks these fields on execution.
+//! Extended cancels and replaces, which carry the expected ids and terms of their order. A sender's view of its orders
+//! is stale while a response is in flight, so the engine checks these fields on execution.
 
 use crate::protocol::optional::Optional;
 use messages::{
@@ -58,8 +58,7 @@ impl ExtendedReplace {
     }
 }
 
-/// Terms that a replace cannot change. Each one that is given must be the order's; 0 stands for an attribute that it
-/// does not have.
+/// Terms that a replace cannot change. Each given value must match the order; 0 expects the attribute to be absent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ExpectedTerms {
     /// Iceberg slice size in lots.

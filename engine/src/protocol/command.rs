@@ -31,7 +31,7 @@ pub enum Command {
     MassCancel(MassCancel),
     /// Opens a book.
     DefineInstrument(Instrument),
-    /// Continues an instrument with other terms under a new id.
+    /// Relists an instrument with new terms under a new id.
     AmendInstrument(AmendInstrument),
     /// Closes an instrument permanently.
     DelistInstrument(DelistInstrument),
@@ -214,7 +214,7 @@ pub struct CancelOrder {
 pub struct ReduceOrder {
     /// Client order id of the live order.
     pub orig_cl_ord_id: u64,
-    /// Lots to take off.
+    /// Size of the reduction in lots.
     pub quantity: i64,
 }
 

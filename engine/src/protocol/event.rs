@@ -137,7 +137,7 @@ pub struct Reduced {
     pub order_id: u64,
     /// Client order id.
     pub cl_ord_id: u64,
-    /// Lots taken off.
+    /// Size of the reduction in lots.
     pub quantity: i64,
     /// Lots left.
     pub leaves: i64,

@@ -56,7 +56,7 @@ pub struct EventRow {
     pub orig_cl_ord_id: u64,
     /// Price in ticks, or [`NO_PRICE`].
     pub price: i64,
-    /// Lots ordered, traded, displayed, taken off or cancelled; for a mass cancel, the number of orders.
+    /// Lots ordered, traded, displayed, reduced or cancelled; for a mass cancel, the number of orders.
     pub quantity: i64,
     /// Lots left.
     pub leaves: i64,

@@ -6,7 +6,7 @@ use crate::protocol::command::BustTrade;
 use crate::protocol::event::{Event, RejectReason, TradeBusted};
 
 impl Engine {
-    pub(crate) fn bust_trade(&mut self, _session: u32, bust: &BustTrade, events: &mut Vec<Event>) -> CommandResult {
+    pub(crate) fn bust_trade(&mut self, bust: &BustTrade, events: &mut Vec<Event>) -> CommandResult {
         let later_trades = self.trades.count_after(bust.trade_id).ok_or(RejectReason::UnknownTrade)?;
         let trade = self.busts.bust(bust.trade_id, later_trades).ok_or(RejectReason::UnknownTrade)?;
         let book = self.books.find(trade.instrument).expect("an instrument stays once it is defined");

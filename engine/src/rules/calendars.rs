@@ -6,7 +6,7 @@ use crate::limits::CALENDARS_MAX;
 use crate::logic::CALENDARS;
 use crate::protocol::command::{CalendarCommand, CalendarName, CalendarOffset, ZoneName};
 use crate::protocol::event::{Event, RejectReason};
-use crate::venue::calendars::{Calendar, is_name};
+use crate::venue::calendars::{Calendar, is_valid_name};
 use crate::venue::timetable::Timetable;
 
 fn require(is_valid: bool) -> CommandResult {
@@ -49,7 +49,7 @@ impl Engine {
 
     fn set_calendar(&mut self, session: u32, name: CalendarName, zone: ZoneName, entries: u32) -> CommandResult {
         let calendars = &mut self.calendars;
-        require(is_name(&name) && is_name(&zone))?;
+        require(is_valid_name(&name) && is_valid_name(&zone))?;
         require(calendars.by_name.len() < CALENDARS_MAX || calendars.by_name.contains_key(&name))?;
         let (_, timetable) = (calendars.draft)
             .take_if(|(owner, draft)| *owner == session && draft.is_complete() && draft.entries() == entries as usize)

@@ -118,7 +118,7 @@ impl Engine {
             self.risk_on_changed(slot, leaves);
             self.books.reduce(slot, order.leaves - leaves);
         } else {
-            self.move_live(slot, replace.price, taker, events);
+            self.rematch(slot, replace.price, taker, events);
         }
         Ok(())
     }
@@ -143,7 +143,7 @@ impl Engine {
 
     /// Matches an order at its new price and queues the remainder there.
     #[inline]
-    fn move_live(&mut self, slot: u32, price: i64, mut taker: Taker, events: &mut Vec<Event>) {
+    fn rematch(&mut self, slot: u32, price: i64, mut taker: Taker, events: &mut Vec<Event>) {
         self.risk_on_removed(slot);
         self.books.leave_queue(slot);
         let initial_leaves = taker.leaves;

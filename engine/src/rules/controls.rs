@@ -1,5 +1,5 @@
-//! Pre-trade controls for new orders and replaces, in order: user status, trading phase, instrument rules, risk limits.
-//! The first failure is the reject reason.
+//! Pre-trade controls for new orders and replaces, in order: user status, listing status, trading phase, instrument
+//! rules, risk limits. The first failure is the reject reason.
 
 use super::CommandResult;
 use crate::book::books::Books;

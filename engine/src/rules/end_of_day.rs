@@ -21,8 +21,8 @@ impl Engine {
         }
     }
 
-    /// Marks the orders of unfinished end-of-day tasks as expired, after a snapshot load or a logic version change.
-    pub(crate) fn expire_ended_days(&mut self) {
+    /// Marks the orders of unfinished `EndPeriod` tasks as expired, after a snapshot load or a logic version change.
+    pub(crate) fn expire_ended_periods(&mut self) {
         for task in self.tasks.iter().filter(|_| self.logic_version >= TIMERS_FIRST) {
             if let &Task::EndPeriod { book, time_in_force, last_order_id } = task {
                 self.books.specials.expire_period(book, time_in_force, last_order_id);

@@ -1,7 +1,7 @@
 //! Amending and delisting instruments.
 //!
-//! The terms of an id never change, because every stored price and every order in flight counts in its ticks and lots.
-//! An amendment therefore retires the id and continues under a new one. A retired book is closed permanently.
+//! The terms of an id never change, because every stored price and every order in flight is expressed in its ticks and
+//! lots. An amendment therefore retires the id and continues under a new one. A retired book is closed permanently.
 
 use super::{CommandResult, check};
 use crate::book::ladder::ladder_of;
@@ -106,7 +106,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Returns the revisions of an instrument that continues in `new_book`, or `None` if it cannot.
+    /// Returns an instrument's revisions with `new_book` appended, or `None` if that amendment is invalid.
     pub(crate) fn revisions_with(&self, book: u32, new_book: u32, terms: &Instrument) -> Option<Vec<Revision>> {
         let earlier =
             self.life_cycles.revisions(book).iter().map(|revision| revision.book).filter(|each| *each != book);
@@ -164,7 +164,7 @@ impl Engine {
     }
 }
 
-/// Converts rules to other sizes. No bound is loosened, so the result may be invalid.
+/// Converts rules to new tick and lot sizes. Bounds are rounded inwards, so the result may be invalid.
 fn convert_rules(rules: &SetInstrumentRules, old: &Revision, new: &Revision) -> SetInstrumentRules {
     let rounded_up = |ticks| ((i128::from(ticks) * old.tick + new.tick - 1) / new.tick).try_into().unwrap_or(i64::MAX);
     SetInstrumentRules {
@@ -178,7 +178,7 @@ fn convert_rules(rules: &SetInstrumentRules, old: &Revision, new: &Revision) -> 
     }
 }
 
-/// Returns the nearest valid price in the new ticks; the higher one of two.
+/// Converts a price to the nearest valid one in the new ticks, rounding half up.
 fn nearest_price(ticks: i64, old: &Revision, new: &Revision) -> i64 {
     ((2 * i128::from(ticks) * old.tick + new.tick) / (2 * new.tick)).clamp(1, PRICE_MAX_TICKS.into()) as i64
 }

@@ -164,7 +164,7 @@ impl Engine {
             decremented: 0,
             limit: match order.price {
                 Some(price) => convert_price_key(opposite(ladder), price as u64),
-                None => self.limit_of_market(book, order.side, ladder),
+                None => self.market_order_limit(book, order.side, ladder),
             },
             self_trade_group: attributes.self_trade_group,
             prevention: attributes.self_trade_prevention,
@@ -172,7 +172,7 @@ impl Engine {
     }
 
     /// Returns the limit of a market order as a key of the opposite ladder.
-    pub(super) fn limit_of_market(&self, book: u32, side: Side, ladder: u32) -> u64 {
+    pub(super) fn market_order_limit(&self, book: u32, side: Side, ladder: u32) -> u64 {
         self.collar_limit(book, side).map_or(NO_LIMIT, |price| convert_price_key(opposite(ladder), price as u64))
     }
 

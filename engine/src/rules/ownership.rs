@@ -3,7 +3,7 @@
 use super::CommandResult;
 use crate::collections::NONE;
 use crate::engine::Engine;
-use crate::limits::{LIMITS_OWN_MAX, ORDERS_RESERVED};
+use crate::limits::{ORDERS_RESERVED, RISK_ENTRIES_OWN_MAX};
 use crate::logic::OWNERSHIP;
 use crate::protocol::event::RejectReason;
 use crate::venue::risk::Scope;
@@ -72,13 +72,8 @@ impl Engine {
 
     /// Moves the counts of a session's live orders from the operator to a user, or from a user to its tenant.
     pub(super) fn transfer_orders(&mut self, session: u32, user: u32) {
-        let oldest = self.books.oldest_of(session);
-        let live = |engine: &Self| {
-            let non_null = |slot: u32| (slot != NONE).then_some(slot);
-            std::iter::successors(non_null(oldest), |&slot| non_null(engine.books.orders[slot].owner_next))
-                .collect::<Vec<_>>()
-        };
-        let live = if self.risk.is_active() { live(self) } else { Vec::new() };
+        let oldest = if self.risk.is_active() { self.books.oldest_of(session) } else { NONE };
+        let live: Vec<u32> = self.walk(oldest, |order| order.owner_next).collect();
         live.iter().for_each(|&slot| self.risk.on_removed(self.books.exposure(slot)));
         self.books.owners.transfer(&self.books.orders, session, user);
         live.iter().for_each(|&slot| self.risk.on_added(self.books.exposure(slot)));
@@ -91,9 +86,9 @@ impl Engine {
         if is_rejected { Err(RejectReason::AnotherUsers) } else { Ok(()) }
     }
 
-    /// Returns true if a session may create its own risk entry. A user may hold as many entries as remain free.
+    /// Returns true if a session may create its own risk entry. Its user must hold fewer entries than remain free.
     pub(super) fn may_create_entry(&self, session: u32) -> bool {
-        let (user, free) = (self.users.of(session), LIMITS_OWN_MAX.saturating_sub(self.risk.entries.count()));
+        let (user, free) = (self.users.of(session), RISK_ENTRIES_OWN_MAX.saturating_sub(self.risk.entries.count()));
         free > 0
             && (user == OPERATOR_NUMBER
                 || (self.users.quota_used(user, |user| self.users.risk_entry_count(user)) as usize) < free)
@@ -106,8 +101,8 @@ impl Engine {
         self.books.orders.live() >= self.orders_max / 3 - self.orders_max / ORDERS_RESERVED
     }
 
-    /// Checks the live order quota. A user may hold as many orders as there is free capacity, which leaves some for the
-    /// next user. The operator has a reserve.
+    /// Checks the live order quota. A user must hold fewer orders than there are free slots, so that no user can
+    /// exhaust the capacity. The operator has a reserve.
     #[cold]
     pub(super) fn check_quota(&self, user: u32) -> CommandResult {
         let free = self.orders_max.saturating_sub(self.books.orders.live());

@@ -70,8 +70,8 @@ impl Engine {
         Ok(())
     }
 
-    /// Returns true if an entry's position could exceed `max`. That of an amended instrument is the sum over all of its
-    /// books, and `max` counts in the lots of the first.
+    /// Returns true if an entry's position could exceed `max`. For an amended instrument, the position is summed over
+    /// all its books, and `max` is in its original lot size.
     fn exceeds_position(&self, index: u32, order: &OrderEntry, max: i64) -> bool {
         // A replace releases the order's previous leaves.
         let extra_lots = match order.replaced {

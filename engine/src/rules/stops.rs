@@ -109,7 +109,7 @@ impl Engine {
         }));
         let special = self.books.specials[order.special()];
         let price = (special.ord_type == OrdType::StopLimit).then_some(special.price);
-        let limit = self.limit_of_market(book, side, ladder);
+        let limit = self.market_order_limit(book, side, ladder);
         let own_limit = price.map(|price| convert_price_key(opposite(ladder), price as u64));
         if own_limit.is_some_and(|own_limit| own_limit > limit) {
             self.cancel_live(slot, CancelReason::Collar, events);

@@ -29,8 +29,8 @@ impl Engine {
     }
 
     /// Runs a tick. Scheduled phases go first, so that nothing trades after the close. Then come ended grace periods
-    /// and expiries. Expired orders cannot trade anyway, so they leave half of the budget to tasks, which may be
-    /// cancelling orders that can.
+    /// and expiries. These stop at half of the budget: expired orders cannot trade anyway, whereas the orders that a
+    /// task is cancelling still can.
     fn run_timers_first(&mut self, events: &mut Vec<Event>) {
         while !self.tasks.is_budget_spent() && self.apply_latest_scheduled(events) {}
         while self.tasks.steps() < FRAME_STEPS_MAX / 2 && self.end_next_grace() {}

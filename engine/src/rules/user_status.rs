@@ -70,9 +70,8 @@ impl Engine {
         Ok(())
     }
 
-    /// Returns the named user, or the tenant of the named session, but never the operator. A session never stands for
-    /// its user: before it gets a tenant it belongs to the gateway's user, and stopping that would stop all of its
-    /// tenants.
+    /// Returns the named user, or the tenant of the named session, but never the operator. A session without a tenant
+    /// is rejected: it may still belong to a gateway's user, and disabling that user would disable all its tenants.
     fn addressed_user(&mut self, set: &SetUserStatus) -> Result<u32, RejectReason> {
         let user = match set.session {
             0 if is_user_name(&set.user) => self.users.intern(set.user),

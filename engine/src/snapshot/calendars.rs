@@ -5,7 +5,7 @@ use super::{Reader, SnapshotError, Writer};
 use crate::engine::Engine;
 use crate::limits::CALENDARS_MAX;
 use crate::protocol::command::{CalendarOffset, CalendarPhase, ZoneName};
-use crate::venue::calendars::{Calendar, is_name};
+use crate::venue::calendars::{Calendar, is_valid_name};
 use crate::venue::timetable::Timetable;
 
 impl Engine {
@@ -33,10 +33,10 @@ impl Engine {
         reader.check(count as usize <= CALENDARS_MAX, "too many calendars")?;
         for _ in 0..count {
             let name = reader.name()?;
-            reader.check(is_name(&name), "invalid calendar name")?;
+            reader.check(is_valid_name(&name), "invalid calendar name")?;
             reader.check(calendars.by_name.keys().next_back() < Some(&name), "calendars out of order")?;
             let zone: ZoneName = reader.bytes(size_of::<ZoneName>())?.try_into().expect("the length of a zone");
-            reader.check(is_name(&zone), "invalid time zone")?;
+            reader.check(is_valid_name(&zone), "invalid time zone")?;
             let timetable = load_timetable(reader)?;
             reader.check(timetable.is_complete(), "calendar without a weekly phase")?;
             calendars.by_name.insert(name, Calendar { zone, timetable });

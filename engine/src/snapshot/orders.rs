@@ -219,7 +219,7 @@ impl Engine {
         Ok(slot)
     }
 
-    /// Links all loaded orders, oldest first, into the owner lists, expiry heap and Day lists.
+    /// Links all loaded orders, oldest first, into the owner lists, expiry heap and day and auction lists.
     pub(super) fn link_live(&mut self, reader: &Reader, mut live: LoadedOrders) -> Result<(), SnapshotError> {
         live.orders.sort_unstable_by_key(|order| order.0);
         let has_duplicate = live.orders.windows(2).any(|pair| pair[0].0 == pair[1].0);

@@ -158,7 +158,7 @@ impl Engine {
             };
             self.tasks.restore(task);
         }
-        self.expire_ended_days();
+        self.expire_ended_periods();
         Ok(())
     }
 

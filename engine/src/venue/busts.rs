@@ -106,10 +106,10 @@ impl Busts {
         self.ring.push(trade);
     }
 
-    /// Rotates the restored trades, which end with `last_id`, to the indexes that their ids imply.
-    pub(crate) fn finish_restore(&mut self, last_id: u64) {
+    /// Rotates the restored trades to the indexes that their ids imply. `trade_count` counts all trades so far.
+    pub(crate) fn finish_restore(&mut self, trade_count: u64) {
         if self.ring.len() == TRADES_KEPT {
-            self.ring.rotate_right(index_of(last_id + 1));
+            self.ring.rotate_right(index_of(trade_count + 1));
         }
     }
 

@@ -6,7 +6,7 @@ use crate::venue::timetable::Timetable;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns true for a valid name of a calendar or a time zone.
-pub(crate) fn is_name(name: &[u8]) -> bool {
+pub(crate) fn is_valid_name(name: &[u8]) -> bool {
     name[0] != 0 && name.iter().skip_while(|byte| byte.is_ascii_graphic()).all(|byte| *byte == 0)
 }
 
@@ -21,7 +21,7 @@ pub(crate) struct Calendars {
     pub by_name: BTreeMap<CalendarName, Calendar>,
     /// The session that is drafting a calendar, and its entries so far.
     pub draft: Option<(u32, Timetable)>,
-    /// By instrument: its calendar, and the time at which it next takes that calendar's phase.
+    /// Each instrument's calendar, and the time of its next phase change.
     assigned: BTreeMap<u32, (CalendarName, i64)>,
     /// Those times and instruments, in firing order.
     due: BTreeSet<(i64, u32)>,

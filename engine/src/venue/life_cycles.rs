@@ -10,11 +10,11 @@ use std::collections::BTreeMap;
 pub enum ListingStatus {
     /// The id is in use.
     Listed,
-    /// The instrument has ended.
+    /// The instrument was delisted.
     Delisted,
-    /// The instrument continues with other terms.
+    /// The instrument was relisted with new terms.
     Amended {
-        /// The id under which it continues.
+        /// Its new id.
         successor: u32,
     },
 }
@@ -56,7 +56,8 @@ fn gcd(left: i128, right: i128) -> i128 {
     if right == 0 { left } else { gcd(right, left % right) }
 }
 
-/// Converts a maximum from units of size `from` to units of size `to`. It is rounded down, to at most `highest`.
+/// Converts a maximum from units of size `from` to units of size `to`. The result is rounded down and capped at
+/// `highest`.
 pub(crate) fn convert_maximum(maximum: Optional, from: i128, to: i128, highest: i64) -> Optional {
     maximum.get().map(|count| (i128::from(count) * from / to).min(highest.into()) as i64).into()
 }
@@ -65,7 +66,7 @@ pub(crate) fn convert_maximum(maximum: Optional, from: i128, to: i128, highest: 
 #[derive(Debug, Default)]
 pub(crate) struct LifeCycles {
     retired: BTreeMap<u32, ListingStatus>,
-    /// By the latest book of each amended instrument: all of its books, oldest first.
+    /// The revisions of each amended instrument, oldest first, keyed by its latest book.
     revisions: BTreeMap<u32, Vec<Revision>>,
 }
 
@@ -92,8 +93,8 @@ impl LifeCycles {
         self.revisions.insert(book, revisions);
     }
 
-    /// Converts a risk limit to a book's `unit`. Limits count in the sizes with which an instrument was first listed,
-    /// so that an amendment neither loosens nor tightens them.
+    /// Converts a risk limit to a book's `unit`. Limits are expressed in the sizes with which an instrument was first
+    /// listed, so that an amendment neither loosens nor tightens them.
     pub(crate) fn limit(&self, book: u32, limit: Optional, unit: fn(&Revision) -> i128) -> Optional {
         match self.revisions(book) {
             [first, .., last] => convert_maximum(limit, unit(first), unit(last), i64::MAX),

@@ -71,10 +71,10 @@ impl Risk {
     /// Updates positions for a trade, and the open quantity of the maker (in an auction, of both orders). A filled
     /// order is uncounted here, with no separate call.
     #[inline]
-    pub(crate) fn on_fill(&mut self, fill: &Fill, book: u32, taker_account: u32, maker_account: u32, users: &Users) {
+    pub(crate) fn on_fill(&mut self, fill: &Fill, book: u32, users: &Users) {
         if self.is_active() {
             // Pass a copy, so that the original can stay in registers on the fast path.
-            self.trade(*fill, book, taker_account, maker_account, users);
+            self.trade(*fill, book, users);
         }
     }
 
@@ -113,8 +113,8 @@ impl Risk {
         CancelOn(entry.map_or(0, |entry| entry.own_cancel_on | entry.limits.cancel_on))
     }
 
-    /// Returns true if the session's good-till orders survive a logoff, or else a disconnect. They do not if its limits
-    /// demand that cancel.
+    /// Returns true if the session's good-till orders survive a logoff (if `is_logoff`) or a disconnect. A cancel
+    /// condition in its risk limits overrides the session's own setting.
     pub(crate) fn keeps_good_till(&self, session: u32, is_logoff: bool) -> bool {
         self.entries.find(Scope::Session, session).map(|entry| &self.entries[entry]).is_some_and(|entry| {
             let imposed = CancelOn(entry.limits.cancel_on);
@@ -156,11 +156,11 @@ impl Risk {
     }
 
     #[cold]
-    fn trade(&mut self, fill: Fill, book: u32, taker_account: u32, maker_account: u32, users: &Users) {
-        let taker = (&fill.taker, taker_account, fill.taker_side, fill.auction);
-        let maker = (&fill.maker, maker_account, opposite(fill.taker_side), true);
-        for (party, account, side, was_live) in [taker, maker] {
-            let (session, user) = (party.session, users.of(party.session));
+    fn trade(&mut self, fill: Fill, book: u32, users: &Users) {
+        let taker = (&fill.taker, fill.taker_side, fill.auction);
+        let maker = (&fill.maker, opposite(fill.taker_side), true);
+        for (party, side, was_live) in [taker, maker] {
+            let (session, account, user) = (party.session, party.account, users.of(party.session));
             for entry in self.of(session, user, account) {
                 self.positions.trade(entry, book, side, fill.quantity);
             }

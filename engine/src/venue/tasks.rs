@@ -84,8 +84,8 @@ impl Tasks {
         }
     }
 
-    /// Takes a retired id out of pending changes to all instruments. Each applies to the successor only if it was still
-    /// to be applied to that id.
+    /// Updates pending venue-wide phase changes when an id is retired. A change skips the successor if it has already
+    /// been applied to the retired id, or if that id was exempt.
     pub(crate) fn replace_instrument(&mut self, retired: u32, successor: Option<u32>) {
         for task in &mut self.queue {
             if let Task::ChangePhases(PhaseChangeTask { next, exempt, .. }) = task

@@ -28,7 +28,7 @@ impl Timetable {
         self.phases.first().is_some_and(|entry| entry.date == 0)
     }
 
-    /// Appends an offset. Returns false if it is invalid, out of order or one too many.
+    /// Appends an offset. Returns false if it is invalid, out of order or exceeds the capacity.
     pub(crate) fn push_offset(&mut self, offset: CalendarOffset) -> bool {
         let since = offset.since_seconds;
         let is_valid = self.offsets.last().map_or(since == 0, |last| last.since_seconds < since)
@@ -38,13 +38,13 @@ impl Timetable {
         is_valid
     }
 
-    /// Appends a phase change. Returns false if it is invalid, out of order or one too many.
+    /// Appends a phase change. Returns false if it is invalid, out of order or exceeds the capacity.
     pub(crate) fn push_phase(&mut self, entry: CalendarPhase) -> bool {
         let is_valid = matches!((entry.date, entry.weekday), (0, 1..=7) | (1..=CALENDAR_DATE_MAX, 0))
             && i64::from(entry.second) < DAY_S
             && entry.phase != TradingPhase::NullVal
             && self.phases.last().is_none_or(|last| (day_of(last), last.second) < (day_of(&entry), entry.second))
-            && self.listed_for(day_of(&entry)).len() < SCHEDULE_MAX
+            && self.phases_of_day(day_of(&entry)).len() < SCHEDULE_MAX
             && self.entries() < CALENDAR_ENTRIES_MAX;
         self.phases.extend(is_valid.then_some(entry));
         is_valid
@@ -57,7 +57,7 @@ impl Timetable {
         changes.find(|&(time_s, _)| time_s > now_s).map_or(i64::MAX, |(time_s, _)| time_s.saturating_mul(SECOND_NS))
     }
 
-    /// Returns the times and phases of the changes up to `now_ns`, latest first and without end.
+    /// Returns the times and phases of the changes up to `now_ns`, latest first. The iterator is infinite.
     pub(crate) fn past_changes(&self, now_ns: i64) -> impl Iterator<Item = (i64, TradingPhase)> {
         let now_s = now_ns / SECOND_NS;
         let changes = (i64::MIN..=now_s / DAY_S + 1).rev().flat_map(|date| self.changes_on(date).rev());
@@ -65,18 +65,18 @@ impl Timetable {
     }
 
     pub(crate) fn phase_at(&self, now_ns: i64) -> TradingPhase {
-        self.past_changes(now_ns).next().expect("the past changes have no end").1
+        self.past_changes(now_ns).next().expect("the iterator is infinite").1
     }
 
     /// Returns the Unix times and phases of a local date's changes.
     fn changes_on(&self, date: i64) -> impl DoubleEndedIterator<Item = (i64, TradingPhase)> {
         let weekday = (date + 3).rem_euclid(7) as u8 + 1; // 1970 began on a Thursday
-        let dated = self.listed_for((date, 0));
-        let entries = if dated.is_empty() { self.listed_for((0, weekday)) } else { dated };
+        let dated = self.phases_of_day((date, 0));
+        let entries = if dated.is_empty() { self.phases_of_day((0, weekday)) } else { dated };
         entries.iter().map(move |entry| (self.unix_time(date * DAY_S + i64::from(entry.second)), entry.phase))
     }
 
-    fn listed_for(&self, day: (i64, u8)) -> &[CalendarPhase] {
+    fn phases_of_day(&self, day: (i64, u8)) -> &[CalendarPhase] {
         let rest = &self.phases[self.phases.partition_point(|entry| day_of(entry) < day)..];
         &rest[..rest.partition_point(|entry| day_of(entry) == day)]
     }

@@ -38,7 +38,7 @@ pub(crate) struct Users {
     groups: AssignedRanges,
     /// By user: the number of sessions with risk entries, including its tenants'. Unused for the operator.
     risk_entry_counts: Vec<u32>,
-    /// By tenant: its user.
+    /// The parent user of each tenant.
     parents: Vec<Option<u32>>,
 }
 

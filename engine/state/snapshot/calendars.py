@@ -4,7 +4,7 @@ from seriatim.engine.calendar_commands import DraftCalendarOffset, DraftCalendar
 from seriatim.engine.state.engine_state import EngineState
 from seriatim.engine.state.limits import CALENDARS_MAX
 from seriatim.engine.state.snapshot.packing import SectionReader, pack
-from seriatim.engine.state.timetable import Timetable, is_name, name_of
+from seriatim.engine.state.timetable import Timetable, is_valid_name, name_of
 
 NAMES, OFFSET, PHASE, ASSIGNMENT = "16s48s", "Ii", "IBIB", "I16sq"
 
@@ -34,7 +34,7 @@ def read(reader: SectionReader, state: EngineState) -> None:
     reader.check(count <= CALENDARS_MAX, "too many calendars")
     for _ in range(count):
         name, zone = map(name_of, reader.take(NAMES))
-        reader.check(is_name(name) and is_name(zone), "an invalid name of a calendar or a time zone")
+        reader.check(is_valid_name(name) and is_valid_name(zone), "an invalid name of a calendar or a time zone")
         state.calendars[name] = _read_timetable(reader, zone)
         reader.check(state.calendars[name].is_complete, "a calendar without a weekly phase")
     for _ in range(*reader.take("I")):

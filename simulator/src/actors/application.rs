@@ -75,7 +75,7 @@ impl Application {
         let now_ns = clock_ns(context.now_ns);
         if let Some((wait, reservation)) = &mut self.call {
             if wait.check(link, now_ns)? {
-                // An interrupt strikes before the application has the result, so that it gets all events in order.
+                // Put the response back, as an interrupted call does, so that `poll` returns all events in order.
                 let mut taken = Vec::new();
                 link.take_reserved(self.slot, *reservation, |row, position| taken.push((*row, position)));
                 context.checker.require(!taken.is_empty(), || format!("{:?} ended without a response", wait.goal));
@@ -150,7 +150,7 @@ impl Application {
             let body = self.workload.next(&mut self.random, context.now_ns);
             let Some(number) = link.push_body(slot, &body)? else { break };
             context.report.count(Count::Commands);
-            self.checker.unanswered.insert(number);
+            self.checker.pending.insert(number);
             if is_logoff(&body) {
                 self.logoff = number;
                 break;
@@ -198,7 +198,7 @@ impl Application {
             link.close()
         }
         context.checker.pending_discarded(self.session);
-        self.checker.unanswered.clear();
+        self.checker.pending.clear();
         self.logoff = 0;
     }
 

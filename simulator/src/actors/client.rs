@@ -1,4 +1,4 @@
-//! A client that drives the session protocol by hand, to stress the node as the production client never would: it
+//! A client that drives the session protocol directly, to stress the node as the production client never would: it
 //! reconnects within microseconds, tries any member, and alternates between its own logon and a gateway's.
 
 use crate::actors::logon::{Handshake, Nonce, connect, frames, log_on};

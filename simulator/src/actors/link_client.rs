@@ -24,7 +24,7 @@ const DISTURBED_NS: (i64, i64) = (1_000_000, 8 * SECOND_NS / CLOCK_RATE);
 pub struct LinkClient {
     /// The production code.
     pub link: SimulatedLink,
-    /// Its paths.
+    /// Its simulated network paths.
     pub wire: Wire,
     /// The numbers and bodies of a controlled client's commands, until the timeline takes them.
     pub sent: Vec<(u64, Vec<u8>)>,
@@ -86,7 +86,7 @@ impl LinkClient {
         self.wire.stalled_until_ns = if self.is_controlled() { end_ns } else { 0 };
     }
 
-    /// Disturbs one of its paths or recorders, now and then.
+    /// Occasionally injects a fault into one of its network paths or recorders.
     pub fn disturb(&mut self, context: &mut Context) {
         if self.random.one_in(DISTURBED_ONE_IN) {
             self.wire.disturb(context.now_ns + self.random.between(DISTURBED_NS.0, DISTURBED_NS.1), context);
@@ -142,32 +142,32 @@ impl LinkClient {
         Some(sessions.find(|session| session.is_logged_on())?.logon().ok()?.session)
     }
 
-    /// Describes a session that still lacks a logon, a response or an event. `epoch` is that of the log.
+    /// Describes a session that still awaits a logon, a response or an event. `epoch` is that of the log.
     pub fn unsettled(&self, checker: &Checker, epoch: u32) -> Option<String> {
-        let lack = |slot| match self.applications.iter().find(|application| application.slot == slot) {
+        let awaited_by = |slot| match self.applications.iter().find(|application| application.slot == slot) {
             Some(application) if application.is_locked_out => None,
             Some(_) if !self.link.session(slot).is_logged_on() => Some("a logon"),
             Some(_) if !self.link.session(slot).events().is_empty() => Some("a poll"),
-            _ => self.lack(slot, checker, epoch),
+            _ => self.awaited(slot, checker, epoch),
         };
-        let (slot, lack) = self.link.slots().find_map(|slot| Some((slot, lack(slot)?)))?;
+        let (slot, awaited) = self.link.slots().find_map(|slot| Some((slot, awaited_by(slot)?)))?;
         let session = self.link.session(slot).logon().map_or(0, |logon| logon.session);
-        Some(format!("session {session} awaits {lack}"))
+        Some(format!("session {session} awaits {awaited}"))
     }
 
-    fn lack(&self, slot: Slot, checker: &Checker, epoch: u32) -> Option<&'static str> {
+    fn awaited(&self, slot: Slot, checker: &Checker, epoch: u32) -> Option<&'static str> {
         let session = self.link.session(slot);
         let (true, Ok(logon)) = (session.is_logged_on(), session.logon()) else {
             return session.is_logging_on().then_some("a logon");
         };
         let logged = checker.session_log().events(logon.session).count() as u64;
-        let lacks = [
-            (logon.relaxed_epoch != 0 && logon.relaxed_epoch != epoch, "the news of a crash"),
+        let conditions = [
+            (logon.relaxed_epoch != 0 && logon.relaxed_epoch != epoch, "notice of a crash"),
             (session.is_catching_up(), "a recorder"),
             (session.acked_through().map(|number| number + 1) != session.next_number(), "a response"),
             (session.events().last_received().number != logged, "an event"),
         ];
-        lacks.into_iter().find_map(|(is_lacking, lack)| is_lacking.then_some(lack))
+        conditions.into_iter().find_map(|(is_pending, awaited)| is_pending.then_some(awaited))
     }
 
     /// Runs the final checks of a settled client.

@@ -12,14 +12,14 @@ use std::collections::BTreeSet;
 /// The events and responses that an application has of one session.
 #[derive(Default)]
 pub struct ApplicationChecker {
-    /// By event number, from 1; `None` for one that was reported as missed.
+    /// The events, in the order of their numbers; `None` for one that was reported as missed.
     events: Vec<Option<EventRow>>,
-    /// Its drop copies, each with true if no gap may precede it.
+    /// Its drop copies. The flag is true if a copy must directly follow the previous one in the log.
     copies: Vec<(CopyId, bool)>,
     /// False from a reported gap, or a change of its subscriptions, until the next drop copy.
     has_all_copies: bool,
     /// The numbers of the commands without a response.
-    pub unanswered: BTreeSet<u64>,
+    pub pending: BTreeSet<u64>,
 }
 
 /// Returns the reason and the count of a row of kind `EventsMissed`.
@@ -42,7 +42,7 @@ impl ApplicationChecker {
             _ => self.events.push(Some(EventRow { flags: 0, ..*row })),
         }
         if EventFlags(row.flags).get_last() && row.outcome != OutcomeKind::Forgotten as u8 {
-            self.unanswered.remove(&row.number);
+            self.pending.remove(&row.number);
         }
     }
 
@@ -53,7 +53,7 @@ impl ApplicationChecker {
 
     /// Checks that the commands up to `acked_through` have their responses.
     pub fn check_responses(&self, session: u32, acked_through: u64) -> Result<(), String> {
-        match self.unanswered.first().filter(|number| **number <= acked_through) {
+        match self.pending.first().filter(|number| **number <= acked_through) {
             Some(number) => Err(format!("command {number} of session {session} is acknowledged without a response")),
             None => Ok(()),
         }

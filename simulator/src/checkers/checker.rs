@@ -91,7 +91,7 @@ impl Checker {
         }
     }
 
-    /// Begins again with the log from which a cluster is recovered. Only the ids of the abandoned history still count.
+    /// Resets the checker to the log of a recovered cluster. Ids issued in the abandoned history must not be reused.
     pub fn continue_from(&mut self, blocks: &[Vec<u8>]) {
         let Self { submitted, issued_ids, violation, .. } = std::mem::replace(self, Self::new(self.durability));
         (self.submitted, self.violation) = (submitted, violation);

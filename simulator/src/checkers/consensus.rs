@@ -84,7 +84,8 @@ impl ConsensusChecker {
         Self { unpacked: blocks.to_vec(), ..checker }
     }
 
-    /// Returns true if a member belonged to the cluster when its logic version was raised, and so must support that.
+    /// Returns true if a member belonged to the cluster when its logic version was raised, and so must support the new
+    /// version.
     pub fn was_upgraded_with(&self, id: MemberId) -> bool {
         self.upgraded.contains(id)
     }
@@ -132,7 +133,7 @@ impl ConsensusChecker {
         }
         let known = commit.min(self.end().index);
         if consensus.end_at(known) != Some(self.end_at(known)) {
-            return Err(format!("member {id} has committed another block {known} than the others"));
+            return Err(format!("member {id} disagrees with the others on committed block {known}"));
         }
         if commit > known {
             // A block of an earlier term can still be replaced although a majority has it: figure 8 of the Raft paper.
@@ -198,14 +199,14 @@ impl ConsensusChecker {
         let (id, index) = (member + 1, location.index);
         match self.stored.get(index as usize - 1) {
             Some((block, _)) if block == image.read(location) => Ok(()),
-            Some(_) => Err(format!("member {id} shows its readers another block {index} than the committed one")),
-            None => Err(format!("member {id} shows its readers block {index}, which is not committed")),
+            Some(_) => Err(format!("member {id} published a block {index} that differs from the committed one")),
+            None => Err(format!("member {id} published block {index}, which is not committed")),
         }
     }
 
     /// Records a message that a member has read.
     pub fn on_received(&mut self, member: usize, received: &PeerMessage) {
-        if !received.is_garbage && self.time.is_missing(member) && matches!(decode(received), Some((_, Some(_)))) {
+        if !received.is_garbage && self.time.lacks_time(member) && matches!(decode(received), Some((_, Some(_)))) {
             self.time.received(member);
         }
         if let Ok(Received::Raft { message, membership, .. }) = wire::decode(&CLUSTER_ID, &received.bytes)

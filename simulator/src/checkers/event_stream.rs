@@ -12,7 +12,7 @@ use sequencer::client::{ClientSession, Logon};
 #[derive(Default)]
 pub struct EventStreamChecker {
     session: u32,
-    /// Number of events before the first one that it wanted.
+    /// Number of session events that precede the client's first logon.
     skipped_count: u64,
     recorded: Vec<EventRow>,
     /// Epoch of the last received event if that epoch is `relaxed`; otherwise 0.
@@ -49,7 +49,7 @@ impl EventStreamChecker {
         }
     }
 
-    /// Reads missed events from `log`, if that reaches so far. Returns true once none is missing.
+    /// Reads missed events from `log`, if it has them yet. Returns true once none is missing.
     pub fn catch_up(&mut self, log: &SessionLog, report: &mut RunReport) -> bool {
         let Some(missed) = self.missed else { return true };
         match log.read(self.session, missed) {

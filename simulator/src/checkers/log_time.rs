@@ -23,7 +23,7 @@ impl LogTimeChecker {
     }
 
     /// Returns true if a member has neither been sent the time nor led since it started.
-    pub fn is_missing(&self, member: usize) -> bool {
+    pub fn lacks_time(&self, member: usize) -> bool {
         !self.knows_time[member]
     }
 

@@ -29,7 +29,7 @@ pub struct NodeChecker {
     resending: BTreeSet<ConnectionId>,
     /// Model of the bytes that wait for the disk.
     pub in_flight: InFlightChecker,
-    /// The last executed seq; `epoch` is the log's epoch then, which the node's first frame must raise.
+    /// The last executed seq, and its epoch. The node's first frame must open a later epoch.
     executed: u64,
     epoch: u32,
     epoch_must_rise: bool,
@@ -162,6 +162,6 @@ impl NodeObserver for CheckingObserver<'_> {
             Ok(own_events) => self.checker.executed(frame, applied, events.len(), own_events),
             Err(description) => self.checker.report_violation(|| description),
         }
-        self.report.add(Count::CopiesTold, std::mem::take(&mut self.node.delivery.copied));
+        self.report.add(Count::CopiesDelivered, std::mem::take(&mut self.node.delivery.copied));
     }
 }

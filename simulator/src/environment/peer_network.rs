@@ -16,7 +16,7 @@ pub fn machine_of(id: MemberId, machines: usize) -> usize {
     (id as usize - 1) % machines
 }
 
-/// One direction between two members. Each fault lasts until its time.
+/// One direction between two members. Each fault lasts until the time in its field.
 #[derive(Clone, Copy, Default)]
 pub struct Link {
     /// All messages are lost.

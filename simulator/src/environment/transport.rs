@@ -46,7 +46,7 @@ pub struct Socket {
 pub struct SimulatedConnection {
     socket: Rc<RefCell<Socket>>,
     outbox: Outbox,
-    /// A copy of the socket's, which can be lent.
+    /// A copy of the socket's channel, because a reference into its `RefCell` cannot be returned.
     channel: String,
 }
 

@@ -1,4 +1,4 @@
-//! Carries one client's sockets to the nodes and the recorders, and has the faults of its paths.
+//! Connects one client's sockets to the nodes and recorders, and injects faults into those paths.
 
 use crate::actors::recorder::{Outage, Replay};
 use crate::context::Context;
@@ -16,7 +16,7 @@ use std::rc::Rc;
 /// Delay until the node notices a closed connection. A client that reconnects sooner moves its logon.
 pub const CLOSE_NOTICED_NS: i64 = 5_000_000;
 const DELAY_NS: (i64, i64) = (1_000, 300_000);
-/// A lossy path retransmits one in this many messages, which arrives so much later.
+/// A lossy path retransmits one in this many messages, which delays it by `RETRANSMISSION_NS`.
 const LOST_ONE_IN: u64 = 3;
 const RETRANSMISSION_NS: i64 = 400_000;
 
@@ -83,7 +83,7 @@ impl Wire {
     /// Makes the client see all its connections fail. Messages already sent stay in transit.
     pub fn abandon(&mut self, context: &mut Context) {
         for (socket, remote) in &mut self.sockets {
-            hang_up(&mut socket.borrow_mut(), remote, context);
+            disconnect(&mut socket.borrow_mut(), remote, context);
         }
     }
 
@@ -109,7 +109,7 @@ impl Wire {
                 }
             }
             if !is_open {
-                hang_up(socket, remote, context);
+                disconnect(socket, remote, context);
             }
             is_open
         });
@@ -124,7 +124,7 @@ impl Wire {
         let now_ns = context.now_ns;
         let channel = if let Remote::Node(id) = remote { context.network.get_mut(*id) } else { None };
         let Some(channel) = channel.filter(|channel| !channel.has_ended()) else {
-            return hang_up(socket, remote, context);
+            return disconnect(socket, remote, context);
         };
         let is_lossy = socket.endpoint != Endpoint::FallbackNode && now_ns < self.lossy_until_ns;
         for message in socket.outbound.drain(..) {
@@ -138,7 +138,7 @@ impl Wire {
             && let Some(message) = channel.down.receive(now_ns)
         {
             if self.detects_corruption && frames(&message).any(|(frame, _)| reports_corruption(frame)) {
-                return hang_up(socket, remote, context);
+                return disconnect(socket, remote, context);
             }
             socket.traffic.retransmissions += u64::from(is_lossy && self.random.one_in(LOST_ONE_IN));
             socket.traffic.bytes += message.len() as u64;
@@ -151,7 +151,7 @@ impl Wire {
         let (outage, end_ns) = self.recorders[index];
         match (Some(outage).filter(|_| context.now_ns < end_ns), &mut *remote) {
             (Some(Outage::Absent), Remote::Unconnected) => {}
-            (Some(Outage::Absent), _) | (_, Remote::Gone | Remote::Node(_)) => hang_up(socket, remote, context),
+            (Some(Outage::Absent), _) | (_, Remote::Gone | Remote::Node(_)) => disconnect(socket, remote, context),
             (_, Remote::Unconnected) => {
                 (socket.status, *remote) = (Status::Sending, Remote::Recorder(Replay::default()))
             }
@@ -163,7 +163,7 @@ impl Wire {
     }
 }
 
-fn hang_up(socket: &mut Socket, remote: &mut Remote, context: &mut Context) {
+fn disconnect(socket: &mut Socket, remote: &mut Remote, context: &mut Context) {
     if let Remote::Node(id) = std::mem::replace(remote, Remote::Gone)
         && let Some(channel) = context.network.get_mut(id)
     {

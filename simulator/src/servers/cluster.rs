@@ -74,9 +74,9 @@ enum Condition {
     Intact,
     /// Its state hash is wrong from this seq on.
     Diverged(u64),
-    /// It runs from an old disk that lacks blocks which `heartbeat` shows it has acknowledged, and receives only that
-    /// leader's messages. If that has not exposed it by `until_ns` it gets its own disk back, because Raft is not safe
-    /// with such a member.
+    /// The member runs from an old disk image that lacks acknowledged blocks. It receives messages only from the leader
+    /// that sent `heartbeat`, which proves the loss. If the loss is still undetected at `until_ns`, the `intact` image
+    /// is restored, because Raft is not safe with such a member.
     RolledBack {
         intact: DiskImage,
         heartbeat: Heartbeat,
@@ -130,7 +130,7 @@ fn new_hosts(profile: &Profile, first_membership: Membership, now_ns: i64, rando
         Host {
             id,
             first_membership,
-            release: profile.first_release,
+            release: profile.initial_logic_version,
             process: Process::Down { until_ns: now_ns },
             condition: Condition::Intact,
             disk: MemberDisk::new(image, profile.checkpoint_lag_ns, Random::new(random.next_u64())),
@@ -190,7 +190,7 @@ impl Cluster {
         self.hosts[index].skew_ns = skew_ns;
     }
 
-    /// Returns true if a member has stopped for good.
+    /// Returns true if a member has stopped permanently.
     pub fn is_out(&self, index: usize) -> bool {
         matches!(self.hosts[index].condition, Condition::Out)
     }
@@ -255,7 +255,7 @@ impl Cluster {
             Process::Running(_) => self.run(index, context),
             _ => self.recover(index, context),
         }
-        if context.report.get(Count::Elections) > elections_before && self.prolong_leaders_pause(context) {
+        if context.report.get(Count::Elections) > elections_before && self.extend_leader_pause(context) {
             return Some(Fault::Restart);
         }
         if transitions(&context.report) != transitions_before {

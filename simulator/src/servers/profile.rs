@@ -36,7 +36,7 @@ pub struct Profile {
     /// True if the cluster begins with one voter, and the other members as learners.
     pub begins_with_one_voter: bool,
     /// The highest logic version that the members support at first.
-    pub first_release: u32,
+    pub initial_logic_version: u32,
     /// The faults that may be injected.
     pub faults: Faults,
     /// The seed's faults, each as often as its weight. It is independent of `faults`, so that removing one kind from a
@@ -64,7 +64,7 @@ impl Profile {
         let (begins_with_one_voter, is_older) = (begins_with(Fault::Reconfigure), begins_with(Fault::Upgrade));
         Self {
             begins_with_one_voter,
-            first_release: engine::LOGIC_VERSION - u32::from(is_older),
+            initial_logic_version: engine::LOGIC_VERSION - u32::from(is_older),
             election_timeout_ns,
             tick_interval_ns: choose(&mut random, [10_000_000, 1_000_000_000]),
             wal_bytes: (1 + pages) * PAGE_BYTES,
@@ -105,7 +105,7 @@ fn choose<T: Copy, const N: usize>(random: &mut Random, choices: [T; N]) -> T {
     choices[random.below(N as u64) as usize]
 }
 
-/// Returns a fault's relative frequency. Those that stop the whole cluster, or a member for good, are rare.
+/// Returns a fault's relative frequency. Those that stop the whole cluster, or a member permanently, are rare.
 fn weight(fault: Fault) -> usize {
     match fault {
         Fault::PowerCut | Fault::Diverge | Fault::Rollback | Fault::Wipe | Fault::Recover => 1,

@@ -21,7 +21,7 @@ use std::collections::BTreeSet;
 
 /// A node's default: sessions are kept for seven days.
 const SESSION_EXPIRY_NS: i64 = 7 * 24 * 3_600 * 1_000_000_000;
-/// The caller's clients for which a cluster's timeouts leave room. With more, steps become shorter.
+/// Number of the caller's clients that a cluster's timeouts are sized for. With more, steps become shorter.
 const PLANNED_CLIENTS: usize = 3;
 /// Average interval between a cluster's faults, in election timeouts. Most of the time there is a leader.
 const FAULT_INTERVAL_TIMEOUTS: i64 = 2;
@@ -38,7 +38,7 @@ pub struct ControlledWorld {
     selection: Option<BTreeSet<u64>>,
     schedule: Random,
     scheduled: u64,
-    /// By the index of each client: the events that the timeline has, and the session epoch of its logon.
+    /// For each client: the number of its events already in the timeline, and the session epoch of its logon.
     observed: Vec<(u64, Option<u32>)>,
     /// The ends of the caller's own faults, which also apply to new clients.
     udp_blocked_until_ns: i64,

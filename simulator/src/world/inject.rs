@@ -117,7 +117,7 @@ impl World {
         let last = channel.up.in_transit().last().cloned();
         if let Some(message) = last.filter(|message| CommandFrame::read(message).is_ok()) {
             channel.up.send(self.context.now_ns + delay_ns, message);
-            self.context.report.count(Count::Doubled);
+            self.context.report.count(Count::Duplicated);
         }
     }
 
@@ -136,7 +136,7 @@ impl World {
         let Some(channel) = self.context.network.get_mut(channel_id) else { return };
         channel.up.send(self.context.now_ns, connect(channel_id));
         self.rivals.push(Rival { channel_id, claim });
-        self.context.report.count(if is_intruder { Count::Strangers } else { Count::Rivals });
+        self.context.report.count(if is_intruder { Count::Intruders } else { Count::Rivals });
     }
 
     /// Lets each rival that has received its challenge log on.

@@ -4,7 +4,7 @@
 
 use super::rate::RateWindow;
 use crate::collections::registry::Registry;
-use crate::limits::LIMITS_MAX;
+use crate::limits::RISK_ENTRIES_MAX;
 use crate::protocol::command::RiskScope;
 use crate::protocol::optional::Optional;
 use crate::venue::users::OPERATOR_NUMBER;
@@ -106,10 +106,10 @@ impl Entries {
     /// Returns the index of the entry of a user's account, creating it if the account number has limits.
     #[inline]
     pub fn of_account(&mut self, user: u32, id: u32) -> Option<u32> {
-        if user == OPERATOR_NUMBER { self.find(Scope::Account, id) } else { self.of_users_account(user, id) }
+        if user == OPERATOR_NUMBER { self.find(Scope::Account, id) } else { self.of_non_operator_account(user, id) }
     }
 
-    fn of_users_account(&mut self, user: u32, id: u32) -> Option<u32> {
+    fn of_non_operator_account(&mut self, user: u32, id: u32) -> Option<u32> {
         let key = key_of(Scope::Account, user, id);
         self.indexes.find(key).or_else(|| {
             let operator_entry = self[self.find(Scope::Account, id)?];
@@ -125,7 +125,7 @@ impl Entries {
 
     /// Adds a new entry without limits and returns its index, or `None` if the table is full.
     pub fn add(&mut self, scope: Scope, id: u32) -> Option<u32> {
-        if self.configured >= LIMITS_MAX {
+        if self.configured >= RISK_ENTRIES_MAX {
             return None;
         }
         self.configured += 1;
@@ -189,9 +189,9 @@ mod tests {
     #[test]
     fn the_table_holds_exactly_its_limit() {
         let mut entries = Entries::default();
-        assert!((0..LIMITS_MAX as u32).all(|id| entries.add(Scope::Account, id) == Some(id)));
+        assert!((0..RISK_ENTRIES_MAX as u32).all(|id| entries.add(Scope::Account, id) == Some(id)));
         assert_eq!(entries.add(Scope::Session, 1), None);
         assert_eq!(entries.find(Scope::Account, 65_535), Some(65_535));
-        assert_eq!(entries.iter().count(), LIMITS_MAX);
+        assert_eq!(entries.iter().count(), RISK_ENTRIES_MAX);
     }
 }

@@ -36,7 +36,7 @@ impl Cluster {
     }
 
     /// Crashes a member and flips a bit of its write-ahead log. Recovery must report that, or not need the bit.
-    pub(super) fn rot(&mut self, index: usize, until_ns: i64, context: &mut Context) {
+    pub(super) fn inject_bit_rot(&mut self, index: usize, until_ns: i64, context: &mut Context) {
         if !self.may_damage(index) {
             return;
         }
@@ -66,7 +66,9 @@ impl Cluster {
             // A documented limit: corruption of the newest record passes for a torn write. This flip is therefore not
             // applied.
             Ok(_) if before.ring.newest_record().contains(&offset) => {}
-            Ok(_) => context.checker.report_violation(|| format!("rot in byte {offset} lost data without an error")),
+            Ok(_) => {
+                context.checker.report_violation(|| format!("bit rot in byte {offset} lost data without an error"))
+            }
         }
     }
 

@@ -34,7 +34,7 @@ impl Cluster {
                     impair_disk(&mut self.hosts[index].disk.faults, fault, end_ns, context);
                 }
             }
-            Fault::BitRot => self.rot(index, end_ns, context),
+            Fault::BitRot => self.inject_bit_rot(index, end_ns, context),
             Fault::Rollback => self.roll_back(index, context),
             Fault::Wipe => self.wipe(index, end_ns, context),
             Fault::Diverge => self.diverge(index, end_ns, context),
@@ -68,7 +68,7 @@ impl Cluster {
         }
     }
 
-    /// Gives every member evidence, true or false, that the member with this index has failed.
+    /// Makes every member suspect, rightly or not, that the member with this index has failed.
     pub fn suspect(&mut self, index: usize, silence_ns: i64) {
         let id = self.hosts[index].id;
         for host in &mut self.hosts {
@@ -108,7 +108,7 @@ impl Cluster {
 
     /// Keeps a paused leader paused while its newly elected successor hands over, so that it finds the blocks of two
     /// later terms when it resumes. Returns true if the caller is to stop that successor.
-    pub(super) fn prolong_leaders_pause(&mut self, context: &mut Context) -> bool {
+    pub(super) fn extend_leader_pause(&mut self, context: &mut Context) -> bool {
         let Some(host) = self.leader().map(|index| &mut self.hosts[index]) else { return false };
         let is_chosen = context.now_ns < host.paused_until_ns
             && self.profile.faults.has(Fault::Restart)

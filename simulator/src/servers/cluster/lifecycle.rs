@@ -28,7 +28,7 @@ impl Cluster {
         context.network.cut_all(index);
         self.network.discard(index, context.now_ns);
         match self.hosts[index].process {
-            _ if self.is_out(index) => {} // it has stopped for good
+            _ if self.is_out(index) => {} // it has stopped permanently
             Process::Down { until_ns } if context.now_ns >= until_ns => self.start(index, context),
             Process::CatchingUp { through, until_ns } => self.catch_up(index, through, until_ns, context),
             _ => {}

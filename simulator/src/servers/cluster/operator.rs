@@ -1,5 +1,5 @@
 //! An operator who transfers leadership, changes the membership and upgrades the members. It asks any member that
-//! serves clients, so also one that has been superseded, and does not wait for the result.
+//! serves clients, including a superseded leader, and does not wait for the result.
 
 use super::{Cluster, Condition, Host, Process};
 use crate::context::Context;
@@ -41,8 +41,8 @@ impl Cluster {
         self.any_leader(context).inspect(|leader| self.request(*leader, Request::Upgrade, context));
     }
 
-    /// Adds a machine that the leader's membership lacks, or removes one. While there is a damaged member only that is
-    /// removed, because the leader cannot know that it will stop.
+    /// Adds a machine that the leader's membership lacks, or removes one. A damaged member is always removed first,
+    /// because the leader cannot know that it will stop.
     pub(super) fn reconfigure(&mut self, context: &mut Context) {
         let Some(leader) = self.any_leader(context) else { return };
         let Some(membership) = self.member(leader).map(|member| *member.consensus.membership()) else { return };

@@ -20,8 +20,8 @@ use sequencer::sequencer::{Sequencer, SequencerConfig};
 const SKIPPED_TERMS: u64 = 1_000_000;
 
 impl Cluster {
-    /// Returns the blocks on a random intact disk, also the uncommitted ones, and then the block with which a single
-    /// node opens a generation. `None` if that disk has no command yet.
+    /// Returns the blocks on a random intact disk, including uncommitted ones, followed by the block with which a
+    /// single node opens a generation. `None` if that disk has no command yet.
     pub fn surviving_log(&self, context: &mut Context) -> Option<Vec<Vec<u8>>> {
         let host = &self.hosts[context.random.below(self.hosts.len() as u64) as usize];
         let image = Some(&host.disk.image).filter(|_| matches!(host.condition, Condition::Intact))?;
@@ -51,7 +51,7 @@ impl Cluster {
         let first_id = highest.next_multiple_of(machines as MemberId) + 1;
         let membership =
             Membership::first([first_id].into_iter().collect(), (first_id + 1..).take(machines - 1).collect());
-        self.profile.first_release = engine::LOGIC_VERSION;
+        self.profile.initial_logic_version = engine::LOGIC_VERSION;
         self.network = PeerNetwork::new(machines, self.profile.fault_duration_ns.1 / 2);
         self.checker = ConsensusChecker::continuing(machines, membership, blocks);
         let mut random = Random::new(context.random.next_u64());
