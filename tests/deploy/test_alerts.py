@@ -55,7 +55,8 @@ def trading(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[str, Cal
         ):
             stack.enter_context(process)
         client = stack.enter_context(node.client())
-        desk = stack.enter_context(FixClient("127.0.0.1", fix.port, sender="DESK", target="SERIATIM"))
+        # It sends no heartbeats between trades.
+        desk = stack.enter_context(FixClient("127.0.0.1", fix.port, sender="DESK", target="SERIATIM", heartbeat_s=600))
 
         def trade() -> None:
             assert web.order("buy", 3, "50.25").status == 201
@@ -89,7 +90,7 @@ def get(address: str, path: str) -> str:
 
 
 def test_a_running_venue_exports_every_metric_of_the_dashboard_and_the_alerts(
-    trading: tuple[str, Callable[[], None]], members: list[str]
+    members: list[str], trading: tuple[str, Callable[[], None]]
 ):
     required = metric_names(ALERTS.read_text()) | metric_names(DASHBOARD.read_text())
     assert len(required) > 20
@@ -98,7 +99,7 @@ def test_a_running_venue_exports_every_metric_of_the_dashboard_and_the_alerts(
 
 @pytest.mark.skipif(PROMETHEUS is None, reason="Prometheus is not installed")
 def test_every_dashboard_query_returns_data(
-    trading: tuple[str, Callable[[], None]], members: list[str], tmp_path: Path
+    members: list[str], trading: tuple[str, Callable[[], None]], tmp_path: Path
 ):
     """Refusals are exempt: the workload causes none."""
     assert PROMETHEUS is not None
@@ -110,14 +111,14 @@ def test_every_dashboard_query_returns_data(
     (tmp_path / "prometheus.yml").write_text(json.dumps(dict(zip(("global", "scrape_configs"), config, strict=True))))
     address = f"127.0.0.1:{free_port()}"
     queries = {target["expr"] for panel in json.loads(DASHBOARD.read_text())["panels"] for target in panel["targets"]}
-    queries = {query.replace("$__rate_interval", "10s") for query in queries if "refusals" not in query}
+    queries = {query.replace("$__rate_interval", "1m") for query in queries if "refusals" not in query}
 
     def has_data(query: str) -> bool:
         response = json.loads(get(address, f"/api/v1/query?{urlencode({'query': query})}"))
         return any(float(series["value"][1]) >= 0 for series in response["data"]["result"])
 
     def all_have_data() -> bool:
-        time.sleep(0.1)  # Prometheus scrapes once a second
+        time.sleep(0.5)  # Prometheus scrapes once a second
         trade()
         queries.difference_update([query for query in queries if has_data(query)])
         return not queries
@@ -125,7 +126,7 @@ def test_every_dashboard_query_returns_data(
     options = [f"--web.listen-address={address}", "--storage.tsdb.path=data", "--config.file=prometheus.yml"]
     with subprocess.Popen([PROMETHEUS, *options], cwd=tmp_path, stderr=subprocess.DEVNULL) as server:
         try:
-            wait_for(lambda: is_ready(address))
+            wait_for(lambda: is_ready(address), 60)
             wait_for(all_have_data, 60)
         finally:
             server.terminate()

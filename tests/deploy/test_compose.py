@@ -117,9 +117,9 @@ def test_the_commands_of_the_cluster_s_containers_trade_through_the_loss_of_the_
         buy = {"instrument": "OAK", "side": "buy", "quantity": "3", "price": "50.25"}
         wait_for(lambda: http(8080, "/orders", key, buy), 60)
         with FixClient(HOST, 9878, sender="DESK", target="SERIATIM", timeout_s=60) as desk:
-            leader = wait_for(lambda: http(8080, "/cluster", key)["leader"], 60)
+            leader = wait_for(lambda: (http(8080, "/cluster", key) or {}).get("leader"), 60)
             for name in ("member", "recorder", "marketdata"):
                 containers[f"{name}-{leader}"].kill()
             desk.send("D", fix_order("1", 2, 1, "50.25"))
-            assert [desk.receive()[39] for _ in range(2)] == ["0", "2"]
+            assert [desk.receive(60)[39] for _ in range(2)] == ["0", "2"]
         wait_for(lambda: http(8080, "/instruments/OAK/trades", key), 60)

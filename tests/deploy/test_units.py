@@ -16,18 +16,18 @@ EXPOSURE_MAX = "20"
 """On systemd's scale of 0 to 100, where most services of a distribution score above 90."""
 
 
-@pytest.fixture
-def root(tmp_path: Path) -> Path:
+@pytest.fixture(scope="module")
+def root(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A root directory with the units and stubs of their commands."""
-    system = Path("usr/lib/systemd/system")
-    shutil.copytree(Path("/") / system, tmp_path / system, symlinks=True)
-    shutil.copytree(UNITS, tmp_path / "etc/systemd/system")
-    command = tmp_path / "usr/local/bin/seriatim"
+    folder, system = tmp_path_factory.mktemp("root"), Path("usr/lib/systemd/system")
+    shutil.copytree(Path("/") / system, folder / system, symlinks=True)
+    shutil.copytree(UNITS, folder / "etc/systemd/system")
+    command = folder / "usr/local/bin/seriatim"
     command.parent.mkdir(parents=True)
     command.write_text("#!/bin/sh\n")
     command.chmod(0o755)
     shutil.copy(command, command.with_name("sh"))
-    return tmp_path
+    return folder
 
 
 def analyze(*arguments: object) -> str:

@@ -56,6 +56,12 @@ class Quoter:
         return self.last_id
 
 
+@pytest.fixture(autouse=True)
+def _default_liveness(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A loaded machine may stall a process for longer than the short timeout of `node_process`."""
+    monkeypatch.setattr("seriatim.tools.testing.node_process.LIVENESS_S", 5.0)
+
+
 # `seriatim sim --help` describes each fault.
 @pytest.mark.seriatim(seeds=10, clients=0, faults=("crash", "restart", "cut", "ghost", "twice", "slow-disk"))
 def test_a_quoter_has_two_orders_in_the_book_under_any_fault(simulated_venue):

@@ -29,6 +29,8 @@ EXAMPLE_TIMEOUT_S, STOP_TIMEOUT_S, ENDLESS_S = 60, 60, 10
 """Timeouts for an example and for stopping a server, and the longest time that an endless example runs."""
 TESTS_TIMEOUT_S = 240
 """Timeout for an example with tests, which may start a cluster."""
+PYTEST = "env", "PYTEST_DISABLE_PLUGIN_AUTOLOAD=1", "PYTEST_ADDOPTS=-p seriatim", sys.executable, "-m", "pytest"
+"""Pytest with only the plugin that a reader has. The others are slow to load."""
 SERVERS = {"node", "driver", "recorder", "marketdata", "gateway", "book", "trades"}
 SILENT_SERVERS = {"book", "trades"}
 """Servers that log no start message."""
@@ -138,9 +140,7 @@ class Reader:
             self.stop_servers()  # one media driver, one node
         if "def test_" in block.text:
             (self.folder / "test_page.py").write_text(block.text)
-            self._run_to_completion(
-                [sys.executable, "-m", "pytest", "-q", "--rootdir", ".", "test_page.py"], TESTS_TIMEOUT_S
-            )
+            self._run_to_completion([*PYTEST, "-q", "--rootdir", ".", "test_page.py"], TESTS_TIMEOUT_S)
             return
         if any(loop in block.text for loop in ENDLESS):
             with suppress(subprocess.TimeoutExpired):  # still running counts as success

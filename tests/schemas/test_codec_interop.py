@@ -1,6 +1,7 @@
 """Python and sbe-tool's own codecs must agree byte for byte, in both directions."""
 
 import json
+import os
 import subprocess
 from collections.abc import Callable
 from pathlib import Path
@@ -27,8 +28,16 @@ Java = Callable[[str, str], list[str]]
 
 def rust(*arguments: str, text: str = "") -> list[str]:
     command = ["cargo", "run", "--quiet", "--locked", "--package", "seriatim", "--example", "vectors", "--", *arguments]
+    environment = {**os.environ, "CARGO_INCREMENTAL": "0"}  # as in test_cargo.py, whose build this reuses
     result = subprocess.run(
-        command, cwd=ROOT, input=text, capture_output=True, encoding="utf-8", check=False, timeout=TIMEOUT_S
+        command,
+        cwd=ROOT,
+        env=environment,
+        input=text,
+        capture_output=True,
+        encoding="utf-8",
+        check=False,
+        timeout=TIMEOUT_S,
     )
     assert result.returncode == 0, result.stderr
     return result.stdout.splitlines()

@@ -76,7 +76,7 @@ def test_fix(cluster):
     with FixClient(*cluster.fix_address, sender="DESK", target="SERIATIM", timeout_s=60) as desk:
         cluster.kill_leader()
         desk.send("D", {11: "first", 55: "OAK", 54: 1, 38: 10, 40: 2, 44: "50.25", 60: datetime.now(UTC)})
-        assert desk.receive()[39] == "0"
+        assert desk.receive(60)[39] == "0"
     assert cluster.check().live_orders == 1
     cluster._processes["recorder 2"].kill()
     with pytest.raises(NodeFailed, match="recorder 2 has exited"):

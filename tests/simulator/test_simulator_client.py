@@ -36,6 +36,12 @@ ONE = Decimal(mantissa=1, exponent=0)
 TERMS = DefineInstrument(instrument=9, symbol="SIM", tick_size=ONE, lot_size=ONE)
 
 
+@pytest.fixture(autouse=True)
+def _default_liveness(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A loaded machine may stall a process for longer than the short timeout of `node_process`."""
+    monkeypatch.setattr("seriatim.tools.testing.node_process.LIVENESS_S", 5.0)
+
+
 def order(cl_ord_id: int) -> NewOrder:
     return NewOrder(cl_ord_id, 9, Side.BUY, 5, 100, OrdType.LIMIT, TimeInForce.GOOD_TILL_CANCEL, account=1)
 

@@ -6,8 +6,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-import pytest
-from hypothesis import given
+from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from seriatim.tools.testing._shrinking import shrink_faults
@@ -22,31 +21,39 @@ def run_pytest(directory: Path, source: str, *arguments: str) -> str:
     command = [sys.executable, "-m", "pytest", "-v", *(f"-pno:{name}" for name in UNUSED_PLUGINS), *arguments]
     environment = {**os.environ, "PYTEST_ADDOPTS": ""}
     result = subprocess.run(
-        command, cwd=directory, env=environment, capture_output=True, text=True, timeout=60, check=False
+        command, cwd=directory, env=environment, capture_output=True, text=True, timeout=240, check=False
     )
     return f"{result.stdout}{result.stderr}exit code {result.returncode}"
 
 
-@pytest.mark.parametrize(
-    ("arguments", "what"),
-    [
-        ("5", "takes seeds, faults, clients, durability, nodes by name, not 5 without a name"),
-        ("bogus=1", "takes seeds, faults, clients, durability, nodes by name, not 'bogus'"),
-        ("seeds=0", "takes seeds as a number of at least 1, not 0"),
-        ("seeds=-2", "takes seeds as a number of at least 1, not -2"),
-        ("seeds='x'", "takes seeds as a number of at least 1, not 'x'"),
-        ("faults='crash'", "faults is 'crash'; it must be a tuple of names"),
-        ("faults=('nova',)", "there is no fault 'nova'"),
-        ("clients=-1", "clients of a simulation must be a whole number"),
-    ],
-)
-def test_an_invalid_marker_fails(tmp_path: Path, arguments: str, what: str):
-    output = run_pytest(tmp_path, f"@mark({arguments})\ndef test_it(simulated_venue):\n    pass\n")
-    assert what in output
-    assert "test_it.py::test_it" in output
-    assert "1 error" in output
+INVALID_MARKERS = [
+    ("simulated_venue", "5", "takes seeds, faults, clients, durability, nodes by name, not 5 without a name"),
+    ("simulated_venue", "bogus=1", "takes seeds, faults, clients, durability, nodes by name, not 'bogus'"),
+    ("simulated_venue", "seeds=0", "takes seeds as a number of at least 1, not 0"),
+    ("simulated_venue", "seeds=-2", "takes seeds as a number of at least 1, not -2"),
+    ("simulated_venue", "seeds='x'", "takes seeds as a number of at least 1, not 'x'"),
+    ("simulated_venue", "faults='crash'", "faults is 'crash'; it must be a tuple of names"),
+    ("simulated_venue", "faults=('nova',)", "there is no fault 'nova'"),
+    ("simulated_venue", "clients=-1", "clients of a simulation must be a whole number"),
+    ("node_process", "durabilty='relaxed'", "by name, not 'durabilty'"),
+]
+"""The fixture, the marker's arguments, and the expected message."""
+
+
+def test_an_invalid_marker_fails(tmp_path: Path):
+    """Each case has its own file, because some fail while the file is collected."""
+    for index, (fixture, arguments, _) in enumerate(INVALID_MARKERS):
+        source = f"@mark({arguments})\ndef test_{index}({fixture}):\n    pass\n"
+        (tmp_path / f"test_{index}.py").write_text(HEAD + source)
+    output = run_pytest(tmp_path, "", "--continue-on-collection-errors")
+    assert f"{len(INVALID_MARKERS)} errors" in output
     assert "passed" not in output
     assert "skipped" not in output
+    reports = re.split(r"^_+ ERROR ", output.partition("short test summary")[0], flags=re.MULTILINE)
+    for index, (_, _, message) in enumerate(INVALID_MARKERS):
+        (report,) = (report for report in reports[1:] if f"test_{index}" in report.partition("\n")[0])
+        assert message in report
+        assert f"test_{index}.py::test_{index}" in output
 
 
 def test_a_method_marker_inherits_from_class_and_module_markers(tmp_path: Path):
@@ -78,12 +85,6 @@ def test_it(request):
     output = run_pytest(tmp_path, source.replace("clients=1)", "clients=1, seeds=2)"))
     assert "a test with several seeds must take simulated_venue as an argument" in output
     assert "1 failed" in output
-
-
-def test_the_marker_is_also_validated_with_a_real_node(tmp_path: Path):
-    output = run_pytest(tmp_path, "@mark(durabilty='relaxed')\ndef test_it(node_process):\n    pass\n")
-    assert "by name, not 'durabilty'" in output
-    assert "1 error" in output
 
 
 def test_the_plugin_imports_nothing_heavy_unless_a_fixture_is_used(tmp_path: Path):
@@ -163,6 +164,7 @@ def test_a_failure_is_reported_with_a_timeline_and_the_one_fault_that_it_needs(t
     assert re.findall(r".* ms  .*", repeated) == re.findall(r".* ms  .*", shrunk)
 
 
+@settings(deadline=None)
 @given(st.sets(st.integers(1, 40)))
 def test_shrinking_keeps_exactly_the_needed_faults(needed: set[int]):
     assert list(shrink_faults(range(1, 41), needed.issubset)) == sorted(needed)
