@@ -420,6 +420,9 @@ class LogBuilder(ABC):
         """Run one duty cycle of recording and serving. Return True if any work was done."""
         try:
             return self._duty_cycle()
+        except EventLogDamaged:
+            self._writer.check_place()  # a reader may notice a move first, but this error names the cause
+            raise
         except FileNotFoundError as error:
             missing = next(
                 (folder for folder in (self._settings.journal, self._settings.log) if not folder.is_dir()), None

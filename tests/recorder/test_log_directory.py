@@ -3,6 +3,8 @@
 import json
 import os
 import shutil
+import signal
+from collections.abc import Callable
 from pathlib import Path
 
 import numpy as np
@@ -11,12 +13,17 @@ import pytest
 from seriatim.config import RecorderConfig
 from seriatim.errors import ConfigError
 from seriatim.journal import EventLogMismatch, JournalFailed, NotAJournal
+from seriatim.journal.errors import EventLogDamaged
 from seriatim.journal.format.layout import segment_path
-from seriatim.recorder.event_log import EventLogWriter
+from seriatim.journal.storage.bounds import journal_end
+from seriatim.recorder import Recorder
+from seriatim.recorder.event_log import EventLog, EventLogWriter
 from seriatim.recorder.event_log.layout import segments
 from seriatim.recorder.event_log.quarantine import set_aside
+from tests.bus.bus_help import wait_for
+from tests.command_line import run_main
 from tests.files import file_contents
-from tests.recorder.recorder_help import RecorderProcess, logged, make_journal, record_once, replayed_events
+from tests.recorder.recorder_help import RecorderProcess, logged, record_once, replayed_events
 
 
 def refused(journal: Path, log: Path) -> str:
@@ -147,6 +154,21 @@ def test_removing_the_log_stops_a_running_recorder_with_a_clear_error(copied: Pa
     assert np.array_equal(logged(log), replayed_events(journal))
 
 
+def test_a_moved_log_is_reported_as_such_if_the_replay_service_notices_first(
+    copied: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
+):
+    config = RecorderConfig(journal=copied / "journal", log=copied / "log", aeron_dir=aeron_dir)
+    close_removed_segments = EventLog.close_removed_segments
+
+    def move_first(log: EventLog) -> None:
+        config.log.rename(copied / "away")
+        close_removed_segments(log)
+
+    monkeypatch.setattr(EventLog, "close_removed_segments", move_first)
+    with pytest.raises(EventLogDamaged, match="was moved, deleted or replaced"), Recorder(config) as recorder:
+        recorder.run(lambda: not config.log.exists())
+
+
 def test_removing_the_journal_stops_a_running_recorder_with_a_clear_error(copied: Path, aeron_dir: str):
     with RecorderProcess(copied / "journal", copied / "log", aeron_dir) as recorder:
         recorder.wait_for("caught up")
@@ -160,11 +182,24 @@ def test_a_resuming_recorder_logs_only_json(copied: Path):
     assert all("level" in line for line in recorder.log_lines), recorder.log_lines
 
 
-def test_an_interrupted_recorder_does_not_report_that_it_has_caught_up(tmp_path: Path, aeron_dir: str):
-    make_journal(tmp_path / "journal", commands=300_000)
-    with RecorderProcess(tmp_path / "journal", tmp_path / "log", aeron_dir) as recorder:
-        recorder.wait_for("recorder started")
-        recorder.process.terminate()
-        result = recorder.wait()
-        assert result["catching_up"]["commands"] < 300_000, "it was too fast to be interrupted"
-        assert not recorder.logged("caught up")
+def test_an_interrupted_recorder_does_not_report_that_it_has_caught_up(
+    recorded: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+):
+    journal, catch_up = recorded / "journal", Recorder.catch_up
+
+    def interrupt_after_one_cycle(recorder: Recorder, stopped: Callable[[], bool]) -> None:
+        def is_stopped() -> bool:
+            if not recorder.recorded:
+                return stopped()
+            signal.raise_signal(signal.SIGTERM)
+            return wait_for(stopped)
+
+        catch_up(recorder, is_stopped)
+
+    monkeypatch.setattr(Recorder, "catch_up", interrupt_after_one_cycle)
+    options = "--aeron-dir", tmp_path / "no-driver", "--segment-mib", 1, "--json"
+    completed = run_main("recorder", journal, tmp_path / "log", *options)
+    assert completed.returncode == 0, completed.stderr
+    assert 0 < json.loads(completed.stdout)["catching_up"]["commands"] < journal_end(journal)
+    assert "recorder started" in completed.stderr
+    assert "caught up" not in completed.stderr
