@@ -1,6 +1,6 @@
 """The snapshots from which a past moment is replayed: the journal's own, and those that earlier reads have cached.
 
-A journal without a recorder has none, and a reader may not be allowed to write to it. So the cache is the user's:
+A journal without a recorder has none, and a reader may not be allowed to write to it. So the cache is per user:
 `$XDG_CACHE_HOME/seriatim/snapshots`, limited to `$SERIATIM_CACHE_MIB`. It may be deleted at any time.
 """
 
@@ -38,7 +38,8 @@ class SnapshotCache:
         self._journal_id, self._kind = reader.meta.cluster_id, kind
         # The hash chain does not determine the state: copies may differ in their overrides, snapshots or even commands.
         copy = reader.folder.resolve(), reader.folder.stat().st_ino, sorted(reader.meta.skips().items())
-        self._prefix = hashlib.sha256(repr((self._journal_id, copy, _build(), kind.__name__)).encode()).hexdigest()[:32]
+        identity = self._journal_id, copy, _build_id(), kind.__name__
+        self._prefix = hashlib.sha256(repr(identity).encode()).hexdigest()[:32]
         limit = os.environ.get("SERIATIM_CACHE_MIB") or str(CACHE_MIB)
         if not (limit.isascii() and limit.isdecimal()):
             raise ConfigError(f"SERIATIM_CACHE_MIB is {limit!r}; it must be a number of MiB, or 0 for no cache")
@@ -97,7 +98,7 @@ class SnapshotCache:
 
 
 @cache
-def _build() -> tuple[int, int]:
+def _build_id() -> tuple[int, int]:
     """Identifies the native extension. The version number is the same for all commits of a release."""
     status = os.stat(_native.__file__)
     return status.st_size, status.st_mtime_ns
@@ -108,7 +109,7 @@ def oldest_replica(reader: JournalReader, key: bytes, kind: type[R]) -> R | None
     if reader.meta.first_segment == 1:
         reader.seek(1)
         return kind(authenticated_skips(reader.meta, key))
-    return _load_first(reader, key, kind, _own_snapshots(reader))
+    return _load_first(reader, key, kind, _journal_snapshots(reader))
 
 
 def nearest_replica(
@@ -117,23 +118,24 @@ def nearest_replica(
     """The latest replica that is available without a replay, up to block `last_index`; None if a truncation has left
     none. Positions the reader after it.
     """
-    own = _own_snapshots(reader)
+    in_journal = _journal_snapshots(reader)
     is_truncated = reader.meta.first_segment > 1
-    if is_truncated and not any(index <= last_index for index, _ in own):
+    if is_truncated and not any(index <= last_index for index, _ in in_journal):
         return None  # even if the cache has one, so that no result depends on it
     first_index = reader.first_index
-    candidates = [entry for entry in (*own, *cached.paths().items()) if first_index - 1 <= entry[0] <= last_index]
+    snapshots = *in_journal, *cached.paths().items()
+    candidates = [(index, path) for index, path in snapshots if first_index - 1 <= index <= last_index]
     replica = _load_first(reader, key, kind, sorted(candidates, reverse=True))
     return replica or (None if is_truncated else oldest_replica(reader, key, kind))
 
 
 def oldest_state_index(reader: JournalReader) -> int:
     """The block after which a replay of the whole journal begins, going by the names of its snapshots."""
-    return 0 if reader.meta.first_segment == 1 else min(_own_snapshots(reader), default=(0,))[0]
+    return 0 if reader.meta.first_segment == 1 else min(_journal_snapshots(reader), default=(0,))[0]
 
 
-def _own_snapshots(reader: JournalReader) -> list[tuple[int, Path]]:
-    """The journal's snapshots that its blocks continue, oldest first."""
+def _journal_snapshots(reader: JournalReader) -> list[tuple[int, Path]]:
+    """The journal's snapshots from which its remaining blocks can be replayed, oldest first."""
     indices, first_index = scan(reader.folder).snapshots, reader.first_index
     return [(index, snapshot_path(reader.folder, index)) for index in indices if index >= first_index - 1]
 
@@ -157,7 +159,7 @@ def _load_first(reader: JournalReader, key: bytes, kind: type[R], snapshots: Ite
 
 
 def _lacks_ledger(replica: Replica, reader: JournalReader) -> bool:
-    """True if it needs a ledger and has none, or a partial one although the journal has all commands."""
+    """True for a `LedgerReplica` without a ledger, or with a partial one although the journal has all commands."""
     if not isinstance(replica, LedgerReplica):
         return False
     return replica.ledger is None or (replica.ledger.is_partial() and reader.meta.first_segment == 1)

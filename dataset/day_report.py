@@ -62,14 +62,14 @@ def day_report(source: JournalRange, day: date | None = None, zone: tzinfo | Non
     rows: list[dict[str, Any]] = []
     outside: list[str] = []
     by_zone = {zone: {each.terms.id for each in settings.instruments}} if zone else _ids_by_zone(source, day, settings)
-    for own_zone, ids in by_zone.items():
+    for day_zone, ids in by_zone.items():
         first, last = (
-            datetime.fromtimestamp(ns // SECOND_NS, own_zone).date() for ns in (source.start_ns, source.end.time_ns)
+            datetime.fromtimestamp(ns // SECOND_NS, day_zone).date() for ns in (source.start_ns, source.end.time_ns)
         )
         if first <= (day or last) <= last:
-            rows += (row for row in _rows(source, day or last, own_zone, decimals) if row["instrument"] in ids)
+            rows += (row for row in _rows(source, day or last, day_zone, decimals) if row["instrument"] in ids)
         else:
-            outside.append(f"from {first} to {last} in {own_zone}")
+            outside.append(f"from {first} to {last} in {day_zone}")
     if outside and len(outside) == len(by_zone):
         raise InvalidMoment(f"{source.folder} has no day {day}; it runs {outside[0]}")
     names = [("day", pa.date32()), ("zone", pa.string()), ("instrument", pa.uint32()), ("symbol", pa.string())]
@@ -95,8 +95,8 @@ def _ids_by_zone(source: JournalRange, day: date | None, latest: Settings) -> di
 
 
 def _settings_around(source: JournalRange, day: date | None, latest: Settings) -> Iterator[Settings]:
-    """The settings before `day` has begun in any zone, if a delisting may have ended an assignment since, and then
-    those after it has ended in all zones. A moment that the journal lacks is omitted.
+    """The settings at the end of `day` in the last time zone. A delisting removes an instrument's calendar, so if there
+    was one, the settings at the start of `day` in the first time zone precede them. Truncated moments are omitted.
     """
     last_s = source.end.time_ns // SECOND_NS
     end_s = last_s if day is None else min(last_s, int(datetime.combine(day, time.max, _LAST_ZONE).timestamp()))
@@ -154,6 +154,7 @@ def _valid_trades(source: JournalRange, last_seq: int, decimals: int) -> Iterato
 def _bars(trades: pa.RecordBatch) -> Iterator[tuple[int, _Bar]]:
     """The bar of each id, in the order of their first trades."""
     numbered = pa.table(trades).append_column("row", pa.array(np.arange(len(trades))))
-    for it in numbered.group_by("instrument").aggregate(_AGGREGATES).sort_by("row_min").to_pylist():
-        first, last = (trades["price"][it[name]].as_py() for name in ("row_min", "row_max"))
-        yield it["instrument"], _Bar(first, it["price_max"], it["price_min"], last, it["quantity_sum"], it["row_count"])
+    for totals in numbered.group_by("instrument").aggregate(_AGGREGATES).sort_by("row_min").to_pylist():
+        first, last = (trades["price"][totals[name]].as_py() for name in ("row_min", "row_max"))
+        prices = first, totals["price_max"], totals["price_min"], last
+        yield totals["instrument"], _Bar(*prices, totals["quantity_sum"], totals["row_count"])

@@ -139,7 +139,7 @@ class FirstDifference(NamedTuple):
 
 @dataclass(frozen=True, repr=False)
 class Diff:
-    """The differences between the logs `a` and `b`. It is true if there are any."""
+    """The differences between the logs `a` and `b`. It is truthy if there are any."""
 
     first: FirstDifference | None
     a: ComparedLog

@@ -79,8 +79,8 @@ class _Address(NamedTuple):
 
 
 class _Locator:
-    """Finds the rows of the orders that match. A request about an order that is not live has only an address, which
-    means the last order that had it.
+    """Finds the rows of the orders that match. A request about an order that is not live has only an `_Address`, and
+    is attributed to the last order with that address.
     """
 
     def __init__(self, search: _Search) -> None:
@@ -88,14 +88,14 @@ class _Locator:
         self.rows: dict[tuple[int, int], int | None] = {}
         """The order of each row, by seq and event."""
         self._search, self._requested = search, set[_Address]()
-        self._holders: dict[_Address, int] = {}
+        self._order_by_address: dict[_Address, int] = {}
         self._needs_scan = bool(search.ids)
 
     def locate(self, events: "Table") -> None:
-        """Scan the table; again if a match has earlier rows, as an id that came with a replace has."""
+        """Scan the table, and rescan if a matching order has earlier rows, as when a replace gave it the wanted id."""
         names = ("seq", "event", "kind", "order_id", "cl_ord_id", "session", "account")
         while self._needs_scan:
-            self.rows, self._holders, self._needs_scan = {}, {}, False
+            self.rows, self._order_by_address, self._needs_scan = {}, {}, False
             for batch in events.select(*dict.fromkeys((*names, *self._search.ids, *self._search.owner))).batches():
                 matches = self._search.matches(batch)
                 candidates = (
@@ -106,7 +106,7 @@ class _Locator:
 
     def _related(self, batch: pa.RecordBatch, matches: pa.Array) -> pa.Array:
         """True for each row that matches or is about a known order, or has an id that one of those has had."""
-        addresses, related = [*self._requested, *self._holders], matches
+        addresses, related = [*self._requested, *self._order_by_address], matches
         for column, known in (("order_id", self.order_ids), ("cl_ord_id", ())):
             values = pa.array([*known, *(each.value for each in addresses if each.column == column)], pa.uint64())
             values = pa.concat_arrays([values, batch[column].filter(related).drop_null()])
@@ -118,15 +118,15 @@ class _Locator:
         columns = ("order_id",) if row["kind"] == "busted" else ("order_id", "cl_ord_id")  # a bust has a former id
         addresses = [_Address(row["session"], name, row[name]) for name in columns if row[name]]
         if row["kind"].endswith("_rejected") and row["account"] is None:  # only a live order's row has its terms
-            order_id = self._holders.get(addresses[0]) if addresses else None
+            order_id = self._order_by_address.get(addresses[0]) if addresses else None
             if is_match and order_id is None and addresses and addresses[0] not in self._requested:
                 self._requested.add(addresses[0])
                 self._needs_scan = True
         elif order_id and (is_match or order_id in self.order_ids or self._requested.intersection(addresses)):
-            self._holders.update((address, order_id) for address in addresses)
+            self._order_by_address.update((address, order_id) for address in addresses)
         else:
             for address in addresses:
-                self._holders.pop(address, None)
+                self._order_by_address.pop(address, None)
         if is_match and order_id and order_id not in self.order_ids:
             self.order_ids.add(order_id)
             self._needs_scan |= row["kind"] != "accepted"
@@ -183,7 +183,7 @@ def _search(order: int | str, by: IdKind | None, user: str | None, session: int 
 
 
 def _text(text: str) -> pa.Scalar:
-    """Bytes of a command line that are not UTF-8 are Latin-1, as in the tables."""
+    """An Arrow string. Command-line bytes that are not UTF-8 are decoded as Latin-1, as in the tables."""
     try:
         return pa.scalar(text, pa.string())
     except UnicodeEncodeError:

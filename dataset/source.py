@@ -32,7 +32,7 @@ from seriatim.dataset.times import (
     format_time,
     parse_moment,
     parse_zone,
-    spelled_as_time,
+    suggest_time,
 )
 from seriatim.errors import InvalidMoment, PositionGone, SnapshotRefused
 from seriatim.journal import HistoryTruncated, JournalDamaged, JournalError, JournalReader, Position
@@ -158,7 +158,7 @@ class JournalRange:
         if isinstance(moment, int):
             if self._is_truncated and moment < self.start_seq - 1:
                 raise self._truncated(f"seq {moment}", self.start_seq)
-            if moment >= self.end.next_seq and spelled_as_time(moment, self.start_ns, self.end.time_ns):
+            if moment >= self.end.next_seq and suggest_time(moment, self.start_ns, self.end.time_ns):
                 raise self._no_such_seq(moment)
             return moment
         time_ns = self._resolve(moment)[1]
@@ -200,7 +200,7 @@ class JournalRange:
         if 0 < seq < self.start_seq:
             return self._truncated(f"seq {seq}", self.start_seq)
         problem = f"there is no seq {seq} in {self.folder}: its log ends with seq {self.end.next_seq - 1}"
-        time = spelled_as_time(seq, self.start_ns, self.end.time_ns)
+        time = suggest_time(seq, self.start_ns, self.end.time_ns)
         return InvalidMoment(f"{problem}. If that is a time, write '{time}'" if time else problem)
 
     def _outside(self, moment: PartialTime, side: str) -> InvalidMoment | PositionGone:

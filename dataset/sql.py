@@ -24,7 +24,7 @@ INTERRUPT_INTERVAL_S = 0.05
 NAMELESS_USES = {"STAR", "POSITIONAL_REFERENCE", "NATURAL", "PIVOT", "SHOW_REF", "TABLE_FUNCTION"}
 """Kinds of nodes in DuckDB's syntax tree that can use a column without naming it."""
 NO_USER = """CREATE TEMP MACRO "user"() AS error('the table has no column user; trades has buy_user and sell_user')"""
-"""Where no column has that name, `user` is DuckDB's own, so `WHERE user = 'alice'` would silently match nothing."""
+"""Without such a column, `user` is a DuckDB function, so `WHERE user = 'alice'` would silently match nothing."""
 
 
 @contextmanager

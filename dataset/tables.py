@@ -73,9 +73,12 @@ class Table:
             raise
 
     def _scan(self) -> Iterator["pa.RecordBatch"]:
-        """Start as late as possible. If an earlier trade is busted, start again from the oldest state, for its ids."""
+        """Replay from the latest usable snapshot. The bust of an earlier trade needs its ids, so that restarts the
+        replay from the oldest state.
+        """
         first_seq = self._source.first_seq
-        may_restart = self.name in ("order_events", "trades") and self._has_any("client_order_id", "user", "_name")
+        has_ids = self._has_column_ending("client_order_id", "user", "_name")
+        may_restart = has_ids and self.name in ("order_events", "trades")
         for is_from_oldest in (False, True):
             with self._start(is_from_oldest=is_from_oldest) as (replica, ledger, runs):
                 state = replica.release()
@@ -93,7 +96,7 @@ class Table:
         if len(last := self._take(pending)):
             yield last
 
-    def _has_any(self, *suffixes: str) -> bool:
+    def _has_column_ending(self, *suffixes: str) -> bool:
         return any(name.endswith(suffixes) for name in self.schema.names)
 
     def _take(self, pending: native.Scan) -> "pa.RecordBatch":
@@ -101,13 +104,14 @@ class Table:
 
     @contextmanager
     def _start(self, *, is_from_oldest: bool) -> Iterator[Start]:
-        """Gateways' ids of earlier orders are only in a ledger, or in their commands."""
+        """Begin a replay. It includes a ledger if the scan needs the gateways' client order ids of earlier orders."""
         source = self._source
         with ExitStack() as stack:
             from_seq = 0 if is_from_oldest else source.last_seq + 1 if self.name == "instruments" else None
             replica, runs = stack.enter_context(source.replay(from_seq))
             start: Start = replica, None, runs
-            if self._has_any("client_order_id") and (is_from_oldest or native.has_named_orders(replica.release())):
+            has_ids = self._has_column_ending("client_order_id")
+            if has_ids and (is_from_oldest or native.has_named_orders(replica.release())):
                 with suppress(PositionGone):  # the journal was truncated, and no snapshot has a ledger
                     other, runs = stack.enter_context(source.replay(from_seq, LedgerReplica))
                     if other.state.seq <= replica.state.seq:
@@ -137,7 +141,7 @@ def _arrow() -> ModuleType:
 
 
 def _without_tracebacks(batches: Iterator["pa.RecordBatch"]) -> Iterator["pa.RecordBatch"]:
-    """PyArrow passes an error on as the text of its traceback, which would bury the message."""
+    """Strip the tracebacks of errors: PyArrow passes them on as text, which would bury the message."""
     try:
         yield from batches
     except (SeriatimError, KeyboardInterrupt) as error:

@@ -74,7 +74,7 @@ class PartialTime:
     abbreviation: str | None = None
     """The abbreviation, such as EDT, that the zone must have at this time."""
     is_instant: bool = False
-    """True if it came from a program, which may have chosen its zone."""
+    """True for an absolute timestamp, as opposed to typed text. Its zone need not be the user's."""
 
     def __str__(self) -> str:
         return self.text
@@ -163,9 +163,9 @@ def parse_moment(value: MomentLike) -> Moment:
     return parsed if isinstance(value, str) or parsed.zone is None else replace(parsed, is_instant=True)
 
 
-def spelled_as_time(number: int, first_ns: int, last_ns: int) -> str | None:
-    """The time near a journal that a number means as YYYYMMDD, or as seconds, milliseconds or microseconds since 1970.
-    None if there is none.
+def suggest_time(number: int, first_ns: int, last_ns: int) -> str | None:
+    """Read a number as YYYYMMDD, or as seconds, milliseconds or microseconds since 1970. Return that time as text if it
+    is near the journal's time span, else None.
     """
     times = {number * unit_ns: "" for unit_ns in (SECOND_NS, 1_000_000, 1_000)}
     if len(str(number)) == 8:

@@ -22,20 +22,20 @@ from seriatim.journal.writer import JournalWriter, journal_error
 
 
 def whole_log_end(folder: Path) -> Position:
-    """The end of a journal, with the uncommitted blocks of a member's. It changes nothing. Raises `JournalError`."""
+    """The end of a journal, including a member's uncommitted blocks. Changes nothing. Raises `JournalError`."""
     with Meta(folder) as meta:
         end = START if (last := last_block(folder)) is None else Position.after(last)
-        tail = logged_blocks(folder, end) if meta.is_member else []
-    return Position.after_stored(tail[-1]) if tail else end
+        blocks = logged_blocks(folder, end) if meta.is_member else []
+    return Position.after_stored(blocks[-1]) if blocks else end
 
 
 def commit_whole_log(writer: JournalWriter, reason: str) -> None:
-    """Move all blocks of a member's write-ahead log to its segments, also the uncommitted ones. That member can never
-    rejoin its cluster, and gives `reason` if it is started. Raises `JournalError`.
+    """Move all blocks of a member's write-ahead log to its segments, including uncommitted ones. That member can never
+    rejoin its cluster, and reports `reason` if it is started. Raises `JournalError`.
     """
-    tail = logged_blocks(writer.folder, writer.position)
+    blocks = logged_blocks(writer.folder, writer.position)
     writer.meta.mark_unfit(reason)
-    writer.append_stored(tail)
+    writer.append_stored(blocks)
 
 
 def convert_to_backup(folder: Path, note: bytes) -> None:

@@ -25,7 +25,8 @@ from seriatim.journal.storage.segment import Segment
 
 # A directory's mtime can miss the second of two changes within one clock tick.
 _POLLS_PER_SCAN = 64
-_MAPS_MAX = 3
+_MAP_ATTEMPTS_MAX = 3
+"""Attempts to map the damage of a journal while writers start and stop."""
 
 
 class JournalReader(Closeable):
@@ -37,7 +38,7 @@ class JournalReader(Closeable):
     Between calls a reader holds no lock that could block a writer or another reader.
 
     If the journal has lost blocks, the reader returns those before the gap and then raises `JournalDamaged`, even if
-    the gap is at the end; `after_damage` tells where to continue. It reads the intact blocks of a file that is cut
+    the gap is at the end; `after_damage` finds where to continue. It reads the intact blocks of a file that is cut
     short or has damaged pages, and raises at that file's end at the latest. `check_complete` raises at once for a
     missing or short file. With `salvage` it first checks every block, and then skips the lost ones, which `gaps` lists.
 
@@ -76,7 +77,7 @@ class JournalReader(Closeable):
         suffices.
         """
         self.has_read_all = False
-        """True if the last read reached the end of the log, in the write-ahead log."""
+        """True if the last read returned the newest block of the write-ahead log."""
         self._closed = False
         self._folder_time_ns = -1
         self._idle_polls = 0
@@ -95,7 +96,11 @@ class JournalReader(Closeable):
                 was_live, meta = is_locked(self.folder), MetaReport.of(self.meta)
                 damage = DamageMap(self.folder, meta, check_segments(self.folder, scan(self.folder).segments))
                 is_settled = was_live == is_locked(self.folder) and meta == MetaReport.of(self.meta)
-                if is_settled or (damage.is_growing and not damage.gaps) or (attempts := attempts + 1) == _MAPS_MAX:
+                if (
+                    is_settled
+                    or (damage.is_growing and not damage.gaps)
+                    or (attempts := attempts + 1) == _MAP_ATTEMPTS_MAX
+                ):
                     return damage
                 damage.close()
 
@@ -238,7 +243,7 @@ class JournalReader(Closeable):
     def run(self, last_index: int | None = None) -> Run | None:
         """The next available blocks as one run, or None if there are none yet or block `last_index` has been read.
 
-        A run lies in one epoch: a node begins a segment with each, and a cluster a term.
+        A run never spans epochs: each epoch begins a new segment on a single node, and a new term in a cluster.
         """
         self._release_block()
         if last_index is not None and self._next_index > last_index:

@@ -1,6 +1,6 @@
 """Generates a Python module of flyweights for a schema, such as `seriatim/schemas/messages.py`.
 
-The output depends only on the IR, and is already laid out as `ruff format` would.
+The output depends only on the IR, and is already formatted as `ruff format` would.
 """
 
 import math

@@ -39,7 +39,7 @@ class BlockTooShortError(CodecError):
 
 
 class BadValueError(CodecError):
-    """A field holds what its type does not allow: an unknown enum value, text in another encoding."""
+    """A field has an invalid value, such as an unknown enum value or text in another encoding."""
 
 
 class EncodeError(CodecError):

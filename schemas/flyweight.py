@@ -36,7 +36,7 @@ class Block:
     _header_code: ClassVar[str] = ""
     _header_size: ClassVar[int] = 0
     _conversions: ClassVar[tuple[tuple[int, Any], ...]]
-    _required_since: ClassVar[tuple[tuple[int, int], ...]]
+    _min_block_lengths: ClassVar[tuple[tuple[int, int], ...]]
     """The minimum block length by schema version, newest first."""
 
     def __init_subclass__(cls, *, block_length: int | None = None, byte_order: str | None = None) -> None:
@@ -53,7 +53,7 @@ class Block:
         cls._parts = tuple(member for member in members if isinstance(member, Part))
         for index, part in enumerate(cls._parts):
             part.index = index
-        cls._required_since = tuple(
+        cls._min_block_lengths = tuple(
             (since, max(field.end for field in cls._fields if field.since <= since))
             for since in sorted({field.since for field in cls._fields}, reverse=True)
         )
@@ -127,9 +127,9 @@ class Block:
         return (*tail, position)
 
     @classmethod
-    def _required(cls, version: int) -> int:
+    def _min_block_length(cls, version: int) -> int:
         """Return the minimum block length of that schema version, in bytes."""
-        for since, length in cls._required_since:
+        for since, length in cls._min_block_lengths:
             if since <= version:
                 return length
         return 0
@@ -190,7 +190,7 @@ class GroupEntry(Block):
 
     __slots__ = ()
 
-    def _current(self) -> bytes:
+    def _in_current_version(self) -> bytes:
         """Return the entry encoded in the current schema version."""
         if self._block_length == self.BLOCK_LENGTH and self._version == self._version_written:
             return bytes(self)

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 E = TypeVar("E", bound="GroupEntry")
-_EMPTY_ENTRIES_MAX = 65_534  # zero-length entries are free to send but take time to read
+_EMPTY_ENTRIES_MAX = 65_534  # zero-length entries take no bytes, so the buffer does not bound their number
 
 
 class Part(Member[T]):
@@ -93,7 +93,7 @@ class GroupField(Part[Group[E]], Generic[E]):
             raise self._error(TruncatedError, "the buffer ends within the dimensions of the group", block, start)
         dimensions: Any = self.dimensions._view_at(block._buffer, start, size, block._version, None)
         length, count = dimensions.block_length, dimensions.num_in_group
-        required = self.entry._required(block._version)
+        required = self.entry._min_block_length(block._version)
         if count and length < required:
             reason = f"entries of {length} bytes where version {block._version} needs {required}"
             raise self._error(BlockTooShortError, reason, block, start)
@@ -139,7 +139,7 @@ class GroupField(Part[Group[E]], Generic[E]):
                 raise EncodeError(
                     f"{entry!r} is not a {self.entry.__qualname__}", message=block.__qualname__, field=self.name
                 )
-            entries.append(entry._current())
+            entries.append(entry._in_current_version())
         extra_fields = {
             field.name: 0 for field in self.dimensions._fields if field.name not in ("block_length", "num_in_group")
         }

@@ -79,8 +79,8 @@ class Schema:
         if start + block_length > len(buffer):
             reason = f"a block of {block_length} bytes where {len(buffer) - start} are left"
             raise TruncatedError(reason, message=message.__qualname__, field="block_length", offset=offset)
-        if block_length < message._required(version):
-            reason = f"a block of {block_length} bytes; version {version} needs {message._required(version)}"
+        if block_length < (required := message._min_block_length(version)):
+            reason = f"a block of {block_length} bytes; version {version} needs {required}"
             raise BlockTooShortError(reason, message=message.__qualname__, field="block_length", offset=offset)
         return message._view_at(buffer, start, block_length, version, None)
 

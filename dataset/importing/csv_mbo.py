@@ -8,7 +8,7 @@ from pathlib import Path
 
 import numpy as np
 
-from seriatim.dataset.importing.csv_reader import CsvTable, TimeOrder, plain
+from seriatim.dataset.importing.csv_reader import CsvTable, TimeOrder, name_key
 from seriatim.dataset.importing.csv_values import Numbers, Times, order_id
 from seriatim.dataset.importing.feed import ImportOptions
 from seriatim.dataset.importing.mbo import (
@@ -23,15 +23,15 @@ from seriatim.dataset.importing.mbo import (
 
 REQUIRED = ("ts_event", "action", "side", "price", "size", "order_id")
 INTEGERS = ("publisher_id", "instrument_id", "size", "flags")
-COLUMN_NAMES = {field: (plain(field),) for field in (*REQUIRED, *INTEGERS, "ts_recv", "symbol")}
+COLUMN_NAMES = {field: (name_key(field),) for field in (*REQUIRED, *INTEGERS, "ts_recv", "symbol")}
 FIXED_TICK = 10**4
-"""0.00001 in units of 10^-9. No market quotes whole numbers in such steps."""
+"""Integer prices that are all multiples of this are fixed-point (10^-9): no market has so large a tick."""
 FIXED_PRICE_MIN = 10**8
-"""0.1 in units of 10^-9. No market has such prices."""
+"""An integer price of at least this is fixed-point: no market has so high a price."""
 
 
 class CsvMboFeed(MboFeed):
-    """With or without `pretty_px`, `pretty_ts` and `map_symbols`, and also with fewer columns."""
+    """A CSV export with or without `pretty_px`, `pretty_ts` and `map_symbols`. Optional columns may be missing."""
 
     name = "databento-csv"
 
@@ -41,7 +41,7 @@ class CsvMboFeed(MboFeed):
         self._numbers, self._times = Numbers(self._table.header.separator), Times(UTC, self.day)
         self._ids: dict[str, int] = {}
         self._names: dict[tuple[int, int], str] = {}
-        self._is_fixed: bool | None = None
+        self._is_fixed_point: bool | None = None
         """True if the prices are in units of 10^-9; None before the first price."""
 
     def symbol_of(self, instrument_id: int, day: int) -> str:
@@ -57,14 +57,14 @@ class CsvMboFeed(MboFeed):
             records["ts_event"] = records["ts_recv"] = block.parse("ts_event", self._times.parse)
             if self._has("ts_recv"):
                 records["ts_recv"] = block.parse("ts_recv", self._times.parse)
-            is_timely = records["flags"] & (SNAPSHOT | BAD_RECEIVE_TIME) == 0
-            order.check(block, "ts_recv" if self._has("ts_recv") else "ts_event", records["ts_recv"], is_timely)
+            has_reliable_time = records["flags"] & (SNAPSHOT | BAD_RECEIVE_TIME) == 0
+            order.check(block, "ts_recv" if self._has("ts_recv") else "ts_event", records["ts_recv"], has_reliable_time)
             records["order_id"] = block.parse("order_id", order_id)
             records["action"] = block.parse("action", lambda cell: _letter(cell, "ACMRTFN"))
             records["side"] = block.parse("side", lambda cell: _letter(cell, "ABN"))
             self._numbers.learn(block["price"])
-            if self._is_fixed is None:
-                self._is_fixed = _are_fixed(block["price"], block.parse("price", self._number))
+            if self._is_fixed_point is None:
+                self._is_fixed_point = _are_fixed_point(block["price"], block.parse("price", self._number))
             records["price"] = block.parse("price", self._price)
             if not self._has("instrument_id"):
                 records["instrument_id"] = block.parse(
@@ -86,14 +86,14 @@ class CsvMboFeed(MboFeed):
     def _price(self, cell: str) -> int:
         if (number := self._number(cell)) is None:
             return UNDEFINED_PRICE
-        price = number if self._is_fixed else number.scaleb(PRICE_DECIMALS)
+        price = number if self._is_fixed_point else number.scaleb(PRICE_DECIMALS)
         if abs(price) >= UNDEFINED_PRICE or price != price.to_integral_value():
-            unit = "in units of 10^-9, like those before it" if self._is_fixed else "with at most nine decimals"
+            unit = "in units of 10^-9, like those before it" if self._is_fixed_point else "with at most nine decimals"
             raise ValueError(f"is not a price {unit}")
         return int(price)
 
 
-def _are_fixed(cells: list[str], numbers: list[Decimal | None]) -> bool | None:
+def _are_fixed_point(cells: list[str], numbers: list[Decimal | None]) -> bool | None:
     """True if prices are in units of 10^-9, False if they are decimals, and None if there are none."""
     if not (prices := [number for number in numbers if number]):
         return None

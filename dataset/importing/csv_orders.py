@@ -8,7 +8,7 @@ from unicodedata import normalize
 
 import numpy as np
 
-from seriatim.dataset.importing.csv_reader import QUOTED_MAX, CellBlock, CsvTable, TimeOrder, plain
+from seriatim.dataset.importing.csv_reader import QUOTED_MAX, CellBlock, CsvTable, TimeOrder, name_key
 from seriatim.dataset.importing.csv_values import MISSING, Numbers, Times, order_id
 from seriatim.dataset.importing.feed import Feed, ImportOptions
 from seriatim.dataset.importing.rows import ABSENT, BUY, MARKET_ROW, SELL, Action, Crossing
@@ -43,8 +43,8 @@ SIDES |= dict.fromkeys(("sell", "ask", "offer", "s", "a", "-1", "-1.0", "2", "2.
 AMOUNT_MAX = 10**12
 """The engine's highest price in ticks and quantity in lots."""
 DECIMALS_MAX = 18
-UNNAMED_ORDERS = 1 << 63
-"""Plus its line, the id of a new order without one. No hash of a text is as high."""
+GENERATED_ID_BASE = 1 << 63
+"""A new order without an id gets this plus its line number. Hashed ids are all lower."""
 UNITS = {"price": "tick_size", "quantity": "lot_size"}
 
 
@@ -80,7 +80,7 @@ class CsvFeed(Feed):
         self._add_notes()
 
     def _find_instruments(self) -> Iterator[np.ndarray]:
-        """Find each symbol's last decimal places. Yields empty batches, so that the progress shows."""
+        """Infer each symbol's tick and lot size. Yields empty batches, so that the progress shows."""
         decimals: dict[str, dict[str, int]] = {}
         has_symbols = "symbol" in self._table.header.columns
         for block in self._table.blocks(self.on_open):
@@ -126,19 +126,19 @@ class CsvFeed(Feed):
         action, quantity = rows["action"], rows["quantity"]
         is_wanted, is_add, is_execution = rows["instrument"] != 0, action == Action.ADD, action == Action.EXECUTE
         self._order.check(block, "time", rows["time_ns"], is_wanted)
-        is_unnamed = np.array(block.parse("id", lambda cell: cell.lower() in MISSING))
+        lacks_id = np.array(block.parse("id", lambda cell: cell.lower() in MISSING))
         for field, is_invalid, problem in (
             ("side", is_add & (rows["side"] == 0), "is missing for a new order"),
             ("quantity", (is_add | is_execution) & (quantity == ABSENT), "is missing"),
             ("quantity", (quantity < 0) & (quantity != ABSENT), "is negative"),
-            ("id", is_unnamed & (action > Action.ADD) & (action < Action.EXECUTE), "does not name an order"),
+            ("id", lacks_id & (action > Action.ADD) & (action < Action.EXECUTE), "does not name an order"),
         ):
             if (is_invalid & is_wanted).any():
                 raise block.error(int((is_invalid & is_wanted).argmax()), field, problem)
         action[(action == Action.REDUCE) & (quantity <= 0)] = Action.DELETE
-        action[is_execution & is_unnamed] = Action.HIDDEN_TRADE
-        rows["order"][is_add & is_unnamed] = rows["message"][is_add & is_unnamed] + np.uint64(UNNAMED_ORDERS)
-        is_market = np.array(block.parse("action", lambda word: plain(word) == "market"))
+        action[is_execution & lacks_id] = Action.HIDDEN_TRADE
+        rows["order"][is_add & lacks_id] = rows["message"][is_add & lacks_id] + np.uint64(GENERATED_ID_BASE)
+        is_market = np.array(block.parse("action", lambda word: name_key(word) == "market"))
         is_market |= is_add & (rows["side"] == SELL)  # a sell limit of 0 accepts any price
         rows["price"][is_market & (rows["price"] == 0)] = ABSENT
         self._market_orders += int(np.count_nonzero(is_wanted & is_add & (rows["price"] == ABSENT)))
@@ -195,7 +195,7 @@ def parse_times(block: CellBlock, times: Times) -> list[int]:
 
 
 def _action(word: str) -> int:
-    if (action := ACTIONS.get(plain(word).removeprefix("order").removesuffix("order"))) is None:
+    if (action := ACTIONS.get(name_key(word).removeprefix("order").removesuffix("order"))) is None:
         raise ValueError("is not an action: add, modify, cancel, delete, execute or clear")
     return action
 

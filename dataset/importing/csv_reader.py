@@ -18,7 +18,7 @@ from seriatim.errors import ConfigError
 K = TypeVar("K")
 T = TypeVar("T")
 Names = Mapping[str, Sequence[str]]
-"""By field: the names that its column may have, as `plain` gives them, the preferred one first."""
+"""By field: the names that its column may have, as `name_key` gives them, the preferred one first."""
 
 TITLE_LINES_MAX = 50
 BLOCK_ROWS = 2_048
@@ -28,7 +28,7 @@ DISORDER_MAX_NS = 10 * SECOND_NS
 """Captures reorder messages slightly. A longer step back in time means that the file is sorted in another way."""
 
 
-def plain(name: str) -> str:
+def name_key(name: str) -> str:
     """A name in lower case, without punctuation and without a unit in brackets."""
     return re.sub(r"\(.*\)|\[.*\]|[^a-z0-9]", "", name.lower())
 
@@ -52,13 +52,13 @@ class Header:
 
 def find_header(lines: list[str], names: Names, chosen: Mapping[str, str]) -> Header:
     """The first of the lines that name the most fields. `chosen` has the user's column names by field."""
-    wanted = {**names, **{field: (plain(name),) for field, name in chosen.items()}}
-    taken = {plain(name) for name in chosen.values()}
+    wanted = {**names, **{field: (name_key(name),) for field, name in chosen.items()}}
+    taken = {name_key(name) for name in chosen.values()}
     headers = []
     for number, line in enumerate(lines, 1):
         for separator in SEPARATORS + " ":
             cells = split(line.strip() if separator == " " else line, separator)
-            present, columns = [plain(cell) for cell in cells], {}
+            present, columns = [name_key(cell) for cell in cells], {}
             for field, candidates in wanted.items():
                 free = (name for name in candidates if name in present and (field in chosen or name not in taken))
                 if (name := next(free, None)) is not None:
@@ -127,7 +127,7 @@ class CsvTable:
                 f"no column {chosen[field]!r}" if field in chosen else f"no column for the {field}: name it {field!r}"
             )
             raise ConfigError(f"{path} has {problem}. Its line {header.line} has {found or 'nothing'}")
-        present = [plain(name) for name in header.names]
+        present = [name_key(name) for name in header.names]
         for index in header.columns.values():
             if present.count(present[index]) > 1:
                 raise ConfigError(f"{path} has two columns named {header.names[index]!r}: rename or remove one")

@@ -14,7 +14,7 @@ from functools import lru_cache
 from hashlib import blake2b
 
 from seriatim.dataset.importing.feed import YEARS, midnight_ns
-from seriatim.dataset.importing.numeric_text import is_shortened
+from seriatim.dataset.importing.numeric_text import has_lost_digits
 from seriatim.dataset.times import SECOND_NS, PartialTime, parse_moment
 from seriatim.errors import InvalidMoment
 
@@ -79,7 +79,7 @@ def order_id(cell: str) -> int:
     text = _CURRENCY_AND_GROUPING.sub("", cell)
     if re.fullmatch(r"\d{1,3}([,.]\d{3}){2,}|\d{1,3},\d{3}", text, re.ASCII):
         text = re.sub("[,.]", "", text)
-    if is_shortened(text := text.replace(",", ".")):
+    if has_lost_digits(text := text.replace(",", ".")):
         raise ValueError(LOST_DIGITS)
     if re.fullmatch(r"\d{1,20}(\.0*)?|\d\.\d+[eE]\+\d\d", text, re.ASCII) and (number := int(Decimal(text))) < 2**64:
         return number
@@ -102,10 +102,10 @@ class Times:
         """The parts, `date` and `zone`, that any time so far has lacked."""
 
     def parse(self, cell: str, day: str = "") -> int:
-        """A time in nanoseconds since 1970. `day` is the date of seconds after midnight, if the row has one."""
+        """A time in nanoseconds since 1970. `day` is the row's date, if any; it applies to seconds after midnight."""
         if cell.isascii() and cell.isdecimal():
             return self._from_number(int(cell[:30]), day)
-        if is_shortened(text := cell.replace(",", ".")):
+        if has_lost_digits(text := cell.replace(",", ".")):
             raise ValueError(LOST_DIGITS)
         if _NUMBERS["."].fullmatch(text):
             return self._from_number(Decimal(text), day)

@@ -11,7 +11,7 @@ import numpy as np
 from seriatim._common.text_files import open_binary
 from seriatim._core.importing import Importer
 from seriatim.dataset.importing import csv_mbo, csv_orders
-from seriatim.dataset.importing.csv_reader import find_header, first_lines, plain
+from seriatim.dataset.importing.csv_reader import find_header, first_lines, name_key
 from seriatim.dataset.importing.dbn import DbnFeed, is_dbn
 from seriatim.dataset.importing.feed import SYMBOL_BYTES, Feed, ImportOptions
 from seriatim.dataset.importing.itch import ItchFeed, is_itch
@@ -66,7 +66,7 @@ def _is_databento(lines: list[str]) -> bool:
     if not set(csv_mbo.REQUIRED) <= set(header.columns):
         return False
     actions = (split(line, header.separator)[header.columns["action"] :][:1] for line in lines[header.line :])
-    return not any(plain(cell) in csv_orders.ACTIONS and len(cell) > 1 for cells in actions for cell in cells)
+    return not any(name_key(cell) in csv_orders.ACTIONS and len(cell) > 1 for cells in actions for cell in cells)
 
 
 def _is_lobster(lines: list[str]) -> bool:

@@ -13,7 +13,7 @@ import numpy as np
 
 from seriatim._common.text_files import OpenCallback, open_text
 from seriatim.dataset.importing.lobster_columns import DIRECTION, FIELDS, ORDER, PRICE, TIME, TYPES, layout_of
-from seriatim.dataset.importing.numeric_text import Layout, blocks, is_shortened, number_of, split
+from seriatim.dataset.importing.numeric_text import Layout, blocks, has_lost_digits, number_of, split
 from seriatim.errors import ConfigError
 
 NEW, REDUCE, DELETE, EXECUTE, HIDDEN, CROSS, HALT = TYPES
@@ -101,7 +101,7 @@ def describe_error(layout: Layout, cells: list[str], field: int, previous_time: 
         return f"direction is {EXPECTED[field]}, not {cell[:QUOTED_MAX] if cell.isalnum() else quoted}{hint}"
     if field == TIME and 0 <= value < previous_time:
         reason = f"is before {previous_time!r}, the previous message's time; a file must hold one day in time order"
-    elif field == ORDER and is_shortened(cell):
+    elif field == ORDER and has_lost_digits(cell):
         reason = "has lost significant digits; use the file from before a spreadsheet saved it"
     elif field == PRICE and 0 < value < AMOUNTS.stop and not value.is_integer():
         reason = "is not a whole number; LOBSTER's prices are dollars × 10,000, so multiply dollars by 10,000"

@@ -115,7 +115,7 @@ class MboFeed(Feed):
         rows["time_ns"] = np.where(
             (flags & SNAPSHOT != 0) | (event_ns <= 0), records["ts_recv"].astype(np.int64), event_ns
         )
-        # Only a trade can be between two ticks, and any invalid price marks it as different from its order's.
+        # Only a trade's price can lie between ticks. It becomes 0, which differs from every order's price.
         rows["price"] = np.where(price == UNDEFINED_PRICE, ABSENT, np.where(price % ticks, 0, price // ticks))
         rows["quantity"] = records["size"]
         is_wanted = instruments != 0

@@ -31,7 +31,7 @@ class NewJournal:
         self._writer.append(Block(block).index, block)
 
     def add_snapshot(self, data: bytes, state: State) -> None:
-        """Store a snapshot without the check that it loads, for which all live orders would be in memory twice."""
+        """Store a snapshot without test-loading it, which would hold all live orders in memory twice."""
         folder = self._writer.folder
         write_atomically(snapshot_path(folder, state.index), data, lambda fd: os.fchmod(fd, file_mode(folder)))
         self.next_snapshot_seq = state.seq + history_interval(len(data))
@@ -57,7 +57,7 @@ def new_journal(folder: Path) -> Iterator[NewJournal]:
 
 @contextmanager
 def _staged(folder: Path) -> Iterator[Path]:
-    """Yield a hidden directory beside `folder`. Its name is fixed, so that the next import clears what a kill left."""
+    """Yield a hidden directory beside `folder`. Its fixed name lets the next import clean up after a kill."""
     target = folder.resolve()
     if target.exists() and (not target.is_dir() or any(target.iterdir())):
         raise ConfigError(f"{folder} is not empty: an import creates a journal, so name a new directory")

@@ -21,7 +21,7 @@ LINE_CHARACTERS_MAX = 1 << 16
 
 DECIMAL_COMMA = re.compile(r"(?![+-]?\d{1,3},\d{3}$)[+-]?\d+,\d+")
 """Excludes 1,000, which may mean a thousand."""
-SHORTENED = re.compile(r"[+-]?\d(?:\.(\d*))?[eE]\+?(\d+)")
+SCIENTIFIC = re.compile(r"[+-]?\d(?:\.(\d*))?[eE]\+?(\d+)")
 """A number in scientific notation, as spreadsheets write long integers."""
 
 
@@ -53,9 +53,9 @@ def number_of(cell: str) -> float:
         return math.nan
 
 
-def is_shortened(cell: str) -> bool:
+def has_lost_digits(cell: str) -> bool:
     """True if digits may have been lost: 1.61E+07 could be any of 100,000 integers."""
-    match = SHORTENED.fullmatch(cell)
+    match = SCIENTIFIC.fullmatch(cell)
     return match is not None and len(match[1] or "") < int(match[2])
 
 
@@ -116,6 +116,6 @@ class Layout:
         if not self.fits(cells):
             return [math.nan] * len(self.columns)
         row = [number_of(cells[column]) for column in self.columns]
-        if is_shortened(cells[self.columns[self.exact]]):
+        if has_lost_digits(cells[self.columns[self.exact]]):
             row[self.exact] = math.nan
         return row

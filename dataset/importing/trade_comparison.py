@@ -23,7 +23,7 @@ COLUMN_NAMES = {
 
 
 class TradeComparison:
-    """A trade is the same if it has the same price, quantity and two orders; without order ids, the same time."""
+    """Matches trades by price, quantity and both order ids; by time instead of ids if the file has none."""
 
     def __init__(self, path: Path, feed: CsvFeed) -> None:
         self._table, self._feed = CsvTable(path, COLUMN_NAMES, ("time", "price", "quantity"), {}), feed

@@ -93,14 +93,15 @@ class Playback:
         self, times_ns: np.ndarray, rows: np.ndarray, bodies: deque[bytes], ended: deque[tuple[int, int]]
     ) -> None:
         client, position = self._client, 0
-        stops = [*np.flatnonzero(rows["kind"] == 0).tolist(), len(rows)]
+        # A row of kind 0 stands for one of `bodies`, which is sent alone.
+        boundaries = [*np.flatnonzero(rows["kind"] == 0).tolist(), len(rows)]
         while True:
             while ended and ended[0][0] <= position:
                 self._ended.append((client.next_number - 1, ended.popleft()[1]))
             if position == len(rows):
                 return
             due, wait_s = self._due(times_ns, position)
-            end = min(due, position + IN_FLIGHT_MAX - self._in_flight(), stops[bisect_right(stops, position)])
+            end = min(due, position + IN_FLIGHT_MAX - self._in_flight(), boundaries[bisect_right(boundaries, position)])
             if end > position:
                 self._note_lag(-wait_s)
                 if rows["kind"][position] == 0:
@@ -131,7 +132,7 @@ class Playback:
         self._may_set_phases = True
 
     def _due(self, times_ns: np.ndarray, position: int) -> tuple[int, float]:
-        """The end of the rows that are due, and the time until the one at `position` is; negative if it is late."""
+        """The index after the last due row, and the seconds until row `position` is due; negative if it is late."""
         next_ns = int(times_ns[position])
         if next_ns == 0:
             return int(times_ns.searchsorted(0, "right")), 0
@@ -143,9 +144,8 @@ class Playback:
         if math.isinf(self._speed):
             return len(times_ns), 0
         now_ns = start_ns + int((time.monotonic() - start_s) * self._speed * SECOND_NS)
-        return int(times_ns.searchsorted(min(now_ns, self._end_ns), "right")), (
-            next_ns - now_ns
-        ) / self._speed / SECOND_NS
+        wait_s = (next_ns - now_ns) / self._speed / SECOND_NS
+        return int(times_ns.searchsorted(min(now_ns, self._end_ns), "right")), wait_s
 
     def _note_lag(self, lag_s: float) -> None:
         if lag_s > LAG_WARNING_S >= self._lag_max_s:

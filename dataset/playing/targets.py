@@ -58,7 +58,7 @@ def find_targets(client: Client, recorded: list[Instrument]) -> dict[int, Target
 
 
 def _define(client: Client, terms: Instrument, taken: set[int]) -> int:
-    """Define an instrument under its own id or else another, and return that. An equal definition may exist."""
+    """Define an instrument under its recorded id or a free one, and return the id. Reuses an identical definition."""
     free = (each for each in range(1, INSTRUMENTS_MAX) if each not in taken and each != terms.id)
     candidates = chain([terms.id], islice(free, PROBED_IDS), [(terms.id + INSTRUMENTS_MAX // 2) % INSTRUMENTS_MAX])
     for instrument in (each for each in candidates if each not in taken):

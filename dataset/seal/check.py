@@ -102,7 +102,7 @@ class _Check:
         yield from (f"{archive.folder}: {problem}" for problem in problems)
 
     def meta_problems(self, meta: Meta, end_seq: int = NO_LIMIT) -> Iterator[str]:
-        """A copy that ends before `end_seq` lacks the later schemas and overrides."""
+        """Compare schemas and overrides with the sealed ones. A copy that ends at `end_seq` may lack later ones."""
         sealed, stored = self._statement.schemas, schema_hashes(meta)
         newest = max(sealed if end_seq >= self._statement.seqs.stop else sealed.keys() & stored.keys(), default=0)
         for version in sorted({*sealed, *stored}):

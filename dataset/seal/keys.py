@@ -59,8 +59,8 @@ class SigningKey:
 
 
 def write_key_pair(path: Path) -> tuple[Path, PublicKey]:
-    """Write a new private key, readable by its owner only, and its public key beside it. Return the latter and its
-    path. Raises ConfigError if either file exists.
+    """Write a new private key, readable by its owner only, and its public key beside it. Return the path and value
+    of the public key. Raises ConfigError if either file exists.
     """
     key, public_path = SigningKey(_PRIVATE_PREFIX + secrets.token_bytes(KEY_BYTES)), Path(f"{path}{PUBLIC_SUFFIX}")
     write_new(path, _pem("PRIVATE KEY", key.der), 0o600)
@@ -73,7 +73,7 @@ def write_key_pair(path: Path) -> tuple[Path, PublicKey]:
 
 
 def read_signing_key(path: Path) -> SigningKey:
-    """Raises ConfigError unless the file holds an unencrypted Ed25519 private key, and OSError."""
+    """Read an unencrypted Ed25519 private key. Raises ConfigError for any other content, and OSError."""
     der = _read_pem(path, "PRIVATE KEY")
     if native.public_key(der) is None:
         raise ConfigError(f"{path} is not an Ed25519 key; {_KEYGEN}")
@@ -81,7 +81,7 @@ def read_signing_key(path: Path) -> SigningKey:
 
 
 def read_public_key(path: Path) -> PublicKey:
-    """Raises ConfigError unless the file holds an Ed25519 public key, and OSError."""
+    """Read an Ed25519 public key. Raises ConfigError for any other content, and OSError."""
     der = _read_pem(path, "PUBLIC KEY")
     if der[:-KEY_BYTES] != _PUBLIC_PREFIX:
         raise ConfigError(f"{path} is not an Ed25519 key; ask for the public key of the seal's signer")

@@ -101,7 +101,7 @@ def file_hash(path: Path) -> str:
 
 
 def _first_snapshot(reader: JournalReader, key: bytes) -> tuple[int, str]:
-    """The oldest snapshot that the sealed blocks continue."""
+    """The last block and the hash of the oldest snapshot from which the sealed blocks can be replayed."""
     first = first_index(reader)
     for index in scan(reader.folder).snapshots:
         path = snapshot_path(reader.folder, index)

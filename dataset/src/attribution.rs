@@ -50,7 +50,7 @@ impl Attributor {
     #[inline]
     pub fn apply(&mut self, frame: &SequencedFrame, replica: &Replica) {
         self.identities.apply(&frame.command, replica);
-        let is_idle = self.ids.is_idle(frame.command.has_trailer());
+        let is_all_numeric = self.ids.is_all_numeric(frame.command.has_trailer());
         for (index, event) in replica.events().iter().enumerate() {
             use Event::*;
             let sides = match event {
@@ -62,7 +62,7 @@ impl Attributor {
             if let Some(maker) = event.maker_session() {
                 self.add_session(maker);
             }
-            if !is_idle || matches!(event, TradeBusted(_)) {
+            if !is_all_numeric || matches!(event, TradeBusted(_)) {
                 let ids = self.ids.apply(event, frame.command.body, replica);
                 for (id, is_maker) in ids[..sides].iter().zip([false, true]) {
                     self.add_id(frame.seq, event_number(index, is_maker), id);

@@ -59,7 +59,7 @@ struct LiveId {
     is_permanent: bool,
 }
 
-/// The ids that are not the engine's numbers.
+/// The client order ids that differ from the engine's numeric ones.
 #[derive(Default)]
 pub struct ClientIds {
     live: ByOrder<LiveId>,
@@ -67,8 +67,8 @@ pub struct ClientIds {
     trades: VecDeque<(u64, [ClientId; 2])>,
     /// The last trade before the start.
     unseen_trade_id: u64,
-    /// The texts that the ledger has of the orders in those trades, by order id and by the number that a text stands
-    /// for; `None` if it is permanent.
+    /// The ledger's text ids of the orders in trades up to that one. The key is the order id and the text's numeric
+    /// id, which is `None` for a permanent id.
     unseen: BTreeMap<(u64, Option<u64>), Arc<str>>,
 }
 
@@ -110,10 +110,10 @@ impl ClientIds {
         }
     }
 
-    /// Returns true if the command's events can only have numbers, and `apply` need not see them. Busts are an
-    /// exception.
+    /// Returns true if the command's events can only have numeric ids, so that `apply` may be skipped, except for a
+    /// bust.
     #[inline]
-    pub fn is_idle(&self, has_trailer: bool) -> bool {
+    pub fn is_all_numeric(&self, has_trailer: bool) -> bool {
         self.live.is_empty() && !has_trailer
     }
 

@@ -304,7 +304,7 @@ impl Comparison {
         }
     }
 
-    /// Cancels a fill or a bust against an equal one of the other log, or keeps it.
+    /// Pairs a fill or a bust with an equal one of the other log, or records it as unmatched.
     fn match_trade(&mut self, side: usize, row: &EventRow) {
         if !row.is_two_sided() {
             return;
@@ -358,24 +358,26 @@ impl Log {
         let (lots, value) = (i128::from(row.quantity), i128::from(row.quantity) * i128::from(row.price));
         match u16::from(row.kind) {
             rejected_codec::SBE_TEMPLATE_ID => self.rejects += 1,
-            accepted_codec::SBE_TEMPLATE_ID | accepted_extended_codec::SBE_TEMPLATE_ID => self.of(row).orders += 1,
-            cancelled_codec::SBE_TEMPLATE_ID => self.of(row).cancels += 1,
+            accepted_codec::SBE_TEMPLATE_ID | accepted_extended_codec::SBE_TEMPLATE_ID => {
+                self.totals_of(row).orders += 1
+            }
+            cancelled_codec::SBE_TEMPLATE_ID => self.totals_of(row).cancels += 1,
             filled_codec::SBE_TEMPLATE_ID => {
-                let totals = self.of(row);
+                let totals = self.totals_of(row);
                 let [low, high, _] = totals.prices.unwrap_or([row.price; 3]);
                 totals.prices = Some([low.min(row.price), high.max(row.price), row.price]);
                 totals.trades += 1;
                 (totals.volume, totals.value) = (totals.volume + lots, totals.value.saturating_add(value));
             }
             trade_busted_codec::SBE_TEMPLATE_ID => {
-                let totals = self.of(row);
+                let totals = self.totals_of(row);
                 (totals.volume, totals.value) = (totals.volume - lots, totals.value.saturating_sub(value));
             }
             _ => {}
         }
     }
 
-    fn of(&mut self, row: &EventRow) -> &mut Totals {
+    fn totals_of(&mut self, row: &EventRow) -> &mut Totals {
         self.totals.entry(row.instrument).or_default()
     }
 }

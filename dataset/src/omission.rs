@@ -102,7 +102,7 @@ impl Omission {
             bust_trade_codec::SBE_TEMPLATE_ID => (&self.trades, engines.map(|engine| engine.last_trade_id())),
             _ => return None,
         };
-        // An override recognises its command by the checksum.
+        // A skipped command must not change, because its override identifies it by its checksum.
         if matches!(self.original.events(), [Event::Rejected(event)] if event.reason == RejectReason::Skipped) {
             return None;
         }

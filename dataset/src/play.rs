@@ -55,7 +55,7 @@ pub struct Script {
     pub rows: Vec<CommandRow>,
     /// Encoded commands that have no row form.
     pub bodies: Vec<Vec<u8>>,
-    /// Orders that were filled, each after this many rows. If one is still live once those are answered,
+    /// Filled orders, as a row count and an order id. If the order is still live once those rows are acknowledged,
     /// another trader has taken its counterparty, and no later command will remove it.
     pub ended: Vec<(usize, u64)>,
     /// Number of orders left out because their price or quantity is not a multiple of the target's tick or lot.
@@ -138,7 +138,7 @@ impl Player {
                 Event::Triggered(triggered) => self.trigger(triggered.order_id, &mut rest),
                 Event::Replaced(replaced) => self.replace(&replaced, &mut rest),
                 Event::PhaseChanged(change) => self.change_phase(engine, change.instrument, change.phase, rest),
-                _ => self.shrink(event),
+                _ => self.cancel_or_reduce(event),
             }
         }
         self.note_filled(events);
@@ -151,10 +151,10 @@ impl Player {
             self.stops.insert(order.cl_ord_id, new);
             return;
         }
-        // The remainder of any other order may have met orders that it was not allowed to trade with.
-        let offers_remainder = attributes.self_trade_prevention == SelfTradePrevention::None
+        // With self-trade prevention or fill-or-kill, the unfilled remainder could trade live although it did not then.
+        let sends_remainder = attributes.self_trade_prevention == SelfTradePrevention::None
             && order.time_in_force != TimeInForce::FillOrKill;
-        let quantity = order.quantity - self.clear_the_way(order.cl_ord_id, offers_remainder, rest);
+        let quantity = order.quantity - self.consume_matching(order.cl_ord_id, sends_remainder, rest);
         if quantity > 0 {
             self.new_order(NewOrder { quantity, ..order }, attributes);
         }
@@ -167,14 +167,14 @@ impl Player {
         }
     }
 
-    /// Consumes the events of an order's matching, and first removes the resting orders that it did not trade with
-    /// because they had expired or were its owner's. Returns the lots that it lost to rules which the live order lacks.
-    fn clear_the_way(&mut self, id: u64, offers_remainder: bool, rest: &mut &[Event]) -> i64 {
+    /// Consumes the events of an order's matching. Resting orders that expiry or self-trade prevention removed are
+    /// cancelled before it is sent. Returns the lots to deduct from it: those cancelled by rules that are not replayed.
+    fn consume_matching(&mut self, id: u64, sends_remainder: bool, rest: &mut &[Event]) -> i64 {
         let mut prevented = 0;
         while let [event, following @ ..] = *rest {
             match *event {
                 Event::Cancelled(own) if own.order_id == id => match own.reason {
-                    CancelReason::Unfilled if offers_remainder => {}
+                    CancelReason::Unfilled if sends_remainder => {}
                     CancelReason::Unfilled | CancelReason::MinimumNotMet | CancelReason::SelfTrade => {
                         prevented += own.quantity
                     }
@@ -183,9 +183,9 @@ impl Player {
                 },
                 Event::Reduced(own) if own.order_id == id => prevented += own.quantity,
                 Event::Cancelled(other) if matches!(other.reason, CancelReason::SelfTrade | CancelReason::Expired) => {
-                    self.shrink(event);
+                    self.cancel_or_reduce(event);
                 }
-                Event::Reduced(_) => self.shrink(event),
+                Event::Reduced(_) => self.cancel_or_reduce(event),
                 Event::Filled(_) | Event::Refreshed(_) => {}
                 _ => break,
             }
@@ -195,7 +195,7 @@ impl Player {
     }
 
     /// Repeats a cancel or a reduction.
-    fn shrink(&mut self, event: &Event) {
+    fn cancel_or_reduce(&mut self, event: &Event) {
         match *event {
             Event::Cancelled(order) if self.stops.remove(&order.order_id).is_none() => {
                 self.cancel(order.instrument, order.order_id);
@@ -245,7 +245,7 @@ impl Player {
             (order.price, order.quantity) = (order.price.and(Some(price)), quantity);
             return;
         }
-        let prevented = self.clear_the_way(id, false, rest);
+        let prevented = self.consume_matching(id, false, rest);
         let Some(target) = self.target(instrument, id) else { return };
         let quantity = quantity - prevented - self.filled_before.get(&id).unwrap_or(&0);
         match scaled(price, target.ticks).zip(scaled(quantity, target.lots)) {

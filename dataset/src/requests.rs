@@ -41,7 +41,7 @@ pub struct Request {
     pub terms: Order,
 }
 
-/// The fields of a reject by the FIX gateway that no command has.
+/// The fields of a FIX gateway's reject that have no counterpart in a command.
 pub struct GatewayReject {
     /// `Symbol` (55).
     pub symbol: Option<String>,
@@ -108,7 +108,7 @@ impl Request {
         self.terms.side = Side::from(u8::from(order.side));
     }
 
-    /// Uses the number of a replace that has no text, unless the order keeps its id.
+    /// Uses a replace's numeric id if it has no text id. 0 means that the order keeps its id.
     fn default_id(&mut self, cl_ord_id: u64) {
         if self.id == ClientId::Unknown && cl_ord_id != 0 {
             self.id = ClientId::Number(cl_ord_id);
@@ -161,7 +161,7 @@ impl Request {
         };
         let mut order = self.order_id.and_then(|order_id| orders.get(order_id)).copied();
         if order.is_some_and(|order| order.session != session) {
-            (self.order_id, order) = (None, None); // a wrong guess is no part of another session's order
+            (self.order_id, order) = (None, None); // never attribute a request to another session's order
         }
         if self.orig_id == ClientId::Unknown {
             self.orig_id = match self.order_id.zip(order) {

@@ -7,11 +7,11 @@ const VALUE_END: u128 = 10_u128.pow(38);
 
 /// The reason why a value has no exact representation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Unfit {
+pub enum ScaleError {
     /// It has too many decimal places.
-    Places,
+    TooManyPlaces,
     /// It has more than 38 digits.
-    Digits,
+    TooManyDigits,
 }
 
 /// A tick size or lot size, for a column with a given number of decimal places.
@@ -29,23 +29,23 @@ impl Scale {
     pub fn new(size: Decimal, decimals: u8) -> Self {
         let (mantissa, shift) = (size.mantissa, i32::from(size.exponent) + i32::from(decimals));
         let mut scale = Self { factor: 0, mantissa, shift };
-        scale.factor = scale.apply_any(1).ok().and_then(|factor| factor.try_into().ok()).unwrap_or(0);
+        scale.factor = scale.apply_checked(1).ok().and_then(|factor| factor.try_into().ok()).unwrap_or(0);
         scale
     }
 
     /// Returns the column's integer for this many ticks or lots.
     #[inline]
-    pub fn apply(&self, count: i64) -> Result<i128, Unfit> {
+    pub fn apply(&self, count: i64) -> Result<i128, ScaleError> {
         // The product of two 63-bit factors has at most 38 digits.
-        if self.factor == 0 { self.apply_any(count) } else { Ok(i128::from(count) * i128::from(self.factor)) }
+        if self.factor == 0 { self.apply_checked(count) } else { Ok(i128::from(count) * i128::from(self.factor)) }
     }
 
     #[cold]
-    fn apply_any(&self, count: i64) -> Result<i128, Unfit> {
+    fn apply_checked(&self, count: i64) -> Result<i128, ScaleError> {
         let (product, power) = (i128::from(count) * i128::from(self.mantissa), 10_i128.pow(self.shift.unsigned_abs()));
         if self.shift < 0 {
-            return if product % power == 0 { Ok(product / power) } else { Err(Unfit::Places) };
+            return if product % power == 0 { Ok(product / power) } else { Err(ScaleError::TooManyPlaces) };
         }
-        product.checked_mul(power).filter(|value| value.unsigned_abs() < VALUE_END).ok_or(Unfit::Digits)
+        product.checked_mul(power).filter(|value| value.unsigned_abs() < VALUE_END).ok_or(ScaleError::TooManyDigits)
     }
 }

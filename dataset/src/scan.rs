@@ -66,7 +66,7 @@ pub struct Scan {
     first_seq: u64,
     /// The last trade before the start.
     unseen_trade_id: u64,
-    /// True once a row is the bust of such a trade, whose ids and users only a scan from an earlier start is sure of.
+    /// True once a row busts a trade from before the start. Its ids and users need a scan that starts earlier.
     pub has_unseen_bust: bool,
 }
 

@@ -5,7 +5,7 @@ use crate::client_ids::ClientId;
 use crate::identities::Identities;
 use crate::listings::{Listing, Listings};
 use crate::names::{Label, Named};
-use crate::scale::{Scale, Unfit};
+use crate::scale::{Scale, ScaleError};
 
 /// A batch, and the names and scales that its rows refer to.
 pub struct Output {
@@ -144,8 +144,8 @@ impl<R: Priced> Writer<'_, R> {
                 let (count, listing) = (count(row)?, listings.get(row.instrument()?)?);
                 match scale(listing).apply(count) {
                     Ok(value) => return Some(value.to_le_bytes()),
-                    Err(Unfit::Digits) if row.is_unchecked() => {}
-                    Err(unfit) => _ = error.get_or_insert_with(|| describe(unfit, name, listing, listings.decimals)),
+                    Err(ScaleError::TooManyDigits) if row.is_unchecked() => {}
+                    Err(cause) => _ = error.get_or_insert_with(|| describe(cause, name, listing, listings.decimals)),
                 }
                 None
             });
@@ -155,11 +155,13 @@ impl<R: Priced> Writer<'_, R> {
 }
 
 #[cold]
-fn describe(unfit: Unfit, column: &str, listing: &Listing, decimals: u8) -> String {
+fn describe(cause: ScaleError, column: &str, listing: &Listing, decimals: u8) -> String {
     let subject = format!("a {column} of {}", listing.symbol.as_str());
-    match unfit {
-        Unfit::Places => format!("{subject} has more than {decimals} decimal places; set decimals to up to 18"),
-        Unfit::Digits => format!(
+    match cause {
+        ScaleError::TooManyPlaces => {
+            format!("{subject} has more than {decimals} decimal places; raise decimals (at most 18)")
+        }
+        ScaleError::TooManyDigits => format!(
             "{subject} has more than 38 digits with {decimals} decimal places; lower decimals, or select other columns"
         ),
     }

@@ -157,7 +157,7 @@ class Block:
         return JournalDamaged(f"block {self.index}: {problem}", index=self.index)
 
     def prefix(self, count: int) -> "Block":
-        """A block of the first `count` frames, at least one. It follows the same block, but nothing follows it."""
+        """A block of the first `count` frames, at least one. It has the same predecessor, but a different hash."""
         starts = [*self._all_frame_starts()[count - 1 : count + 1].tolist(), self.body_bytes]
         body, fields = self.body[: starts[1]], HEADER.unpack_from(self.header)
         time_ns = FRAME.unpack_from(body, starts[0])[5]

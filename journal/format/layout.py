@@ -12,6 +12,7 @@
     tail, tail-end               the same, as older releases write them (see storage/tail.py)
     writer.lock                  locked while a writer is open
     running                      exists while a writer is open, and remains after a crash
+    in-sync                      touched while a member is in sync with its leader (see storage/sync_marker.py)
     unfiled                      the last block, while recovery restores it (see maintenance/orphan_block.py)
 
 A segment ends where the next one begins: a block at or beyond the next segment's first index is not part of the log.

@@ -30,8 +30,8 @@ from seriatim.journal.storage.tail import remaining_tail
 
 @dataclass(frozen=True, slots=True)
 class RecentBlocks:
-    """Committed blocks from outside the segments' trees, by index and in their stored form. It reads as a `Segment`
-    does, one block at a time.
+    """Committed blocks from outside the segments' trees, by index and in their stored form. It has the read
+    interface of `Segment`, but returns one block at a time.
     """
 
     values: Mapping[int, Any]
@@ -48,7 +48,7 @@ class RecentBlocks:
 
 class DamageMap(Closeable):
     """The `stretches` of intact blocks in a journal whose segments have been checked, and the `gaps` between them.
-    Both ascend. It changes nothing. `has_end` is False if later segments exist than those reported.
+    Both are in log order. No file is changed. `has_end` is False if `reports` omits the newest segments.
     """
 
     def __init__(self, folder: Path, meta: MetaReport, reports: list[SegmentReport], *, has_end: bool = True) -> None:
@@ -178,7 +178,8 @@ def _recent_blocks(folder: Path, stretches: list[Stretch], newest: int) -> tuple
                 values[orphan.index], end = orphan.data, Position.after(orphan)
     if not recent_path(folder).exists():
         return RecentBlocks(values), False
-    # Recovery also knows which blocks later records commit. It must continue a block, so it begins at the last break.
+    # Recovery also finds blocks that only a later record marks as committed. It needs an unbroken chain, so it starts
+    # after the last gap.
     following = max((index for index in values if index > end.index and index - 1 not in values), default=None)
     if following is not None and (block := RecentBlocks(values).get(following)) is not None:
         end = Position.before(block)

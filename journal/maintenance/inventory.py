@@ -140,7 +140,8 @@ def _scan_once(folder: Path, meta: Meta) -> Inventory:
         problem = f"blocks {last_index + 1} to {published} are missing from {folder}, or corrupt"
     gaps = [Gap(last_index + 1, None, gap.problem, gap.path) if gap.end_index is None else gap for gap in gaps]
     end_problem = missing_end(folder, max(last_index, published * is_published_readable), committed_index)
-    if end_problem and not any(gap.end_index is None and gap.path for gap in gaps):  # or a damaged file explains it
+    is_last_file_damaged = any(gap.end_index is None and gap.path for gap in gaps)
+    if end_problem and not is_last_file_damaged:
         gaps.append(Gap(last_index + 1, None, end_problem))
     if problem is not None:
         gaps.append(Gap(last_index + 1, None, problem, recent_path(folder)))
@@ -167,7 +168,8 @@ def missing_files(folder: Path, meta: Meta) -> tuple[list[Gap], list[int], int]:
             gaps.append(Gap(first, end, error.detail, path))
             continue
         readable.append(first)
-        last_index = min(next_index, newest if first < newest else next_index) - 1  # it supersedes earlier segments
+        # The newest segment, even if it is missing, supersedes the blocks of earlier ones from its first index on.
+        last_index = min(next_index, newest if first < newest else next_index) - 1
         if end is not None and next_index < end:
             subject = f"block {next_index} is" if end == next_index + 1 else f"blocks {next_index} to {end - 1} are"
             gaps.append(Gap(next_index, end, f"{subject} missing from {folder}", path))

@@ -74,7 +74,7 @@ def recover(folder: Path, meta: Meta) -> RecoveryResult:
     if unclean:
         _write_back_newest(folder, contents.segments)
     elif meta.is_member:
-        write_back(folder / WAL_NAME)  # its writer does not learn of the member's failed flushes
+        write_back(folder / WAL_NAME)  # `JournalWriter` closes cleanly even if the member failed to flush it
     meta.write_back()  # a truncation or a failed start also writes it, without setting `running`
     position = _find_end(folder, contents.segments)
     if unclean:
@@ -147,7 +147,7 @@ def _checkpoint_recent(folder: Path, segments: list[int], position: Position, me
     if newest := max((first for first in segments if first <= first_index), default=0):
         with suppress(lmdb.MapFullError, OSError):  # the file size limit may fall within that segment
             return _put(folder, newest, first_index, blocks)
-        write_back(segment_path(folder, newest))  # or its flush ran out of space
+        write_back(segment_path(folder, newest))  # in case the failure was a flush that ran out of space
     size_bytes = TREE_BYTES * (2 + PAGE_OVERHEAD_FACTOR * sum(map(len, blocks.values)) // TREE_BYTES)
     make_segment_file(segment_path(folder, first_index), size_bytes, reserve)
     meta.set_newest_segment(first_index)

@@ -19,7 +19,7 @@ from seriatim.journal.storage.segment import Segment, unpacked_value
 
 
 class ScannedSegment(Closeable):
-    """The intact, committed blocks of a segment whose file is cut short or corrupt. It reads as a `Segment` does.
+    """The intact, committed blocks of a segment whose file is cut short or corrupt. It is read like a `Segment`.
 
     Opening reads the whole file. Raises `NotReadable`, and `JournalDamaged` if it is not a readable file.
     """
@@ -30,7 +30,7 @@ class ScannedSegment(Closeable):
         segments = scan(folder).segments
         newest, committed_index = _read_meta(folder)
         end_index = min((first for first in (*segments, newest) if first > first_index), default=None)
-        previous_hash, last_hash = _links(folder, segments, first_index, end_index)
+        previous_hash, last_hash = _neighbour_hashes(folder, segments, first_index, end_index)
         try:
             page_bytes, entries = surviving_layout(self.path)
             indices = first_index, end_index or NO_LIMIT
@@ -86,7 +86,7 @@ def _read_meta(folder: Path) -> tuple[int, int]:
     return 0, 0
 
 
-def _links(
+def _neighbour_hashes(
     folder: Path, segments: list[int], first_index: int, end_index: int | None
 ) -> tuple[bytes | None, bytes | None]:
     """The hashes of the block before a segment and of its last block, as far as the neighbouring segments have them."""

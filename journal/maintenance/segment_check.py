@@ -23,7 +23,7 @@ class SegmentReport:
     blocks: int = 0
     messages: int = 0
     problem: str | None = None
-    beyond: int = 0  # number of records after the corrupt one
+    beyond: int = 0  # number of blocks after the corrupt one
     file_bytes: int = 0
     used_bytes: int = 0
     previous_hash: str = ""

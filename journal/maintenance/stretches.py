@@ -17,7 +17,7 @@ RECENT = 0
 
 
 class BlockSource(Protocol):
-    """A file's blocks, as `Segment` returns them."""
+    """The read interface of `Segment`."""
 
     def read(self, index: int, end_index: int | None, bytes_max: int) -> Any: ...
     def get(self, index: int) -> Block | None: ...
@@ -33,7 +33,9 @@ class Stretch:
     """The position before the first block."""
     after_first: Position
     before_last: Position
+    """These two replace `start` or `end` if the first or the last block is removed."""
     end: Position
+    """The position after the last block."""
 
     @property
     def blocks(self) -> range:
@@ -114,8 +116,8 @@ def check_frames(block: Block) -> None:
 def without_contradictions(stretches: Sequence[Stretch]) -> list[Stretch]:
     """Remove blocks that are valid but may belong to another log: where consecutive blocks break the hash chain.
 
-    A chain that fits at neither end is foreign. So is a file that does not fit its neighbour. Otherwise either of the
-    two blocks at the break may be the foreign one, and both are removed.
+    A chain with a break at both ends is removed whole. So is a single stretch that conflicts with a chain in another
+    file. Otherwise either of the two blocks at the break may be the foreign one, and both are removed.
     """
     chains = list(_chains(stretches))
     breaks = [False, *(_is_break(chain[-1], following[0]) for chain, following in pairwise(chains)), False]

@@ -96,7 +96,7 @@ def _verify(folder: Path, on_segment: Callable[[SegmentReport], None]) -> Report
 
 
 def _with_gaps(folder: Path, meta: MetaReport, report: Report) -> Report:
-    """Add what a salvage would find."""
+    """Add the gaps and the number of blocks that a salvage would save."""
     try:
         with DamageMap(folder, meta, report.segments) as damage:
             gaps, stretches = damage.gaps, damage.stretches
@@ -208,7 +208,7 @@ def _segment_problem(folder: Path, previous: SegmentReport | None, segment: Segm
 
 
 def _check_meta(folder: Path) -> MetaReport:
-    """Raises `UnknownFormat`."""
+    """Read `meta`, or describe why that fails. Raises `UnknownFormat`."""
     if not (folder / META_NAME).exists():
         return MetaReport()
     try:

@@ -20,7 +20,7 @@ def journal_end(folder: Path) -> int:
 
 def journal_start(folder: Path) -> int:
     """The first seq that a journal still holds; 1 if it is empty. If the first block of a truncated journal is lost, it
-    is the last seq of the gap, so that a reader still meets it. Raises `NotAJournal`.
+    is the last lost seq, so that a read from there reports the damage. Raises `NotAJournal`.
     """
     segments = _scan_journal(folder).segments
     for first in segments if segments[:1] != [1] else ():
@@ -65,6 +65,7 @@ def _scan_journal(folder: Path) -> Contents:
 
 
 def last_block(folder: Path) -> Block | None:
+    """The newest block of a journal; None if it is empty. Raises `NotAJournal`."""
     _scan_journal(folder)
     recent = last_recent_block(folder)  # read first: a checkpoint may move the block into a segment
     for first, end in reversed(scan(folder).ranges()):

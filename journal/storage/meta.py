@@ -8,7 +8,7 @@
     standby             u64 1, only in a standby's journal, which is otherwise like a member's
     segment_bytes       u64: maximum segment size
     vote                u64 term, u64 node voted for (0 for none)
-    membership          u64 each, ascending: the voters at the journal's creation; none in a later member's
+    membership          u64 each, ascending: the voters at the journal's creation; empty if the member joined later
     learners            u64 each, ascending: the learners at that time; only in a cluster member's journal
     commit              u64: the last log index known to be committed
     first               u64: first index of the oldest segment after truncation; that segment must exist
@@ -19,7 +19,7 @@
     created             u64: time of creation in ns since 1970; absent if a cluster or an older release began it
     backup              u64: a start opens a generation if the log ends at or before this index; only in copies
     conversion          JSON: the progress of the last `cluster init --from` or `cluster recover`; usually absent
-    unfit               UTF-8: the reason for which this member must never rejoin; usually absent
+    unfit               UTF-8: the reason why this member must never rejoin; usually absent
     schema/NNNNN        the IR of that schema version, as written by sbe-tool
     skip/N              an operator's override for that seq (20 digits): u32 CRC-32C of its command frame, 32 bytes HMAC
     checksum            u32: CRC-32C of all other entries; from format 4 on, because older releases would not update it
@@ -176,7 +176,7 @@ class Meta:
 
     @property
     def unfit_reason(self) -> str | None:
-        """The reason for which this cluster member must never rejoin, if one was found."""
+        """The reason why this cluster member must never rejoin, if one was found."""
         reason = self._get(b"unfit")
         return None if reason is None else reason.decode()
 
@@ -206,7 +206,7 @@ class Meta:
 
     @property
     def created_ns(self) -> int:
-        """The origin of the clock from which generations are drawn. It is the same in all copies of a journal."""
+        """The journal's creation time, from which generation numbers are derived. It is the same in all copies."""
         return self._optional(b"created", _DEFAULT_CREATED_NS)
 
     def adopt_origin(self, created_ns: int, schemas: Mapping[int, bytes]) -> None:
@@ -217,12 +217,12 @@ class Meta:
             self._put(b"created", _U64.pack(created_ns))
 
     def is_backup(self, last_index: int) -> bool:
-        """True for a copy, ending with this block, to which no node has added a block yet."""
+        """True if the journal, which ends with block `last_index`, is a backup that no node has appended to yet."""
         limit = self._optional(b"backup", -1)
         return last_index <= limit
 
     def end_backup(self, last_index: int) -> None:
-        """Record that the next block is a node's, so that a crash before it leaves the journal a backup."""
+        """Record that the journal stops being a backup with the block after `last_index`, and not before."""
         self._put(b"backup", _U64.pack(last_index))
 
     def committed(self) -> Committed:
@@ -496,13 +496,13 @@ def _checksum(entries: Mapping[bytes, bytes]) -> bytes:
 
 
 def _problem_in(entries: Mapping[bytes, bytes]) -> str | None:
-    """The problem if the checksum does not match, or an entry does not have its form; else None."""
+    """The problem if the checksum does not match, or an entry is malformed; else None."""
     if not _has_valid_checksum(entries):
         return "the checksum of its entries does not match"
     for key, value in entries.items():
         _, slash, number = key.partition(b"/")
-        is_list_cut = key in (b"membership", b"learners") and len(value) % _U64.size
-        if len(value) != _VALUE_BYTES.get(key, len(value)) or is_list_cut or (slash and not number.isdigit()):
+        has_partial_id = key in (b"membership", b"learners") and len(value) % _U64.size
+        if len(value) != _VALUE_BYTES.get(key, len(value)) or has_partial_id or (slash and not number.isdigit()):
             return f"the entry {key.decode(errors='backslashreplace')!r} is corrupt"
     return None
 

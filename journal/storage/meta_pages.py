@@ -47,7 +47,7 @@ def used_bytes(path: Path) -> int:
 def check_file(path: Path) -> tuple[int, int]:
     """The used bytes and the page size of an environment's file. Raises as `used_bytes`."""
     pages, size = _read_file(path)
-    # The older of the two never names more pages than the file holds.
+    # Taking the maximum is safe: the older meta page never refers to more pages than the file holds.
     used = (max(page.last_page for page in pages) + 1) * pages[0].page_bytes
     if size < used:
         raise JournalDamaged(f"the file has {size} bytes where its pages take {used}: it was cut short", path)

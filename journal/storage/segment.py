@@ -2,8 +2,9 @@
 
 from collections.abc import Sequence
 from pathlib import Path
-from typing import Any, Self
+from typing import Any
 
+from seriatim._common.closeable import Closeable
 from seriatim.journal.errors import JournalDamaged
 from seriatim.journal.format.block import HEADER, HEADER_BYTES, Block
 from seriatim.journal.format.layout import FORMAT_VERSION, KEY, segment_path
@@ -12,7 +13,7 @@ from seriatim.journal.storage.environment import Environment, open_environment
 from seriatim.journal.storage.recent import NO_LIMIT
 
 
-class Segment:
+class Segment(Closeable):
     """The blocks from `first_index` on. Only the last segment is written; all others are immutable."""
 
     def __init__(self, folder: Path, first_index: int) -> None:
@@ -61,7 +62,7 @@ class Segment:
         return self.get(min(self.end_index(), end_index or NO_LIMIT) - 1)
 
     def holds(self, index: int) -> bool:
-        """True if the segment has this block, which is not decoded."""
+        """True if the segment has this block. The block is not validated."""
         return bool(self.read_stored(index, index + 1, 0))
 
     def first(self) -> Block | None:
@@ -108,15 +109,9 @@ class Segment:
     def close(self) -> None:
         self.environment.close()
 
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()
-
 
 def unpacked_value(value: bytes, path: Path, index: int) -> memoryview:
-    """The unchecked block for a stored value. Raises `JournalDamaged` if it does not have the form of a block."""
+    """The unchecked block for a stored value. Raises `JournalDamaged` if it is malformed."""
     try:
         return Block(restored(value)).data
     except JournalDamaged as error:
@@ -124,5 +119,5 @@ def unpacked_value(value: bytes, path: Path, index: int) -> memoryview:
 
 
 def _indices(index: int, end_index: int | None) -> tuple[int, int]:
-    """The bounds of a read, within what an index can be."""
+    """The bounds of a read, clamped to the range of valid indices."""
     return min(max(index, 0), NO_LIMIT), max(min(NO_LIMIT if end_index is None else end_index, NO_LIMIT), 0)

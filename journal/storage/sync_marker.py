@@ -16,7 +16,7 @@ IN_SYNC_S = 2.0
 
 
 def mark_in_sync(folder: Path) -> None:
-    """Renew the mark. If that fails, readers take the journal for stale, which is safe."""
+    """Renew the mark. If that fails, readers treat the journal as stale, which is safe."""
     with suppress(OSError):
         try:
             os.utime(folder / IN_SYNC_NAME)
@@ -25,7 +25,7 @@ def mark_in_sync(folder: Path) -> None:
 
 
 class SyncMarker:
-    """Renews a member's mark, except for `settle_s` after a pause. A member that resumes still takes itself for the
+    """Renews a member's mark, except for `settle_s` after a pause. A member that resumes still believes it is the
     leader, or reads the outdated reports that its socket has buffered.
     """
 

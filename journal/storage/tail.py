@@ -55,7 +55,9 @@ def recoverable_tail(folder: Path, end: Position) -> list[Block]:
         end = Position.after(block)
         blocks.append(block)
     published = _published(folder)
-    if (published is not None and end.index < published[1]) or any(_is_beyond(page, end) for page in _pages(folder)):
+    if (published is not None and end.index < published[1]) or any(
+        _has_later_block(page, end) for page in _pages(folder)
+    ):
         raise _damaged_error(folder, f"block {end.index + 1} is corrupt", end.index + 1, blocks)
     return blocks
 
@@ -70,8 +72,10 @@ def _pages(folder: Path) -> list[bytes]:
     return [content[start : start + PAGE_BYTES] for start in range(0, len(content) - HEADER_BYTES + 1, PAGE_BYTES)]
 
 
-def _is_beyond(page: bytes, end: Position) -> bool:
-    """True if a page, even a corrupt one, has a later block than the successor of `end`, which is then not torn."""
+def _has_later_block(page: bytes, end: Position) -> bool:
+    """True if a page, even a corrupt one, holds a block beyond the one that follows `end`. That one was then written
+    completely, so its loss is not a torn write.
+    """
     index, first_seq = _NUMBERS.unpack_from(page)
     has_later_index = 1 < index - end.index <= PAGES_RECOVERED_MAX
     has_later_seq = 0 < first_seq - end.next_seq <= PAGES_RECOVERED_MAX * PAGE_BYTES

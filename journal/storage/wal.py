@@ -26,7 +26,7 @@ WAL_BYTES_MAX = (4 << 30) - PAGE_BYTES
 INDEX_BYTES = 16 + 16 * (1 << 14)
 """A header and `PUBLISHED_BLOCKS_MAX` slots."""
 OVERWRITTEN = b"\0"
-"""Stands for a published block whose bytes have changed. It is not a valid block."""
+"""Placeholder for a published block whose bytes have changed. It is not a valid block."""
 CANNOT_REJOIN = (
     "This member may have forgotten votes and blocks, so it cannot rejoin: keep it stopped, do not restore its "
     "files from a copy, and run `seriatim cluster replace`"
@@ -149,7 +149,7 @@ def recoverable_wal(folder: Path, end: Position) -> StoredBlocks:
 
 
 def logged_blocks(folder: Path, end: Position) -> list[bytes]:
-    """All stored blocks after `end` in a member's WAL, also the uncommitted ones. Raises as `recoverable_wal`."""
+    """All stored blocks after `end` in a member's WAL, including uncommitted ones. Raises as `recoverable_wal`."""
     with _reading(folder):
         stored, problem = native.read_logged(os.fspath(folder), end)
     if problem:

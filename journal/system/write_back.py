@@ -37,11 +37,8 @@ def cache_only_pages(path: Path, end_bytes: int | None = None) -> dict[int, byte
                 continue
             for offset in range(start, start + len(cached_chunk), PAGE_BYTES):
                 page = cached_chunk[offset - start : offset - start + PAGE_BYTES]
-                if (
-                    _read_direct(direct_fd, buffer, offset, PAGE_BYTES)
-                    != page
-                    == os.pread(cached_fd, PAGE_BYTES, offset)
-                ):
+                on_disk = _read_direct(direct_fd, buffer, offset, PAGE_BYTES)
+                if on_disk != page and os.pread(cached_fd, PAGE_BYTES, offset) == page:
                     pages[offset] = page
     return pages
 

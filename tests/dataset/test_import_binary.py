@@ -61,7 +61,7 @@ def test_itch_has_thousands_of_stocks_and_messages_that_change_no_book(tmp_path:
         (itch("A", 1, OPEN_NS, "Q", 2), "is too short for its type"),
         (b"\0\0?" + bytes(30), "has an unknown type"),
         (add(2, "X", 1, 1), "has a side other than B and S"),
-        (add(2, "B", 1, 1, OPEN_NS + DAY_NS), "has a time after midnight"),
+        (add(2, "B", 1, 1, OPEN_NS + DAY_NS), "has a time beyond the end of the day"),
         (itch_add(1, OPEN_NS, 2, "B", 1, "ELM", 1), "has the stock locate of another stock"),
     ],
     ids=lambda value: value if isinstance(value, str) else "",

@@ -18,7 +18,7 @@ impl Importer {
             return self.report(row, if is_hidden { Finding::HiddenTrade } else { Finding::ExecutionOfUnknownOrder });
         };
         if self.trade(row, &order) == 0 {
-            self.take_off(&order, row.quantity);
+            self.reduce_or_cancel(&order, row.quantity);
         }
     }
 
@@ -30,13 +30,13 @@ impl Importer {
             // Nasdaq's non-printable executions have no trade, because the total of their auction includes them.
             return self.report(row, Finding::AuctionExecution);
         };
-        let rests_here = order.is_some_and(|order| price_of(&order) == row.price);
-        if trade.side == 0 && (!is_matching || (order.is_some() && !rests_here)) {
+        let rests_at_price = order.is_some_and(|order| price_of(&order) == row.price);
+        if trade.side == 0 && (!is_matching || (order.is_some() && !rests_at_price)) {
             *finding = Some(Finding::CrossTrade);
             return self.report(row, Finding::AuctionExecution);
         }
         // CME also reports the fill of an aggressor that was resting before it was modified.
-        if (trade.order == row.order || trade.side == row.side) && !rests_here && trade.side != 0 {
+        if (trade.order == row.order || trade.side == row.side) && !rests_at_price && trade.side != 0 {
             return;
         }
         *finding = None;
@@ -47,7 +47,7 @@ impl Importer {
         }
     }
 
-    /// Reports an instrument's last trade, unless its fills stand for it.
+    /// Reports an instrument's last trade, unless its fills were reported instead.
     pub(super) fn close_trade(&mut self, instrument: u32) {
         if let Some((trade, Some(finding))) = self.open_trades.remove(&instrument) {
             self.report(&trade, finding);
@@ -57,12 +57,12 @@ impl Importer {
     /// Sends the aggressor that fills this order and no other, if there can be one. Returns the lots traded.
     fn trade(&mut self, row: &MarketRow, order: &LiveOrder) -> i64 {
         let (instrument, side, price) = (row.instrument, order.side, price_of(order));
-        let is_at_own_price = row.price == ABSENT || row.price == price;
+        let is_at_order_price = row.price == ABSENT || row.price == price;
         if self.log.engine().phase(instrument) != Some(TradingPhase::Continuous) {
             self.report(row, Finding::WhileNotMatching);
             return 0;
         }
-        if self.crossing == Crossing::RemoveStale && is_at_own_price {
+        if self.crossing == Crossing::RemoveStale && is_at_order_price {
             self.remove_stale(row, side, if side == Side::Buy { price + 1 } else { price - 1 });
         }
         if row.quantity < 1 || self.best(instrument, side) != Some(price) {
@@ -71,7 +71,7 @@ impl Importer {
         }
         let finding = match self.move_to_front(order) {
             true => Finding::OtherOrderFirst,
-            false if !is_at_own_price => Finding::OtherPrice,
+            false if !is_at_order_price => Finding::OtherPrice,
             false if row.quantity > leaves(order) => Finding::AboveOpenQuantity,
             false => Finding::Reproduced,
         };

@@ -37,7 +37,7 @@ pub struct Output {
     pub findings: Vec<MarketRow>,
     /// The trades under [`Crossing::Match`].
     pub trades: Vec<TradeRow>,
-    /// Number of messages that were stamped with the time of an earlier one, because theirs was before it.
+    /// Number of out-of-order messages whose time was raised to that of the preceding one.
     pub times_adjusted: u64,
     /// The largest of those adjustments.
     pub adjustment_max_ns: i64,
@@ -210,13 +210,14 @@ impl Importer {
         }
         let cl_ord_id = self.claim_id(row);
         if row.action == Action::AddUntraded as u8 && (is_market || self.crosses(row.instrument, side, row.price)) {
-            self.unreported.add((row.instrument, cl_ord_id), 0, row.price); // its removal is then not of an unknown order
+            // This entry keeps the delete that follows from being reported as an unknown order.
+            self.unreported.add((row.instrument, cl_ord_id), 0, row.price);
             return self.report(row, Finding::CancelledOnEntry);
         }
         let (price, ord_type, time_in_force) = if is_market {
             (None, OrdType::Market, TimeInForce::ImmediateOrCancel)
         } else {
-            self.admit(row, side);
+            self.prepare_book(row, side);
             (Some(row.price), OrdType::Limit, TimeInForce::GoodTillCancel)
         };
         let (quantity, instrument) = (row.quantity, row.instrument);
@@ -225,7 +226,7 @@ impl Importer {
     }
 
     /// Prepares the book for an order at the message's price.
-    fn admit(&mut self, row: &MarketRow, side: Side) {
+    fn prepare_book(&mut self, row: &MarketRow, side: Side) {
         match self.log.engine().phase(row.instrument) {
             // Exchanges collect orders during a halt, which the engine's phase of that name rejects.
             Some(TradingPhase::Halt) => self.log.set_phase(row.instrument, TradingPhase::PreOpen),
@@ -269,14 +270,14 @@ impl Importer {
         let was_filled = self.unreported.get(key).is_some();
         let confirmed = if self.crossing == Crossing::Match { 0 } else { self.unreported.confirm(key, row.quantity) };
         match self.live(key) {
-            Some(order) => self.take_off(&order, row.quantity.max(0) - confirmed),
+            Some(order) => self.reduce_or_cancel(&order, row.quantity.max(0) - confirmed),
             None if was_filled => {}
             None => self.report(row, Finding::UnknownOrder),
         }
     }
 
     /// Reduces an order by `quantity`, or cancels it if nothing would remain.
-    pub(super) fn take_off(&mut self, order: &LiveOrder, quantity: i64) {
+    pub(super) fn reduce_or_cancel(&mut self, order: &LiveOrder, quantity: i64) {
         if quantity >= leaves(order) {
             self.cancel(order.cl_ord_id);
         } else if quantity > 0 {
@@ -308,7 +309,7 @@ impl Importer {
         {
             fills.lots = (row.quantity - open).max(0);
             self.unreported.set(key, fills);
-            return order.iter().for_each(|order| self.take_off(order, open - row.quantity));
+            return order.iter().for_each(|order| self.reduce_or_cancel(order, open - row.quantity));
         }
         let Some(order) = order else {
             let is_complete = row.price != ABSENT && row.quantity > 0 && side_of(row) != Side::NullVal;
@@ -321,7 +322,7 @@ impl Importer {
             self.cancel(order.cl_ord_id);
             self.add(row, side_of(row));
         } else if row.quantity == 0 || keeps_priority(&order, row) {
-            self.take_off(&order, open - row.quantity.max(0));
+            self.reduce_or_cancel(&order, open - row.quantity.max(0));
         } else {
             self.move_order(row, &order, order.cl_ord_id);
         }
@@ -346,7 +347,7 @@ impl Importer {
             self.cancel(order.cl_ord_id);
             return self.report(row, Finding::OutOfRange);
         }
-        self.admit(row, order.side);
+        self.prepare_book(row, order.side);
         let replace = ReplaceOrder { cl_ord_id, orig_cl_ord_id: order.cl_ord_id, price: row.price, quantity };
         self.enter(row, &Command::Replace(replace));
     }

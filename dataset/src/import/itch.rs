@@ -34,8 +34,8 @@ pub fn message_bytes(kind: u8) -> Option<usize> {
     })
 }
 
-/// The reason for which a message is invalid.
-pub type Invalid = &'static str;
+/// The reason why a message is invalid.
+pub type DecodeError = &'static str;
 
 /// A decoder of one file.
 pub struct ItchDecoder {
@@ -72,7 +72,7 @@ impl ItchDecoder {
     }
 
     /// Decodes the complete messages at the start of `bytes`, and returns their length.
-    pub fn decode(&mut self, bytes: &[u8], rows: &mut Vec<MarketRow>) -> Result<usize, Invalid> {
+    pub fn decode(&mut self, bytes: &[u8], rows: &mut Vec<MarketRow>) -> Result<usize, DecodeError> {
         let mut rest = bytes;
         while let Some(&kind) = rest.get(self.prefix_bytes) {
             // Some programs write 0 for each length. A longer message, or one of another type, is of a later revision.
@@ -92,11 +92,11 @@ impl ItchDecoder {
         Ok(bytes.len() - rest.len())
     }
 
-    fn row(&mut self, message: &[u8]) -> Result<Option<MarketRow>, Invalid> {
+    fn row(&mut self, message: &[u8]) -> Result<Option<MarketRow>, DecodeError> {
         let field = |offset: usize, length: usize| number(&message[offset..offset + length]);
         let amount = |offset: usize| field(offset, 4) as i64;
         let timestamp =
-            Some(field(5, 6)).filter(|&time| time <= TIMESTAMP_MAX_NS).ok_or("has a time after midnight")?;
+            Some(field(5, 6)).filter(|&time| time <= TIMESTAMP_MAX_NS).ok_or("has a time beyond the end of the day")?;
         let (action, stock_offset, quantity, price) = match message[0] {
             b'R' => (Action::List, Some(11), ABSENT, ABSENT),
             b'H' if message[19] == b'T' => (Action::Resume, Some(11), ABSENT, ABSENT),
@@ -140,7 +140,7 @@ impl ItchDecoder {
     }
 
     /// Returns the instrument id for a stock locate: `None` if it is not wanted, and 0 if no message has named it.
-    fn instrument(&mut self, locate: usize, stock: Option<Stock>) -> Result<Option<u32>, Invalid> {
+    fn instrument(&mut self, locate: usize, stock: Option<Stock>) -> Result<Option<u32>, DecodeError> {
         match (self.locates[locate], stock) {
             (Some((known, _)), Some(stock)) if known != stock => {
                 return Err("has the stock locate of another stock; a file must hold one day of one feed");

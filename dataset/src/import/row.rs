@@ -10,9 +10,9 @@ pub const ABSENT: i64 = i64::MIN;
 pub enum Action {
     /// A new order; without a price, a market order.
     Add = 1,
-    /// A new order that the exchange removed again at once, whole.
+    /// A new order that the exchange cancelled at once, without a fill.
     AddUntraded,
-    /// Takes the quantity off an order.
+    /// Reduces an order by the quantity.
     Reduce,
     /// Removes an order.
     Delete,
@@ -22,7 +22,7 @@ pub enum Action {
     Replace,
     /// A resting order traded, and lost that quantity.
     Execute,
-    /// A resting order traded. A later `Reduce` or `Modify` takes the quantity off.
+    /// A resting order traded. A later `Reduce` or `Modify` deducts the quantity.
     Fill,
     /// The aggressor's side of the `Fill`s that follow.
     Trade,
@@ -102,7 +102,7 @@ pub struct MarketRow {
     pub reserved: u8,
 }
 
-/// How an execution, or a message that did not simply become a command, was imported. `dataset/importing/rows.py`
+/// The outcome of importing an execution, or a message that needed special handling. `dataset/importing/rows.py`
 /// describes each for the report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
@@ -134,9 +134,9 @@ pub enum Finding {
 pub struct TradeRow {
     /// Timestamp.
     pub time_ns: i64,
-    /// Client order id of the buyer.
+    /// The file's id of the buy order.
     pub buy_order: u64,
-    /// Client order id of the seller.
+    /// The file's id of the sell order.
     pub sell_order: u64,
     /// Price in ticks.
     pub price: i64,

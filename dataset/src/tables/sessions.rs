@@ -31,7 +31,7 @@ pub struct Row {
 }
 
 impl Row {
-    /// Takes over the session's state, which is `None` once it has expired. A logon that has ended did so at `time_ns`.
+    /// Copies the session's state, which is `None` once it has expired. A logoff is recorded at `time_ns`.
     fn update(&mut self, session: Option<&Session>, time_ns: Option<i64>) {
         let status = session.map_or(Status::Expired, |it| if it.open { Status::LoggedOn } else { Status::LoggedOff });
         if self.status == Status::LoggedOn && status != Status::LoggedOn {

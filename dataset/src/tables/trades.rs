@@ -46,10 +46,13 @@ impl Table for Trades {
 
     #[inline]
     fn apply(&mut self, frame: &SequencedFrame, replica: &Replica, rows: &mut Vec<Row>) {
-        let (body, is_idle) = (frame.command.body, self.ids.is_idle(frame.command.has_trailer()));
+        let (body, is_all_numeric) = (frame.command.body, self.ids.is_all_numeric(frame.command.has_trailer()));
         for (index, event) in replica.events().iter().enumerate() {
             macro_rules! row {
-                ($trade:ident, $taker:ident, $maker:ident, $side:ident, $quantity:expr, $aggressor:expr, $accounts:expr) => {
+                (
+                    $trade:ident, $taker:ident, $maker:ident, $side:ident,
+                    $quantity:expr, $aggressor:expr, $accounts:expr
+                ) => {
                     Row {
                         seq: frame.seq,
                         time_ns: frame.time_ns,
@@ -77,7 +80,7 @@ impl Table for Trades {
                     let accounts = replica.engine().trade_accounts(bust.trade_id);
                     rows.push(row!(bust, first, second, first_side, -bust.quantity, Side::NullVal, accounts));
                 }
-                _ if is_idle => {}
+                _ if is_all_numeric => {}
                 _ => _ = self.ids.apply(event, body, replica),
             }
         }

@@ -91,7 +91,7 @@ pub fn committed_blocks(folder: &Path, mut end: LogEnd, mut take: impl FnMut(&[u
     Ok(damage.map(|damage| if matches!(damage, Damage::Block(_)) { Damage::Block(end.index + 1) } else { damage }))
 }
 
-/// Reads a member's log, and passes all of its blocks that continue `end` to `take` in their stored form, also the
+/// Reads a member's log, and passes all of its blocks that continue `end` to `take` in their stored form, including
 /// uncommitted ones. Passes none if the log is damaged, and returns the damage.
 pub fn logged_blocks(folder: &Path, mut end: LogEnd, mut take: impl FnMut(&[u8])) -> io::Result<Option<Damage>> {
     let file = std::fs::read(folder.join(files::NAME))?;

@@ -1,7 +1,7 @@
 //! Finds the blocks of a damaged segment or write-ahead log in the file's raw bytes.
 //!
 //! A valid checksum does not make a block part of the log. A file may also hold blocks that were never committed, and a
-//! client's command may hold the image of one. So a block is selected only if the file's structure *vouches* for it, or
+//! client's command may hold the image of one. So a block is selected only if the file's structure *confirms* it, or
 //! if the hash chain links it to a selected one.
 
 use crate::files;
@@ -31,14 +31,14 @@ const KEY_BYTES: usize = size_of::<u64>();
 
 /// A block with a valid checksum.
 #[derive(Clone)]
-pub struct Found {
+pub struct FoundBlock {
     /// The block's index.
     pub index: u64,
     /// The position of its stored form in the file.
-    pub place: Range<usize>,
+    pub span: Range<usize>,
     hash: HeaderHash,
     previous: HeaderHash,
-    is_vouched: bool,
+    is_confirmed: bool,
 }
 
 /// The hashes with which the neighbouring segments link to a segment, as far as they are known.
@@ -50,30 +50,30 @@ pub struct Links {
     pub last: Option<HeaderHash>,
 }
 
-/// Returns a segment's blocks among `indexes`, ascending. A block is vouched for if it is a value of its page. Only
+/// Returns a segment's blocks among `indexes`, ascending. A block is confirmed if it is a value of its page. Only
 /// the last may be uncommitted, because no block follows a commit that has failed.
-pub fn scan_segment(file: &File, page_bytes: usize, indexes: Range<u64>, links: Links) -> io::Result<Vec<Found>> {
+pub fn scan_segment(file: &File, page_bytes: usize, indexes: Range<u64>, links: Links) -> io::Result<Vec<FoundBlock>> {
     let bytes = readable_bytes(file)?;
     let mut found = find_blocks(&bytes, &(1..indexes.end));
     // A page with a block of an earlier segment was misdirected here, and so was whatever else it holds.
-    let page = |block: &Found| block.place.start / page_bytes;
+    let page = |block: &FoundBlock| block.span.start / page_bytes;
     let foreign: BTreeSet<_> = found.iter().take_while(|block| block.index < indexes.start).map(page).collect();
     found.retain(|block| !foreign.contains(&page(block)));
     for block in &mut found {
-        block.is_vouched = is_value(&bytes, page_bytes, block);
+        block.is_confirmed = is_value(&bytes, page_bytes, block);
     }
     let mut selected = select(&found, links.last.map(|hash| (indexes.end - 1, hash)));
     let mut previous = links.previous.map(|hash| (indexes.start, hash));
-    for (rivals, choice) in found.chunk_by(|a, b| a.index == b.index).zip(&mut selected) {
-        let follows = |block: &&Found| previous == Some((block.index, block.previous));
-        *choice = choice.or_else(|| unique(rivals.iter().filter(follows)));
+    for (candidates, choice) in found.chunk_by(|a, b| a.index == b.index).zip(&mut selected) {
+        let follows = |block: &&FoundBlock| previous == Some((block.index, block.previous));
+        *choice = choice.or_else(|| unique(candidates.iter().filter(follows)));
         previous = choice.map(|block| (block.index + 1, block.hash));
     }
     Ok(selected.into_iter().flatten().cloned().collect())
 }
 
 /// Returns the committed blocks that a write-ahead log still holds, ascending and in their stored form. A block is
-/// vouched for if a record or the index file shows it to be committed.
+/// confirmed if a record or the index file shows it to be committed.
 pub fn scan_wal(folder: &Path) -> io::Result<Vec<Vec<u8>>> {
     let Some(file) = if_exists(File::open(folder.join(files::NAME)))? else { return Ok(Vec::new()) };
     let (bytes, index_file) = (readable_bytes(&file)?, if_exists(IndexFile::open(folder, false))?);
@@ -82,20 +82,20 @@ pub fn scan_wal(folder: &Path) -> io::Result<Vec<Vec<u8>>> {
     let by_later_records = committed_by_later_records(&bytes, &found);
     for block in &mut found {
         let is_published = |file: &IndexFile| {
-            let location = Location::of(block.index, block.place.start, &bytes[block.place.clone()]);
+            let location = Location::of(block.index, block.span.start, &bytes[block.span.clone()]);
             block.index <= published && file.locations(block.index..=block.index).is_ok_and(|slots| slots == [location])
         };
-        block.is_vouched = in_records.get(&block.index) == Some(&block.place)
+        block.is_confirmed = in_records.get(&block.index) == Some(&block.span)
             || by_later_records.contains(&block.hash)
             || index_file.as_ref().is_some_and(is_published);
     }
-    Ok(select(&found, None).into_iter().flatten().map(|block| bytes[block.place.clone()].to_vec()).collect())
+    Ok(select(&found, None).into_iter().flatten().map(|block| bytes[block.span.clone()].to_vec()).collect())
 }
 
 /// Returns the block at each record's commit index, found along the hash chain from the record's first block. A member
-/// writes a block before it is committed, so that only a later record can show that.
-fn committed_by_later_records(bytes: &[u8], found: &[Found]) -> BTreeSet<HeaderHash> {
-    let by_start: BTreeMap<_, _> = found.iter().map(|block| (block.place.start, block)).collect();
+/// writes a block before it is committed, so only a later record shows the commit.
+fn committed_by_later_records(bytes: &[u8], found: &[FoundBlock]) -> BTreeSet<HeaderHash> {
+    let by_start: BTreeMap<_, _> = found.iter().map(|block| (block.span.start, block)).collect();
     let by_hash: BTreeMap<_, _> = found.iter().map(|block| (block.hash, block)).collect();
     let committed = |(start, commit): (usize, u64)| {
         let mut chain = std::iter::successors(by_start.get(&start), |block| by_hash.get(&block.previous));
@@ -104,13 +104,13 @@ fn committed_by_later_records(bytes: &[u8], found: &[Found]) -> BTreeSet<HeaderH
     record_commits(bytes).into_iter().filter_map(committed).collect()
 }
 
-/// Chooses at most one block for each index in `found`: the one that its successor names, or else the only one that is
-/// vouched for. `named` is the index and the hash that the successor of them all names.
-fn select(found: &[Found], mut named: Option<(u64, HeaderHash)>) -> Vec<Option<&Found>> {
-    let choices = found.chunk_by(|a, b| a.index == b.index).rev().map(|rivals| {
-        let linked = rivals.iter().find(|block| named == Some((block.index, block.hash)));
-        let choice = linked.or_else(|| unique(rivals.iter().filter(|block| block.is_vouched)));
-        named = choice.map(|block| (block.index - 1, block.previous));
+/// Chooses at most one block for each index in `found`: the one with the hash in its successor, or else the only
+/// confirmed one. `expected` is the index and hash of the last block, if the next segment records them.
+fn select(found: &[FoundBlock], mut expected: Option<(u64, HeaderHash)>) -> Vec<Option<&FoundBlock>> {
+    let choices = found.chunk_by(|a, b| a.index == b.index).rev().map(|candidates| {
+        let linked = candidates.iter().find(|block| expected == Some((block.index, block.hash)));
+        let choice = linked.or_else(|| unique(candidates.iter().filter(|block| block.is_confirmed)));
+        expected = choice.map(|block| (block.index - 1, block.previous));
         choice
     });
     let mut selected: Vec<_> = choices.collect();
@@ -119,28 +119,28 @@ fn select(found: &[Found], mut named: Option<(u64, HeaderHash)>) -> Vec<Option<&
 }
 
 /// Returns the first block, unless another differs from it. LMDB leaves copies of a block in the pages that it frees.
-fn unique<'a>(mut blocks: impl Iterator<Item = &'a Found>) -> Option<&'a Found> {
+fn unique<'a>(mut blocks: impl Iterator<Item = &'a FoundBlock>) -> Option<&'a FoundBlock> {
     blocks.next().filter(|first| blocks.all(|block| block.hash == first.hash))
 }
 
-/// Returns the valid blocks among `indexes`, ordered by index. It does not look inside of them.
-fn find_blocks(bytes: &[u8], indexes: &Range<u64>) -> Vec<Found> {
+/// Returns the valid blocks among `indexes`, ordered by index. Block images nested in their bodies are skipped.
+fn find_blocks(bytes: &[u8], indexes: &Range<u64>) -> Vec<FoundBlock> {
     let (mut found, mut start) = (Vec::new(), 0);
     while let Some(distance) = bytes[start..].windows(SIGNATURE.len()).position(|at| at[0] == 80 && at == SIGNATURE) {
         let block = block_at(bytes, start + distance);
-        start = block.as_ref().map_or(start + distance + 1, |block| block.place.end);
+        start = block.as_ref().map_or(start + distance + 1, |block| block.span.end);
         found.extend(block.filter(|block| indexes.contains(&block.index)));
     }
     found.sort_by_key(|block| block.index);
     found
 }
 
-fn block_at(bytes: &[u8], start: usize) -> Option<Found> {
+fn block_at(bytes: &[u8], start: usize) -> Option<FoundBlock> {
     let rest = &bytes[start..];
     let length = block_bytes(rest)?;
     let found = |block: &[u8], stored_bytes: usize| {
         let SealedBlock { index, hash, previous, .. } = SealedBlock::read(block).ok()?;
-        Some(Found { index, place: start..start + stored_bytes, hash, previous, is_vouched: false })
+        Some(FoundBlock { index, span: start..start + stored_bytes, hash, previous, is_confirmed: false })
     };
     let packed = || {
         let (header, frames) = rest.split_at(BLOCK_HEADER_BYTES);
@@ -154,8 +154,8 @@ fn block_at(bytes: &[u8], start: usize) -> Option<Found> {
 }
 
 /// Returns true if the block begins an overflow page, or is the value of a node that its page lists.
-fn is_value(bytes: &[u8], page_bytes: usize, block: &Found) -> bool {
-    let (number, offset) = (block.place.start / page_bytes, block.place.start % page_bytes);
+fn is_value(bytes: &[u8], page_bytes: usize, block: &FoundBlock) -> bool {
+    let (number, offset) = (block.span.start / page_bytes, block.span.start % page_bytes);
     let page = &bytes[number * page_bytes..];
     if offset == PAGE_HEADER_BYTES {
         return has_number(page, number as u64);

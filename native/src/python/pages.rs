@@ -3,7 +3,7 @@
 use super::call::Shared;
 use super::journal::file_call;
 use journal_io::pages::Tree;
-use journal_io::scan::{Found, Links, scan_segment};
+use journal_io::scan::{FoundBlock, Links, scan_segment};
 use journal_io::segment::{RunBuffer, stored_blocks};
 use pyo3::prelude::*;
 use sequencer::log::block::HeaderHash;
@@ -111,7 +111,8 @@ impl SegmentScan {
         file_call(py, || {
             let (file, links) = (File::open(path)?, Links { previous: previous_hash, last: last_hash });
             let found = scan_segment(&file, page_bytes, indexes.0..indexes.1, links)?;
-            Ok(Self(Shared::new((file, found.into_iter().map(|Found { index, place, .. }| (index, place)).collect()))))
+            let spans = found.into_iter().map(|FoundBlock { index, span, .. }| (index, span)).collect();
+            Ok(Self(Shared::new((file, spans))))
         })
     }
 
@@ -126,9 +127,9 @@ impl SegmentScan {
         file_call(py, || {
             let ((file, blocks), mut run) = (&*scanned, RunBuffer::default());
             let blocks = blocks[blocks.partition_point(|block| block.0 < indexes.0)..].iter().zip(indexes.0..indexes.1);
-            for ((_, place), _) in blocks.take_while(|(block, index)| block.0 == *index) {
-                let mut stored = vec![0; place.len()];
-                file.read_exact_at(&mut stored, place.start as u64)?;
+            for ((_, span), _) in blocks.take_while(|(block, index)| block.0 == *index) {
+                let mut stored = vec![0; span.len()];
+                file.read_exact_at(&mut stored, span.start as u64)?;
                 if !run.push(stored, bytes_max) {
                     break;
                 }
