@@ -292,6 +292,43 @@ fn a_message_is_encoded_once_per_conflation_group() {
 }
 
 #[test]
+fn a_client_that_resumes_between_two_rounds_gets_each_missed_trade_once() {
+    let mut venue = MarketFixture::new();
+    Client::new(&mut venue, &json!({}));
+    venue.poll();
+    for _ in 0..30 {
+        venue.order(1, Side::Buy, 1, 50);
+        venue.order(1, Side::Sell, 1, 50);
+    }
+    venue.publish();
+    let trades = venue.query(MarketQuery::Trades(0), "OAK");
+    let clients = [2, 25].map(|known: usize| {
+        let mut client = Client::new(&mut venue, &json!({"after": {"OAK": trades[known - 1]["number"]}}));
+        client.read(&mut venue);
+        (known as u64, client)
+    });
+    venue.now_ns += SECOND_NS;
+    venue.publish();
+    for (known, mut client) in clients {
+        client.read(&mut venue);
+        assert_eq!(client.instruments["OAK"].trades, (known + 1..=30).collect::<Vec<u64>>());
+    }
+}
+
+#[test]
+fn a_resuming_client_is_served_by_a_round_without_changes() {
+    let mut venue = MarketFixture::new();
+    Client::new(&mut venue, &json!({"subscribe": ["OAK"]}));
+    venue.poll();
+    venue.order(2, Side::Buy, 1, 50);
+    venue.publish();
+    let mut client = Client::new(&mut venue, &json!({"subscribe": ["OAK"], "after": {"OAK": u64::MAX}}));
+    let view = MarketView { cache: &venue.cache, book: venue.receiver.book() };
+    assert!(venue.registry.poll(view, venue.now_ns + SECOND_NS));
+    assert_eq!(client.read(&mut venue), 1);
+}
+
+#[test]
 fn books_are_cleared_while_the_feed_is_stale() {
     let mut venue = MarketFixture::new();
     let mut client = Client::new(&mut venue, &json!({"subscribe": ["OAK"]}));

@@ -23,6 +23,8 @@ pub struct ConflationGroup {
     change: u64,
     /// True once subscribers have been notified that market data is unavailable.
     is_stale: bool,
+    /// True if a subscriber has joined since the last round, and may be waiting for the next.
+    has_new_subscriber: bool,
     topics: BTreeMap<u32, Topic>,
     /// The instruments, ordered by the round of their last update.
     by_round: BTreeSet<(u64, u32)>,
@@ -43,6 +45,7 @@ impl ConflationGroup {
             number: 0,
             change: 0,
             is_stale: false,
+            has_new_subscriber: false,
             topics: BTreeMap::new(),
             by_round: BTreeSet::new(),
             all_subscribers: 0,
@@ -66,6 +69,7 @@ impl ConflationGroup {
             }
         }
         self.unpublished.retain(|instrument| !self.topics.contains_key(instrument));
+        self.has_new_subscriber = true;
     }
 
     /// Removes a subscriber to these instruments. Returns false if the group is now empty.
@@ -91,7 +95,8 @@ impl ConflationGroup {
         self.all_subscribers > 0 || !self.subscribers.is_empty()
     }
 
-    /// Encodes the changes since the last round, if the next round is due. Returns true if there is an update.
+    /// Encodes the changes since the last round, if the next round is due. Returns true if a subscriber may have
+    /// updates pending.
     pub fn poll(&mut self, view: MarketView, now_ns: i64, writer: &mut MessageWriter) -> bool {
         let cache = view.cache;
         if now_ns < self.next_ns || !(cache.is_current() || cache.is_lost()) {
@@ -133,12 +138,13 @@ impl ConflationGroup {
             self.next_ns = if is_on_schedule { self.next_ns } else { now_ns } + interval_ns;
             self.round = round;
         }
-        has_updates
+        std::mem::take(&mut self.has_new_subscriber) || has_updates
     }
 
     /// Returns true if the subscriber has updates pending.
     pub fn has_updates(&self, subscription: &Subscription) -> bool {
-        subscription.round < self.round && (subscription.round > 0 || self.unpublished.is_empty())
+        let can_start = self.unpublished.is_empty() && self.number >= subscription.number;
+        subscription.round < self.round && (subscription.round > 0 || can_start)
     }
 
     /// Passes a subscriber's pending messages to `send`: for each instrument the latest delta if the subscriber has all

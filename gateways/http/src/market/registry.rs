@@ -32,7 +32,9 @@ impl SubscriberRegistry {
         let after = after.collect::<Result<_, _>>()?;
         let settings = request.settings;
         self.groups.entry(settings).or_insert_with(|| ConflationGroup::new(settings)).join(&selection, view);
-        Ok(Subscription { settings, selection, after, round: 0, number: 0 })
+        // The group's last round may be older than the client's last trade, which the next delta would then repeat.
+        let number = if request.after.is_empty() { 0 } else { view.cache.number() };
+        Ok(Subscription { settings, selection, after, round: 0, number })
     }
 
     /// Removes a subscription, because its client has left or is replacing it.
@@ -44,7 +46,7 @@ impl SubscriberRegistry {
         }
     }
 
-    /// Encodes the changes for each group whose round is due. Returns true if any group has an update.
+    /// Encodes the changes for each group whose round is due. Returns true if a subscriber may have updates pending.
     pub fn poll(&mut self, view: MarketView, now_ns: i64) -> bool {
         let writer = &mut self.writer;
         self.groups.values_mut().fold(false, |has_updates, group| group.poll(view, now_ns, writer) | has_updates)
