@@ -101,14 +101,9 @@ class Browser:
         element = f"document.querySelector({json.dumps(selector)})"
         self.until(f"{element}?.checkVisibility()")
         self.run(f"{element}.scrollIntoView({{block: 'nearest'}})")
-        centre = f"(b => b && [b.x + b.width / 2, b.y + b.height / 2])({element}?.getBoundingClientRect())"
-        for _ in range(3):
-            x, y = aimed_at = self.run(centre)
-            for kind in ("mousePressed", "mouseReleased"):
-                self.call("Input.dispatchMouseEvent", type=kind, x=x, y=y, button="left", clickCount=count)
-            # The navigation moves while the header fills, and a second click on it is harmless.
-            if not selector.startswith("#to-") or self.run(centre) == aimed_at:
-                break
+        x, y = self.run(f"(b => [b.x + b.width / 2, b.y + b.height / 2])({element}.getBoundingClientRect())")
+        for kind in ("mousePressed", "mouseReleased"):
+            self.call("Input.dispatchMouseEvent", type=kind, x=x, y=y, button="left", clickCount=count)
 
     def write(self, selector: str, text: str) -> None:
         """Replace the text of a field."""

@@ -134,7 +134,7 @@ def test_the_value_is_exact_and_shown_before_the_order_is_sent(page: Page):
     assert (page.text("#value"), page.sent()) == ("", [])
     page.browser.run("document.querySelector('[value=market]').click()")
     page.fill(quantity="0.1")  # 0.07654322 at 67,002.50, the rest at 67,005.00
-    assert page.text("#value") == "Value about 6,700.30864195"
+    page.browser.until("document.querySelector('#value').innerText === 'Value about 6,700.30864195'")
     page.fill(quantity="1000")
     assert page.text("#value").startswith("Value unknown")
 
@@ -195,6 +195,26 @@ def test_numbers_do_not_overlap_and_cancel_stays_in_view(page: Page):
         )
         assert overhang <= 0, width
         assert page.browser.run("document.documentElement.scrollWidth") == width
+
+
+def test_the_navigation_stays_in_place_while_the_header_fills(page: Page):
+    texts = {
+        "#last": "67,000.00",
+        "#move": "+12.34 %",
+        "#statistics dd": "67,000.00",
+        "#phase": "continuous",
+        "#state": "Connected",
+    }
+    for width in (1440, 1210, 1000, 780, 650, 500, 390, 360):
+        resize(page.browser, width, 860)
+        empty, filled = page.browser.run(
+            f"""[false, true].map((isFilled) => {{
+              for (const [selector, text] of Object.entries({json.dumps(texts)}))
+                for (const each of document.querySelectorAll(selector)) each.textContent = isFilled ? text : "";
+              return document.querySelector('nav').getBoundingClientRect().toJSON();
+            }})"""
+        )
+        assert empty == filled, width
 
 
 def test_a_halt_is_in_view_wherever_the_page_is_scrolled(page: Page):
