@@ -10,10 +10,12 @@ from typing import Any
 
 from websockets.sync.client import ClientConnection, connect
 
+from seriatim.marketdata import JournalBooks
 from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.services import PublisherProcess
+from tests.bus.bus_help import wait_for
 from tests.gateways.deployment import Deployment
-from tests.gateways.http_venue import KEYS, HttpClient, http_venue
+from tests.gateways.http_venue import KEYS, HttpClient, Response, http_venue
 
 
 @contextmanager
@@ -24,7 +26,9 @@ def open_socket(port: int, path: str, who: str, buffer_bytes: int = 0) -> Iterat
         if buffer_bytes:
             connection.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, buffer_bytes)
         connection.connect(("127.0.0.1", port))
-        with connect(f"ws://127.0.0.1:{port}{path}", sock=connection, additional_headers=headers, proxy=None) as client:
+        # With a full queue the library stops reading, and so answers no ping.
+        options = {"additional_headers": headers, "max_queue": 16 if buffer_bytes else None, "open_timeout": 60}
+        with connect(f"ws://127.0.0.1:{port}{path}", sock=connection, proxy=None, **options) as client:
             yield client
 
 
@@ -71,6 +75,23 @@ class MarketVenue:
     def __init__(self, deployment: Deployment, web: HttpClient, publisher: PublisherProcess, port: int) -> None:
         self.deployment, self.web, self.publisher, self.port = deployment, web, publisher, port
 
+    def query(self, path: str, who: str = "alice") -> Response:
+        """Request `/instruments/PATH` once the feed is current. It is not while the publisher is two seconds late."""
+
+        def response_if_current() -> Response | None:
+            response = self.web.request("GET", f"/instruments/{path}", who=who)
+            return None if response.status == 503 and response.body["error"] == "no_market_data" else response
+
+        return wait_for(response_if_current, 60)
+
+    def wait_until_published(self) -> None:
+        """Wait until the gateway has the market data of every acknowledged command."""
+        with JournalBooks(self.deployment.node.journal) as journal:
+            while not journal.has_caught_up:
+                journal.poll()
+        last = journal.books.standing.next_number - 1
+        wait_for(lambda: self.query("OAK/statistics").body["number"] >= last, 60)
+
     def socket(self, who: str = "viewer") -> AbstractContextManager[ClientConnection]:
         """Open a WebSocket with a client's key, without subscribing."""
         return open_socket(self.port, "/", who)
@@ -91,4 +112,6 @@ def market(folder: Path, extra: str = "") -> Iterator[MarketVenue]:
         http_venue(folder, f'market-listen = "127.0.0.1:{port}"\n{extra}') as (deployment, web),
         deployment.publisher() as publisher,
     ):
-        yield MarketVenue(deployment, web, publisher, port)
+        venue = MarketVenue(deployment, web, publisher, port)
+        wait_for(lambda: venue.query("OAK/bars").status == 200, 60)  # from now on the gateway sees every trade
+        yield venue

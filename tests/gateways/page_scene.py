@@ -15,7 +15,6 @@ from typing import Any
 
 from seriatim import administer
 from seriatim.engine import Instrument, SetHalt
-from tests.bus.bus_help import wait_for
 from tests.gateways.browser import Browser
 from tests.gateways.http_venue import KEYS
 from tests.gateways.market_venue import MarketVenue, market
@@ -33,7 +32,7 @@ def bitcoin_market(folder: Path) -> Iterator[MarketVenue]:
             quantity = Decimal(level * 7_654_321 * level % 1_300_000_000 + 1) / 10**8
             for side, price in (("buy", 67_000 - level * Decimal("2.5")), ("sell", 67_000 + level * Decimal("2.5"))):
                 place(venue, side, f"{quantity:f}", str(price), who="bob")
-        wait_for(lambda: venue.web.request("GET", "/instruments/OAK/book").status == 200)
+        venue.wait_until_published()
         yield venue
 
 

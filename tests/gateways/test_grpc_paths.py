@@ -4,6 +4,7 @@ import json
 import shutil
 import subprocess
 import sys
+import time
 from collections import Counter
 from collections.abc import Iterator
 from contextlib import ExitStack
@@ -139,7 +140,9 @@ def check_exactly_once(venue: TwoHostVenue, desk: RemoteTrader, *paths: str) -> 
     assert sum(summary["commands"].values()) == summary["sent"]
     received = Counter(map(tuple, summary["received"]))
     with venue.client(session=desk.session, last_event=0) as successor:
-        recorded = Counter(tuple(row) for events in successor.events(timeout_s=2.0) for row in rows(events))
+        recorded, deadline = Counter[tuple[int, ...]](), time.monotonic() + BOUND_S
+        while recorded.total() < received.total() and time.monotonic() < deadline:
+            recorded.update(tuple(row) for events in successor.events(timeout_s=2.0) for row in rows(events))
     assert received == recorded
     venue.node.stop()
     assert numbers_by_session(stamped(venue.node.journal))[desk.session] == list(range(1, summary["sent"] + 1))

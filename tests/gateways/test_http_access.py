@@ -20,7 +20,6 @@ from tests.gateways.test_http_trade_socket import PLACE, call, live_prices, trad
 @pytest.fixture(scope="module")
 def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[MarketVenue]:
     with market(tmp_path_factory.mktemp("public"), "[public]\nconnections-per-address = 1") as venue:
-        wait_for(lambda: venue.web.request("GET", "/instruments/OAK/bars").status == 200, 60)
         yield venue
 
 

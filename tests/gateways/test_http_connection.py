@@ -8,7 +8,6 @@ import time
 import uuid
 from collections.abc import Iterator
 from contextlib import ExitStack, suppress
-from http.client import HTTPResponse
 from pathlib import Path
 
 import pytest
@@ -140,19 +139,15 @@ def test_a_connection_that_completes_no_tls_handshake_is_closed(tmp_path: Path):
 
 
 def test_a_client_that_waits_for_the_venue_does_not_time_out(tmp_path: Path):
-    with (
-        http_venue(tmp_path, "silence-s = 1") as (deployment, web),
-        socket.create_connection(("127.0.0.1", web.port)) as client,
-    ):
-        client.sendall(order("8.00"))
-        first = HTTPResponse(client)
-        first.begin()  # head and body may arrive separately
-        assert (first.status, json.load(first)["status"]) == (201, "open")
-        deployment.node.pause()
-        client.sendall(order("8.00"))
-        assert select.select([client], [], [], 1.5)[0] == []  # a longer pause would end the node
-        deployment.node.resume()
-        assert client.recv(1 << 16).startswith(b"HTTP/1.1 201")
+    with http_venue(tmp_path, "silence-s = 1") as (deployment, web):
+        first = web.order("buy", 1, "8.00")
+        assert (first.status, first.body["status"]) == (201, "open")
+        deployment.node.pause()  # before connecting, because it may take longer than silence-s
+        with socket.create_connection(("127.0.0.1", web.port)) as client:
+            client.sendall(order("8.00"))
+            assert select.select([client], [], [], 1.5)[0] == []  # a longer pause would end the node
+            deployment.node.resume()
+            assert client.recv(1 << 16).startswith(b"HTTP/1.1 201")
 
 
 NUMBERS = ["0", "1", "5", "-1", "7.0", "5.01", "5.001", "1e0", "1e2", "1e-2", "0.1e1", "1E30", f"1.{'0' * 18}1"]
@@ -213,8 +208,8 @@ def test_a_client_that_disconnects_before_the_response_has_placed_its_order(web:
 
 def test_orders_reset_the_idle_timeout(web: HttpClient):
     with socket.create_connection(("127.0.0.1", web.port), 20) as client:
-        for _ in range(4):
+        for _ in range(25):
             client.sendall(order("7.00"))
             assert client.recv(1 << 16).startswith(b"HTTP/1.1 201")
-            time.sleep(2)  # in total longer than silence-s
+            time.sleep(0.25)  # in total longer than silence-s
         assert client.recv(1) == b""

@@ -131,7 +131,7 @@ def test_a_logon_that_waits_through_a_restore_keeps_no_lost_instrument(venue: Ve
         node.start(), deployment.recorder.start()
         assert first_request.result().status == 200
     deployment.define(3, "YEW")
-    get(web, "/orders")
+    get(web, "/ready"), get(web, "/orders")
     assert web.order("buy", 1, "1.00", instrument="FIR").body.get("error") == "unknown_instrument"
 
 
@@ -142,8 +142,10 @@ def test_a_cursor_is_refused_on_a_journal_that_opened_no_generation(tmp_path: Pa
         trade(web)
         before = account(web) if is_copy else [[], [], []]
         deployment.recorder.stop(), node.stop()  # they replace files while they run
+        wait_for(lambda: web.request("GET", "/ready").status == 503, 60)
         shutil.copytree(node.journal, copy)
         node.start(), deployment.recorder.start()
+        get(web, "/ready")  # orders are listed even while the venue is unreachable
         get(web, "/orders"), get(web, "/orders", "bob")
         deployment.define(2, "ELM")
         assert web.order("buy", 1, "1.00", instrument="ELM").status == 201

@@ -11,8 +11,8 @@ from collections.abc import Iterator
 from contextlib import closing, suppress
 from datetime import UTC, datetime
 from decimal import Decimal
-from functools import partial
 from http.client import HTTPConnection, HTTPSConnection
+from itertools import count
 from pathlib import Path
 from typing import Any
 
@@ -42,6 +42,7 @@ DROP_TIMEOUT_S = 20.0
 def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[MarketVenue]:
     with market(tmp_path_factory.mktemp("venue")) as market_venue:
         market_venue.deployment.define(2, "ELM")
+        market_venue.wait_until_published()
         yield market_venue
 
 
@@ -86,6 +87,7 @@ def test_subscribers_at_any_depth_and_rate_get_the_nodes_book(venue: MarketVenue
             trade(venue, "OAK", 30, seed)
             trade(venue, "ELM", 3, seed)
             quick.receive()
+        venue.wait_until_published()
         books = {depth: node_book(venue, 1, depth) for depth in depths.values()}
         for client, depth in depths.items():
             deadline = time.monotonic() + 20
@@ -93,10 +95,10 @@ def test_subscribers_at_any_depth_and_rate_get_the_nodes_book(venue: MarketVenue
                 assert time.monotonic() < deadline, (client.known.get("OAK"), books[depth])
                 client.receive()
         assert set(quick.known) == {"OAK"}
-        book = venue.web.request("GET", "/instruments/OAK/book?depth=5", who="viewer").body
+        book = venue.query("OAK/book?depth=5", who="viewer").body
         assert (dict(book["bids"]), dict(book["asks"])) == books[5]
         assert book["phase"] == quick.known["OAK"].phase == "continuous"
-        statistics = venue.web.request("GET", "/instruments/OAK/statistics").body
+        statistics = venue.query("OAK/statistics").body
         assert statistics["volume"] == quick.known["OAK"].statistics["volume"]
 
 
@@ -122,17 +124,13 @@ def bars_of(trades: list[dict[str, Any]], interval_s: int) -> list[dict[str, str
 
 @pytest.mark.parametrize("interval", Interval)
 def test_bars_aggregate_the_trades_of_each_interval(venue: MarketVenue, interval: Interval):
-    bars_path = f"/instruments/ELM/bars?interval={interval}"
+    bars_path = f"ELM/bars?interval={interval}"
     trade(venue, "ELM", 40, interval)
-    wait_for(lambda: venue.web.request("GET", bars_path).body["bars"])
-    result = venue.web.request("GET", bars_path).body
-    trades = [
-        execution
-        for execution in venue.web.request("GET", "/instruments/ELM/trades").body
-        if execution["number"] <= result["number"]
-    ]
+    venue.wait_until_published()
+    result, trades = venue.query(bars_path).body, venue.query("ELM/trades").body
+    assert trades[-1]["number"] <= result["number"]
     assert result["bars"] == bars_of(trades, interval)
-    changed = venue.web.request("GET", f"{bars_path}&after={trades[-1]['number'] - 1}").body["bars"]
+    changed = venue.query(f"{bars_path}&after={trades[-1]['number'] - 1}").body["bars"]
     assert changed[0]["time"] == result["bars"][-1]["time"]
 
 
@@ -140,8 +138,7 @@ def test_bars_and_statistics_drop_busted_trades_and_survive_restarts(tmp_path: P
     with market(tmp_path) as venue:
 
         def get(path: str) -> Any:
-            response = venue.web.request("GET", f"/instruments/OAK/{path}")
-            return response.body if response.status == 200 else {}
+            return venue.query(f"OAK/{path}").body
 
         def bust(*trades: dict[str, Any]) -> None:
             """Bust trades, and check the gateway's bars and statistics against the remaining ones."""
@@ -151,12 +148,11 @@ def test_bars_and_statistics_drop_busted_trades_and_survive_restarts(tmp_path: P
                     valid.remove(busted)
             wait_for(lambda: get("statistics").get("trades") == len(valid), 60)
             for interval in Interval:
-                assert wait_for(partial(get, f"bars?interval={interval}"), 60)["bars"] == bars_of(valid, interval)
+                assert get(f"bars?interval={interval}")["bars"] == bars_of(valid, interval)
             prices, day = [execution["price"] for execution in valid] or [None], get("statistics")
             expected = [prices[0], max(prices), min(prices), prices[-1]]
             assert [day.get(name) for name in ("open", "high", "low", "last")] == expected
 
-        wait_for(lambda: get("book"), 60)
         for price in ("50.00", "50.90", "50.10", "49.10", "50.20", "50.30"):
             for side, who in (("buy", "alice"), ("sell", "bob")):
                 order = {"instrument": "OAK", "side": side, "quantity": 2, "price": price}
@@ -179,20 +175,17 @@ def test_a_resubscribing_client_gets_the_trades_that_it_missed(venue: MarketVenu
     with venue.subscriber(subscribe=["ELM"]) as client:
         number = client.receive()["number"]
     trade(venue, "ELM", 40, 2)
-    missed: list[dict[str, Any]] = []
+    venue.wait_until_published()  # later trades would come in a delta, which holds only 20
+    missed = venue.query(f"ELM/trades?after={number}").body
     with venue.subscriber(subscribe=["ELM"], after={"ELM": number}) as client:
-        while not missed or client.known["ELM"].trades != missed:  # the last of them may be in flight
-            client.receive()
-            missed = venue.web.request("GET", f"/instruments/ELM/trades?after={number}").body
+        assert client.receive()["trades"] == missed
     assert {"number", "trade_id", "price", "quantity", "side", "time"} == set(missed[0])
 
 
 def test_the_first_subscriber_gets_earlier_trades(tmp_path: Path):
     with market(tmp_path) as venue:
-        wait_for(lambda: venue.web.request("GET", "/instruments/OAK/book").status == 200)
         trade(venue, "OAK", 20, 1)
-        # Subscribe only after the trades are published.
-        wait_for(lambda: venue.web.request("GET", "/instruments/OAK/statistics").body["volume"] != "0")
+        venue.wait_until_published()
         with venue.subscriber(subscribe=["OAK"]) as client:
             assert client.receive()["trades"]
 
@@ -286,16 +279,14 @@ def test_only_slow_consumers_and_half_open_connections_are_dropped(venue: Market
         )
         assert slow_consumer.recv(4_096).startswith(b"HTTP/1.1 101 ")
         slow_consumer.sendall(Frame(Opcode.TEXT, b"{}").serialize(mask=True))
-        started_at, closed_after_s = time.monotonic(), {}
-        while len(closed_after_s) < 2:
-            assert time.monotonic() - started_at < DROP_TIMEOUT_S + 10
-            trade(venue, "OAK", 5, int(time.monotonic()))
+        started_at, seeds, still_open = time.monotonic(), count(), [half_open, slow_consumer]
+        while still_open:
+            trade(venue, "OAK", 5, next(seeds))
             client.receive()
-            for name, other in (("half open", half_open), ("slow consumer", slow_consumer)):
-                if name not in closed_after_s and is_closed(other):
-                    closed_after_s[name] = time.monotonic() - started_at
             time.sleep(0.2)
-        assert max(closed_after_s.values()) < DROP_TIMEOUT_S + 2
+            open_for_s = time.monotonic() - started_at  # before the check, so that a delay of this test does not count
+            still_open = [other for other in still_open if not is_closed(other)]
+            assert not still_open or open_for_s < DROP_TIMEOUT_S + 2, still_open
 
 
 def is_closed(client: socket.socket) -> bool:
@@ -353,7 +344,7 @@ def test_both_ports_require_a_trusted_client_certificate(tmp_path: Path):
 
 def test_the_market_routes_return_the_stream_address_and_validate_input(venue: MarketVenue):
     assert venue.web.request("GET", "/market").body == {"stream": f"ws://127.0.0.1:{venue.port}/"}
-    assert venue.web.request("GET", "/instruments/YEW/book").status == 404
+    assert venue.query("YEW/book").status == 404
     assert venue.web.request("GET", "/instruments/OAK/book?depth=0").status == 422
     assert venue.web.request("GET", "/instruments/OAK/bars?interval=7").status == 422
     assert venue.web.request("GET", "/instruments/OAK/book", who="").status == 401

@@ -55,7 +55,8 @@ def test_a_second_gateway_sees_an_order_in_a_new_instrument(tmp_path: Path):
         assert other_web.request("GET", "/orders").body == []
         deployment.define(2, "ASH")
         order = web.order("buy", 2, "50.00", instrument="ASH").body
-        assert other_web.request("GET", "/orders").body == [order]
+        # The list is empty until that gateway learns that the session was taken over.
+        assert wait_for(lambda: other_web.request("GET", "/orders").body) == [order]
         changed = other_web.request("PATCH", f"/orders/{order['id']}", {"price": "50.01", "quantity": 1})
         assert (changed.status, changed.body["instrument"], changed.body["left"]) == (200, "ASH", "1")
 
@@ -264,9 +265,14 @@ def test_an_oversized_body_is_refused_and_a_slow_one_blocks_no_other_client(web:
 
 
 def test_the_request_rate_of_a_key_is_limited(web: HttpClient):
-    responses = [web.request("GET", "/orders", who="slow") for _ in range(20)]
-    refused = [response for response in responses if response.status == 429]
-    assert 5 <= len(responses) - len(refused) < 15
+    started_at, served, refused = time.monotonic(), 0, []
+    while len(refused) < 6:
+        if (response := web.request("GET", "/orders", who="slow")).status == 429:
+            refused.append(response)
+        else:
+            served += 1
+        assert served <= 5 + 5 * (time.monotonic() - started_at)
+    assert served >= 5
     assert {response.headers["retry-after"] for response in refused} == {"1"}
     time.sleep(1)
     assert web.request("GET", "/orders", who="slow").status == 200
@@ -327,6 +333,7 @@ def test_killing_gateway_and_node_loses_and_duplicates_nothing(crashing: tuple[D
     assert web.request("GET", "/ready", who="").status == 503
     assert web.request("POST", "/orders", [{"instrument": "OAK", "side": "buy", "quantity": 1}]).status == 503
     deployment.node.start()
+    deadline = time.monotonic() + 30
     while web.order("buy", 4, "98.00", headers=IDEMPOTENCY_KEY).body != first.body:
         assert time.monotonic() < deadline
         time.sleep(0.1)

@@ -47,7 +47,6 @@ def browser(shared_browser: Browser) -> Iterator[Browser]:
 def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[MarketVenue]:
     """A venue whose first instrument is OAK."""
     with market(tmp_path_factory.mktemp("venue")) as venue:
-        wait_for(lambda: venue.web.request("GET", "/instruments/OAK/book").status == 200)
         yield venue
 
 
@@ -59,7 +58,8 @@ def log_in(browser: Browser, port: int, key: str) -> None:
 
 
 def enter(browser: Browser, price: str, quantity: str) -> None:
-    """Enter an order with the keyboard."""
+    """Enter an order with the keyboard, once the previous one has its response."""
+    browser.until("!document.querySelector('#ticket button').disabled")
     browser.write("[name=price]", price)
     browser.write("[name=quantity]", quantity)
     browser.press("Enter", 13, "\r")
@@ -159,17 +159,17 @@ def test_a_new_instrument_can_be_chosen_without_a_reload(tmp_path: Path, browser
 
 def trade(venue: MarketVenue, count: int, price: str = "50.25") -> None:
     """Make `count` trades of one lot each, and wait until the gateway has them."""
-    count_before = len(venue.web.request("GET", "/instruments/OAK/trades").body)
+    count_before = len(venue.query("OAK/trades").body)
     for side, who in (("buy", "alice"), ("sell", "bob")):
         orders = [{"instrument": "OAK", "side": side, "quantity": 1, "price": price}] * count
         assert venue.web.request("POST", "/orders", orders, who=who).status == 201
-    wait_for(lambda: len(venue.web.request("GET", "/instruments/OAK/trades").body) == count_before + count)
+    wait_for(lambda: len(venue.query("OAK/trades").body) == count_before + count)
 
 
 def test_the_chart_shows_earlier_and_live_trades(browser: Browser, venue: MarketVenue):
     def await_last_bar() -> None:
         """Wait until the page's last bar matches the gateway's."""
-        last = venue.web.request("GET", f"/instruments/OAK/bars?interval={interval}").body["bars"][-1]
+        last = venue.query(f"OAK/bars?interval={interval}").body["bars"][-1]
         browser.until(f"document.querySelector('#bar').innerText.endsWith('C 50.25  V {last['volume']}')")
 
     trade(venue, 90)  # the stream begins with the last 50
@@ -184,7 +184,7 @@ def test_the_chart_shows_earlier_and_live_trades(browser: Browser, venue: Market
     trade(venue, 1, "50.30")
     browser.until("document.querySelector('#bar').innerText.includes('C 50.30')")
     with venue.deployment.node.client() as operator:
-        administer(operator, BustTrade(venue.web.request("GET", "/instruments/OAK/trades").body[-1]["trade_id"]))
+        administer(operator, BustTrade(venue.query("OAK/trades").body[-1]["trade_id"]))
     browser.until("document.querySelector('#bar').innerText.includes('C 50.25')")
 
 
@@ -214,6 +214,7 @@ def await_text(browser: Browser, selector: str, text: str) -> None:
 
 def test_the_page_shows_markets_profit_and_history(browser: Browser, venue: MarketVenue):
     venue.deployment.define(2, "YEW")
+    venue.wait_until_published()
     for side, other_side, quantity, price in (("buy", "sell", 5, "10.00"), ("sell", "buy", 2, "9.50")):
         venue.web.order(side, quantity, price, instrument="YEW", client_order_id="<b>mine</b>")
         venue.web.order(other_side, quantity, price, instrument="YEW", who="bob")
@@ -237,11 +238,14 @@ def test_the_page_shows_markets_profit_and_history(browser: Browser, venue: Mark
 
 def test_the_page_reports_that_its_instrument_was_renamed_or_delisted(browser: Browser, venue: MarketVenue):
     def select_and_quote(symbol: str, price: str) -> None:
+        venue.wait_until_published()  # the stream refuses a symbol that it does not have yet
+        await_text(browser, "#phase", "continuous")  # the notice of another phase moves the panels when it ends
         browser.click(f"#markets [title={symbol}] button")
         wait_for(lambda: venue.web.order("buy", 1, price, instrument=symbol, who="bob").status == 201, 60)
         await_text(browser, "#book", price)
 
     venue.deployment.define(20, "PINE")
+    resize(browser, *SCREENS["desktop"])  # stacked panels move while the orders and positions load
     log_in(browser, venue.web.port, KEYS["alice"])
     select_and_quote("PINE", "7.01")
     with venue.deployment.node.client() as operator:
@@ -269,6 +273,7 @@ def test_the_operator_halts_resumes_disables_and_enables(browser: Browser, venue
         browser.click(f"#controls [value={action}]")
         browser.click("#confirm-control .main")
         await_text(browser, "#controls", text)
+        await_text(browser, "#phase", "halt" if action == "halt" else "continuous")  # the notice moves the controls
         wait_for(lambda status=status: venue.web.order("buy", 1, "1.00", who="bob").status == status)
 
 

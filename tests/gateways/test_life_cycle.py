@@ -43,7 +43,6 @@ def trade(venue: MarketVenue, desk: FixClient, symbol: str, quantity: int, price
 
 def test_clients_trade_through_a_new_tick_size_a_rename_and_a_delisting(venue: MarketVenue):
     port = free_port()
-    wait_for(lambda: venue.web.request("GET", "/instruments/OAK/book").status == 200, 60)
     with (
         venue.deployment.another_gateway("--market-data", f"127.0.0.1:{port}") as fix,
         fix.client(timeout_s=60) as desk,

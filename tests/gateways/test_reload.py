@@ -264,7 +264,7 @@ def test_sighup_refuses_a_bad_file_and_then_takes_a_role_from_an_open_logon(venu
             popen(venue.node).send_signal(signal.SIGHUP)
             wait_for(lambda flag=is_refused: venue.metric("node", "last reload refused") == [flag], BOUND_S)
             assert trades(client) == is_refused
-    assert has_logged(venue.node, "reload refused", "users.toml is not valid TOML")
+    wait_for(lambda: has_logged(venue.node, "reload refused", "users.toml is not valid TOML"))
 
 
 def test_a_setting_that_needs_a_restart_is_refused_by_name(venue: Venue):

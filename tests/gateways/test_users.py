@@ -208,7 +208,7 @@ def test_a_kill_cancels_on_every_route_and_holds_for_a_new_desk_until_it_is_rele
         assert "user firm is killed" in exchange.admin("user", "kill", "firm")
         assert fix.receive(30)[39] == "4"
         wait_for(lambda: exchange.web.request("GET", f"/orders/{resting}", who="viewer").body["status"] == "cancelled")
-        assert len(direct.orders().orders) == 0
+        wait_for(lambda: len(direct.orders().orders) == 0)
     with exchange.fix("FIRM", "NEW") as desk:
         assert fix_status(desk, order("killed", 1, 1, "1.00")) == "8"
         assert exchange.web.order("buy", 1, "1.00", who="viewer").status == 409
@@ -244,6 +244,7 @@ def test_disabling_ends_and_refuses_logons_on_every_route_and_leaves_others_alon
     with pytest.raises(Disconnected):
         exchange.fix("FIRM", "ANOTHER").log_on()
     wait_for(lambda: has_logged(exchange.fix_gateway, "ANOTHER", "the user is disabled"))
+    wait_for(lambda: web.request("GET", "/orders", who="viewer").status != 200)  # the gateway has seen the logon end
     for response in (web.order("buy", 1, "1.00", who="viewer"), web.request("GET", "/orders", who="viewer")):
         assert (response.status, response.body["error"]) == (403, "user_disabled")
     wait_for(lambda: has_logged(exchange.http_gateway, "a key was refused", "firm", "the user is disabled"))

@@ -7,6 +7,7 @@ python -m tests.marketdata.receiver_process AERON_DIR
 import json
 import sys
 import threading
+import time
 
 import numpy as np
 
@@ -25,6 +26,8 @@ def main() -> None:
         while not (target_numbers and receiver.is_current and receiver.standing.next_number == target_numbers[0]):
             updates = receiver.poll()
             numbers.append(updates["number"][updates["kind"] != UpdateKind.SNAPSHOT])
+            if not len(updates):
+                time.sleep(0.001)
         standing = receiver.standing
         result = {
             "next_number": standing.next_number,

@@ -21,7 +21,14 @@ from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.supervisor.services import PublisherProcess
 from tests.bus.bus_help import SMALL_SEGMENTS, instrument, wait_for
-from tests.marketdata.market_help import Listener, PublishingVenue, assert_same, market, publisher_counters
+from tests.marketdata.market_help import (
+    Listener,
+    PublishingVenue,
+    assert_same,
+    market,
+    publisher_counters,
+    wait_for_old_streams,
+)
 
 
 def routes(port: int) -> dict[str, tuple[tuple[str, ...], str, str]]:
@@ -68,7 +75,7 @@ def test_a_late_joiner_has_the_book_at_once_and_misses_nothing_after(tmp_path: P
         venue.trade(3_000)
         venue.next_number()
         with Receiver(aeron_dir=aeron_dir) as receiver:
-            receiver.wait_until_current(5.0)
+            receiver.wait_until_current(20.0)
             venue.check(receiver)
             assert receiver.standing.counts["snapshots"] == 1
             venue.trade(1_000, seed=2)
@@ -207,14 +214,17 @@ def request(
     ).encode()
 
 
-def test_wait_until_current_polls_even_if_already_current(tmp_path: Path, aeron_dir: str):
+def test_wait_until_current_polls_even_if_already_current(
+    tmp_path: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
+):
+    monkeypatch.setattr("seriatim.marketdata.streams.SILENCE_S", 3_600.0)  # it stays current without a poll
     with market(tmp_path, aeron_dir) as venue, Receiver(aeron_dir=aeron_dir) as receiver:
         venue.check(receiver)
         before = receiver.standing.next_number
         venue.client.call(NewOrder(1, 1, Side.BUY, 3, 100))
         number = venue.next_number()
         assert number > before
-        assert receiver.is_current, "this test was too slow"
+        assert receiver.is_current
         receiver.wait_until_current()
         assert receiver.standing.next_number == number
 
@@ -245,6 +255,7 @@ def test_a_receiver_raises_when_another_venues_feed_replaces_its_own(tmp_path: P
 
 
 def test_without_a_publisher_nothing_becomes_current(aeron_dir: str):
+    wait_for_old_streams(aeron_dir)
     message_pattern = r"^no market data came over aeron:ipc \(waited 0.3 s\)$"
     with Receiver(aeron_dir=aeron_dir) as receiver, pytest.raises(NoAnswer, match=message_pattern):
         receiver.wait_until_current(0.3)

@@ -9,6 +9,7 @@ import pytest
 
 from seriatim.journal import EventLogDamaged, JournalFull
 from seriatim.marketdata import Publisher, PublisherConfig, Receiver
+from seriatim.marketdata.line import SILENCE_S
 from seriatim.recorder.builder import log_builder
 from seriatim.recorder.event_log import EventLogWriter
 from tests.bus.bus_help import wait_for
@@ -43,25 +44,24 @@ def test_books_are_not_current_while_a_full_disk_stops_publication(
 ):
     with publisher_and_receiver(journal, tmp_path / "public", aeron_dir) as (publisher, receiver):
 
-        def is_current_after(wait_s: float) -> bool:
-            deadline = time.monotonic() + wait_s
-            while time.monotonic() < deadline:
-                publisher.turn()
-                receiver.poll()
+        def is_current() -> bool:
+            publisher.turn()
+            receiver.poll()
             return receiver.is_current
 
         monkeypatch.setattr(log_builder, "FULL_RETRY_S", 0.01)
         with monkeypatch.context() as disk:
             disk.setattr(EventLogWriter, "commit", fail_with_full_disk)
-            assert is_current_after(2.5), "publication continues from memory"
+            silent_at = time.monotonic() + SILENCE_S + 0.5
+            wait_for(lambda: is_current() and time.monotonic() > silent_at)  # publication continues from memory
             disk.setattr(EventLogWriter, "wants_commit", True)  # As if the buffer in memory were full too.
-            assert not is_current_after(2.5)
-        wait_for(lambda: is_current_after(0.01))
+            wait_for(lambda: not is_current())
+        wait_for(is_current)
 
 
 def test_the_error_for_a_removed_log_names_the_publisher(journal: Path, tmp_path: Path, aeron_dir: str):
     with publisher_and_receiver(journal, tmp_path / "public", aeron_dir) as (publisher, _):
         (tmp_path / "public").rename(tmp_path / "away")
         with pytest.raises(EventLogDamaged, match=r"while the publisher was writing to it.*restart the publisher"):
-            wait_for(publisher.turn)
+            wait_for(lambda: publisher.turn() is None)  # runs until it raises
         (tmp_path / "away").rename(tmp_path / "public")

@@ -21,7 +21,9 @@ from seriatim.marketdata import (
     PublisherChannels,
     PublisherConfig,
     Receiver,
+    line,
     recovery,
+    streams,
 )
 from seriatim.marketdata.price_history import HistoryReceiver
 from seriatim.marketdata.public_log import UncommittedPackets
@@ -164,8 +166,10 @@ def test_a_publisher_of_another_feed_is_ignored_until_it_is_the_only_one(publish
     other._market.begin_feed(time.time_ns())
     with Receiver(publishers=channels_of(publishers), aeron_dir=aeron_dir) as receiver:
         run_until(lambda: receiver.live_publishers, receiver, own)
-        run_until(lambda: receiver.is_current and receiver.standing.counts["foreign"] > 2, receiver, own, other)
-        assert (receiver.standing.next_number, receiver.live_publishers) == (own.next_number, 1)
+        # A pause of this thread silences both publishers, and the other's packet may be the first to arrive after it.
+        with patch.object(streams, "SILENCE_S", BOUND_S), patch.object(line, "SILENCE_S", BOUND_S):
+            run_until(lambda: receiver.is_current and receiver.standing.counts["foreign"] > 2, receiver, own, other)
+            assert (receiver.standing.next_number, receiver.live_publishers) == (own.next_number, 1)
         with pytest.raises(FeedChanged):
             run_until(lambda: False, receiver, other)
 
