@@ -58,21 +58,21 @@ class Line:
         self._sessions: set[int] = set()
         """The Aeron session of each of the publisher's runs so far."""
         self._correlation_id = 0
-        self._heard_at = -math.inf
+        self._received_at = -math.inf
         self.next_number = 0
         """The number after the last message that the publisher has sent or announced on the receiver's feed."""
         self.has_refused = False
         """True if the publisher cannot retransmit what was requested last."""
 
     @property
-    def takes_requests(self) -> bool:
+    def has_request_channel(self) -> bool:
         """True if the line has a request channel."""
         return self._requests is not None
 
     @property
     def is_live(self) -> bool:
         """True if the publisher has recently sent something on the receiver's feed."""
-        return time.monotonic() - self._heard_at <= SILENCE_S
+        return time.monotonic() - self._received_at <= SILENCE_S
 
     def poll_messages(self, lines: list["Line"]) -> None:
         """Apply public messages. A publisher that is new to this receiver must prove that it continues the same
@@ -90,15 +90,15 @@ class Line:
                 self._sessions.add(sessions[index])
                 start = index
             books.take(batch.data, batch.offsets[start:], batch.lengths[start:])
-            self._note_last_packet()
+            self._update_position()
 
-    def _note_last_packet(self) -> None:
+    def _update_position(self) -> None:
         batch, feed = self._batch, self._books.native().feed
         for offset, length in zip(batch.offsets[::-1], batch.lengths[::-1], strict=True):
             with suppress(CodecError):
                 packet = decode(batch.data[offset : offset + length].data)
                 if isinstance(packet, MarketPacket) and packet.feed == feed:
-                    self.next_number, self._heard_at = packet.first_number + packet.count, time.monotonic()
+                    self.next_number, self._received_at = packet.first_number + packet.count, time.monotonic()
                     return
 
     def poll_snapshots(self, *, are_needed: bool) -> None:
@@ -140,7 +140,7 @@ class Line:
 
     def close(self) -> None:
         """Close its streams."""
-        self._heard_at = -math.inf
+        self._received_at = -math.inf
         self._stack.close()
 
     def forget_requests(self) -> None:

@@ -10,7 +10,7 @@ from collections import deque
 from seriatim.aeron import Aeron, Channel, ExclusivePublication, OfferResult
 from seriatim.marketdata.replica import Packets
 
-WAITING_BYTES_MAX = 8 << 20
+QUEUED_BYTES_MAX = 8 << 20
 STALL_TIMEOUT_S = 2.0
 """Longer than a driver takes to evict a subscriber that does not read."""
 EVICTION_TIMEOUT_NS = 200_000_000
@@ -96,7 +96,7 @@ class Outbox:
         return offered.sent
 
     def _enqueue(self, packets: Packets, start: int) -> None:
-        if self._queued_bytes + len(packets.data) > WAITING_BYTES_MAX:
+        if self._queued_bytes + len(packets.data) > QUEUED_BYTES_MAX:
             self._drop_queue()
         self._queue.append(packets.copy(start))
         self._queued_bytes += len(packets.data)

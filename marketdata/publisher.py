@@ -60,7 +60,7 @@ class Publisher(LogBuilder):
         self.config = config
         self._uncommitted = UncommittedPackets()
         self._is_live = False
-        self._begins_late = False
+        self._needs_start_marker = False
         """True if the log is empty, and its first segment will not begin with seq 1."""
 
     @property
@@ -179,7 +179,7 @@ class Publisher(LogBuilder):
         packets = self._market.tell(run.data)
         if self._is_live and len(packets):
             self._link.attempt(lambda feed: feed.send(packets), None)
-        self._note(run)  # tracks the position, and reports progress
+        self._advance_position(run)
         commands = run.end.next_seq - run.first_seq
         if not commands:
             return
@@ -193,7 +193,7 @@ class Publisher(LogBuilder):
     def _begin_serving(self, cluster_id: bytes) -> None:
         if (logged_number := self._logged_number()) > self.next_number:
             self._begin_feed(self._market, "the snapshots of the last feed are lost", logged_number)
-        self._begins_late = self._seq > 0 and not segments(self.config.log)
+        self._needs_start_marker = self._seq > 0 and not segments(self.config.log)
         self._history = self._stack.enter_context(PublicLog(self.config.log))
         opener = FeedOpener(self.config, cluster_id, lambda: (self._market, self))
         self._link: DriverLink[Feed] = self._stack.enter_context(DriverLink(self.config.aeron_dir, self.who, opener))
@@ -211,9 +211,9 @@ class Publisher(LogBuilder):
         committed = super()._commit()
         if committed:
             self._uncommitted.clear()
-        if self._begins_late and (first_seqs := segments(self.config.log)):
+        if self._needs_start_marker and (first_seqs := segments(self.config.log)):
             write_start(self.config.log, first_seqs[0])  # so that a restart does not consider its beginning lost
-            self._begins_late = False
+            self._needs_start_marker = False
         if self._retention is not None:
             self._history.close_removed_segments()
         return committed

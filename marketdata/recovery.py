@@ -40,7 +40,7 @@ class GapRecovery:
         self._gaps: dict[int, GapProgress] = {}  # by the gap's end, which stays fixed while it is filled
         self._snapshot_requested_at = self._received_at = -SNAPSHOT_RETRY_S
         self._first_gap_progress = NO_PROGRESS
-        self._turn, self._turn_at = 0, 0.0
+        self._rotation, self._rotated_at = 0, 0.0
 
     def poll(self) -> None:
         """Apply responses and send any requests that are due."""
@@ -60,24 +60,24 @@ class GapRecovery:
         now = time.monotonic()
         ahead = [line for line in self._lines if line.next_number > first_gap.from_number]
         if self._first_gap_progress.from_number != first_gap.from_number:
-            self._first_gap_progress, self._turn_at = GapProgress(first_gap.from_number, now), now
-        servers = [line for line in ahead if line.takes_requests and not line.has_refused]
+            self._first_gap_progress, self._rotated_at = GapProgress(first_gap.from_number, now), now
+        servers = [line for line in ahead if line.has_request_channel and not line.has_refused]
         if not any(line.is_live for line in ahead):  # there would be no snapshot either, so giving up gains nothing
             self._first_gap_progress = GapProgress(first_gap.from_number, now)
         elif self._is_unrecoverable(first_gap, now, has_server=bool(servers)):
             self._books.skip_gap()
             self._end_gap()
             return
-        if now - self._turn_at >= RETRY_S:
-            self._turn, self._turn_at = self._turn + 1, now
+        if now - self._rotated_at >= RETRY_S:
+            self._rotation, self._rotated_at = self._rotation + 1, now
             self._gaps.clear()
         if servers:
             self._request_gaps(self._choose(servers), now)
 
     def _is_unrecoverable(self, first_gap: Gap, now: float, *, has_server: bool) -> bool:
-        is_on_its_way = any(line.is_live and line.next_number <= first_gap.from_number for line in self._lines)
+        may_still_arrive = any(line.is_live and line.next_number <= first_gap.from_number for line in self._lines)
         is_overdue = now - self._first_gap_progress.at > GIVE_UP_S
-        return is_overdue or first_gap.count > MESSAGES_PER_REQUEST_MAX or not (has_server or is_on_its_way)
+        return is_overdue or first_gap.count > MESSAGES_PER_REQUEST_MAX or not (has_server or may_still_arrive)
 
     def _end_gap(self) -> None:
         self._first_gap_progress = NO_PROGRESS
@@ -87,7 +87,7 @@ class GapRecovery:
 
     def _choose(self, servers: list[Line]) -> Line:
         servers = [line for line in servers if line.is_live] or servers
-        return servers[self._turn % len(servers)]
+        return servers[self._rotation % len(servers)]
 
     def _request_gaps(self, line: Line, now: float) -> None:
         gaps = {gap.from_number + gap.count: gap for gap in self._books.gaps(GAPS_MAX)}
@@ -111,10 +111,10 @@ class GapRecovery:
     def _request_snapshot(self, next_number: int) -> None:
         """Request a snapshot, unless one is in flight. Lagging publishers are skipped, as theirs may be too old."""
         now = time.monotonic()
-        servers = [line for line in self._lines if line.takes_requests and line.next_number >= next_number]
+        servers = [line for line in self._lines if line.has_request_channel and line.next_number >= next_number]
         if not servers or now - max(self._snapshot_requested_at, self._received_at) <= SNAPSHOT_RETRY_S:
             return
-        self._turn += 1
+        self._rotation += 1
         if self._choose(servers).request(MarketRequestKind.SNAPSHOT, Gap(0, 0)):
             self.requests_sent += 1
             self._snapshot_requested_at = now

@@ -87,7 +87,7 @@ class VenueConnection:
         self._awaits_recorder = False
 
     @property
-    def is_owed_responses(self) -> bool:
+    def has_pending_responses(self) -> bool:
         """True until the venue has sent its challenge, ended every logon, and completed a request to a recorder."""
         return self._awaits_challenge or self._awaits_recorder or bool(self.logons)
 

@@ -24,7 +24,7 @@ class ServerCredentials:
     def __init__(self, tls: Tls) -> None:
         self._loaded = self._in_use = LoadedTls(tls)
         self._chains: dict[asyncio.Timeout, bytes] = {}
-        """The client's chain of each call, by the timeout that can end the call."""
+        """The client certificate chain of each call, keyed by the timeout that can interrupt that call."""
 
     def for_port(self) -> Any:
         """Return the credentials for `add_secure_port`."""
@@ -45,7 +45,9 @@ class ServerCredentials:
 
     @asynccontextmanager
     async def while_trusted(self, context: Any) -> AsyncIterator[None]:
-        """Interrupt a call with CertificateRevoked. A new call is checked too, because its connection may be old."""
+        """Raise CertificateRevoked in the block as soon as the client's certificate is no longer trusted. That is also
+        checked on entry, because the call's connection may predate a reload.
+        """
         peer = context.auth_context()
         chain = b"".join([*peer.get("x509_pem_cert", ()), *peer.get("x509_pem_cert_chain", ())])
         if self._loaded.is_revoked(chain):

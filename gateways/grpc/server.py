@@ -268,7 +268,7 @@ async def forward_responses(
     while True:
         if not half_closed.is_set():
             progress_at = time.monotonic()
-        elif connection.is_owed_responses:
+        elif connection.has_pending_responses:
             await forward_requests(connection, connection.logons.disconnect_all())
         else:
             return

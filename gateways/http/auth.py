@@ -13,7 +13,7 @@ from seriatim.gateways.http.venue_link import Owner
 Headers = list[tuple[bytes, bytes]]
 """ASGI headers, with lower-case names."""
 USER_SESSION_NAME = "http"
-IMPLIED = {Scope.TRADE: Scope.READ, Scope.ADMINISTER: Scope.OPERATE}
+IMPLIED_SCOPES = {Scope.TRADE: Scope.READ, Scope.ADMINISTER: Scope.OPERATE}
 
 
 class KeyHolder:
@@ -38,7 +38,7 @@ class KeyHolder:
 
     def _configure(self, key: ApiKey) -> None:
         self.key, self.owner = key, owner_of(key)
-        self.allowed = key.scopes | {IMPLIED[scope] for scope in key.scopes if scope in IMPLIED}
+        self.allowed = key.scopes | {IMPLIED_SCOPES[scope] for scope in key.scopes if scope in IMPLIED_SCOPES}
         """The effective scopes."""
         self.may_trade = Scope.TRADE in key.scopes
         self.is_limited = bool(key.requests_per_second or key.orders_per_second)
@@ -69,17 +69,17 @@ class Authenticator:
     """Checks requests against the configured API keys."""
 
     def __init__(self, keys: tuple[ApiKey, ...]) -> None:
-        self._callers = {key.hash: KeyHolder(key) for key in keys}
+        self._holders = {key.hash: KeyHolder(key) for key in keys}
         self._by_header: dict[bytes, KeyHolder] = {}
         """Cache of Authorization headers that have authenticated before, which covers most requests."""
 
     def replace_keys(self, keys: tuple[ApiKey, ...]) -> None:
         """Accept only these keys from now on."""
         by_hash = {key.hash: key for key in keys}
-        for key_hash, caller in self._callers.items():
+        for key_hash, caller in self._holders.items():
             caller.update(by_hash.get(key_hash))
-        kept = {key_hash: caller for key_hash, caller in self._callers.items() if not caller.revoked.is_set()}
-        self._callers = {key.hash: kept.get(key.hash) or KeyHolder(key) for key in keys}
+        kept = {key_hash: caller for key_hash, caller in self._holders.items() if not caller.revoked.is_set()}
+        self._holders = {key.hash: kept.get(key.hash) or KeyHolder(key) for key in keys}
         self._by_header.clear()
 
     def authorize(self, connection: HTTPConnection, scope: Scope | None) -> KeyHolder:
@@ -94,31 +94,31 @@ class Authenticator:
 
     def owner_named(self, name: str) -> Owner:
         """Return the owner of the key with this name. Raises HttpError."""
-        for caller in self._callers.values():
+        for caller in self._holders.values():
             if caller.key.name == name:
                 return caller.owner
         raise HttpError(404, "unknown_key", f"this gateway has no API key with the name {name!r}")
 
     def cached(self, value: bytes) -> KeyHolder | None:
-        """Return the caller of an Authorization header that has authenticated before. Checks neither scope nor rate."""
+        """Return the holder of an Authorization header that has authenticated before. Checks neither scope nor rate."""
         return self._by_header.get(value)
 
     def authorize_key(self, secret: str, scope: Scope | None) -> KeyHolder:
         """Authorize a key that was not sent in a header. Raises HttpError."""
-        return _admit(self._caller_of_key(secret), scope)
+        return _admit(self._holder_of_key(secret), scope)
 
     def _authenticate(self, connection: HTTPConnection) -> KeyHolder:
         value = header(connection.scope["headers"], b"authorization") or b""
         if (caller := self._by_header.get(value)) is not None:
             return caller
         scheme, _, secret = value.decode("latin-1").partition(" ")
-        caller = self._caller_of_key(secret.strip() if scheme.lower() == "bearer" else "")
+        caller = self._holder_of_key(secret.strip() if scheme.lower() == "bearer" else "")
         if value == f"Bearer {secret.strip()}".encode("latin-1"):  # caching one spelling bounds the cache
             self._by_header[value] = caller
         return caller
 
-    def _caller_of_key(self, secret: str) -> KeyHolder:
-        caller = self._callers.get(hash_of(secret))
+    def _holder_of_key(self, secret: str) -> KeyHolder:
+        caller = self._holders.get(hash_of(secret))
         if caller is None and secret:
             raise HttpError(401, "wrong_key", "unknown API key; create one with `seriatim gateway key`")
         if caller is None:

@@ -1,4 +1,6 @@
-"""Cancel-on-disconnect. The gateway watches an owner's WebSockets, and the venue watches the gateway."""
+"""Cancel-on-disconnect. The gateway cancels an owner's orders if its WebSockets close, and the venue cancels them if
+the gateway disconnects.
+"""
 
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine
@@ -77,7 +79,7 @@ class CancelOnDisconnect:
                 self._countdown = self._start(self._cancel_after_grace())
 
     def stop(self) -> None:
-        """Leave the orders to the venue, or to the next logon."""
+        """Stop without cancelling anything. The venue, or the next logon's gateway, continues the protection."""
         self._is_stopped = True
         for task in self._tasks:
             task.cancel()
@@ -112,7 +114,7 @@ class CancelOnDisconnect:
             await asyncio.sleep(RETRY_S)
 
     def _setting(self, grace_s: int | None) -> bytes:
-        """Encode the command that turns the venue's cancel-on-disconnect on, or with None off."""
+        """Encode the command that enables the venue's cancel-on-disconnect, or disables it if `grace_s` is None."""
         if grace_s is None:
             return encode(ConfigureSession(), None, KEY_LIFE_S, DISARMED)
         flags = CancelOn.DISCONNECT

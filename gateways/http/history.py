@@ -29,7 +29,7 @@ class Search(NamedTuple):
 
 
 class Progress(NamedTuple):
-    """The end of a search."""
+    """The state of a search after one page."""
 
     remaining: range = range(0)
     """The event numbers that the next page searches."""
@@ -40,16 +40,16 @@ class Progress(NamedTuple):
 def fill(page: HistoryPage, replay: SessionReplay, search: Search, events: range) -> Progress:
     """Fill the page from these events. Blocks, and raises SeriatimError."""
     if search.since_ns > 0:
-        events = range(_around(page, replay, events, search.since_ns).start, events.stop)
+        events = range(_bisect_time(page, replay, events, search.since_ns).start, events.stop)
     if search.until_ns < TIME_MAX_NS:
-        events = range(events.start, _around(page, replay, events, search.until_ns).stop)
+        events = range(events.start, _bisect_time(page, replay, events, search.until_ns).stop)
     if not events:
         return Progress()
-    scan = _backwards if search.is_newest_first else _forwards
+    scan = _scan_backwards if search.is_newest_first else _scan_forwards
     return scan(page, replay, search, events, time.monotonic() + SEARCH_S)
 
 
-def _around(page: HistoryPage, replay: SessionReplay, events: range, time_ns: int) -> range:
+def _bisect_time(page: HistoryPage, replay: SessionReplay, events: range, time_ns: int) -> range:
     """Bisect the checkpoints for a short range of events that separates those before this time from the rest."""
     first, low, high = events.start, events.start, events.stop
     while high - low > STEP_EVENTS:
@@ -62,7 +62,9 @@ def _around(page: HistoryPage, replay: SessionReplay, events: range, time_ns: in
     return range(first, high)
 
 
-def _backwards(page: HistoryPage, replay: SessionReplay, search: Search, events: range, deadline: float) -> Progress:
+def _scan_backwards(
+    page: HistoryPage, replay: SessionReplay, search: Search, events: range, deadline: float
+) -> Progress:
     while True:
         found, has_earlier = replay.start(events[-1] - 1), page.time_ns >= search.since_ns
         if found >= events[-1]:
@@ -75,7 +77,9 @@ def _backwards(page: HistoryPage, replay: SessionReplay, search: Search, events:
             return Progress(events)
 
 
-def _forwards(page: HistoryPage, replay: SessionReplay, search: Search, events: range, deadline: float) -> Progress:
+def _scan_forwards(
+    page: HistoryPage, replay: SessionReplay, search: Search, events: range, deadline: float
+) -> Progress:
     is_truncated = replay.start(events.start - 1) >= events.start and page.time_ns >= search.since_ns
     while True:
         replay.advance(min(max(page.last_event, events.start) + STEP_EVENTS, events[-1]))

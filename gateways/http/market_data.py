@@ -29,10 +29,10 @@ from seriatim.gateways.tls import LoadedTls
 
 log = Log("seriatim.http")
 
-FIRST_BOOKS_TIMEOUT_S, QUERY_TIMEOUT_S = 5.0, 0.5
-"""Time that a query waits for the first books or for the price history, and for books that are temporarily not
-current.
-"""
+FIRST_BOOKS_TIMEOUT_S = 5.0
+"""Time that a query waits for the first books, or for the price history."""
+QUERY_TIMEOUT_S = 0.5
+"""Time that a query waits for books that are temporarily stale."""
 QUERY_RETRY_S = 0.02
 RESTART_PAUSE_S = 1.0
 LOG_INTERVAL_S = 1.0
@@ -54,7 +54,7 @@ class MarketDataServer:
 
     def __enter__(self) -> Self:
         config = self._config
-        key_hashes = _reading_hashes(config)
+        key_hashes = _reader_key_hashes(config)
         tls = None if config.tls is None else tls_pems(config.tls)
         raise_open_file_limit()
         listener = self._listener()
@@ -90,7 +90,7 @@ class MarketDataServer:
         """Replace the keys and the certificates. Raises ConfigError, and then changes nothing."""
         if tls is not None:
             self._gateway.replace_tls(tls.pems)
-        self._gateway.replace_keys(_reading_hashes(config))
+        self._gateway.replace_keys(_reader_key_hashes(config))
 
     def _listener(self) -> Any:
         if self._config.market_listen is not None:
@@ -129,8 +129,8 @@ class MarketDataServer:
     async def query(self, symbol: str, query: MarketQuery, *, needs_history: bool = False) -> bytes:
         """Return the JSON response. Raises HttpError."""
         self._feed.start()
-        is_prompt = self._has_had_books and not needs_history
-        deadline = time.monotonic() + (QUERY_TIMEOUT_S if is_prompt else FIRST_BOOKS_TIMEOUT_S)
+        may_be_loading = needs_history or not self._has_had_books
+        deadline = time.monotonic() + (FIRST_BOOKS_TIMEOUT_S if may_be_loading else QUERY_TIMEOUT_S)
         loop, name = asyncio.get_running_loop(), symbol.replace("\0", "�").encode(errors="replace")
         while True:
             try:
@@ -146,5 +146,5 @@ class MarketDataServer:
             await asyncio.sleep(QUERY_RETRY_S)
 
 
-def _reading_hashes(config: HttpConfig) -> list[bytes]:
+def _reader_key_hashes(config: HttpConfig) -> list[bytes]:
     return [bytes.fromhex(key.hash) for key in config.keys if key.scopes & {Scope.READ, Scope.TRADE}]

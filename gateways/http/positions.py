@@ -8,7 +8,7 @@ from seriatim._core.http_orders import COST_SCALE
 Size = tuple[int, int]
 """The mantissa and the exponent of a tick or lot size."""
 NativePosition = tuple[int, bytes, Size, Size, int, tuple[int, int] | None]
-"""An instrument's latest id and symbol; and under one of its ids: tick size, lot size, lots, and their cost basis."""
+"""The position under one instrument id: latest id, latest symbol, tick size, lot size, lots and cost basis."""
 PRECISION = 160
 """Enough digits for a 128-bit cost in the largest and the smallest ticks and lots."""
 AVERAGE_DIGITS = 6

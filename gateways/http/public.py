@@ -10,7 +10,7 @@ from seriatim.gateways.http.settings import PublicAccess
 from seriatim.gateways.http.throttle import Throttle
 
 ADDRESSES_MAX = 20_000
-"""Addresses whose rate is remembered: more than the gateway can serve in the second for which that matters."""
+"""Maximum number of tracked addresses. A bucket refills in a second, and the gateway serves fewer in that time."""
 
 
 class PublicRequests:
@@ -32,6 +32,6 @@ class PublicRequests:
 
 
 def _network_of(host: str) -> bytes:
-    """Return an IPv4 address, or the /64 network of an IPv6 address, which one machine can use up."""
+    """Return an IPv4 address, or the /64 network of an IPv6 address, because one host may own a whole /64."""
     address = ipaddress.ip_address(host)
     return ((address.ipv4_mapped or address) if isinstance(address, ipaddress.IPv6Address) else address).packed[:8]

@@ -28,14 +28,14 @@ class GatewayReload:
         self._context = SwitchingContext(ssl.PROTOCOL_TLS_SERVER)
         if config.tls is not None:
             self._context.switch_to(LoadedTls(config.tls))
-            server.config.load()  # it would reset `ssl`
+            server.config.load()  # now, because loading it at the start would overwrite `ssl`
             server.config.ssl = self._context
 
     def apply(self, config: HttpConfig) -> None:
         """Apply these settings, in the event loop. Raises ConfigError, and then changes nothing."""
         check_gateway_reload(self._config, config, RELOADABLE)
         tls = None if config.tls is None else LoadedTls(config.tls, self._context.current)
-        self._market_data.reload(config, tls)  # first, because it is the last check
+        self._market_data.reload(config, tls)  # first, because no later step can fail
         self._auth.replace_keys(config.keys)
         self._venue.reload(config.keys, config.venue)
         if tls is not None:

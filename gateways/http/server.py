@@ -80,8 +80,8 @@ def serve(
             runner.run(_serve(config, listener, ended, on_start, on_reloadable, market_data=market_data, counts=counts))
 
 
-async def _complete(step: Callable[[], Awaitable[None]], ended: Callable[[], bool], *, retries: bool) -> bool:
-    """Run a step of the start, and if `retries`, again after each timeout. Return False if `ended()` comes first."""
+async def _run_startup_step(step: Callable[[], Awaitable[None]], ended: Callable[[], bool], *, retries: bool) -> bool:
+    """Run a startup step; with `retries`, repeat it after each timeout. Return False if `ended()` comes first."""
     while not ended():
         try:
             await step()
@@ -105,11 +105,11 @@ async def _serve(
 ) -> None:
     logging.getLogger("uvicorn.error").setLevel(logging.ERROR)  # do not log malformed requests
     venue, bodies = VenueLink(config.venue, outage_timeout(config.outage_timeout_s, config.venue)), BodyReader()
-    if not await _complete(venue.start, ended, retries=bool(config.venue.members)):
+    if not await _run_startup_step(venue.start, ended, retries=bool(config.venue.members)):
         return
     try:
         has_recorder = bool(config.venue.recorders or recorder_channel(config.venue))
-        if not await _complete(functools.partial(venue.load, config.keys), ended, retries=has_recorder):
+        if not await _run_startup_step(functools.partial(venue.load, config.keys), ended, retries=has_recorder):
             return
         tls = config.tls
         auth = Authenticator(config.keys)

@@ -9,7 +9,7 @@ const TIMEOUT_NS: i64 = 2_000_000_000;
 /// The health of a market data feed, for gateways that redistribute it.
 #[derive(Clone, Debug, Default)]
 pub struct FeedHealth {
-    /// The count of the last update, and the time at which it last changed.
+    /// The value of `received` at the last update, and the time at which it last changed.
     received: u64,
     received_ns: i64,
     /// Time of the last packet after which the books were consistent.

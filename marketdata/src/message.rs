@@ -21,7 +21,7 @@ pub struct EventPosition {
     pub index: u32,
     /// Instrument id.
     pub instrument: u32,
-    /// [`END_OF_EVENT`], [`AUCTION`].
+    /// Any of [`END_OF_EVENT`], [`AUCTION`] and [`RETIRED`].
     pub flags: u8,
 }
 

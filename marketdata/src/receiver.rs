@@ -144,8 +144,9 @@ impl Receiver {
         ranges.map(|(from, until)| Gap { from_number: from, count: until - from })
     }
 
-    /// Call it before the first packet of another publisher, whose journal may have been replaced. The last message
-    /// applied then counts as missing, so nothing more is applied until it is repeated or the gap is skipped.
+    /// Requires a new publisher, whose journal may have been replaced, to prove that it continues the same history.
+    /// Call it before its first packet. The last message applied then counts as missing, so nothing more is applied
+    /// until it is repeated or the gap is skipped.
     pub fn require_proof(&mut self) {
         self.continuity.require_proof(self.next_number);
     }

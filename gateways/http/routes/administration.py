@@ -23,7 +23,9 @@ Body = TypeVar("Body", bound=schema.RequestBody)
 log = Log("seriatim.http")
 
 SESSION_NAME = "admin over http"
-"""A session apart from the key's own, because the response to a resume may be an auction trade between others."""
+"""The session for operator commands. It is separate from the key's trading session, because the response to a resume
+may be an auction trade between other users.
+"""
 PROBLEMS = 404, 408, 409, 413, 504
 
 

@@ -30,8 +30,8 @@ class HistoryRoutes:
     def __init__(self, auth: Authenticator, venue: VenueLink) -> None:
         self._auth, self._venue = auth, venue
         self._threads = ThreadPoolExecutor(SEARCH_THREADS, "seriatim-history")
-        self._turns: defaultdict[Owner, asyncio.Lock] = defaultdict(asyncio.Lock)
-        """One owner's searches take turns, so that they cannot occupy all threads."""
+        self._search_locks: defaultdict[Owner, asyncio.Lock] = defaultdict(asyncio.Lock)
+        """One owner's searches run one at a time, so that they cannot occupy all threads."""
         self.router = router = APIRouter(tags=["history"])
         router.get("/history/orders", **documented(schema.OrderPage, problems=(404, 409)))(self.closed_orders)
         router.get("/history/executions", **documented(schema.ExecutionPage, problems=(404, 409)))(self.executions)
@@ -60,7 +60,7 @@ class HistoryRoutes:
             limit=query.limit,
             is_newest_first=query.sort == "newest",
         )
-        async with self._turns[owner]:
+        async with self._search_locks[owner]:
             if request.state.has_hung_up():
                 raise venue_unreachable()
             trader = await venue.trader(owner, request)

@@ -1,4 +1,4 @@
-"""What /stream and /trade share: parameters, the key, cancel-on-disconnect, and the end of the connection."""
+"""Code shared by /stream and /trade: parameters, authentication, cancel-on-disconnect and closing."""
 
 import asyncio
 import json
@@ -100,7 +100,9 @@ async def serve(
 
 
 async def _wait_for_hang_up(socket: WebSocket) -> None:
-    """uvicorn reports a missed pong only after it has flushed its output, which a dead peer prevents."""
+    """Poll until the connection is closing. uvicorn reports a missed pong only after it has flushed its output, which
+    a dead peer prevents.
+    """
     while True:
         await asyncio.sleep(HANG_UP_CHECK_S)
         if socket.state.has_hung_up():

@@ -87,8 +87,8 @@ impl Topic {
     ) -> bool {
         let (cache, is_first) = (view.cache, self.rounds[0] == 0);
         self.feed = cache.feed();
-        let has_moved = self.instrument != listing.instrument;
-        if has_moved {
+        let has_new_id = self.instrument != listing.instrument;
+        if has_new_id {
             (self.instrument, self.terms, self.number) = (listing.instrument, listing.terms, 0);
         }
         let previous_number = std::mem::replace(&mut self.number, cache.number());
@@ -106,7 +106,7 @@ impl Topic {
         }
         let previous = std::mem::replace(&mut self.summary, summary);
         let previous_levels = std::mem::replace(&mut self.sides, current);
-        if is_first || has_moved || force_snapshot {
+        if is_first || has_new_id || force_snapshot {
             self.snapshots.clear();
             self.latest = self.snapshot(window, trades, writer);
             return true;
