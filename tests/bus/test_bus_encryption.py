@@ -16,6 +16,7 @@ import numpy as np
 import pytest
 
 from seriatim import AsyncClient, Client, ClientConfig, Link
+from seriatim._transport.grpc_relay import open_channel
 from seriatim.auth._tls import read_server_certificate
 from seriatim.cluster.admin.init import init_cluster
 from seriatim.cluster.clients import venue_config
@@ -336,6 +337,15 @@ def test_gateways_adopt_a_new_authority_without_a_restart(tmp_path: Path):
         (tmp_path / "grpc.toml").write_text(plain)
         popen(grpc).send_signal(signal.SIGHUP)
         wait_for(lambda: has_logged(grpc, "removing tls-ca-file needs a restart"), TIMEOUT_S)
+
+
+def test_a_fallback_reads_its_certificates_like_any_other_pem_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    grpc, pem, passed = pytest.importorskip("grpc"), write_tls_files(tmp_path).ca.read_text(), []
+    (tmp_path / "windows.pem").write_text(pem, encoding="utf-16")
+    monkeypatch.setattr(grpc, "ssl_channel_credentials", lambda *pems: passed.extend(pems))
+    monkeypatch.setattr(grpc, "secure_channel", lambda *_: None)
+    open_channel(Fallback("127.0.0.1:9321", authorities=tmp_path / "windows.pem"))
+    assert passed == [pem.encode(), None, None]
 
 
 def test_unusable_files_and_settings_are_refused_with_the_cause(tmp_path: Path):

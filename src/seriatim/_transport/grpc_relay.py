@@ -8,7 +8,6 @@ import threading
 import time
 from collections.abc import Iterator
 from contextlib import suppress
-from pathlib import Path
 from types import ModuleType
 from typing import Any
 
@@ -17,6 +16,7 @@ from seriatim._transport.grpc_framing import BATCH_BYTES, CARRIED_BYTES_MAX, MET
 from seriatim._transport.response_stream import new_stream_id
 from seriatim.aeron import Aeron, AeronError, ExclusivePublication, Image, ImageEvent, MessageBatch, OfferResult
 from seriatim.auth._follow_proof import PROTOCOL_VERSION as FOLLOW_VERSION
+from seriatim.auth.certificates import read_pem
 from seriatim.config import IPC, Fallback
 from seriatim.errors import ConfigError
 from seriatim.schemas import CodecError, Connect, decode
@@ -52,20 +52,10 @@ def open_channel(fallback: Fallback) -> Any:
     ]
     if fallback.authorities is None:
         return grpc.insecure_channel(fallback.address, options)
-    key_pair = (None if fallback.key is None else read_pem(fallback.key), None)
-    if fallback.certificate is not None:
-        key_pair = key_pair[0], read_pem(fallback.certificate)
+    key_pair = [None if path is None else read_pem(path) for path in (fallback.key, fallback.certificate)]
     return grpc.secure_channel(
         fallback.address, grpc.ssl_channel_credentials(read_pem(fallback.authorities), *key_pair), options
     )
-
-
-def read_pem(path: Path | str) -> bytes:
-    """Read a PEM file. Raises ConfigError."""
-    try:
-        return Path(path).read_bytes()
-    except OSError as error:
-        raise ConfigError(f"{path} cannot be read: {error.strerror}") from error
 
 
 class Relay:
@@ -76,7 +66,7 @@ class Relay:
     def __init__(self, fallback: Fallback, aeron_dir: str) -> None:
         self._gateway = open_channel(fallback)
         self._connections: list[RelayedConnection] = []
-        self._is_over = threading.Event()
+        self._ended = threading.Event()
         stream = new_stream_id()
         self.channel = f"{IPC}?stream-id={stream}"
         """The channel that stands in for the venue's."""
@@ -90,7 +80,7 @@ class Relay:
         self._thread.start()
 
     def _run(self) -> None:
-        while not self._is_over.wait(ACCEPT_INTERVAL_S):
+        while not self._ended.wait(ACCEPT_INTERVAL_S):
             self._subscription.dispatch_image_events()
         deadline = time.monotonic() + LINGER_S
         for connection in self._connections:
@@ -100,7 +90,7 @@ class Relay:
             self._aeron.close()
 
     def _on_image(self, event: ImageEvent) -> None:
-        self._connections = [connection for connection in self._connections if not connection.is_over]
+        self._connections = [connection for connection in self._connections if not connection.has_ended]
         with suppress(AeronError):
             image = self._subscription.image(event.session_id)
             if image is not None:
@@ -108,7 +98,7 @@ class Relay:
 
     def retire(self) -> None:
         """Stop the relay once it has forwarded what its clients have sent. Does not wait."""
-        self._is_over.set()
+        self._ended.set()
 
     def close(self) -> None:
         """Stop the relay like `retire`, and wait until it has stopped."""
@@ -122,26 +112,26 @@ class RelayedConnection:
     def __init__(self, gateway: Any, aeron: Aeron, image: Image) -> None:
         self._aeron, self._image = aeron, image
         self._responses: ExclusivePublication | None = None
-        self._is_over = threading.Event()
+        self._ended = threading.Event()
         self._has_client_closed = False
         self._call = gateway.stream_stream(METHOD)(self._requests())
         self._thread = threading.Thread(target=self._run, name="seriatim-relay-responses", daemon=True)
         self._thread.start()
 
     @property
-    def is_over(self) -> bool:
+    def has_ended(self) -> bool:
         """True once the call has ended."""
-        return self._is_over.is_set()
+        return self._ended.is_set()
 
     def wait(self, timeout_s: float) -> None:
         """Wait up to `timeout_s` for the call to end."""
-        self._is_over.wait(max(timeout_s, 0.0))
+        self._ended.wait(max(timeout_s, 0.0))
 
     def _requests(self) -> Iterator[bytes]:
         """Yield the client's messages in batches. gRPC iterates over them in its own thread."""
         batch, park_s = MessageBatch(BATCH_BYTES, 1_024), PARK_MIN_S
         with suppress(AeronError):
-            while not self._is_over.is_set():
+            while not self._ended.is_set():
                 if self._image.poll_batch(batch):
                     if self._responses is None:
                         self._responses = self._open_responses(bytes(batch[0]))
@@ -175,7 +165,7 @@ class RelayedConnection:
         except (AeronError, ValueError) as error:
             reason = str(error)
         self._call.cancel()
-        self._is_over.set()
+        self._ended.set()
         self._end(f"the gRPC fallback failed: {reason}")
 
     def _forward(self, message: bytes) -> None:
