@@ -28,7 +28,7 @@ from seriatim.aeron.liveness import DriverLock, is_taken
 from seriatim.aeron.logs import CncFile, ErrorRecord, LossRecord
 
 _AGENTS = ("conductor", "sender", "receiver", "sharednetwork", "shared")
-LOW_IDLE = "backoff:10,20,1000,2000000"
+DEFAULT_IDLE = "backoff:10,20,1000,2000000"
 """The default idle strategy: spins, yields, then parks from 1 µs to 2 ms. Low latency when busy, low load when idle."""
 _PATH_BYTES_MAX = 300  # Aeron builds file names below the directory in buffers of 384 bytes
 
@@ -68,7 +68,7 @@ class MediaDriver:
         dir: str | os.PathLike[str] | None = None,  # noqa: A002
         *,
         threading_mode: ThreadingMode = ThreadingMode.SHARED,
-        idle: str = LOW_IDLE,
+        idle: str = DEFAULT_IDLE,
         conductor_idle: str | None = None,
         sender_idle: str | None = None,
         receiver_idle: str | None = None,

@@ -1,5 +1,5 @@
-//! Recovers the events that a session missed while it was not logged on, from a recorder. What no recorder supplies is
-//! reported as a row of kind `EventsMissed`.
+//! Recovers the events that a session missed while it was not logged on, from a recorder. Events that no recorder has
+//! are reported as a row of kind `EventsMissed`.
 
 use crate::config::{Config, EVENTS_PER_POLL, MS_NS, NODE_SILENCE_NS, SECOND_NS};
 use crate::event_queue::EventQueue;
@@ -14,33 +14,35 @@ use sequencer::client::missed::{LastEvent, Missed};
 use sequencer::client::rows::RowSink;
 use sequencer::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
 
-/// Time for which a client looks for a recorder that its program has not named.
-const SEARCH_NS: i64 = 2 * SECOND_NS;
+/// Timeout for finding a recorder if none is configured.
+const DISCOVERY_TIMEOUT_NS: i64 = 2 * SECOND_NS;
 /// Time for which the sessions of a shared link do not search again after one has found no recorder.
-const ABSENT_NS: i64 = 60 * SECOND_NS;
-/// Time after which the next of several recorders is asked: if this one does not read, or if it sends no events. Both
-/// double with each round, so that slow recorders respond at last.
-const UNREACHED_NS: i64 = 500 * MS_NS;
-const LAGGING_NS: i64 = 2 * SECOND_NS;
-const RETRY_NS: i64 = 50 * MS_NS;
+const DISCOVERY_BACKOFF_NS: i64 = 60 * SECOND_NS;
+/// Time without a connection after which the next of several recorders is tried. It doubles with each round, so that
+/// slow recorders eventually have enough time.
+const CONNECT_TIMEOUT_NS: i64 = 500 * MS_NS;
+/// The same for a connected recorder that sends no events.
+const LAG_TIMEOUT_NS: i64 = 2 * SECOND_NS;
+/// Delay before the next connection attempt.
+const RETRY_DELAY_NS: i64 = 50 * MS_NS;
 /// Time after which a session whose program does not poll gives up its connection.
-const UNREAD_NS: i64 = SECOND_NS;
-/// Sessions of a link that have a connection to a recorder at once. Each takes 24 MiB of shared memory.
+const QUEUE_FULL_TIMEOUT_NS: i64 = SECOND_NS;
+/// Maximum number of a link's concurrent recorder connections. Each takes 24 MiB of shared memory.
 const CONNECTIONS_MAX: usize = 8;
 /// Time for which a shared link keeps an idle connection for its next catch-up. A recorder closes it after 5 s.
-const IDLE_NS: i64 = SECOND_NS;
+const IDLE_TIMEOUT_NS: i64 = SECOND_NS;
 
 /// The state that the catch-ups of a link share.
 pub struct Recorders<C> {
     /// The index of the recorder to ask first.
     pub preferred: usize,
     /// True while the link uses its fallback.
-    pub is_over_fallback: bool,
-    /// The number of catch-ups that have a turn.
-    pub turns: usize,
+    pub is_on_fallback: bool,
+    /// The number of fetches in progress.
+    pub fetches: usize,
     /// The reason that a recorder gave for refusing a session, until it is logged.
     pub refusal: Option<(u32, FollowEnd)>,
-    absent_until_ns: i64,
+    next_discovery_ns: i64,
     /// The connections of completed catch-ups. Opening one takes far longer than most responses.
     idle: Vec<IdleConnection<C>>,
 }
@@ -54,14 +56,14 @@ struct IdleConnection<C> {
 
 impl<C> Default for Recorders<C> {
     fn default() -> Self {
-        Self { preferred: 0, is_over_fallback: false, turns: 0, refusal: None, absent_until_ns: 0, idle: Vec::new() }
+        Self { preferred: 0, is_on_fallback: false, fetches: 0, refusal: None, next_discovery_ns: 0, idle: Vec::new() }
     }
 }
 
 impl<C> Recorders<C> {
     /// Closes the connections that have been idle for too long.
     pub fn close_idle(&mut self, now_ns: i64) {
-        self.idle.retain(|idle| now_ns - idle.since_ns < IDLE_NS);
+        self.idle.retain(|idle| now_ns - idle.since_ns < IDLE_TIMEOUT_NS);
     }
 
     /// Takes an idle connection to `endpoint`. It closes the others that it finds, to stay within the limit.
@@ -69,9 +71,9 @@ impl<C> Recorders<C> {
         std::iter::from_fn(|| self.idle.pop()).find(|idle| idle.peer.handshake.endpoint == endpoint)
     }
 
-    /// Returns the number of recorders on the current path. The fallback's gateway knows its own.
+    /// Returns the number of recorders on the current path. On the fallback, the gateway chooses one.
     fn count(&self, config: &Config) -> usize {
-        if self.is_over_fallback {
+        if self.is_on_fallback {
             usize::from(config.recorders > 0 || config.is_recorder_guessed)
         } else {
             config.recorders
@@ -80,7 +82,7 @@ impl<C> Recorders<C> {
 }
 
 /// The link's resources for one step of a catch-up.
-pub struct Cycle<'a, T: Transport> {
+pub struct Context<'a, T: Transport> {
     pub transport: &'a mut T,
     pub recorders: &'a mut Recorders<T::Connection>,
     pub config: &'a Config,
@@ -94,11 +96,11 @@ pub struct CatchUp<C> {
     last: u64,
     /// True if drop copies were missed too, which cannot be recovered.
     has_missed_copies: bool,
-    turn: Option<Turn<C>>,
+    fetch: Option<Fetch<C>>,
 }
 
-/// A catch-up's state while it may connect to a recorder.
-struct Turn<C> {
+/// The state of a catch-up that holds one of the link's [`CONNECTIONS_MAX`] recorder connections.
+struct Fetch<C> {
     peer: Option<Peer<C>>,
     /// True until the connection has delivered the end of the previous session's response. A recorder would ignore a
     /// request before that.
@@ -106,15 +108,18 @@ struct Turn<C> {
     is_requested: bool,
     recorder: usize,
     started_ns: i64,
-    open_ns: i64,
+    /// Earliest time of the next connection attempt.
+    reconnect_at_ns: i64,
     /// Time of the last events, or of the change to this recorder.
-    asked_ns: i64,
-    give_up_ns: i64,
+    waiting_since_ns: i64,
+    /// Time at which the events are reported as missed, unless a recorder makes progress.
+    deadline_ns: i64,
     timeouts: u32,
     /// The recorders that lack the events, as a bit set.
     lacking: u64,
     /// The recorder's last position, which shows whether it makes progress.
     position: (u64, u64),
+    /// Time at which the session's queue became full. The timeouts are paused while it is.
     full_since_ns: Option<i64>,
 }
 
@@ -130,12 +135,12 @@ enum Received {
 
 impl<C: Connection> CatchUp<C> {
     pub fn new(session: u32) -> Self {
-        Self { session, last: 0, has_missed_copies: false, turn: None }
+        Self { session, last: 0, has_missed_copies: false, fetch: None }
     }
 
     /// Returns true if it is connecting to a recorder, or reading from one.
-    pub fn has_turn(&self) -> bool {
-        self.turn.is_some()
+    pub fn is_fetching(&self) -> bool {
+        self.fetch.is_some()
     }
 
     /// Takes one step, unless the queue holds `queue_limit` events. Returns true once it has all events through
@@ -144,15 +149,15 @@ impl<C: Connection> CatchUp<C> {
         &mut self,
         queue: &mut EventQueue,
         queue_limit: usize,
-        Cycle { transport, recorders, config, now_ns }: Cycle<impl Transport<Connection = C>>,
+        Context { transport, recorders, config, now_ns }: Context<impl Transport<Connection = C>>,
     ) -> bool {
         if !self.is_complete(queue) {
-            self.advance(queue, queue_limit, Cycle { transport, recorders, config, now_ns });
+            self.advance(queue, queue_limit, Context { transport, recorders, config, now_ns });
         }
         let is_complete = self.is_complete(queue);
-        if let Some(mut turn) = self.turn.take_if(|_| is_complete) {
-            recorders.turns = recorders.turns.saturating_sub(1);
-            turn.release(true, recorders, config, now_ns);
+        if let Some(mut fetch) = self.fetch.take_if(|_| is_complete) {
+            recorders.fetches = recorders.fetches.saturating_sub(1);
+            fetch.release(true, recorders, config, now_ns);
         }
         if is_complete && self.has_missed_copies {
             queue.push_missed(self.session, 0, MissedReason::Copies);
@@ -160,35 +165,42 @@ impl<C: Connection> CatchUp<C> {
         is_complete
     }
 
-    /// With an epoch, a recorder must still confirm that no crash has rolled back the events that the program has.
+    /// Returns true if nothing is left to recover. A non-zero epoch means that a recorder must still confirm that no
+    /// crash has rolled back the events that the program has.
     fn is_complete(&self, queue: &EventQueue) -> bool {
         queue.last_received() == LastEvent { number: self.last, epoch: 0 }
     }
 
-    fn advance(&mut self, queue: &mut EventQueue, queue_limit: usize, cycle: Cycle<impl Transport<Connection = C>>) {
-        let Cycle { transport, recorders, config, now_ns } = cycle;
-        if recorders.count(config) == 0 || self.turn.is_none() && now_ns < recorders.absent_until_ns {
+    fn advance(
+        &mut self,
+        queue: &mut EventQueue,
+        queue_limit: usize,
+        context: Context<impl Transport<Connection = C>>,
+    ) {
+        let Context { transport, recorders, config, now_ns } = context;
+        if recorders.count(config) == 0 || self.fetch.is_none() && now_ns < recorders.next_discovery_ns {
             return self.give_up(queue, MissedReason::NoRecorder);
         }
         let is_full = queue.len() >= queue_limit;
-        if self.turn.is_none() && !is_full && recorders.turns < CONNECTIONS_MAX {
-            recorders.turns += 1;
-            self.turn = Some(Turn::new(recorders.preferred, config, now_ns));
+        if self.fetch.is_none() && !is_full && recorders.fetches < CONNECTIONS_MAX {
+            recorders.fetches += 1;
+            self.fetch = Some(Fetch::new(recorders.preferred, config, now_ns));
         }
-        let Some(turn) = &mut self.turn else { return };
+        let Some(fetch) = &mut self.fetch else { return };
         if is_full {
-            if now_ns - *turn.full_since_ns.get_or_insert(now_ns) > UNREAD_NS {
-                self.turn = None;
+            if now_ns - *fetch.full_since_ns.get_or_insert(now_ns) > QUEUE_FULL_TIMEOUT_NS {
+                self.fetch = None;
             }
             return;
         }
-        let paused_ns = turn.full_since_ns.take().map_or(0, |since_ns| now_ns - since_ns);
-        (turn.asked_ns, turn.give_up_ns) = (turn.asked_ns + paused_ns, turn.give_up_ns.saturating_add(paused_ns));
-        match turn.poll(self.session, self.last, queue, Cycle { transport, recorders, config, now_ns }) {
+        let paused_ns = fetch.full_since_ns.take().map_or(0, |since_ns| now_ns - since_ns);
+        (fetch.waiting_since_ns, fetch.deadline_ns) =
+            (fetch.waiting_since_ns + paused_ns, fetch.deadline_ns.saturating_add(paused_ns));
+        match fetch.poll(self.session, self.last, queue, Context { transport, recorders, config, now_ns }) {
             Some((reason, event)) => self.on_end(reason, event, queue, recorders),
-            None if now_ns > turn.give_up_ns => {
-                turn.peer = None;
-                recorders.absent_until_ns = if config.is_shared { now_ns + ABSENT_NS } else { 0 };
+            None if now_ns > fetch.deadline_ns => {
+                fetch.peer = None;
+                recorders.next_discovery_ns = if config.is_shared { now_ns + DISCOVERY_BACKOFF_NS } else { 0 };
                 self.give_up(queue, MissedReason::NoRecorder);
             }
             None => {}
@@ -235,22 +247,22 @@ impl<C: Connection> CatchUp<C> {
 
     /// Sets the last event to recover, after a logon.
     pub fn restart(&mut self, last: u64, has_missed_copies: bool) {
-        (self.last, self.turn) = (last, None);
+        (self.last, self.fetch) = (last, None);
         self.has_missed_copies |= has_missed_copies;
     }
 
     /// Closes the connection to the recorder until the next poll.
     pub fn pause(&mut self) {
-        self.turn = None;
+        self.fetch = None;
     }
 }
 
-/// Returns the time for which a recorder that was found may make no progress.
-fn patience_ns(config: &Config) -> i64 {
-    config.reconnect_ns.max(SEARCH_NS)
+/// Returns the time without progress after which a catch-up gives up on a known recorder.
+fn progress_timeout_ns(config: &Config) -> i64 {
+    config.reconnect_ns.max(DISCOVERY_TIMEOUT_NS)
 }
 
-impl<C: Connection> Turn<C> {
+impl<C: Connection> Fetch<C> {
     fn new(recorder: usize, config: &Config, now_ns: i64) -> Self {
         Self {
             peer: None,
@@ -258,9 +270,10 @@ impl<C: Connection> Turn<C> {
             is_requested: false,
             recorder,
             started_ns: now_ns,
-            open_ns: now_ns,
-            asked_ns: now_ns,
-            give_up_ns: now_ns + if config.is_recorder_guessed { SEARCH_NS } else { patience_ns(config) },
+            reconnect_at_ns: now_ns,
+            waiting_since_ns: now_ns,
+            deadline_ns: now_ns
+                + if config.is_recorder_guessed { DISCOVERY_TIMEOUT_NS } else { progress_timeout_ns(config) },
             timeouts: 0,
             lacking: 0,
             position: (0, 0),
@@ -291,11 +304,11 @@ impl<C: Connection> Turn<C> {
                 return false;
             }
             handshake.silent_ns = 0;
-            match read(message, session, handshake, &mut self.position, queue) {
+            match read_message(message, session, handshake, &mut self.position, queue) {
                 Received::Nothing => {}
-                Received::Progress => self.give_up_ns = now_ns + patience_ns(config),
+                Received::Progress => self.deadline_ns = now_ns + progress_timeout_ns(config),
                 Received::Events => {
-                    (self.give_up_ns, self.asked_ns) = (now_ns + patience_ns(config), now_ns);
+                    (self.deadline_ns, self.waiting_since_ns) = (now_ns + progress_timeout_ns(config), now_ns);
                     recorders.preferred = self.recorder;
                 }
                 Received::Ended(FollowEnd::Complete, _) if self.awaits_end => self.awaits_end = false,
@@ -313,14 +326,14 @@ impl<C: Connection> Turn<C> {
         session: u32,
         last: u64,
         queue: &mut EventQueue,
-        Cycle { transport, recorders, config, now_ns }: Cycle<impl Transport<Connection = C>>,
+        Context { transport, recorders, config, now_ns }: Context<impl Transport<Connection = C>>,
     ) -> Option<(FollowEnd, u64)> {
-        if now_ns < self.open_ns {
+        if now_ns < self.reconnect_at_ns {
             return None;
         }
         let count = recorders.count(config);
         let endpoint =
-            if recorders.is_over_fallback { Endpoint::FallbackRecorder } else { Endpoint::Recorder(self.recorder) };
+            if recorders.is_on_fallback { Endpoint::FallbackRecorder } else { Endpoint::Recorder(self.recorder) };
         if self.peer.is_none() {
             let idle = recorders.take_idle(endpoint);
             self.awaits_end = idle.as_ref().is_some_and(|idle| idle.awaits_end);
@@ -334,12 +347,13 @@ impl<C: Connection> Turn<C> {
             let missed = Missed { first: number + 1, last, epoch };
             connection.push_message(&requests::events(handshake.correlation_id, session, missed, config, &nonce));
             self.is_requested = true;
-            self.give_up_ns = self.give_up_ns.max(self.started_ns + patience_ns(config));
+            self.deadline_ns = self.deadline_ns.max(self.started_ns + progress_timeout_ns(config));
         }
         let status = peer.maintain(transport, false, now_ns);
-        let is_reached = matches!(status, Status::Sending | Status::Connected);
-        let timeout_ns = (if is_reached { LAGGING_NS } else { UNREACHED_NS }) << (self.timeouts / count as u32).min(8);
-        let is_overdue = count > 1 && now_ns - self.asked_ns > timeout_ns;
+        let is_connected = matches!(status, Status::Sending | Status::Connected);
+        let timeout_ns =
+            (if is_connected { LAG_TIMEOUT_NS } else { CONNECT_TIMEOUT_NS }) << (self.timeouts / count as u32).min(8);
+        let is_overdue = count > 1 && now_ns - self.waiting_since_ns > timeout_ns;
         let is_silent = (self.is_requested || self.awaits_end) && peer.handshake.silent_ns > NODE_SILENCE_NS;
         let is_lost = is_silent || matches!(status, Status::Failed(_));
         if end.is_none() && !is_overdue && !is_lost {
@@ -349,7 +363,7 @@ impl<C: Connection> Turn<C> {
             self.release(false, recorders, config, now_ns);
         }
         let bit = 1 << (self.recorder % 64);
-        let (end, moves_on) = match end {
+        let (end, tries_next_recorder) = match end {
             Some(Received::Ended(FollowEnd::Gone | FollowEnd::Failed, _)) if count > 1 && self.lacking & bit == 0 => {
                 self.lacking |= bit;
                 (None, true)
@@ -360,14 +374,15 @@ impl<C: Connection> Turn<C> {
             _ => (None, true),
         };
         self.timeouts += u32::from(is_overdue);
-        self.recorder = (self.recorder + usize::from(moves_on)) % count;
-        (self.peer, self.is_requested, self.open_ns, self.asked_ns) = (None, false, now_ns + RETRY_NS, now_ns);
+        self.recorder = (self.recorder + usize::from(tries_next_recorder)) % count;
+        (self.peer, self.is_requested, self.reconnect_at_ns, self.waiting_since_ns) =
+            (None, false, now_ns + RETRY_DELAY_NS, now_ns);
         end
     }
 }
 
 /// Reads one message of a recorder, and appends its events to `queue`.
-fn read(
+fn read_message(
     message: &[u8],
     session: u32,
     handshake: &mut Handshake,

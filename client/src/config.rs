@@ -15,11 +15,11 @@ pub const NODE_SILENCE_NS: i64 = 5 * SECOND_NS;
 pub const MEMBER_SILENCE_NS: i64 = 1_500 * MS_NS;
 /// Silence after which a client with a fallback gives up UDP.
 pub const UDP_SILENCE_NS: i64 = 2_500 * MS_NS;
-/// Events (72 MiB) that a session keeps for a program that calls but does not poll.
+/// Maximum number of events (72 MiB) that a session buffers for a program that sends commands but does not poll.
 pub const EVENTS_KEPT_MAX: usize = 1 << 19;
-/// Events that are decoded ahead of a poll, unless it asks for more. A message of the node holds fewer.
+/// Number of events that are decoded ahead of a poll, unless it asks for more. It exceeds those in one node message.
 pub const EVENTS_PER_POLL: usize = 16_384;
-/// Events for which an empty queue keeps its own memory. A poll for no more does not allocate.
+/// Capacity, in events, that an empty queue retains. A poll for at most this many does not allocate.
 pub const SHARED_QUEUE_CAPACITY: usize = 16;
 
 /// The settings of a link.
@@ -31,7 +31,7 @@ pub struct Config {
     pub is_cluster: bool,
     /// The number of recorders.
     pub recorders: usize,
-    /// True if the program has not named a recorder, so that there may well be none.
+    /// True if no recorder is configured. The default channel is tried, but may have no recorder.
     pub is_recorder_guessed: bool,
     /// True if the transport has a second path to the node or the leader.
     pub has_fallback: bool,
@@ -60,7 +60,7 @@ pub struct Claim {
     pub name: SessionName,
     /// The user who owns the session, or zeros for the one who logs on.
     pub on_behalf_of: UserName,
-    /// True to be refused while another client is logged on to the session.
+    /// If true, the logon is refused while another client is logged on to the session, instead of taking it over.
     pub yields: bool,
     /// The gateway's client that owns the session, or zeros.
     pub tenant: SessionName,

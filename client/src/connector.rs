@@ -17,8 +17,8 @@ use sequencer::node::leadership::Leadership;
 /// Delay before a failed connection is opened again. Its log buffers linger in both media drivers for seconds.
 const BACKOFF_MIN_NS: i64 = 50 * MS_NS;
 const BACKOFF_MAX_NS: i64 = SECOND_NS;
-/// Time over which the clients spread their new connections to a former leader.
-const REOPEN_SPREAD_NS: u64 = 200 * MS_NS as u64;
+/// Maximum random delay before a client reconnects to a former leader, so that not all do so at once.
+const REOPEN_JITTER_NS: u64 = 200 * MS_NS as u64;
 /// Time within which an election usually ends. Until then the lack of a leader does not count as a failure of UDP.
 pub const ELECTION_NS: i64 = SECOND_NS;
 
@@ -69,7 +69,7 @@ impl<C: Connection> Candidate<C> {
                         let had_nonce = handshake.nonce.is_some();
                         is_valid &= handshake.on_challenge(bytes);
                         if !had_nonce && handshake.nonce.is_some() {
-                            (*follows, *refusal) = (redirect.take(), None); // a redirect shares its message
+                            (*follows, *refusal) = (redirect.take(), None); // both arrive in one message
                         }
                     }
                     _ => {
@@ -182,12 +182,12 @@ impl<C: Connection> Connector<C> {
         let (mut found, newest_term) = (None, self.candidates.iter().map(Candidate::term).max().unwrap_or(0));
         let mut is_on_trial = false;
         for candidate in &mut self.candidates {
-            let is_first_choice = ![in_use, Some(candidate.endpoint)].contains(&Some(Endpoint::FallbackNode));
+            let stays_on_primary_path = ![in_use, Some(candidate.endpoint)].contains(&Some(Endpoint::FallbackNode));
             let is_due = self.fallback.as_ref().is_none_or(|fallback| now_ns >= fallback.try_other_ns);
             if in_use == Some(candidate.endpoint) && config.members.len() > 1 {
                 candidate.postpone_reopening(now_ns);
             }
-            if in_use == Some(candidate.endpoint) || !(is_first_choice || is_due) {
+            if in_use == Some(candidate.endpoint) || !(stays_on_primary_path || is_due) {
                 candidate.peer = None;
                 continue;
             }
@@ -196,7 +196,7 @@ impl<C: Connection> Connector<C> {
             let leads = candidate.leads(silence_ns(config, candidate.endpoint)) && !(1..newest_term).contains(&term);
             let is_better = match (active, &mut self.fallback, &mut candidate.peer) {
                 (None, ..) => leads,
-                (Some(active), ..) if is_first_choice => leads && term > active.handshake.term,
+                (Some(active), ..) if stays_on_primary_path => leads && term > active.handshake.term,
                 _ if candidate.endpoint == Endpoint::FallbackNode => leads,
                 (_, Some(fallback), Some(udp)) if udp.handshake.nonce.is_some() && candidate.follows.is_none() => {
                     is_on_trial = true;
@@ -213,7 +213,7 @@ impl<C: Connection> Connector<C> {
             fallback.end_trial();
         }
         if found.is_some() && self.chosen.is_some() && config.members.len() > 1 {
-            let from_ns = now_ns + (transport.random() % REOPEN_SPREAD_NS) as i64;
+            let from_ns = now_ns + (transport.random() % REOPEN_JITTER_NS) as i64;
             self.candidates.iter_mut().for_each(|candidate| candidate.postpone_reopening(from_ns));
         }
         found.inspect(|peer| self.on_chosen(peer.handshake.endpoint, now_ns))
@@ -228,15 +228,15 @@ impl<C: Connection> Connector<C> {
         }
     }
 
-    /// Returns the silence after which the link gives its active connection up. If that member still leads afterwards,
-    /// the logons end as disconnects. So it gets as long as a single node, unless there is a fallback to try or another
-    /// member has given it up too.
+    /// Returns the liveness timeout of the active connection. Dropping the connection to a leader that is only slow
+    /// triggers cancel-on-disconnect. A leader therefore gets a single node's longer timeout, unless there is a
+    /// fallback to try, or another member reports no leader or a newer term.
     pub fn active_silence_ns(&self, active: &Handshake, config: &Config) -> i64 {
-        let disputes = |candidate: &Candidate<C>| {
+        let disputes_leader = |candidate: &Candidate<C>| {
             let has_responded = candidate.peer.as_ref().is_some_and(|peer| peer.handshake.nonce.is_some());
             has_responded && (candidate.follows == Some(0) || candidate.term() > active.term)
         };
-        match config.has_fallback || self.candidates.iter().any(disputes) {
+        match config.has_fallback || self.candidates.iter().any(disputes_leader) {
             true => silence_ns(config, active.endpoint),
             false => NODE_SILENCE_NS,
         }
@@ -250,7 +250,7 @@ impl<C: Connection> Connector<C> {
             .any(|peer| peer.handshake.expects_response(now_ns))
     }
 
-    /// Returns the error for which a first connection need not wait for its timeout.
+    /// Returns an error that fails the first connection attempt at once, without waiting for its timeout.
     pub fn fatal_error(&self, config: &Config) -> Option<Error> {
         if let Some(reason) = self.candidates.iter().find_map(|candidate| candidate.refusal) {
             return Some(Error::LogonRefused(reason));

@@ -42,11 +42,11 @@ pub enum Error {
         /// The node's reason.
         reason: RefusalReason,
     },
-    /// Commands got no response: each may have been executed or not.
+    /// Commands got no response: each may or may not have been executed.
     OutcomeUnknown {
         /// The commands.
         commands: Commands,
-        /// Why the client no longer waits for them.
+        /// The reason why the client has stopped waiting for them.
         cause: String,
     },
     /// A `relaxed` node has crashed and lost acknowledged commands.
@@ -95,9 +95,9 @@ impl fmt::Display for Error {
                 "the venue was restored from a backup, and this session's events after number {last_event} have not \
                  happened. Undo them, create a client with last_event={last_event}, and query its live orders"
             ),
-            Self::SingleSessionNode => f.write_str(
-                "the node is of an earlier release, to which a link carries one session; use a Client for each",
-            ),
+            Self::SingleSessionNode => {
+                f.write_str("the node runs an older release that supports one session per link; use a Client for each")
+            }
             Self::TakenOver(session) => write!(
                 f,
                 "session {session} has logged on elsewhere; close and connect this client to take it back. If the node \
@@ -135,16 +135,16 @@ impl std::error::Error for Error {}
 fn refusal_text(reason: RefusalReason) -> String {
     use RefusalReason::*;
     String::from(match reason {
-        UnsupportedVersion => "the node speaks another version; install the same release on both sides",
+        UnsupportedVersion => "the node uses another protocol version; install the same release on both sides",
         LogonDenied => "the key is not the node's, or not this user's; check user and key on both sides",
         AnotherUsers => "the session belongs to another user or tenant; log on with session 0 for a new one",
         UnknownSession => "the node knows no such session; log on with session 0 for a new one",
-        SessionExpired => "nobody was logged on to this session for too long; log on with session 0",
+        SessionExpired => "the session has expired after too long without a logon; log on with session 0",
         StaleEpoch => "another client has logged on to the session since this one did",
-        TooManySessions => "the venue has opened as many sessions as it may",
-        ShareUsed => "the user has opened as many sessions as are left for all others; resume one of them",
+        TooManySessions => "the venue has reached its limit of sessions",
+        ShareUsed => "the user has used up its quota of sessions; resume one of them",
         SessionInUse => "another client is logged on to the session, and this logon yields",
-        NotForOthers => "the user has no role `gateway`, or none that the other one has; see --users",
+        NotForOthers => "the user lacks the role `gateway`, or shares no role with the owner; see --users",
         UserDisabled => {
             "the user is disabled, or was removed from the list of users; the operator can enable it with `seriatim \
              admin user enable`"

@@ -12,7 +12,7 @@ const OUTCOME: u8 = outcome_codec::SBE_TEMPLATE_ID as u8;
 const SESSION_CLOSED: u8 = session_closed_codec::SBE_TEMPLATE_ID as u8;
 const EVENTS_MISSED: u8 = events_missed_codec::SBE_TEMPLATE_ID as u8;
 
-/// The place of an event in its session's stream.
+/// The position of an event in its session's stream.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Position {
     /// The last numbered event before it.
@@ -21,15 +21,15 @@ pub struct Position {
     ordinal: u64,
 }
 
-/// The events that a call waits for. A poll stops in front of them, so that they keep their place if the call is
+/// The events that a call waits for. A poll stops before them, so that they stay in order if the call is
 /// abandoned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Reservation {
     number: u64,
     is_query: bool,
-    /// Earlier events are not part of it.
+    /// The ordinal of the first event that it can cover.
     from_ordinal: u64,
-    /// A drop copy carries the command number of another session.
+    /// The calling session. It excludes drop copies, whose command numbers are those of another session.
     session: u32,
 }
 
@@ -101,10 +101,10 @@ impl EventQueue {
         self.end.before = last;
     }
 
-    /// Returns a sink for events. Those of session `numbered` take an event number.
+    /// Returns a sink for events. Only those of `numbered_session` advance the event number.
     #[inline]
-    pub(crate) fn sink(&mut self, numbered: Option<u32>) -> Sink<'_> {
-        Sink { queue: self, numbered, has_spare: false }
+    pub(crate) fn sink(&mut self, numbered_session: Option<u32>) -> Sink<'_> {
+        Sink { queue: self, numbered_session, has_uncommitted: false }
     }
 
     /// Reports that `count` events are missing here.
@@ -135,22 +135,22 @@ impl EventQueue {
         self.entries.drain(..count);
     }
 
-    /// Takes the spare memory if the queue is empty and has less.
+    /// Swaps the queue's buffer with the spare one if the queue is empty and its buffer is smaller.
     #[inline]
-    pub(crate) fn borrow(&mut self, spare: &mut SpareMemory) {
+    pub(crate) fn borrow_spare(&mut self, spare: &mut SpareMemory) {
         if self.entries.is_empty() && self.entries.capacity() < spare.0.capacity() {
             std::mem::swap(&mut self.entries, &mut spare.0);
         }
     }
 
-    /// If the queue is empty, makes its memory the spare, unless that is larger, and frees most of the other.
+    /// If the queue is empty, keeps the larger of the two buffers as the spare one, and shrinks the other.
     #[inline]
-    pub(crate) fn give_back(&mut self, spare: &mut SpareMemory) {
+    pub(crate) fn return_spare(&mut self, spare: &mut SpareMemory) {
         if !self.entries.is_empty() {
             return;
         }
         if self.entries.capacity() > spare.0.capacity() {
-            self.entries.clear(); // rewinds it to the entries that are in the cache
+            self.entries.clear(); // resets the ring to its start, which is in the CPU cache
             self.entries.shrink_to(2 * EVENTS_PER_POLL);
             std::mem::swap(&mut self.entries, &mut spare.0);
         }
@@ -182,11 +182,11 @@ impl EventQueue {
         (start..self.entries.len()).filter(move |index| reservation.covers(&self.entries[*index]))
     }
 
-    /// Removes a reservation's events, and passes each to `take`. Of a query it removes one outcome.
+    /// Removes a reservation's events, and passes each to `take`. For a query, that is one outcome.
     pub(crate) fn take_reserved(&mut self, reservation: Reservation, mut take: impl FnMut(&EventRow, Position)) {
         let Some(first) = self.reserved_entries(reservation).next() else { return };
         let end = if reservation.is_query { first + 1 } else { self.entries.len() };
-        // The others move up within the span of the taken events, which is then closed from the nearer end.
+        // Compact the other events that lie between the taken ones, so that one `drain` removes the gap.
         let (mut kept_end, mut span_end) = (first, first);
         for index in first..end {
             if reservation.covers(&self.entries[index]) {
@@ -201,14 +201,14 @@ impl EventQueue {
         self.entries.drain(kept_end..span_end);
     }
 
-    /// Returns taken events to their places. They must be in the order in which they were taken.
+    /// Returns taken events to their positions. They must be in the order in which they were taken.
     pub(crate) fn put_back(&mut self, events: impl Iterator<Item = (EventRow, Position)>) {
         self.entries.extend(events);
         self.entries.make_contiguous().sort_by_key(|(_, position)| position.ordinal);
     }
 
     /// Replaces the oldest events beyond [`EVENTS_KEPT_MAX`] with one row that counts them.
-    pub(crate) fn shed(&mut self, session: u32) {
+    pub(crate) fn drop_oldest(&mut self, session: u32) {
         let excess = self.available((self.entries.len() + 1).saturating_sub(EVENTS_KEPT_MAX));
         if excess < 2 {
             return;
@@ -227,35 +227,35 @@ fn missed_row(session: u32, seq: u64, count: u64, reason: MissedReason) -> Event
 /// Decodes rows in place, at the end of a queue.
 pub(crate) struct Sink<'a> {
     queue: &'a mut EventQueue,
-    numbered: Option<u32>,
+    numbered_session: Option<u32>,
     /// True if the queue's last entry is not committed.
-    has_spare: bool,
+    has_uncommitted: bool,
 }
 
 impl RowSink for Sink<'_> {
     #[inline]
     fn next_row(&mut self) -> &mut EventRow {
-        if !std::mem::replace(&mut self.has_spare, true) {
+        if !std::mem::replace(&mut self.has_uncommitted, true) {
             self.queue.entries.push_back((EventRow::default(), self.queue.end));
         }
-        &mut self.queue.entries.back_mut().expect("there is a spare entry").0
+        &mut self.queue.entries.back_mut().expect("there is an uncommitted entry").0
     }
 
     #[inline]
     fn commit(&mut self) {
         let EventQueue { entries, end, last_seq, .. } = &mut *self.queue;
         let (row, _) = entries.back().expect("a row is written before it is committed");
-        let is_numbered = Some(row.session) == self.numbered && !matches!(row.kind, OUTCOME | SESSION_CLOSED);
+        let is_numbered = Some(row.session) == self.numbered_session && !matches!(row.kind, OUTCOME | SESSION_CLOSED);
         end.before.number += u64::from(is_numbered);
         end.ordinal += 1;
-        (*last_seq, self.has_spare) = (row.seq, false);
+        (*last_seq, self.has_uncommitted) = (row.seq, false);
     }
 }
 
 impl Drop for Sink<'_> {
     #[inline]
     fn drop(&mut self) {
-        if self.has_spare {
+        if self.has_uncommitted {
             self.queue.entries.pop_back();
         }
     }

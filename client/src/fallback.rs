@@ -11,21 +11,21 @@ const UDP_HEAD_START_NS: i64 = 2 * SECOND_NS;
 
 const SAMPLE_INTERVAL_NS: i64 = SECOND_NS;
 const SAMPLES: usize = 5;
-/// UDP is lossy if this many samples have a retransmission, because one burst is no reason to leave…
+/// Number of samples with a retransmission that UDP needs to count as lossy, so that one burst does not suffice.
 const LOSSY_SAMPLES: usize = 3;
-/// …and if one in this many packets was lost, counting the traffic as full packets.
+/// UDP must also have lost one in this many packets. The packet count is estimated from the bytes.
 const LOST_ONE_IN: u64 = 20;
 const PACKET_BYTES: u64 = 1_408;
 
-/// Time on the fallback before UDP is tried. It doubles whenever UDP fails again within [`RELAPSE_NS`].
+/// Time on the fallback before UDP is tried. It doubles whenever UDP fails again within [`FLAP_WINDOW_NS`].
 const HOLD_MIN_NS: i64 = 5 * SECOND_NS;
 const HOLD_MAX_NS: i64 = 300 * SECOND_NS;
-const RELAPSE_NS: i64 = 60 * SECOND_NS;
+const FLAP_WINDOW_NS: i64 = 60 * SECOND_NS;
 /// Time for which UDP must carry probes without a retransmission.
 const TRIAL_NS: i64 = 5 * SECOND_NS;
 const PROBE_INTERVAL_NS: i64 = 50 * MS_NS;
 
-/// The policy's state.
+/// The state of the fallback policy.
 pub struct Fallback {
     /// Time from which the path that is not in use should be connected.
     pub try_other_ns: i64,
@@ -52,8 +52,8 @@ impl Fallback {
 
     pub fn on_fallback(&mut self, has_left_udp: bool, now_ns: i64) {
         if has_left_udp {
-            let has_relapsed = self.returned_ns.is_some_and(|returned_ns| now_ns - returned_ns < RELAPSE_NS);
-            self.hold_ns = if has_relapsed { (2 * self.hold_ns).min(HOLD_MAX_NS) } else { HOLD_MIN_NS };
+            let is_flapping = self.returned_ns.is_some_and(|returned_ns| now_ns - returned_ns < FLAP_WINDOW_NS);
+            self.hold_ns = if is_flapping { (2 * self.hold_ns).min(HOLD_MAX_NS) } else { HOLD_MIN_NS };
         }
         (self.try_other_ns, self.trial) = (now_ns + self.hold_ns, None);
     }

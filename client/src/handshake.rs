@@ -11,8 +11,8 @@ use sequencer::node::leadership::Leadership;
 
 const RECORDER_PROTOCOL_VERSION: u16 = 3;
 
-/// A new `Connect` is sent at intervals, because the server that read the last may have died. Each one costs the server
-/// a new response stream and voids the challenge of the one before, so the interval doubles.
+/// Initial interval between `Connect`s with new ids, in case the server that read the last one has died. Each costs the
+/// server a new response stream and invalidates the previous challenge, so the interval doubles.
 const RESEND_MIN_NS: i64 = SECOND_NS;
 const RESEND_MAX_NS: i64 = 4 * SECOND_NS;
 
@@ -22,10 +22,10 @@ const REPEAT_NS: i64 = 100 * MS_NS;
 /// Silence after which a member's announcement is overdue.
 const OVERDUE_NS: i64 = 300 * MS_NS;
 
-/// The most that one duty cycle adds to a silence, so that a pause of this process or machine does not count.
+/// Maximum time that one duty cycle adds to `silent_ns`, so that a pause of this process or machine does not count.
 const SILENCE_STEP_MAX_NS: i64 = 100 * MS_NS;
 /// Time after a request for which the link runs at short intervals, because a response is likely.
-const EAGER_NS: i64 = 200 * MS_NS;
+const FAST_POLL_NS: i64 = 200 * MS_NS;
 
 /// A connection and its handshake.
 pub struct Peer<C> {
@@ -139,7 +139,7 @@ impl Handshake {
 
     /// Returns true if the handshake is likely to advance soon.
     pub fn expects_response(&self, now_ns: i64) -> bool {
-        self.nonce.is_none() && now_ns - self.requested_ns < EAGER_NS
+        self.nonce.is_none() && now_ns - self.requested_ns < FAST_POLL_NS
     }
 
     /// Restarts the intervals of [`Peer::maintain`].

@@ -8,7 +8,7 @@ mod events;
 mod ingress;
 mod logons;
 
-use crate::catch_up::{Cycle, Recorders};
+use crate::catch_up::{Context, Recorders};
 use crate::config::{Claim, Config, EVENTS_PER_POLL, MS_NS};
 use crate::connector::{Connector, ELECTION_NS};
 use crate::error::{Error, snake_case};
@@ -93,7 +93,7 @@ struct Sessions<C> {
     /// The sessions that are logging on.
     logging_on: BTreeSet<Slot>,
     ready: VecDeque<Slot>,
-    /// Set if the node is of an early release that does not address drop copies: every event goes to this slot.
+    /// Set if the node runs an early release that does not address drop copies: every event goes to this slot.
     sole_slot: Option<Slot>,
     /// The bytes in all inboxes, as of the last tick plus those added since.
     unread_bytes: usize,
@@ -261,7 +261,7 @@ impl<T: Transport> Link<T> {
     /// no events of that logon until [`Link::take_logon`].
     pub fn add_session_without_catch_up(&mut self, claim: Claim) -> Slot {
         let slot = self.add_session(claim, None);
-        self.sessions.get(slot).catches_up = false;
+        self.sessions.get(slot).is_catch_up_enabled = false;
         slot
     }
 
@@ -307,14 +307,15 @@ impl<T: Transport> Link<T> {
         }
         self.maintain_logons(now_ns);
         let catching_up: Vec<_> = self.catching_up.iter().copied().collect();
-        let has_turn = |slot: &&Slot| self.session(**slot).catch_up.as_ref().is_some_and(|state| state.has_turn());
-        self.recorders.turns = catching_up.iter().filter(has_turn).count();
+        let is_fetching =
+            |slot: &&Slot| self.session(**slot).catch_up.as_ref().is_some_and(|state| state.is_fetching());
+        self.recorders.fetches = catching_up.iter().filter(is_fetching).count();
         catching_up.into_iter().for_each(|slot| self.catch_up(slot, EVENTS_PER_POLL, now_ns));
         if now_ns - self.last_tick_ns >= IDLE_INTERVAL_NS {
             self.tick(now_ns);
         }
         let is_busy = !self.flush() && is_program_idle
-            || self.recorders.turns > 0
+            || self.recorders.fetches > 0
             || self.previous.is_some()
             || self.awaits_new_leader(now_ns)
             || !self.sessions.requests.is_empty()
@@ -348,7 +349,7 @@ impl<T: Transport> Link<T> {
         match self.active.as_mut().map(|peer| peer.connection.flush()) {
             Some(FlushState::Waiting | FlushState::Partial) => false,
             Some(FlushState::Lost) => {
-                self.lose_connection();
+                self.drop_connection();
                 true
             }
             Some(FlushState::Sent) | None => true,
@@ -391,15 +392,15 @@ impl<T: Transport> Link<T> {
             _ => {}
         }
         self.drain(now_ns);
-        self.lose_connection();
+        self.drop_connection();
         peer.handshake.silent_ns = 0;
         if self.config.is_cluster {
             let is_fallback = |peer: &Peer<_>| peer.handshake.endpoint == Endpoint::FallbackNode;
-            // Only a change of path to the same leader moves a logon.
+            // Keep the previous connection only if the path has changed and the leader has not.
             self.previous
                 .take_if(|old| is_fallback(old) == is_fallback(&peer) || old.handshake.term < peer.handshake.term);
         }
-        self.recorders.is_over_fallback = peer.handshake.endpoint == Endpoint::FallbackNode;
+        self.recorders.is_on_fallback = peer.handshake.endpoint == Endpoint::FallbackNode;
         (self.active, self.outage_start_ns) = (Some(peer), None);
         self.connections += 1;
     }
@@ -409,9 +410,9 @@ impl<T: Transport> Link<T> {
     #[cold]
     fn on_connection_ended(&mut self, now_ns: i64) {
         self.drain(now_ns);
-        self.transport.do_work(now_ns); // the reason may be on its way
+        self.transport.do_work(now_ns); // collects the reason for a rejection
         let status = self.active.as_mut().map(|peer| peer.connection.status());
-        self.lose_connection();
+        self.drop_connection();
         let (Some(Status::Failed(reason)), false) = (status, self.config.is_cluster) else { return };
         for slot in self.sessions.logging_on.clone() {
             if self.session(slot).protocol.is_none() {
@@ -422,7 +423,7 @@ impl<T: Transport> Link<T> {
 
     /// Drops the active connection. Its sessions log on again over the next one.
     #[cold]
-    fn lose_connection(&mut self) {
+    fn drop_connection(&mut self) {
         let Some(peer) = self.active.take() else { return };
         let mut had_logon = false;
         for slot in self.slots().collect::<Vec<_>>() {
@@ -443,21 +444,21 @@ impl<T: Transport> Link<T> {
     fn catch_up(&mut self, slot: Slot, queue_limit: usize, now_ns: i64) {
         let Self { transport, recorders, config, .. } = self;
         let session = self.sessions.get(slot);
-        let (received, cycle) = (session.queue.received(), Cycle { transport, recorders, config, now_ns });
+        let (received, context) = (session.queue.received(), Context { transport, recorders, config, now_ns });
         // Until the next logon the range of missed events may change: a crash may have lost the last of them.
         let is_logged_on = session.is_logged_on();
         if let Some(catch_up) = &mut session.catch_up {
             if !is_logged_on {
                 catch_up.pause();
-            } else if catch_up.poll(&mut session.queue, queue_limit, cycle) {
+            } else if catch_up.poll(&mut session.queue, queue_limit, context) {
                 session.end_catch_up();
             }
         }
-        let (is_over, has_events) = (session.catch_up.is_none(), session.queue.received() > received);
-        if is_over {
+        let (is_complete, has_events) = (session.catch_up.is_none(), session.queue.received() > received);
+        if is_complete {
             self.catching_up.remove(&slot);
         }
-        if is_over || has_events {
+        if is_complete || has_events {
             self.sessions.mark_ready(slot);
         }
         if let Some((session, reason)) = self.recorders.refusal.take() {
@@ -473,7 +474,7 @@ impl<T: Transport> Link<T> {
             let Some(session) = &mut self.sessions.all[slot] else { continue };
             self.sessions.unread_bytes += session.inbox.len_bytes();
             if session.is_logged_on()
-                && session.is_current()
+                && session.is_caught_up()
                 && let (Some(protocol), Some(peer)) = (&mut session.protocol, &mut self.active)
                 && !protocol.is_ended()
                 && protocol.tick(now_ns, &mut peer.connection)

@@ -21,7 +21,7 @@ fn encoded(write: impl FnOnce(&mut [u8]) -> usize) -> Vec<u8> {
     bytes
 }
 
-/// Returns the proof that the sender of a request, which consists of `parts`, has the key.
+/// Returns the HMAC-SHA-256 of the concatenated `parts`, which proves that a request's sender has the key.
 pub fn proof(key: &[u8], parts: &[&[u8]]) -> [u8; 32] {
     let mut mac = Hmac::<Sha256>::new_from_slice(key).expect("HMAC accepts any key length");
     parts.iter().for_each(|part| mac.update(part));

@@ -31,7 +31,7 @@ pub(crate) enum State {
         sent_ns: i64,
     },
     /// The session is logged on over a new path, and drains the old one first.
-    Moving {
+    Migrating {
         opened: Opened,
         until_ns: i64,
     },
@@ -65,8 +65,8 @@ pub struct Session<C> {
     pub(crate) queue: EventQueue,
     pub(crate) catch_up: Option<Box<CatchUp<C>>>,
     /// False if the session's owner, such as a gateway, recovers missed events itself.
-    pub(crate) catches_up: bool,
-    /// True from a logon until the owner calls `take_logon`. Set only if `catches_up` is false.
+    pub(crate) is_catch_up_enabled: bool,
+    /// True from a logon until the owner calls `take_logon`. Set only if `is_catch_up_enabled` is false.
     has_new_logon: bool,
     pub(crate) resend: Resend,
     /// The last seq that the leader had announced on a lost connection, or 0. It advances the position of a subscriber
@@ -108,7 +108,7 @@ impl<C: Connection> Session<C> {
             inbox: Inbox::default(),
             queue,
             catch_up: None,
-            catches_up: true,
+            is_catch_up_enabled: true,
             has_new_logon: false,
             resend: Resend::Nothing,
             announced_seq: 0,
@@ -190,7 +190,7 @@ impl<C: Connection> Session<C> {
 
     /// Returns true if it is trying to log on.
     pub fn is_logging_on(&self) -> bool {
-        matches!(self.state, State::Waiting { .. } | State::Requested { .. } | State::Moving { .. })
+        matches!(self.state, State::Waiting { .. } | State::Requested { .. } | State::Migrating { .. })
     }
 
     pub(crate) fn has_logged_off(&self) -> bool {
@@ -202,7 +202,7 @@ impl<C: Connection> Session<C> {
     #[inline]
     pub fn is_readable(&self) -> bool {
         let has_error = self.is_logged_on() && self.protocol.as_ref().is_some_and(ClientSession::has_error);
-        let has_frames = !self.is_behind() && (!self.inbox.is_empty() || self.inbox.has_overflowed);
+        let has_frames = !self.has_gap() && (!self.inbox.is_empty() || self.inbox.has_overflowed);
         let has_logon = self.has_new_logon && self.is_logged_on();
         has_frames || has_error || has_logon || self.error.is_some() || self.queue.available(1) > 0
     }
@@ -231,7 +231,7 @@ impl<C: Connection> Session<C> {
     /// Decodes the inbox until the queue holds `queue_limit` events.
     #[inline]
     pub(crate) fn decode_inbox(&mut self, queue_limit: usize, now_ns: i64) {
-        while !self.inbox.is_empty() && !self.is_behind() && self.queue.len() < queue_limit {
+        while !self.inbox.is_empty() && !self.has_gap() && self.queue.len() < queue_limit {
             let mut inbox = std::mem::take(&mut self.inbox);
             let frames = inbox.first(queue_limit - self.queue.len());
             self.decode(frames, now_ns);
@@ -242,20 +242,20 @@ impl<C: Connection> Session<C> {
 
     /// Returns true if the next frame may be decoded at once.
     #[inline]
-    pub(crate) fn is_current(&self) -> bool {
-        self.inbox.is_empty() && !self.inbox.has_overflowed && !self.is_behind()
+    pub(crate) fn is_caught_up(&self) -> bool {
+        self.inbox.is_empty() && !self.inbox.has_overflowed && !self.has_gap()
     }
 
-    /// Returns true while missed events may have to come before the frames of its logon.
+    /// Returns true while missed events may be outstanding. They must be delivered before the current logon's frames.
     #[inline]
-    fn is_behind(&self) -> bool {
+    fn has_gap(&self) -> bool {
         self.catch_up.is_some() || self.has_new_logon
     }
 
     /// Decodes the unread frames of the last logon, which the next logon would otherwise report as missed. If the owner
     /// recovers missed events itself, they are left to its missed range, which then starts right after its last poll.
     pub(crate) fn decode_before_logon(&mut self, now_ns: i64) {
-        if self.catches_up {
+        if self.is_catch_up_enabled {
             self.decode_inbox(usize::MAX, now_ns);
         }
     }
@@ -272,10 +272,10 @@ impl<C: Connection> Session<C> {
     pub(crate) fn request_resend(&mut self) -> Option<CopyPosition> {
         self.resend = Resend::Nothing;
         let announced_seq = std::mem::take(&mut self.announced_seq);
-        let received_seq = if self.is_current() { announced_seq } else { 0 };
+        let received_seq = if self.is_caught_up() { announced_seq } else { 0 };
         // After a restore the owner needs the epoch of each event, which only a recorder gives.
-        let needs_epochs = !self.catches_up && self.logon?.generation > FIRST_GENERATION;
-        if self.is_behind() || needs_epochs {
+        let needs_epochs = !self.is_catch_up_enabled && self.logon?.generation > FIRST_GENERATION;
+        if self.has_gap() || needs_epochs {
             return None;
         }
         self.inbox.clear();
@@ -299,12 +299,12 @@ impl<C: Connection> Session<C> {
         let logon = opened.logon;
         let resend = std::mem::replace(&mut self.resend, Resend::Nothing);
         let has_all_copies = resend == Resend::EventsAndCopies && !self.inbox.has_overflowed;
-        if self.catches_up || resend != Resend::Nothing {
+        if self.is_catch_up_enabled || resend != Resend::Nothing {
             self.decode_inbox(usize::MAX, now_ns);
         }
         self.inbox.clear(); // any frames left were waiting for a catch-up, which now covers them too
         if opened.takes_copies {
-            self.queue.shed(logon.session); // no catch-up holds drop copies back, so each logon would grow the queue
+            self.queue.drop_oldest(logon.session); // otherwise unpolled drop copies accumulate with each logon
         }
         self.commands_by_path = self.commands_by_path().unwrap_or_default();
         if self.protocol.is_none() {
@@ -319,7 +319,7 @@ impl<C: Connection> Session<C> {
         let has_history = std::mem::replace(&mut self.has_history, true);
         let has_missed_copies = has_history && opened.takes_copies && !has_all_copies;
         let missed = self.queue.last_received().missed(logon.next_event, logon.relaxed_epoch).filter(|_| has_history);
-        if !self.catches_up {
+        if !self.is_catch_up_enabled {
             self.has_new_logon = true;
         } else if missed.is_some() || self.catch_up.is_some() {
             let catch_up = self.catch_up.get_or_insert_with(|| Box::new(CatchUp::new(logon.session)));

@@ -19,9 +19,9 @@ pub enum Endpoint {
 /// The state of a connection's streams.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Status {
-    /// The transport itself is unavailable for this reason, which may pass.
+    /// The transport itself is unavailable for this reason, perhaps temporarily.
     Unavailable(String),
-    /// Nobody reads the requests.
+    /// The request stream has no subscriber.
     Unconnected,
     /// The server reads the requests, but has no stream for responses.
     Sending,
@@ -36,18 +36,18 @@ pub enum Status {
 pub struct Traffic {
     /// Requests for a retransmission.
     pub retransmissions: u64,
-    /// Bytes that got through.
+    /// Bytes transferred.
     pub bytes: u64,
 }
 
 /// Opens connections. No method blocks.
 pub trait Transport {
-    /// Dropping it closes it.
+    /// The connection type. Dropping a connection closes it.
     type Connection: Connection;
 
     /// Begins to open a connection.
     fn open(&mut self, endpoint: Endpoint) -> Self::Connection;
-    /// Returns a number that no other client draws.
+    /// Returns a random number. Different clients must not generate the same sequence.
     fn random(&mut self) -> u64;
     /// Does the transport's own periodic work.
     fn do_work(&mut self, now_ns: i64);
@@ -71,7 +71,7 @@ pub trait Connection: FrameOutput {
     /// Returns its counters.
     fn traffic(&self) -> Traffic;
 
-    /// Pushes a message that must not share a message with other frames.
+    /// Pushes a request as a transport message of its own, not batched with other frames.
     fn push_message(&mut self, message: &[u8]) {
         self.end_message();
         self.push(message.len(), |buffer| {

@@ -103,14 +103,14 @@ impl Wait {
         };
         let session = link.session(slot);
         let (failed_ns, error) = session.last_failure.as_ref()?;
-        let is_over = match self.goal {
+        let is_met = match self.goal {
             Goal::Events(_) | Goal::NextEvents(_) => session.queue.available(1) > 0,
             Goal::Response(_, reservation) => session.acked_through >= reservation.number(),
             Goal::Outcome(_, reservation) => session.queue.reserved(reservation) > 0,
             Goal::Acknowledged(_, number) => session.acked_through >= number,
             _ => false,
         };
-        (*failed_ns > self.since_ns && !is_over).then(|| Error::clone(error))
+        (*failed_ns > self.since_ns && !is_met).then(|| Error::clone(error))
     }
 
     /// Returns true if the wait has timed out. Each logon restarts the timeout, and between logons `reconnect_ns`
@@ -130,7 +130,7 @@ impl Wait {
         if session.queue.received() > received {
             self.since_ns = now_ns;
             if matches!(self.goal, Goal::Response(..) | Goal::Outcome(..)) {
-                session.queue.shed(session.claim.session);
+                session.queue.drop_oldest(session.claim.session);
             }
         }
     }
@@ -151,7 +151,7 @@ impl Wait {
         }
         link.check_session(slot, now_ns)?;
         match link.session(slot).pending().filter(|_| self.has_timed_out(link, slot, now_ns)) {
-            Some(commands) => Err(link.report(slot, self.outcome_unknown(commands))),
+            Some(commands) => Err(link.mark_reported(slot, self.outcome_unknown(commands))),
             None => Ok(false),
         }
     }
@@ -175,8 +175,10 @@ impl Wait {
         }
         let (session, number) = (link.session(slot).claim.session, reservation.number());
         let cause = format!("no node has reported the outcome of command {number}");
-        Err(link
-            .report(slot, Error::OutcomeUnknown { commands: Commands { session, first: number, last: number }, cause }))
+        Err(link.mark_reported(
+            slot,
+            Error::OutcomeUnknown { commands: Commands { session, first: number, last: number }, cause },
+        ))
     }
 
     fn check_connected<T: Transport>(&self, link: &mut Link<T>, now_ns: i64) -> Result<bool, Error> {
@@ -215,7 +217,7 @@ impl Wait {
         let Some(commands) = link.session(slot).unconfirmed() else { return Ok(true) };
         match link.check_session(slot, now_ns) {
             Ok(()) if self.remaining_ns(now_ns) > 0 => Ok(false),
-            Ok(()) => Err(link.report(slot, self.outcome_unknown(commands))),
+            Ok(()) => Err(link.mark_reported(slot, self.outcome_unknown(commands))),
             Err(error @ Error::OutcomeUnknown { .. }) => Err(error),
             Err(error) => Err(Error::OutcomeUnknown { commands, cause: error.to_string() }),
         }

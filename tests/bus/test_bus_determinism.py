@@ -126,7 +126,7 @@ def test_a_node_that_starts_and_stops_keeps_its_outcome_hash_and_adds_an_epoch(j
 
 
 def test_commands_sent_before_a_client_detects_a_dead_node_are_executed_once(journal: Path, aeron_dir: str):
-    with small_node(journal, aeron_dir) as venue, Client(venue.client_config(timeout_s=4.0)) as client:
+    with small_node(journal, aeron_dir) as venue, Client(venue.client_config()) as client:
         client.call(instrument())
         venue.kill()
         assert client.send(flow(seed=9, count=500, first_id=10)) == 500
@@ -144,7 +144,7 @@ def test_commands_sent_before_a_client_detects_a_dead_node_are_executed_once(jou
 
 
 def test_a_call_waits_for_a_restarting_node(journal: Path, aeron_dir: str):
-    with small_node(journal, aeron_dir) as venue, Client(venue.client_config(timeout_s=4.0)) as client:
+    with small_node(journal, aeron_dir) as venue, Client(venue.client_config()) as client:
         client.call(instrument())
         venue.stop()
         with ThreadPoolExecutor() as pool:
@@ -155,9 +155,9 @@ def test_a_call_waits_for_a_restarting_node(journal: Path, aeron_dir: str):
 
 
 def test_a_client_gives_up_on_a_node_that_does_not_restart(journal: Path, aeron_dir: str):
-    with small_node(journal, aeron_dir) as venue, Client(venue.client_config(timeout_s=0.2, reconnect_s=0.5)) as client:
+    with small_node(journal, aeron_dir) as venue, Client(venue.client_config(reconnect_s=0.5)) as client:
         session = client.session
         venue.stop()
         # `OutcomeUnknown` if the client sent the command before it detected that the node had stopped.
-        with pytest.raises((Disconnected, OutcomeUnknown), match=f"no node took session {session} back in 0.5 s"):
+        with pytest.raises((Disconnected, OutcomeUnknown), match=f"session {session} could not reconnect within 0.5 s"):
             client.call(order(1))

@@ -45,7 +45,7 @@ def test_poll_and_wait_return_during_an_outage_and_the_client_resumes_by_itself(
 def test_an_outage_is_reported_after_reconnect_s_and_the_next_call_tries_again(node: SupervisedNode):
     with Client(node.client_config(reconnect_s=0.3)) as client:
         node.stop()
-        with pytest.raises(Disconnected, match=r"no node took session 1 back in 0\.3 s"):
+        with pytest.raises(Disconnected, match=r"session 1 could not reconnect within 0\.3 s"):
             client.wait(60.0)
         node.start()
 
@@ -87,17 +87,19 @@ def test_close_reports_unconfirmed_commands_once_and_hides_no_other_exception(no
     for client in clients:
         wait_for(lambda client=client: connects(client))
     with suspended(node):
+        # All three send before the driver times the suspended node out.
         silent.submit(order(1))
+        failing.submit(order(1))
+        with pytest.raises(OutcomeUnknown):
+            warned.call(order(1))
+
         with pytest.raises(OutcomeUnknown) as unknown:
             silent.close()
         assert (unknown.value.session, unknown.value.first, unknown.value.last) == (silent.session, 1, 1)
         silent.close()
-        with pytest.raises(OutcomeUnknown):
-            warned.call(order(1))
         started_at = time.monotonic()
         warned.close()
         assert time.monotonic() - started_at < 1.0
-        failing.submit(order(1))
         error = KeyError()
         failing.__exit__(KeyError, error, None)
         assert "may have been executed or not" in error.__notes__[0]

@@ -1,7 +1,8 @@
 """Session ownership, outcome queries and session expiry, with real clients, nodes and crashes."""
 
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
+from itertools import count
 from pathlib import Path
 
 import numpy as np
@@ -31,6 +32,7 @@ from tests.bus.bus_help import (
     flow,
     instrument,
     numbers_by_session,
+    opened_epochs,
     order,
     popen,
     replayed,
@@ -39,9 +41,8 @@ from tests.bus.bus_help import (
     suspended,
     wait_for,
 )
+from tests.bus.failing_disk import failing_disk
 from tests.bus.raw_connection import frame, raw_connections
-
-RELAXED_CRASHES_MAX = 20
 
 
 def test_an_outcome_has_the_commands_log_position_and_result(client: Client):
@@ -76,26 +77,27 @@ def test_an_acknowledged_outcome_is_forgotten_and_an_unused_number_is_a_value_er
 
 
 def test_a_command_without_a_response_is_unknown_until_its_outcome_is_queried(venue: SupervisedNode):
-    with Client(venue.client_config(timeout_s=0.3)) as client:
+    # The timeouts must end well before the client considers the suspended node dead.
+    with Client(venue.client_config(timeout_s=2.0)) as client:
         client.call(order(1, price=42))
         with suspended(venue):
             with pytest.raises(OutcomeUnknown, match=r"commands 2 to 2 of session .*outcome") as unknown:
                 client.call(order(2, price=42))
             assert (unknown.value.session, unknown.value.first, unknown.value.last) == (client.session, 2, 2)
             with pytest.raises(OutcomeUnknown, match="no node has reported the outcome of command 2"):
-                client.outcome(2)
+                client.outcome(2, timeout_s=0.1)
         outcome = client.outcome(2, timeout_s=20)
         assert (outcome.executed, outcome.cl_ord_id) == (True, 2)
         assert client.answered == 2
 
 
 def test_commands_stay_unknown_while_the_node_is_down(journal: Path, aeron_dir: str):
-    with small_node(journal, aeron_dir) as venue, Client(venue.client_config(timeout_s=0.3, reconnect_s=0.5)) as client:
+    with small_node(journal, aeron_dir) as venue, Client(venue.client_config(reconnect_s=5.0)) as client:
         client.call(instrument())
         freeze(popen(venue))
         client.submit(order(1))
         venue.kill()
-        with pytest.raises(OutcomeUnknown, match=r"2 to 2 .* no node took session"):
+        with pytest.raises(OutcomeUnknown, match=r"2 to 2 .* could not reconnect"):
             wait_for(lambda: len(client.poll()))
         venue.start()
         assert client.outcome(2, timeout_s=20).executed
@@ -131,11 +133,11 @@ def test_the_last_client_to_claim_a_session_wins_and_the_other_stays_disconnecte
     results: dict[str, BaseException | None] = {}
     has_traded = {"first": threading.Event(), "second": threading.Event()}
 
-    def trade(name: str, session: int, price: int) -> None:
+    def trade(name: str, session: int, price: int, cl_ord_ids: Iterable[int]) -> None:
         try:
             with Client(venue.client_config(timeout_s=10.0), session=session) as client:
-                for number in range(300):
-                    client.call(order(1_000 * price + number, price=price))
+                for cl_ord_id in cl_ord_ids:
+                    client.call(order(cl_ord_id, price=price))
                     has_traded[name].set()
             results[name] = None
         except SeriatimError as error:
@@ -145,8 +147,8 @@ def test_the_last_client_to_claim_a_session_wins_and_the_other_stays_disconnecte
         with Client(venue.client_config()) as client:
             session = client.session
             client.call(instrument())
-        first = threading.Thread(target=trade, args=("first", session, 44))
-        second = threading.Thread(target=trade, args=("second", session, 45))
+        first = threading.Thread(target=trade, args=("first", session, 44, count(1_000)))  # until it is replaced
+        second = threading.Thread(target=trade, args=("second", session, 45, range(1, 301)))
         first.start()
         assert has_traded["first"].wait(20)
         second.start()
@@ -225,27 +227,23 @@ def test_an_idle_session_expires_and_a_later_logon_reports_it(journal: Path):
 
 
 def test_a_session_id_lost_in_a_relaxed_crash_is_not_reused(journal: Path, aeron_dir: str):
-    venue = small_node(journal, aeron_dir, durability="relaxed")
+    hang_trigger = journal.with_name("hang")
+    venue = small_node(journal, aeron_dir, durability="relaxed", environment=failing_disk(journal, hang_trigger))
     session_ids: list[int] = []
-    lost = 0
     with venue:
-        for _ in range(RELAXED_CRASHES_MAX):
-            client = Client(venue.client_config(timeout_s=10.0, reconnect_s=20.0))
-            client.connect()
-            venue.kill()  # before the logon is persisted, which takes milliseconds
-            session_ids.append(client.session)
-            venue.start()
-            journaled_sessions = replayed(journal).sessions
-            if journaled_sessions < len(session_ids) - lost:
-                lost += 1
+        for epoch in (1, 2):
+            wait_for(lambda epoch=epoch: epoch in opened_epochs(journal))
+            hang_trigger.touch()
+            with Client(venue.client_config()) as client:
+                session_ids.append(client.session)
+                venue.kill()
+                hang_trigger.unlink()
+                venue.start()
+                assert replayed(journal).sessions == 0, "the logon was not persisted"
                 with pytest.raises(LogonRefused, match="knows no such session"):
-                    wait_for(lambda: len(client.poll()))  # noqa: B023
-            client.close()
-            if lost == 2:
-                break
+                    wait_for(lambda: len(client.poll()))
         with Client(venue.client_config()) as client:
             session_ids.append(client.session)
             client.call(instrument())
         venue.stop()
-    assert lost, "every logon was persisted before its crash"
     assert len(set(session_ids)) == len(session_ids), session_ids

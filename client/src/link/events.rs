@@ -31,7 +31,7 @@ impl<T: Transport> Link<T> {
         }
         let session = self.sessions.get(slot);
         let received = session.queue.received();
-        session.queue.borrow(&mut self.spare_memory);
+        session.queue.borrow_spare(&mut self.spare_memory);
         session.decode_inbox(queue_limit, now_ns);
         // On a shared link this keeps a round of polls from flushing each session's next commands separately.
         if session.queue.received() == received || !self.config.is_shared {
@@ -41,7 +41,7 @@ impl<T: Transport> Link<T> {
             self.flush();
         }
         let session = self.sessions.get(slot);
-        session.queue.give_back(&mut self.spare_memory);
+        session.queue.return_spare(&mut self.spare_memory);
         let is_logged_on = session.is_logged_on();
         let Some(protocol) = &mut session.protocol else { return };
         session.acked_through = protocol.acked_through();
@@ -57,8 +57,8 @@ impl<T: Transport> Link<T> {
     fn on_session_error(&mut self, slot: Slot, cause: SessionError) {
         let error = session_error(self.session(slot).claim.session, cause);
         match cause {
-            // Here the cause may be a second challenge, which voids the connection too.
-            SessionError::LoggedOff if !self.config.is_shared => self.lose_connection(),
+            // Here the cause may be a second challenge, which invalidates the connection too.
+            SessionError::LoggedOff if !self.config.is_shared => self.drop_connection(),
             SessionError::LoggedOff => self.sessions.set_state(slot, State::Waiting { retry_ns: 0 }),
             SessionError::TakenOver => self.sessions.fail(slot, State::TakenOver, error),
             SessionError::Lost { .. } => {
@@ -101,7 +101,7 @@ impl<T: Transport> Link<T> {
     #[inline]
     fn after_take(&mut self, slot: Slot) {
         let session = self.sessions.get(slot);
-        session.queue.give_back(&mut self.spare_memory);
+        session.queue.return_spare(&mut self.spare_memory);
         if session.is_readable() {
             self.sessions.mark_ready(slot);
         }
@@ -134,7 +134,7 @@ impl<T: Transport> Link<T> {
 
     pub(crate) fn link_outage_error(&self, waited_ns: i64) -> Error {
         Error::Disconnected(format!(
-            "no node took this link back in {}: {}",
+            "the link could not reconnect within {}: {}",
             Seconds(waited_ns),
             self.outage_error(waited_ns)
         ))

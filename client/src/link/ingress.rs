@@ -45,7 +45,7 @@ impl<T: Transport> Link<T> {
     #[inline]
     fn read_up_to(&mut self, reader: Option<Reader>, ahead_bytes: usize, now_ns: i64) -> usize {
         let Self { active: Some(peer), sessions, config, .. } = self else { return 0 };
-        let sole = sessions.all.first().and_then(Option::as_ref).filter(|_| !config.is_shared).map(|_| 0);
+        let unshared_slot = sessions.all.first().and_then(Option::as_ref).filter(|_| !config.is_shared).map(|_| 0);
         let (mut is_lost, mut responses) = (false, Vec::new());
         let handshake = &mut peer.handshake;
         let count = peer.connection.poll(|message| {
@@ -57,20 +57,20 @@ impl<T: Transport> Link<T> {
             if let Some(leadership) = Leadership::read(message) {
                 is_lost = handshake.on_leadership(&leadership).is_some();
             }
-            if let Some(session) = sole.map(|slot| sessions.get(slot)) {
+            if let Some(session) = unshared_slot.map(|slot| sessions.get(slot)) {
                 match reader {
-                    Some((_, queue_limit)) if session.is_logged_on() && session.is_current() => {
+                    Some((_, queue_limit)) if session.is_logged_on() && session.is_caught_up() => {
                         let len = session.queue.len();
                         let fits = len == 0 || len + message.len() / EGRESS_FRAME_BYTES_MIN <= queue_limit;
                         return fits.then(|| session.decode(message, now_ns)).is_some();
                     }
-                    _ if matches!(session.state, State::Moving { .. }) => return false,
+                    _ if matches!(session.state, State::Migrating { .. }) => return false,
                     _ if session.is_logged_on() && session.inbox.len_bytes() >= ahead_bytes => return false,
                     _ => {}
                 }
             }
             let mut subscriber = None;
-            let mut ahead = frames(if sole.is_none() { message } else { &[] }).skip(PREFETCH_SESSIONS);
+            let mut ahead = frames(if unshared_slot.is_none() { message } else { &[] }).skip(PREFETCH_SESSIONS);
             for (frame, bytes) in frames(message) {
                 if let Some((EgressFrame::Session(session), _)) = ahead.next() {
                     sessions.route(session).inspect(|slot| sessions.prefetch(*slot));
@@ -91,7 +91,7 @@ impl<T: Transport> Link<T> {
                         sessions.key_denied_ns = (reason == RefusalReason::LogonDenied).then_some(now_ns);
                     }
                     EgressFrame::Refused { session, .. } => {
-                        let logged_on = sole.filter(|slot| sessions.get(*slot).is_logged_on());
+                        let logged_on = unshared_slot.filter(|slot| sessions.get(*slot).is_logged_on());
                         sessions.deliver(logged_on.or_else(|| sessions.route(session)), bytes, reader, now_ns);
                     }
                     EgressFrame::Resend => sessions.on_resend(bytes),
@@ -108,7 +108,7 @@ impl<T: Transport> Link<T> {
         });
         responses.into_iter().for_each(|response| self.on_logon_response(response, now_ns));
         if is_lost {
-            self.lose_connection();
+            self.drop_connection();
         }
         count
     }
@@ -142,15 +142,15 @@ impl<C: Connection> Sessions<C> {
     #[inline]
     fn deliver(&mut self, slot: Option<Slot>, frame: &[u8], reader: Option<Reader>, now_ns: i64) {
         let Some(slot) = slot else { return };
-        let is_crowded = self.unread_bytes > INBOXES_BYTES_MAX;
+        let limit_bytes = if self.unread_bytes > INBOXES_BYTES_MAX { INBOX_BYTES_GUARANTEED } else { INBOX_BYTES_MAX };
         let session = self.get(slot);
         if reader.is_some_and(|(reader, queue_limit)| reader == slot && session.queue.len() < queue_limit)
-            && session.is_current()
+            && session.is_caught_up()
         {
             return session.decode(frame, now_ns);
         }
         let inbox = &mut session.inbox;
-        inbox.has_overflowed |= inbox.len_bytes() > if is_crowded { INBOX_BYTES_GUARANTEED } else { INBOX_BYTES_MAX };
+        inbox.has_overflowed |= inbox.len_bytes() > limit_bytes;
         if !inbox.has_overflowed {
             inbox.push(frame);
             self.unread_bytes += frame.len();

@@ -1,4 +1,4 @@
-//! Logs sessions on, at first and after each loss of the logon or the connection.
+//! Logs sessions on, initially and after each loss of the logon or the connection.
 
 use super::{Link, Slot};
 use crate::config::{Claim, MS_NS, SECOND_NS};
@@ -13,9 +13,9 @@ use sequencer::client::egress_frames::Opened;
 use sequencer::client::missed::Missed;
 
 /// Delay before a logon that the node had no capacity for is repeated.
-const RETRY_NS: i64 = 250 * MS_NS;
+const RETRY_DELAY_NS: i64 = 250 * MS_NS;
 /// Time for which a session waits for the last events on the path that it is leaving.
-const MOVE_NS: i64 = SECOND_NS;
+const MIGRATION_TIMEOUT_NS: i64 = SECOND_NS;
 /// Correlation id of the logon that only proves a new key.
 pub(super) const KEY_PROOF_ID: u64 = u64::MAX - 1;
 
@@ -99,10 +99,10 @@ impl<T: Transport> Link<T> {
                 {
                     self.send_logon(slot, now_ns);
                 }
-                State::Moving { opened, until_ns } => {
+                State::Migrating { opened, until_ns } => {
                     session.decode_inbox(usize::MAX, now_ns);
-                    let has_all = session.last_known_event().number + 1 >= opened.logon.next_event;
-                    if has_all || !has_previous || session.is_catching_up() || now_ns >= until_ns {
+                    let has_all_events = session.last_known_event().number + 1 >= opened.logon.next_event;
+                    if has_all_events || !has_previous || session.is_catching_up() || now_ns >= until_ns {
                         self.complete_logon(slot, &opened, now_ns);
                     }
                 }
@@ -161,7 +161,9 @@ impl<T: Transport> Link<T> {
             self.sessions.fail(replaced, State::TakenOver, Error::TakenOver(id));
         }
         match self.previous {
-            Some(_) => self.sessions.set_state(slot, State::Moving { opened, until_ns: now_ns + MOVE_NS }),
+            Some(_) => {
+                self.sessions.set_state(slot, State::Migrating { opened, until_ns: now_ns + MIGRATION_TIMEOUT_NS })
+            }
             None => self.complete_logon(slot, &opened, now_ns),
         }
     }
@@ -187,13 +189,13 @@ impl<T: Transport> Link<T> {
         let session = self.sessions.get(slot);
         let (id, is_first) = (session.claim.session, session.protocol.is_none());
         match reason {
-            RefusalReason::NotLeader => self.lose_connection(),
+            RefusalReason::NotLeader => self.drop_connection(),
             RefusalReason::Restored => {
                 self.sessions.fail(slot, State::Closed, Error::Restored { session: id, last_event: expected });
             }
-            // A leader with a full or stalled disk hands over.
+            // A leader with a full or stalled disk transfers its leadership, so even a first logon is retried.
             RefusalReason::IntakeStopped if !is_first || self.config.is_cluster => {
-                self.sessions.set_state(slot, State::Waiting { retry_ns: now_ns + RETRY_NS })
+                self.sessions.set_state(slot, State::Waiting { retry_ns: now_ns + RETRY_DELAY_NS })
             }
             _ if is_first => self.sessions.fail(slot, State::Closed, Error::LogonRefused(reason)),
             RefusalReason::StaleEpoch => self.sessions.fail(slot, State::TakenOver, Error::TakenOver(id)),
@@ -216,11 +218,11 @@ impl<T: Transport> Link<T> {
         if !session.is_logged_on() && error != Error::NotConnected {
             session.last_failure = Some((now_ns, Box::new(error.clone())));
         }
-        Err(self.report(slot, error))
+        Err(self.mark_reported(slot, error))
     }
 
-    /// Notes that the program learns of an error, so that closing does not wait for the same commands again.
-    pub(crate) fn report(&mut self, slot: Slot, error: Error) -> Error {
+    /// Marks the commands sent so far as covered by `error`, so that closing does not wait for them again.
+    pub(crate) fn mark_reported(&mut self, slot: Slot, error: Error) -> Error {
         let session = self.sessions.get(slot);
         session.reported_through = session.next_number().map_or(0, |next| next - 1);
         error
@@ -252,7 +254,7 @@ impl<T: Transport> Link<T> {
         let (id, pending) = (session.claim.session, session.pending());
         (session.outage_start_ns, self.is_suspended) = (None, !self.config.is_shared);
         let (limit, cause) = (Seconds(self.config.reconnect_ns), self.outage_error(self.config.reconnect_ns));
-        let cause = format!("no node took session {id} back in {limit}: {cause}");
+        let cause = format!("session {id} could not reconnect within {limit}: {cause}");
         Some(match pending {
             Some(commands) => Error::OutcomeUnknown { commands, cause },
             None => Error::Disconnected(cause),

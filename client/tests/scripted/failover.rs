@@ -5,12 +5,12 @@ use sequencer::ingress::claim_fields::ClaimFields;
 use sequencer::node::leadership::Leadership;
 use sequencer::session::drop_copies::CopyPosition;
 
-fn announce(wire: &Shared, member: u64, term: u64, leader: u64) {
+fn announce(wire: &SharedWire, member: u64, term: u64, leader: u64) {
     let leadership = Leadership { member, term, leader, seq: 40 };
     wire.borrow_mut().responses.push_back(encoded(64, |buffer| leadership.write(buffer)));
 }
 
-fn resend(wire: &Shared, copies: Boolean) {
+fn resend(wire: &SharedWire, copies: Boolean) {
     let id = *requests(wire, logon_codec::SBE_TEMPLATE_ID).last().expect("a logon");
     let frame =
         encoded(64, |buffer| message!(resend_codec::ResendEncoder, buffer, |it| it.correlation_id(id).copies(copies)));
@@ -18,7 +18,7 @@ fn resend(wire: &Shared, copies: Boolean) {
 }
 
 /// Returns a link to three members, of which the third leads in term 5.
-fn cluster(is_shared: bool) -> (Script, [Shared; 3]) {
+fn cluster(is_shared: bool) -> (Script, [SharedWire; 3]) {
     let mut script = Script::new(Config { is_cluster: true, is_shared, recorders: 3, ..Config::default() });
     let wires =
         [(0, Some(3)), (1, Some(3)), (2, None)].map(|(index, follows)| script.accept(Endpoint::Member(index), follows));
@@ -202,7 +202,7 @@ fn a_link_with_a_fallback_keeps_udp_through_an_election_and_returns_only_to_the_
     script.run(2_600); // UDP is blocked from here on
     let grpc = script.accept(Endpoint::FallbackNode, None);
     open(&grpc, 1, 1, None);
-    let run = |script: &mut Script, wires: &[(u64, &Shared)], milliseconds: i64| {
+    let run = |script: &mut Script, wires: &[(u64, &SharedWire)], milliseconds: i64| {
         for _ in 0..milliseconds / 100 {
             wires.iter().for_each(|(member, wire)| announce(wire, *member, 6, 2));
             script.run(100);

@@ -32,46 +32,46 @@ struct Wire {
     is_closed: bool,
 }
 
-type Shared = Rc<RefCell<Wire>>;
+type SharedWire = Rc<RefCell<Wire>>;
 
-struct End(Shared);
+struct ClientEnd(SharedWire);
 
 #[derive(Default)]
 struct Wires {
-    opened: Vec<(Endpoint, Shared)>,
-    drawn: u64,
+    opened: Vec<(Endpoint, SharedWire)>,
+    last_random: u64,
 }
 
 impl Transport for Wires {
-    type Connection = End;
+    type Connection = ClientEnd;
 
-    fn open(&mut self, endpoint: Endpoint) -> End {
-        let wire = Shared::default();
+    fn open(&mut self, endpoint: Endpoint) -> ClientEnd {
+        let wire = SharedWire::default();
         self.opened.push((endpoint, Rc::clone(&wire)));
-        End(wire)
+        ClientEnd(wire)
     }
 
     fn random(&mut self) -> u64 {
-        self.drawn += 2;
-        self.drawn
+        self.last_random += 2;
+        self.last_random
     }
 
     fn do_work(&mut self, _: i64) {}
 }
 
-impl Drop for End {
+impl Drop for ClientEnd {
     fn drop(&mut self) {
         self.0.borrow_mut().is_closed = true;
     }
 }
 
-impl FrameOutput for End {
+impl FrameOutput for ClientEnd {
     fn push(&mut self, bytes_max: usize, write: impl FnOnce(&mut [u8]) -> usize) {
         self.0.borrow_mut().requests.push(encoded(bytes_max, write));
     }
 }
 
-impl Connection for End {
+impl Connection for ClientEnd {
     fn status(&mut self) -> Status {
         Status::Connected
     }
@@ -109,13 +109,13 @@ fn encoded(bytes_max: usize, write: impl FnOnce(&mut [u8]) -> usize) -> Vec<u8> 
 }
 
 /// Returns the correlation ids of the requests of this template.
-fn requests(wire: &Shared, template: u16) -> Vec<u64> {
+fn requests(wire: &SharedWire, template: u16) -> Vec<u64> {
     let wire = wire.borrow();
     let matching = wire.requests.iter().filter(|bytes| MessageHeader::read(bytes).unwrap().template == template);
     matching.map(|bytes| u64::from_le_bytes(*bytes[MESSAGE_HEADER_BYTES..].first_chunk().unwrap())).collect()
 }
 
-fn challenge(wire: &Shared, correlation_id: u64, follows: Option<u64>) {
+fn challenge(wire: &SharedWire, correlation_id: u64, follows: Option<u64>) {
     let refusal = |leader| {
         encoded(64, |buffer| {
             message!(refused_codec::RefusedEncoder, buffer, |refused| {
@@ -131,7 +131,7 @@ fn challenge(wire: &Shared, correlation_id: u64, follows: Option<u64>) {
     wire.borrow_mut().responses.push_back([follows.map(refusal).unwrap_or_default(), challenge].concat());
 }
 
-fn heartbeat(wire: &Shared) {
+fn heartbeat(wire: &SharedWire) {
     let heartbeat = encoded(64, |buffer| message!(heartbeat_codec::HeartbeatEncoder, buffer, |fields| fields.seq(1)));
     wire.borrow_mut().responses.push_back(heartbeat);
 }
@@ -161,11 +161,17 @@ fn cancelled(session: u32, number: u64) -> Vec<u8> {
 }
 
 /// Responds to the last logon. `block_length` shortens the response to that of an earlier release.
-fn open(wire: &Shared, session: u32, next_event: u64, block_length: Option<u16>) {
+fn open(wire: &SharedWire, session: u32, next_event: u64, block_length: Option<u16>) {
     open_with_copies(wire, session, next_event, block_length, Boolean::False);
 }
 
-fn open_with_copies(wire: &Shared, session: u32, next_event: u64, block_length: Option<u16>, takes_copies: Boolean) {
+fn open_with_copies(
+    wire: &SharedWire,
+    session: u32,
+    next_event: u64,
+    block_length: Option<u16>,
+    takes_copies: Boolean,
+) {
     let correlation_id = *requests(wire, logon_codec::SBE_TEMPLATE_ID).last().expect("a logon");
     let mut body = encoded(128, |buffer| {
         message!(session_opened_codec::SessionOpenedEncoder, buffer, |opened| {
@@ -205,20 +211,20 @@ impl Script {
         }
     }
 
-    fn wires(&self, endpoint: Endpoint) -> impl DoubleEndedIterator<Item = &Shared> {
+    fn wires(&self, endpoint: Endpoint) -> impl DoubleEndedIterator<Item = &SharedWire> {
         let wires = self.link.transport.opened.iter();
         wires.filter(move |(other, wire)| *other == endpoint && !wire.borrow().is_closed).map(|(_, wire)| wire)
     }
 
     /// Responds to the last `Connect` on the newest connection to `endpoint`, and returns that connection.
-    fn accept(&mut self, endpoint: Endpoint, follows: Option<u64>) -> Shared {
+    fn accept(&mut self, endpoint: Endpoint, follows: Option<u64>) -> SharedWire {
         let wire = Rc::clone(self.wires(endpoint).next_back().expect("a connection"));
         challenge(&wire, *requests(&wire, connect_codec::SBE_TEMPLATE_ID).last().expect("a connect"), follows);
         self.run(1);
         wire
     }
 
-    fn log_on(&mut self, wire: &Shared, session: u32, missed: u64, block_length: Option<u16>) -> Slot {
+    fn log_on(&mut self, wire: &SharedWire, session: u32, missed: u64, block_length: Option<u16>) -> Slot {
         let slot = self.link.add_session(Claim::new(1), Some(LastEvent::default()));
         self.link.log_on(slot, self.now_ns).unwrap();
         open(wire, session, missed + 1, block_length);
@@ -347,7 +353,7 @@ fn a_recorder_that_makes_no_progress_is_given_up() {
 }
 
 #[test]
-fn a_program_that_calls_but_never_polls_is_told_how_many_events_were_dropped() {
+fn a_program_that_calls_but_never_polls_learns_how_many_events_were_dropped() {
     let mut script = Script::new(Config::default());
     let wire = script.accept(NODE, None);
     let slot = script.log_on(&wire, 1, 0, None);
@@ -436,7 +442,7 @@ fn the_largest_last_event_and_poll_limit_do_not_overflow() {
 }
 
 #[test]
-fn a_restarted_node_s_denial_of_a_logon_to_its_predecessor_is_no_error() {
+fn a_restarted_node_s_denial_of_a_logon_to_its_predecessor_is_not_an_error() {
     let mut script = Script::new(Config::default());
     let wire = script.accept(NODE, None);
     let slot = script.link.add_session(Claim::new(1), None);
@@ -454,14 +460,14 @@ fn a_restarted_node_s_denial_of_a_logon_to_its_predecessor_is_no_error() {
 }
 
 /// Returns a shared link, its connection, and the slots of sessions 1 and 2.
-fn two_sessions() -> (Script, Shared, [Slot; 2]) {
+fn two_sessions() -> (Script, SharedWire, [Slot; 2]) {
     let mut script = Script::new(Config { is_shared: true, ..Config::default() });
     let wire = script.accept(NODE, None);
     let slots = [1, 2].map(|session| script.log_on(&wire, session, 0, None));
     (script, wire, slots)
 }
 
-fn refuse(wire: &Shared, session: u32, number: u64, reason: RefusalReason) {
+fn refuse(wire: &SharedWire, session: u32, number: u64, reason: RefusalReason) {
     wire.borrow_mut().responses.push_back(encoded(64, |buffer| {
         message!(refused_codec::RefusedEncoder, buffer, |fields| fields.session(session).number(number).reason(reason))
     }));

@@ -73,7 +73,7 @@ def apply(change: Change, processes: Sequence[LocalProcess]) -> list[Outcome]:
 
 
 def _change_file(change: Change, file: Path, readers: Sequence[LocalProcess]) -> list[Outcome]:
-    """If the first reader refuses the result, the files are restored, so that a restart still works."""
+    """Write a change and reload its readers. If the first one refuses it, it is undone, so that a restart works."""
     try:
         planned = change.writes(file)
     except UnknownName as error:  # a member on the same machine may have removed it
@@ -94,7 +94,7 @@ def _change_file(change: Change, file: Path, readers: Sequence[LocalProcess]) ->
     except (ConfigError, OSError) as error:
         for path, content in reversed(undo.items()):
             _write(path, content)
-        _reload(readers[0])  # ends its alert
+        _reload(readers[0])  # clears its alert for the failed reload
         raise ConfigError(f"not changed: {error}") from None
     return [*(Outcome(str(path), "changed") for path in writes), first, *map(_reload, readers[1:])]
 

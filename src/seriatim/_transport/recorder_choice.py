@@ -4,10 +4,10 @@ from seriatim._common.limits import RECORDER_LAG_S
 from seriatim._transport.recorder_connection import recorder_channel
 from seriatim.config import ClientConfig
 
-CONNECT_S = 0.5
+CONNECT_TIMEOUT_S = 0.5
 """Time after which a recorder that has not accepted the request stream counts as gone."""
 STEP_MAX_S = 0.05
-"""The most that one poll adds to a wait: a connection advances only when it is polled."""
+"""Maximum time that one poll counts towards a timeout, because a connection advances only when it is polled."""
 
 _preferred: dict[tuple[str, ...], str] = {}
 """By list of recorders: the one that this process asks first, so that not every query waits for a dead one."""
@@ -35,21 +35,19 @@ class RecorderChoice:
         self._waited_s += min(now - self._polled_at, STEP_MAX_S)
         self._polled_at = now
         count = len(self._channels)
-        timeout_s = (RECORDER_LAG_S if is_reached else CONNECT_S) * 2 ** (self._timeouts // count)
+        timeout_s = (RECORDER_LAG_S if is_reached else CONNECT_TIMEOUT_S) * 2 ** (self._timeouts // count)
         is_overdue = count > 1 and self._waited_s > timeout_s
         self._timeouts += is_overdue
         return is_overdue
 
     def on_response(self, channel: str) -> None:
-        """The recorder on `channel` has sent a part of the response."""
+        """Record that the recorder on `channel` has sent a part of the response."""
         self._waited_s = 0.0
         if len(self._channels) > 1:
             _preferred[self._channels] = channel
 
     def should_ask_others(self, channel: str) -> bool:
-        """The recorder on `channel` lacks the data. Returns False if all the others have had their turn since it first
-        said so.
-        """
+        """Record that the recorder on `channel` lacks the data. Return False if all others have been tried."""
         is_new = channel not in self._lacking
         self._lacking.add(channel)
         return is_new and len(self._channels) > 1
@@ -59,7 +57,7 @@ class RecorderChoice:
         self.channel, self._waited_s = channel, 0.0
 
     def on_failure(self, channel: str) -> None:
-        """The connection to the recorder on `channel` was lost or given up."""
+        """Choose the next recorder, because the connection on `channel` was lost or has timed out."""
         self._waited_s = 0.0
         if channel in self._channels:
             self.channel = self._channels[(self._channels.index(channel) + 1) % len(self._channels)]

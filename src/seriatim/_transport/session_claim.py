@@ -28,7 +28,7 @@ class Claim:
     on_behalf_of: str = ""
     """The user who owns the session, if not the one who logs on."""
     yields: bool = False
-    """True to be refused while another client is logged on to the session."""
+    """If true, the logon is refused while another client is logged on to the session, instead of taking it over."""
     tenant: str = ""
     """The label of the gateway's client that owns the session within its user."""
     client_tag: bytes = NO_TAG

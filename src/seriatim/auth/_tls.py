@@ -15,7 +15,7 @@ DEFECTS = {
     "extended key usage": "it is not for servers; issue it with extendedKeyUsage=serverAuth",
     "not valid yet": "it is not valid yet; wait until it is, or correct this machine's clock",
 }
-"""Reasons for which every client refuses a certificate, by the words in the error of rustls."""
+"""Reasons for which every client refuses a certificate, by a fragment of the rustls error message."""
 
 
 def one_ca(ca: bytes | None, ca_file: Path | str | None) -> bytes | None:
@@ -60,8 +60,8 @@ def read_server_certificate(certificate: Path | None, key: Path | None) -> Serve
         raise ConfigError(f"{certificate} expired on {expiry.not_after:%Y-%m-%d}, so clients would refuse it; renew it")
     # The clients' authority is unknown here. Any will do, because rustls checks for these defects before the issuer.
     refusal = handshake_error(generate_authority()[0].encode(), loaded)
-    for words, defect in DEFECTS.items():
-        if words in refusal:
+    for fragment, defect in DEFECTS.items():
+        if fragment in refusal:
             raise ConfigError(f"clients would refuse {certificate}: {defect}")
     return loaded
 

@@ -148,7 +148,7 @@ def read_users(path: Path | None) -> tuple[User, ...]:
     if path is None:
         return ()
     users = read_toml(path, lambda tables: tuple(_read_user(path, name, table) for name, table in tables.items()))
-    if not users and b"#" not in path.read_bytes():  # a blank file is more likely half written than meant
+    if not users and b"#" not in path.read_bytes():  # a blank file is probably an incomplete write
         raise ConfigError(f'{path} lists no user; a user is [name] with key-file = "FILE" and roles = ["trade"]')
     return users
 

@@ -18,8 +18,8 @@ from seriatim.client._session import (
     BaseClient,
     LastEvent,
     SessionOrders,
-    check_delivered,
     events_of,
+    raise_or_attach,
 )
 from seriatim.client._session_orders import live_orders
 from seriatim.client._waiters import Waiters
@@ -59,7 +59,7 @@ class AsyncClient(BaseClient):
         try:
             await self.close()
         except OutcomeUnknown as error:
-            check_delivered(error, pending)
+            raise_or_attach(error, pending)
 
     def __aiter__(self) -> Self:
         return self
@@ -171,7 +171,7 @@ class AsyncClient(BaseClient):
 
     async def outcome(self, number: int, timeout_s: float | None = None) -> Outcome:
         """See `Client.outcome`."""
-        return self._outcome_of(await self._events(self._ask_outcome(number, timeout_s)))
+        return self._outcome_of(await self._events(self._query_outcome(number, timeout_s)))
 
     async def orders(self) -> SessionOrders:
         """See `Client.orders`. The query runs in a thread."""

@@ -14,8 +14,8 @@ from seriatim.client._session import (
     BaseClient,
     LastEvent,
     SessionOrders,
-    check_delivered,
     events_of,
+    raise_or_attach,
 )
 from seriatim.client._session_orders import live_orders
 from seriatim.engine import EventArray
@@ -40,7 +40,7 @@ class Client(BaseClient):
         name: Finds the user's session of this name, or creates it.
         on_behalf_of: The user who owns the session; needs the role `gateway`.
         yields: Be refused (LogonRefused) while another client is logged on to the session, instead of taking it over.
-        tenant: A gateway's label for a client without a user. The session belongs to that tenant for good.
+        tenant: A gateway's label for a client without a user. The session belongs to that tenant permanently.
         client_tag: 16 bytes that the venue stores with the session, for a gateway to recognise its client by.
     """
 
@@ -57,7 +57,7 @@ class Client(BaseClient):
         try:
             self.close()
         except OutcomeUnknown as error:
-            check_delivered(error, pending)
+            raise_or_attach(error, pending)
 
     def connect(self) -> None:
         """Connect and log on; after `close`, to the same session.
@@ -133,7 +133,7 @@ class Client(BaseClient):
         return events_of(self._session.command(message, key, key_life_s, next_in, True))
 
     def wait(self, timeout_s: float) -> bool:
-        """Wait until `poll` has events, but not longer than `timeout_s`, and return whether it has. Raises like it."""
+        """Wait up to `timeout_s` for events, and return True if `poll` has some. Raises the same errors as `poll`."""
         return self._session.events(EVENTS_MAX, timeout_s, False).wait()
 
     def events(
@@ -146,7 +146,7 @@ class Client(BaseClient):
                 return
 
     def wait_all(self) -> EventArray:
-        """Wait until every command has its response, and return the events meanwhile. Raises OutcomeUnknown."""
+        """Wait until every command has its response, and return the events received. Raises OutcomeUnknown."""
         return events_of(self._session.all_responses())
 
     def outcome(self, number: int, timeout_s: float | None = None) -> Outcome:
@@ -156,12 +156,12 @@ class Client(BaseClient):
         Other events are kept for `poll`; after a reconnect the outcome may be among them once more. Raises ValueError
         for an unused number, OutcomeForgotten if the response was acknowledged, and OutcomeUnknown after `timeout_s`.
         """
-        return self._outcome_of(events_of(self._ask_outcome(number, timeout_s)))
+        return self._outcome_of(events_of(self._query_outcome(number, timeout_s)))
 
     def orders(self) -> SessionOrders:
         """Return the session's live orders from a recorder, as of this client's last event or a later one.
 
-        Raises NoRecorder without one, and NoAnswer if it does not get that far in time.
+        Raises NoRecorder without one, and NoAnswer if it does not reach that event in time.
         """
         known = LastEvent(*self._session.last_known_event)
         return live_orders(self._link.recorder_config(), self.session, known)

@@ -1,6 +1,6 @@
 """Validates and encodes the arguments of a client's methods."""
 
-from typing import Any, TypeAlias
+from typing import TypeAlias
 
 import numpy as np
 
@@ -43,12 +43,7 @@ def body_of(message: AnyCommand) -> bytes:
                 f"a command is a message of seriatim.schemas or seriatim.engine, not {type(message).__name__}"
             )
         return bytes(message)
-    return body_of_row(command_row(0, message)) if fits_row(message) else command_body(message)
-
-
-def body_of_row(row: Any) -> bytes:
-    """Return the SBE encoding of one COMMAND row."""
-    return encode_command(row)
+    return encode_command(command_row(0, message)) if fits_row(message) else command_body(message)
 
 
 def command_number(number: int) -> int:

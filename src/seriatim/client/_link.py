@@ -9,7 +9,7 @@ from seriatim._core import client as core
 from seriatim.aeron._gate import release_at_exit
 from seriatim.client._blocking import Client
 from seriatim.client._native_link import NativeLink
-from seriatim.client._session import check_delivered, close_dropped, log
+from seriatim.client._session import close_dropped, log, raise_or_attach
 from seriatim.config import ClientConfig
 from seriatim.errors import ConfigError, OutcomeUnknown
 
@@ -23,11 +23,11 @@ class Link:
             for session in link.ready(timeout_s=0.1):
                 print(session.session, session.poll())
 
-    Each session is a `Client`. One that is not polled is cut off alone when 64 MiB wait for it, and recovers its missed
-    events when it is polled again.
+    Each session is a `Client`. One with 64 MiB of unread events is disconnected without affecting the others, and
+    recovers its missed events when it is polled again.
 
-    A program with an event loop creates one that never `waits`, watches `fileno()`, and calls `ready()` until that
-    returns nothing. A call that would wait for the node or for room then raises Disconnected or NoAnswer.
+    A program with an event loop passes `waits=False`, watches `fileno()`, and calls `ready()` until that
+    returns nothing. A call that would wait for the node or for send capacity then raises Disconnected or NoAnswer.
     """
 
     def __init__(self, config: ClientConfig | None = None, *, waits: bool = True) -> None:
@@ -51,7 +51,7 @@ class Link:
         try:
             self.close()
         except OutcomeUnknown as error:
-            check_delivered(error, pending)
+            raise_or_attach(error, pending)
 
     @property
     def waits(self) -> bool:
@@ -64,7 +64,7 @@ class Link:
 
     @property
     def is_connected(self) -> bool:
-        """True if the node is there and has taken all sessions back, as far as is known."""
+        """True if the link has a connection, and no session is still logging on again after a reconnect."""
         return self._link.core.is_connected
 
     @property
@@ -79,7 +79,7 @@ class Link:
     def connect(self) -> None:
         """Connect. Raises NoAnswer if no node responds in time, and ConfigError if it is connected already."""
         if not self._link.open():
-            raise ConfigError("this link is connected; close it first, or make another")
+            raise ConfigError("this link is connected; close it first, or create another")
         release_at_exit(self)
         try:
             self._link.core.connected().finish()
@@ -96,7 +96,7 @@ class Link:
         try:
             for session in list(self._sessions.values()):
                 try:
-                    session._deliver(deadline - time.monotonic())
+                    session._await_delivery(deadline - time.monotonic())
                 except OutcomeUnknown as error:
                     errors.append(error)
         finally:
@@ -139,7 +139,7 @@ class Link:
         """Return the sessions that have something to read, waiting up to `timeout_s` for one. A session is returned
         again when it gets more, or if a poll leaves some.
 
-        Raises Disconnected if the node has been away for `reconnect_s`.
+        Raises Disconnected if the node has been unreachable for `reconnect_s`.
         """
         sessions = self._sessions
         return [sessions[slot] for slot in self._link.core.ready(timeout_s) if slot in sessions]
@@ -162,7 +162,7 @@ class Link:
 
     def come_back(self, patience_s: float | None = None) -> "list[LinkSession]":
         """Wait until the link has reconnected, which it does by itself. Return the sessions that could not log on
-        again; their next poll says why. Raises Disconnected after `patience_s`, by default `reconnect_s`.
+        again; their next poll raises the cause. Raises Disconnected after `patience_s`, by default `reconnect_s`.
         """
         self._link.core.reconnected(self.config.reconnect_s if patience_s is None else patience_s).finish()
         self._link.recorder_config()
@@ -201,7 +201,7 @@ class LinkSession(Client):
         try:
             self._owner.await_logon(correlation_id)
         except BaseException:
-            self._leave()
+            self._detach()
             raise
 
     def close(self) -> None:
@@ -210,9 +210,9 @@ class LinkSession(Client):
         """
         if not self._link.core.is_forked:
             try:
-                self._deliver(self.config.timeout_s)
+                self._await_delivery(self.config.timeout_s)
             finally:
-                self._leave()
+                self._detach()
 
     def send_encoded(self, commands: list[bytes]) -> tuple[int, int]:
         """Send as many of these SBE messages as fit, and never wait. Return the first one's number, and how many were
@@ -220,11 +220,11 @@ class LinkSession(Client):
         """
         return self._session.send_encoded(commands)
 
-    def _deliver(self, timeout_s: float) -> None:
+    def _await_delivery(self, timeout_s: float) -> None:
         if self._owner.waits or not self._session.is_flushed():
             self._session.delivered(timeout_s if self._owner.waits else 0.0).finish()
 
-    def _leave(self) -> None:
+    def _detach(self) -> None:
         self._owner._sessions.pop(self._session.slot, None)
         self._owner._logons.pop(self._session.slot, None)
         self._session.close()

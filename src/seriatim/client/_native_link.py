@@ -110,7 +110,8 @@ class NativeLink:
 
     def recorder_config(self) -> ClientConfig:
         """Return the settings for recorder queries over the current transport, and prefer the leader's recorder."""
-        member, relay, config = self.core.member, self.core.relay, self.config  # it has the member by then
+        # `config` is read last, so that it includes a member that another thread has just added.
+        member, relay, config = self.core.member, self.core.relay, self.config
         if member is not None:
             prefer_recorder_of(config, config.ingress_channels[member])
         elif relay is not None:
@@ -126,7 +127,7 @@ def _start(name: str, target: Callable[..., None], *arguments: object) -> thread
 
 
 def _add_members_until(reference: weakref.ref[NativeLink], closed: threading.Event) -> None:
-    """Follow the cluster whatever the program does: an idle client must reach a new leader too, or its logon ends."""
+    """Poll for new members until the link closes. Even an idle client must reach a new leader, or its logon ends."""
     while not closed.is_set() and (link := reference()) is not None:
         link.add_members()
         del link  # a program may drop its client without closing it

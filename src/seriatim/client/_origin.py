@@ -19,7 +19,7 @@ def with_origin(message: AnyCommand, key: str | bytes | None, key_life_s: float,
     if key is None and next_in is None:
         return message
     origin = Origin(
-        next_in=None if next_in is None else whole_number(next_in, "the number that comes next", 1, U64_MAX - 1),
+        next_in=None if next_in is None else whole_number(next_in, "next_in", 1, U64_MAX - 1),
         key=bytes(KEY_BYTES) if key is None else command_key(key),
         key_life=0 if key is None else life_ns(key_life_s),
     )
@@ -49,5 +49,5 @@ def command_key(key: str | bytes) -> bytes:
 def life_ns(key_life_s: float) -> int:
     """Validate a key's lifetime, and convert it to nanoseconds."""
     if not 1e-9 <= key_life_s < KEY_LIFE_MAX_S:
-        raise ValueError(f"a key is remembered for some time above 0 and below 292 years, not for {key_life_s} s")
+        raise ValueError(f"key_life_s is {key_life_s}; it must be more than 0 and less than 292 years")
     return int(key_life_s * 1e9)

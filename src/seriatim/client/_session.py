@@ -62,8 +62,8 @@ def events_of(request: core.Request) -> EventArray:
         raise
 
 
-def check_delivered(error: OutcomeUnknown, pending: BaseException | None) -> None:
-    """Raise the error of a `close`, unless it would hide the exception that ends a `with` block."""
+def raise_or_attach(error: OutcomeUnknown, pending: BaseException | None) -> None:
+    """Raise the error of a `close`, or attach it as a note to the `pending` exception that ends a `with` block."""
     if pending is None:
         raise error
     pending.add_note(f"When the client was closed: {error}")
@@ -182,8 +182,8 @@ class BaseClient:
     def poll(self, limit: int = EVENTS_MAX) -> EventArray:
         """Return up to `limit` of the events that have arrived, perhaps none. It never waits.
 
-        When there are none, it raises the error of a session that cannot go on, such as Disconnected if the node has
-        been away for `reconnect_s`.
+        When there are none, it raises the error of a session that has failed, such as Disconnected if the node has
+        been unreachable for `reconnect_s`.
         """
         return events_of(self._session.events(poll_limit(limit), 0.0, False))
 
@@ -198,11 +198,13 @@ class BaseClient:
         if self._session.is_closed:  # perhaps by an error, which leaves the link open
             self._link.close()
         if not self._link.open():
-            raise ConfigError(f"this client is connected, with session {self.session}; close it first, or make another")
+            raise ConfigError(
+                f"this client is connected, with session {self.session}; close it first, or create another"
+            )
         release_at_exit(self)
         return self._session.log_on()
 
-    def _ask_outcome(self, number: int, timeout_s: float | None) -> core.Request:
+    def _query_outcome(self, number: int, timeout_s: float | None) -> core.Request:
         request = self._session.outcome(command_number(number), self._timeout(timeout_s))
         if request is None:
             raise ValueError(f"no command of session {self.session} has had number {number}")
@@ -212,7 +214,7 @@ class BaseClient:
         row = rows[0]
         if row["outcome"] == OutcomeKind.FORGOTTEN:
             raise OutcomeForgotten(
-                f"command {row['number']} of session {self.session} was answered, and the answer acknowledged. The "
+                f"the response to command {row['number']} of session {self.session} was acknowledged and dropped. The "
                 f"event log of a recorder has its events: EventLog(FOLDER).of_command({self.session}, {row['number']})"
             )
         return read_outcome(row)

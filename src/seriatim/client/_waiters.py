@@ -32,12 +32,12 @@ class Waiters:
         try:
             if sends:
                 self._unsent[request] = None
-            is_over = self._step(request)
-            if is_over and self._immediate_count < IMMEDIATE_MAX:
+            is_complete = self._step(request)
+            if is_complete and self._immediate_count < IMMEDIATE_MAX:
                 self._immediate_count += 1
                 return
             self._immediate_count = 0
-            if is_over:
+            if is_complete:
                 await asyncio.sleep(0)
             else:
                 await self._suspend(request)
@@ -56,10 +56,10 @@ class Waiters:
             return request.step()
         if request is not next(iter(self._unsent)):
             return False
-        is_over = request.step()
+        is_complete = request.step()
         if request.number:
             del self._unsent[request]
-        return is_over
+        return is_complete
 
     def _schedule_check(self) -> None:
         """Schedule one `_check` for all tasks that finish in this iteration of the event loop."""
@@ -92,7 +92,7 @@ class Waiters:
             self.wake_finished()
 
     def wake_finished(self) -> bool:
-        """Wake the tasks whose requests are over, and return True if there were any."""
+        """Wake the tasks whose requests are complete, and return True if there were any."""
         count = len(self._futures)
         for request, future in list(self._futures.items()):
             try:

@@ -12,7 +12,7 @@ from typing import Any
 from seriatim.config import memory_folder
 
 SILENCE_S = 5.0
-"""Age after which a file's process counts as dead. A process id would tell sooner, but not across containers."""
+"""Age after which a file's process counts as dead. Checking its process id would not work across containers."""
 
 
 class MemoryFile:
