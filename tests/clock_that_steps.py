@@ -17,7 +17,9 @@ from pathlib import Path
 time.sleep = lambda seconds: select.select([], [], [], seconds)  # libfaketime gives time.sleep the wrong clock
 
 def set_clock(seconds):
-    Path(sys.argv[1]).write_text(f"{seconds:+}")
+    draft = Path(sys.argv[1] + ".new")  # other threads read the offset at any time, and must not find it empty
+    draft.write_text(f"{seconds:+}")
+    draft.replace(sys.argv[1])
 
 def wait_for(condition, bound_s=20):
     deadline = time.monotonic() + bound_s

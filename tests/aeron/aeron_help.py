@@ -5,8 +5,13 @@ import subprocess
 import sys
 from collections.abc import Callable
 
-from seriatim.aeron import OfferedMany, OfferResult, Subscription
+from seriatim.aeron import ExclusivePublication, OfferedMany, OfferResult, Publication, Subscription
 from tests.bus.bus_help import wait_for
+
+
+def can_offer(publication: Publication | ExclusivePublication) -> bool:
+    """Return True once an offer would succeed. The driver raises the position limit after it reports the connection."""
+    return publication.is_connected and publication.position_limit > publication.position
 
 
 def offer_until_sent(offer: Callable[[], int]) -> int:

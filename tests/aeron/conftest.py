@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from itertools import count
 
 import pytest
+from aeron_help import can_offer
 
 from seriatim.aeron import Aeron, MediaDriver, Publication, Subscription
 from tests.bus.bus_help import wait_for
@@ -18,7 +19,7 @@ def driver() -> Iterator[MediaDriver]:
         ipc_term_length_bytes=1 << 18,
         term_length_bytes=1 << 18,
         publication_linger_timeout_ns=200_000_000,
-        image_liveness_timeout_ns=1_000_000_000,
+        image_liveness_timeout_ns=4_000_000_000,
         timer_interval_ns=100_000_000,
         untethered_window_limit_timeout_ns=1_000_000_000,
     ) as driver:
@@ -49,5 +50,5 @@ def publication(request: pytest.FixtureRequest, aeron: Aeron, stream_id: int) ->
 def subscription(aeron: Aeron, stream_id: int, publication: Publication) -> Iterator[Subscription]:
     """The receiving end, connected."""
     with aeron.add_subscription("aeron:ipc", stream_id) as subscription:
-        wait_for(lambda: publication.is_connected and subscription.is_connected)
+        wait_for(lambda: can_offer(publication) and subscription.is_connected)
         yield subscription

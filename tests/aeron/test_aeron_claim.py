@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 import pytest
-from aeron_help import offer_until_sent, receive, wait_for
+from aeron_help import can_offer, offer_until_sent, receive, wait_for
 
 from seriatim.aeron import Aeron, ClaimLostError, MediaDriver, Publication, Subscription
 
@@ -12,15 +12,15 @@ IPC = "aeron:ipc"
 
 @pytest.fixture
 def stream() -> Iterator[tuple[Publication, Subscription]]:
-    """A stream on a driver that unblocks a claim after 0.3 s."""
-    timeouts = {"client_liveness_timeout_ns": 250_000_000, "publication_unblock_timeout_ns": 300_000_000}
+    """A stream on a driver that unblocks a claim after 4.1 s. Aeron requires a shorter client liveness timeout."""
+    timeouts = {"client_liveness_timeout_ns": 4_000_000_000, "publication_unblock_timeout_ns": 4_100_000_000}
     with (
         MediaDriver(ipc_term_length_bytes=1 << 16, timer_interval_ns=20_000_000, **timeouts) as driver,
         Aeron(driver, keepalive_interval_ms=20) as aeron,
         aeron.add_subscription(IPC, 1) as subscription,
         aeron.add_publication(IPC, 1) as publication,
     ):
-        wait_for(lambda: publication.is_connected)
+        wait_for(lambda: can_offer(publication))
         yield publication, subscription
 
 

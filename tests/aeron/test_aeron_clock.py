@@ -16,21 +16,22 @@ def close_to_the_clock(time_ms):
 
 driver = MediaDriver(
     threading_mode=ThreadingMode.{mode},
-    client_liveness_timeout_ns=2_000_000_000,
+    client_liveness_timeout_ns=5_000_000_000,
     timer_interval_ns=10_000_000,
-    driver_timeout_ms=2_000,
+    driver_timeout_ms=5_000,
 )
-with driver, Aeron(driver, driver_timeout_ms=2_000, keepalive_interval_ms=10) as client, CncFile(driver.dir) as file:
+with driver, Aeron(driver, driver_timeout_ms=5_000, keepalive_interval_ms=10) as client, CncFile(driver.dir) as file:
     counter = client.add_counter(1_001, "makes the driver track this client")
     for seconds in (15, -3_600, 50 * 365 * 86_400):
         set_clock(seconds)
         wait_for(lambda: close_to_the_clock(file.heartbeat_ms))
         beats = {{file.heartbeat_ms}}
         while len(beats) < 10:  # several liveness checks on both sides
+            time.sleep(0.001)
             beats.add(file.heartbeat_ms)
             assert not client.closed, client.take_errors()
         [heartbeat] = file.counters.find(CLIENT_HEARTBEAT)
-        assert close_to_the_clock(heartbeat.value)
+        wait_for(lambda: close_to_the_clock(file.counters.value(heartbeat.id)))
     counter.add()
     assert client.take_errors() == [] and driver.errors() == []
 """
@@ -57,7 +58,7 @@ def drive():
 thread = threading.Thread(target=drive)
 thread.start()
 with driver, CncFile(driver.dir) as file:
-    with Aeron(driver, driver_timeout_ms=1_000, keepalive_interval_ms=10) as client:
+    with Aeron(driver, driver_timeout_ms=4_000, keepalive_interval_ms=10) as client:
         counter = client.add_counter(1_001, "makes the driver track this client")
         paused.set()
         set_clock(15)

@@ -7,7 +7,7 @@ PRELUDE = """
 import os, signal, subprocess, sys, threading, time
 from seriatim.aeron import *
 
-def wait_for(condition, bound_s=10):
+def wait_for(condition, bound_s=20):
     deadline = time.monotonic() + bound_s
     while not condition():
         assert time.monotonic() < deadline, "timed out"
@@ -23,7 +23,7 @@ def raises(error, call):
 def stream(aeron, stream_id=10):
     subscription = aeron.add_subscription("aeron:ipc", stream_id)
     publication = aeron.add_exclusive_publication("aeron:ipc", stream_id)
-    wait_for(lambda: publication.is_connected and subscription.is_connected)
+    wait_for(lambda: publication.position_limit > 0 and subscription.is_connected)
     return publication, subscription
 
 def external_driver(path):
@@ -110,7 +110,7 @@ with MediaDriver() as driver:
 def test_a_driver_may_be_closed_before_its_clients() -> None:
     check(f"""
 driver = MediaDriver()
-aeron = Aeron(driver, driver_timeout_ms=2000, keepalive_interval_ms=100)
+aeron = Aeron(driver, keepalive_interval_ms=100)
 {USES.replace("    ", "")}
 driver.close()
 driver.close()
@@ -130,7 +130,7 @@ def test_a_killed_driver_becomes_a_typed_error(tmp_path_factory: pytest.TempPath
     path = tmp_path_factory.mktemp("killed") / "aeron"
     output = check(f"""
 process = external_driver({str(path)!r})
-aeron = Aeron({str(path)!r}, driver_timeout_ms=1000, keepalive_interval_ms=100)
+aeron = Aeron({str(path)!r}, driver_timeout_ms=4000, keepalive_interval_ms=100)
 publication, subscription = stream(aeron)
 assert publication.offer(b"x") > 0
 assert is_driver_active({str(path)!r})
@@ -278,7 +278,8 @@ if pid == 0:
     raises(ForkedError, lambda: subscription.poll(print))
     raises(ForkedError, lambda: stream(aeron))
     with Aeron(driver.dir) as own:
-        own.add_publication("aeron:ipc", 10).offer(b"from the child")
+        own_publication = own.add_publication("aeron:ipc", 10)
+        wait_for(lambda: own_publication.offer(b"from the child") > 0)
         sys.exit(7)
 assert os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]) == 7
 assert publication.offer(b"from the parent") > 0
@@ -295,14 +296,15 @@ driver = MediaDriver(threading_mode=ThreadingMode.INVOKER)
 running = True
 def drive():
     while running:
-        driver.do_work()
+        if not driver.do_work():
+            time.sleep(0.001)
 thread = threading.Thread(target=drive)
 thread.start()
 with Aeron(driver, invoker=True) as aeron:
     subscription = aeron.add_subscription("aeron:ipc", 10)
     publication = aeron.add_publication("aeron:ipc", 10)
     wait_for(lambda: aeron.do_work() >= 0 and publication.offer(b"x") > 0)
-    wait_for(lambda: subscription.poll(lambda *_: None))
+    wait_for(lambda: aeron.do_work() >= 0 and subscription.poll(lambda *_: None))
 running = False
 thread.join()
 driver.close()

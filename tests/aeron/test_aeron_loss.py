@@ -31,7 +31,7 @@ def test_fragments_on_both_sides_of_a_gap_are_never_assembled(monkeypatch: pytes
 
         for message in MESSAGES:
             offer_until_sent(lambda message=message: read_and_offer(message))
-        [image] = subscription.images
+        [image] = wait_for(lambda: subscription.images)
         wait_for(lambda: poll() or image.position == publication.position)
         image.close()
     assert len(MESSAGES) / 4 < len(received) < len(MESSAGES)

@@ -2,7 +2,7 @@
 
 import numpy as np
 import pytest
-from aeron_help import offer_all, offer_until_sent, receive, wait_for
+from aeron_help import can_offer, offer_all, offer_until_sent, receive, wait_for
 
 from seriatim.aeron import (
     Aeron,
@@ -60,7 +60,7 @@ def test_a_subscriber_that_does_not_poll_causes_back_pressure_and_polling_reliev
 
 def test_a_message_beyond_the_maximum_raises_with_aerons_text(aeron: Aeron, stream_id: int) -> None:
     with aeron.add_publication(IPC, stream_id) as publication, aeron.add_subscription(IPC, stream_id):
-        wait_for(lambda: publication.is_connected)
+        wait_for(lambda: can_offer(publication))
         with pytest.raises(AeronError, match="max_message_length"):
             publication.offer(bytes(publication.max_message_length + 1))
 
@@ -178,7 +178,7 @@ def test_a_view_kept_beyond_its_claim_is_an_error_and_the_message_stays_unsent(
 def test_a_claim_finished_after_its_publication_was_closed_does_no_harm(aeron: Aeron, stream_id: int) -> None:
     with aeron.add_subscription(IPC, stream_id):
         publication = aeron.add_publication(IPC, stream_id)
-        wait_for(lambda: publication.is_connected)
+        wait_for(lambda: can_offer(publication))
         claim = publication.try_claim(3)
         publication.close()
         claim.view[:] = b"end"
@@ -206,7 +206,7 @@ def test_a_publication_at_its_last_position_raises_instead_of_asking_for_a_retry
         aeron.add_subscription(IPC, stream_id) as subscription,
         aeron.add_exclusive_publication(f"{IPC}?{last_term}", stream_id) as publication,
     ):
-        wait_for(lambda: publication.is_connected)
+        wait_for(lambda: can_offer(publication))
         assert publication.offer(b"last") > 0
         receive(subscription, 1)
         with pytest.raises(AeronError, match="last position"):

@@ -5,7 +5,7 @@ from collections.abc import Callable
 
 import numpy as np
 import pytest
-from aeron_help import offer_until_sent, receive, wait_for
+from aeron_help import can_offer, offer_until_sent, receive, wait_for
 
 from seriatim.aeron import (
     Action,
@@ -76,7 +76,7 @@ def test_a_view_kept_by_a_handler_is_an_error_and_stays_mapped(
     with Aeron(driver) as aeron:
         publication = aeron.add_exclusive_publication(IPC, stream_id)
         subscription = aeron.add_subscription(IPC, stream_id)
-        wait_for(lambda: publication.is_connected and subscription.is_connected)
+        wait_for(lambda: can_offer(publication) and subscription.is_connected)
         publication.offer(b"kept")
         with pytest.raises(BufferError, match="copy it to keep it"):
             getattr(subscription, poll)(lambda view, _: kept.append(keep(view)))
@@ -213,7 +213,7 @@ def test_two_threads_cannot_poll_at_once(publication: ExclusivePublication, subs
 def test_publishers_are_polled_fairly(aeron: Aeron, stream_id: int) -> None:
     with aeron.add_subscription(IPC, stream_id) as subscription:
         publishers = [aeron.add_exclusive_publication(IPC, stream_id) for _ in range(3)]
-        wait_for(lambda: subscription.image_count == 3 and all(publisher.is_connected for publisher in publishers))
+        wait_for(lambda: subscription.image_count == 3 and all(map(can_offer, publishers)))
         for publisher in publishers:
             assert publisher.offer_many(bytes(100), [1] * 100).sent == 100
         sessions: list[int] = []

@@ -5,7 +5,7 @@ from typing import Any
 
 import numpy as np
 import pytest
-from aeron_help import offer_all, offer_until_sent, wait_for
+from aeron_help import can_offer, offer_all, offer_until_sent, wait_for
 
 from seriatim.aeron import Aeron, Channel, ClosedError, MessageBatch, NotOfferedError, Publication, Subscription
 
@@ -22,7 +22,7 @@ class Stream:
         )
         channel = ipc if media == "ipc" else wait_for(lambda: self.subscription.resolved_channel)
         self.publication: Publication = getattr(aeron, f"add_{kind}")(channel, stream_id)
-        wait_for(lambda: self.publication.is_connected and self.subscription.is_connected)
+        wait_for(lambda: can_offer(self.publication) and self.subscription.is_connected)
 
     def values(self, count: int) -> list[int]:
         """The reserved values of the next fragments."""

@@ -7,7 +7,7 @@ import pytest
 
 from seriatim.client import Client
 from seriatim.tools.supervisor.node import SupervisedNode
-from tests.bus.bus_help import external_driver, instrument, small_node
+from tests.bus.bus_help import instrument, small_node
 
 
 @pytest.fixture(scope="module")
@@ -24,13 +24,6 @@ def client(venue: SupervisedNode) -> Iterator[Client]:
     """A client with a new session on the shared node."""
     with Client(venue.client_config()) as client:
         yield client
-
-
-@pytest.fixture(scope="module")
-def aeron_dir() -> Iterator[str]:
-    """The directory of a media driver that outlives node restarts."""
-    with external_driver() as directory:
-        yield directory
 
 
 @pytest.fixture

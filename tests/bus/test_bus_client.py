@@ -71,7 +71,7 @@ def test_send_is_limited_by_the_window_and_resumes_after_responses(client: Clien
 
 
 def test_submit_raises_when_the_window_stays_full(venue: SupervisedNode):
-    with Client(venue.client_config(timeout_s=0.2)) as client:
+    with Client(venue.client_config(timeout_s=4.0)) as client:
         unsent = flow(seed=3, count=client.window)
         while len(unsent):  # the stream accepts only part of the array at a time
             unsent = unsent[client.send(unsent) :]

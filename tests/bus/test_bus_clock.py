@@ -32,7 +32,8 @@ with Node(config), Client(ClientConfig(aeron_dir=aeron_dir)) as client:
     for step_s in (15, -15):
         set_clock(step_s)
         wait_for(lambda: abs(counters(aeron_dir)["wall clock ahead ns"] / 1e9 - step_s) < 1)
-        first = stamp()
+        # A wide first bracket would keep the bounds apart for 50 times its width.
+        first = min((stamp() for _ in range(10)), key=lambda times: times[2] - times[1])
         wait_for(lambda: time.monotonic() > first[2] + 1)
         slowest, fastest = 0, 1
         while fastest - slowest > 0.02:  # the bounds tighten over time

@@ -13,7 +13,9 @@ import pytest
 
 from seriatim.aeron import DriverTimeoutError, MediaDriver
 from seriatim.client import Client
+from seriatim.config import ClientConfig
 from seriatim.engine import EventKind
+from seriatim.sequencer.node import Node
 from seriatim.sequencer.node.resources import NodeResources
 from seriatim.tools.main import COMMANDS as TOP_LEVEL_COMMANDS
 from seriatim.tools.main import cli
@@ -217,13 +219,15 @@ def test_journal_commands_report_a_missing_journal(tmp_path: Path, command: str)
 
 @pytest.fixture(scope="module")
 def written_journal(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The journal of a stopped node."""
+    """The journal of a stopped node. It has no idle ticks, which would shift the seqs."""
     journal = tmp_path_factory.mktemp("written") / "journal"
-    with small_node(journal) as venue:
-        with Client(venue.client_config()) as client:
-            client.call(instrument())
-            send_all(client, flow(seed=3, count=2_000))
-        venue.stop()
+    with (
+        external_driver() as driver,
+        Node(small_config(journal, driver, tick_interval_ns=60_000_000_000)),
+        Client(ClientConfig(aeron_dir=driver)) as client,
+    ):
+        client.call(instrument())
+        send_all(client, flow(seed=3, count=2_000))
     return journal
 
 

@@ -87,7 +87,7 @@ def test_every_command_gets_the_expected_response_kind(client: Client):
 def test_an_expired_order_is_reported_unsolicited(client: Client):
     delays_ns = []
     for number in (1, 2, 3):
-        expiry_ns = time.time_ns() + 500_000_000
+        expiry_ns = time.time_ns() + 3_500_000_000  # halfway between two idle ticks
         order = NewOrder(
             number, 1, Side.BUY, 10, 8_000, time_in_force=TimeInForce.GOOD_TILL_DATE, expire_time_ns=expiry_ns
         )

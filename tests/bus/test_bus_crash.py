@@ -104,7 +104,7 @@ def test_every_command_has_one_outcome_however_often_the_node_is_killed(journal:
     venue = small_node(journal, aeron_dir)
     with ExitStack() as stack:
         stack.enter_context(venue)
-        clients = [stack.enter_context(Client(venue.client_config(timeout_s=2.0))) for _ in range(2)]
+        clients = [stack.enter_context(Client(venue.client_config())) for _ in range(2)]
         clients[0].call(instrument())
         traders = [Trader(client, seed) for client, seed in zip(clients, (100, 5_000), strict=True)]
         with random_kills(venue, seed=20_120_621, kills=KILLS) as done:

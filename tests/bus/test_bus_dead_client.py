@@ -51,7 +51,7 @@ def test_a_client_that_dies_during_a_claim_is_disconnected_and_its_orders_are_ca
             [sys.executable, "-c", DYING_PROGRAM, driver, ingress, venue.key.decode()], timeout=60, check=False
         )
         assert result.returncode == -9
-        assert counters(driver)["live orders"] == 1
+        wait_for(lambda: counters(driver)["live orders"] == 1)
         wait_for(lambda: counters(driver)["connections"] == 0, bound_s=45)
         wait_for(lambda: counters(driver)["live orders"] == 0)
         with Client(venue.client_config()) as client:

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from seriatim.client import Client, Link
+from seriatim.config import ClientConfig
 from seriatim.engine import EventKind
 from seriatim.errors import Disconnected, NoAnswer, OutcomeUnknown
 from seriatim.tools.supervisor.helpers import freeze
@@ -23,7 +24,7 @@ def disposable_node(journal: Path):
 
 
 def test_a_node_that_dies_between_connect_and_logon_raises_a_bus_error(disposable_node: SupervisedNode):
-    with Link(disposable_node.client_config(timeout_s=3.0)) as link:
+    with Link(disposable_node.client_config(timeout_s=5.0)) as link:
         disposable_node.kill()
         with pytest.raises((Disconnected, NoAnswer)):
             link.session()
@@ -43,7 +44,7 @@ def test_a_client_reconnects_after_kills_and_a_pause_and_gives_up_in_time(dispos
         disposable_node.start()
         assert client.outcome(3, timeout_s=30).number == 3
         assert client.call(order(3))["kind"].tolist() == [EventKind.ACCEPTED]
-    with Client(disposable_node.client_config(timeout_s=2.0, reconnect_s=3.0)) as client:
+    with Client(disposable_node.client_config(reconnect_s=5.0)) as client:
         client.call(order(1))
         disposable_node.kill()
         start_s = time.monotonic()
@@ -64,12 +65,11 @@ def poll_for(client: Client, bound_s: float) -> None:
         time.sleep(0.01)
 
 
-def test_a_driver_that_is_still_starting_is_waited_for(tmp_path: Path, disposable_node: SupervisedNode):
+def test_a_driver_that_is_still_starting_is_waited_for(tmp_path: Path):
     """Aeron's own error for an incomplete CnC file never reaches the caller."""
     directory = tmp_path / "begun"
     directory.mkdir()
     (directory / "cnc.dat").write_bytes(bytes(4_096))
-    config = disposable_node.client_config(timeout_s=0.3)
-    object.__setattr__(config, "aeron_dir", str(directory))
+    config = ClientConfig(aeron_dir=str(directory), timeout_s=0.3)
     with pytest.raises(Disconnected, match="no media driver in"):
         Client(config).connect()

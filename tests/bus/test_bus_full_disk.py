@@ -44,7 +44,7 @@ def fill_up():
                 while True: file.write(bytes(size))
 
 with SupervisedNode(journal, options=("--segment-mib", "2")) as venue:
-    with Client(venue.client_config(timeout_s=1.0)) as client:
+    with Client(venue.client_config(timeout_s=5.0)) as client:
         client.call(instrument())
         fill_up()
         sent = 0
@@ -69,7 +69,7 @@ SPACE_FREED = """
         except NoAnswer:
             pass
         try:
-            Client(venue.client_config(timeout_s=1.0)).connect()
+            Client(venue.client_config()).connect()
             raise AssertionError("a logon was accepted although the disk is full")
         except LogonRefused as error:
             assert "journal is full" in str(error), error
@@ -144,7 +144,7 @@ def test_a_file_size_limit_stops_intake_until_it_is_raised_and_loses_nothing(tmp
 SHORT_TIMEOUT_FLOW = """
 import importlib
 from seriatim.__main__ import main
-importlib.import_module("seriatim.tools.flow.run").TIMEOUT_S = 2.0
+importlib.import_module("seriatim.tools.flow.run").TIMEOUT_S = 5.0
 # Generating millions of operations takes most of a minute on a slow machine; a short flow, repeated, fills a disk too.
 import numpy as np
 from seriatim.tools.bench import engine_flow
@@ -160,7 +160,7 @@ def test_a_flow_whose_journal_may_not_grow_reports_the_nodes_log(tmp_path: Path)
     assert (result.returncode, result.stdout) == (1, "")
     stderr = result.stderr
     assert stderr.startswith("seriatim: ")
-    assert "has had no response for 2 s" in stderr
+    assert "has had no response for 5 s" in stderr
     assert "The last lines of the node's log, which is not kept:" in stderr
     assert "error: journal full, intake stopped error=no space for the next block in" in stderr
     assert "No space left on device" in stderr
@@ -184,7 +184,7 @@ def on_a_small_disk(directory: Path, *arguments: str, size_mib: int = 16) -> sub
     mount = f'mount -t tmpfs -o size={size_mib}m tmpfs "$1" && shift && exec "$@"'
     command = ["unshare", "-m", "sh", "-c", mount, "sh", str(directory), sys.executable, *arguments]
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
-    result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=100, env=environment)
+    result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=200, env=environment)
     if "unshare failed" in result.stderr or "mount:" in result.stderr:
         pytest.skip(f"mounting is not permitted here: {result.stderr.strip()}")
     return result

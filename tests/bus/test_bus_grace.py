@@ -39,7 +39,7 @@ def test_a_killed_clients_orders_stay_live_only_during_the_grace_period(journal:
         )
         assert result.returncode == -9
         long_session, short_session = map(int, result.stdout.split())
-        assert counters(driver)["live orders"] == 2
+        wait_for(lambda: counters(driver)["live orders"] == 2)
         wait_for(lambda: counters(driver)["live orders"] == 1, bound_s=45)
         with Client(venue.client_config(), session=long_session) as client:
             sell_events = other.call(order(1, Side.SELL, quantity=4))

@@ -170,7 +170,7 @@ def test_cancellations_lose_no_event(config: ClientConfig, book: int):
     async def run() -> int:
         nonlocal cancellations
         async with AsyncClient(config) as client:
-            while cancellations < INTERRUPTIONS:
+            while cancellations < INTERRUPTIONS or not called:
                 tasks = [asyncio.create_task(work(client)) for work in (read, *[call] * 8)]
                 for task in draw.sample(tasks, len(tasks)):
                     for _ in range(draw.randrange(3)):

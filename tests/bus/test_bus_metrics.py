@@ -60,8 +60,8 @@ def test_each_command_is_in_one_bucket_and_each_block_in_one_bucket_per_stage(ve
         return samples
 
     wait_for(lambda: samples_by_stage()["all"] == counters(venue.aeron_dir)["commands"])
-    samples = samples_by_stage()
-    assert samples["gather"] == samples["commit"] == samples["wake"] >= 20
+    # An idle tick's block may be between two stages.
+    wait_for(lambda: (samples := samples_by_stage())["gather"] == samples["commit"] == samples["wake"] >= 20)
 
 
 def test_sink_metrics_are_scoped_to_their_venue():

@@ -45,6 +45,7 @@ def test_a_moved_journal_stops_intake_within_a_second_until_it_is_moved_back(tmp
             assert client.call(order(1))["kind"].tolist() == [EventKind.ACCEPTED]
         journal.rename(new_path)
         state = venue.stop()
-        assert f"{journal} was moved to {new_path}" in logged_error(venue, "the journal is not in its place")
+        error = wait_for(partial(logged_error, venue, "the journal is not in its place"))
+        assert f"{journal} was moved to {new_path}" in error
     assert list(tmp_path.iterdir()) == [new_path]
     assert replayed(new_path).state_hash == int(state["state_hash"], 16)

@@ -24,7 +24,7 @@ from seriatim.sequencer.recovery.overrides import seal
 from seriatim.tools.journal.inspect import journal_info
 from seriatim.tools.journal.state import journal_state
 from seriatim.tools.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, instrument, numbers_by_session, order, popen, stamped
+from tests.bus.bus_help import SMALL_SEGMENTS, instrument, numbers_by_session, order, popen, stamped, suspended
 
 POISON_ID = 4_711
 FAULT_ENVIRONMENT = {"SERIATIM_PLANT_PANIC": str(POISON_ID)}
@@ -54,13 +54,14 @@ def config(venue: SupervisedNode) -> ClientConfig:
 def crash_on_poison(venue: SupervisedNode, client: Client) -> int:
     """Send the poison command between two valid orders, wait for the node to exit, and return the command's seq."""
     client.call(instrument())
-    first = client.call(order(1))
-    for cl_ord_id in (POISON_ID, 2):
-        client.submit(order(cl_ord_id))
+    client.call(order(1))
+    with suspended(venue):  # otherwise it may exit before the last order is sent
+        poison_number = client.submit(order(POISON_ID))
+        client.submit(order(2))
     assert popen(venue).wait(20) == 1
     venue.last_log_line()  # waits until the log has been read to its end
     failure = next(line for line in venue.log if "node failed" in line)
-    seq = int(first["seq"][0]) + 1
+    [seq] = (command.seq for command in stamped(venue.journal) if command.number == poison_number)
     assert '"kind": "PoisonMessage"' in failure
     assert f"the command with seq {seq} cannot be executed: " in failure
     assert "a planted fault" in failure

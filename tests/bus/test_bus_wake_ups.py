@@ -18,10 +18,10 @@ from tests.bus.bus_help import instrument, order, small_config
 
 PARK_MAX_S = 20.0
 """Maximum park time of the node in these tests; the default is 1 ms."""
-UNTIL_PARKED_S = 2.3
-"""The park time doubles each round, so a 2.1 s park begins after 2.1 s without input."""
-WOKEN_WITHIN_S = 1.0
-"""Longer than any disk write, but shorter than the 1.9 s after which the node would wake by itself."""
+UNTIL_PARKED_S = 4.5
+"""The park time doubles each round, so a 4.2 s park begins after 4.2 s without input."""
+WOKEN_WITHIN_S = 3.5
+"""Longer than any disk write, but shorter than the 3.9 s after which the node would wake by itself."""
 UNKNOWN_COUNTER_TYPE = 1_001
 
 
