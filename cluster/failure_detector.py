@@ -29,6 +29,8 @@ RECONNECT_PROBES = 40
 SETTLE_NS = 2_000_000
 """Silence after which the last messages of a dead process are taken to have arrived."""
 CONNECT_TIMEOUT_S = 2.0
+RESPONSE_TIMEOUT_S = 30.0
+"""Time to wait for a peer service, which has low priority. Each abandoned handshake would add to a busy one's load."""
 RETRY_S = 0.2
 
 
@@ -69,7 +71,9 @@ class FailureDetector(Closeable):
         while not stop.is_set():
             # A refused connection is no evidence: a firewall refuses in the same way.
             with suppress(CopyFailed, Stopped, OSError):
-                with Source(cluster, peer, self.tls, CONNECT_TIMEOUT_S, stop) as source:
+                with Source(
+                    cluster, peer, self.tls, RESPONSE_TIMEOUT_S, stop, connect_timeout_s=CONNECT_TIMEOUT_S
+                ) as source:
                     connection = source.watch(self._member_id)
                 with connection:
                     self._watch(connection, peer, stop)

@@ -132,7 +132,7 @@ class PeerServer:
                     if is_member and request.get("get") == "watch":
                         return self._pass_to_member(connection, request)
                     send_message(connection, *self._respond(request, is_member=is_member))
-            except (ConnectionError, TimeoutError, ssl.SSLEOFError):
+            except (ConnectionError, TimeoutError, ssl.SSLEOFError, ssl.SSLZeroReturnError):
                 pass
             except (OSError, CopyFailed) as error:
                 self._log.warning("the peer service has refused a connection", address=address, error=str(error))

@@ -26,8 +26,8 @@ from seriatim.errors import ConfigError
 
 MESSAGE_BYTES_MAX = 1 << 16
 """Limit of a message between member and child."""
-BIND_TIMEOUT_S = 2.0
-"""Time for which the child of a member that was killed may still hold the address."""
+BIND_TIMEOUT_S = 10.0
+"""Time for which the child of a member that was killed may still hold the address, on a busy machine."""
 RESTART_INTERVAL_S = 1.0
 
 Operate = Callable[[str, int], tuple[str, bool] | None]

@@ -39,18 +39,26 @@ class Inventory:
 
 class Source(Closeable):
     """A connection to one member's peer service. Every call raises CopyFailed on an error or after `timeout_s` without
-    progress, and Stopped once `stop` is set.
+    progress, and Stopped once `stop` is set. `connect_timeout_s` sets another limit for the TCP connection alone.
     """
 
     def __init__(
-        self, cluster: ClusterConfig, member_id: int, tls: ssl.SSLContext, timeout_s: float, stop: threading.Event
+        self,
+        cluster: ClusterConfig,
+        member_id: int,
+        tls: ssl.SSLContext,
+        timeout_s: float,
+        stop: threading.Event,
+        *,
+        connect_timeout_s: float | None = None,
     ) -> None:
         self.member_id = member_id
         self._timeout_s = timeout_s
         self._stop = stop
         name = certificate_name(cluster.cluster_id, member_id)
         try:
-            with socket.create_connection(cluster.node(member_id).address, timeout_s) as plain:
+            with socket.create_connection(cluster.node(member_id).address, connect_timeout_s or timeout_s) as plain:
+                plain.settimeout(timeout_s)
                 plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 self._connection = tls.wrap_socket(plain, server_hostname=name)
         except OSError as error:
