@@ -4,9 +4,10 @@ import os
 import resource
 import signal
 import subprocess
-from collections.abc import Container
+import time
+from collections.abc import Callable, Container
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar
 
 import numpy as np
 
@@ -25,9 +26,14 @@ from seriatim.tools.supervisor.process import SupervisedProcess
 from tests.bus.bus_help import COMMAND_HEADER, SMALL_SEGMENTS, flow, instrument, order, popen, wait_for
 from tests.command_line import output_of, run_main, run_process
 
+T = TypeVar("T")
+
 WAL_BYTES = 20 << 20
 """A small size at which one record, an eighth of the log, still holds two blocks of the largest size."""
 BOUND_S = 60.0
+STABLE_TIMEOUT_MS = 4_000
+"""The election timeout of a test that needs its leader to stay, even if a member stalls for seconds."""
+QUERY_INTERVAL_S = 0.1
 
 
 def new_cluster(folder: Path, nodes: int = 3, options: tuple[str, ...] = (), **settings: Any) -> SupervisedCluster:
@@ -49,6 +55,17 @@ def standby_process(cluster: SupervisedCluster, *options: str) -> SupervisedProc
 def client_of(cluster: SupervisedCluster, member: SupervisedMember, **settings: Any) -> Client:
     """A client of one member, over that member's media driver."""
     return Client(ClientConfig(aeron_dir=member.aeron_dir, key=cluster.key, **{"timeout_s": BOUND_S} | settings))
+
+
+def cluster_client(cluster: SupervisedCluster) -> Client:
+    """A client that follows any change of leader. It uses the media driver of the current one."""
+    members = tuple(member.ingress[0] for member in cluster.members)
+    return client_of(cluster, cluster.leader(), members=members, reconnect_s=BOUND_S)
+
+
+def wait_queried(query: Callable[[], T | None], bound_s: float = BOUND_S) -> T:
+    """Like `wait_for`, with pauses: each query of the peer services costs several TLS handshakes."""
+    return wait_for(lambda: query() or time.sleep(QUERY_INTERVAL_S), bound_s)
 
 
 def followers(cluster: SupervisedCluster) -> list[SupervisedMember]:
@@ -74,7 +91,7 @@ def wait_logged(member: SupervisedMember, text: str) -> str:
 
 def wait_shown(cluster: SupervisedCluster, text: str) -> None:
     """Wait until the output of `cluster status` contains `text`."""
-    wait_for(lambda: text in " ".join(run_main("cluster", "status", cluster.file).stdout.split()), BOUND_S)
+    wait_queried(lambda: text in " ".join(run_main("cluster", "status", cluster.file).stdout.split()))
 
 
 def catch_up_with_a_full_disk(cluster: SupervisedCluster, member: SupervisedMember, limit_bytes: int = 4_096) -> None:
@@ -87,7 +104,7 @@ def catch_up_with_a_full_disk(cluster: SupervisedCluster, member: SupervisedMemb
         for pid in peer_services:
             os.kill(pid, signal.SIGSTOP)
         member.start()
-        wait_for(lambda: query_members(cluster.config, [member.id], tls, BOUND_S)[0]["state"] == "catching up", BOUND_S)
+        wait_queried(lambda: query_members(cluster.config, [member.id], tls, BOUND_S)[0].get("state") == "catching up")
         limits = resource.prlimit(popen(member).pid, resource.RLIMIT_FSIZE, (limit_bytes, resource.RLIM_INFINITY))
     finally:
         for pid in peer_services:
@@ -98,7 +115,7 @@ def catch_up_with_a_full_disk(cluster: SupervisedCluster, member: SupervisedMemb
 
 def trade(cluster: SupervisedCluster, first_id: int, count: int = 2_000) -> int:
     """Send orders to the leader, and return the seq of the last."""
-    with client_of(cluster, cluster.leader()) as client:
+    with cluster_client(cluster) as client:
         if first_id == 1:
             client.call(instrument())
         client.send(flow(first_id, count, first_id))

@@ -6,11 +6,18 @@ from pathlib import Path
 import pytest
 
 from seriatim.tools.supervisor.cluster import SupervisedCluster
-from tests.cluster.cluster_help import new_cluster
+from tests.cluster.cluster_help import STABLE_TIMEOUT_MS, new_cluster
 
 
 @pytest.fixture
 def cluster(tmp_path: Path) -> Iterator[SupervisedCluster]:
     """Three running members, one of which is the leader."""
     with new_cluster(tmp_path) as running:
+        yield running
+
+
+@pytest.fixture
+def stable_cluster(tmp_path: Path) -> Iterator[SupervisedCluster]:
+    """Like `cluster`, for a test that needs the leader to stay."""
+    with new_cluster(tmp_path, election_timeout_ms=STABLE_TIMEOUT_MS) as running:
         yield running

@@ -158,7 +158,7 @@ class FixSubscriber(FixClient):
     """Collects the quantities of an instrument's trades."""
 
     def __init__(self, site: Site, symbol: str) -> None:
-        super().__init__("127.0.0.1", site.fix_market_port, sender="WATCHER", target="SERIATIM")
+        super().__init__("127.0.0.1", site.fix_market_port, sender="WATCHER", target="SERIATIM", timeout_s=BOUND_S)
         self._request = [(262, 1), (263, 1), (264, 0), (265, 1), (267, 2), (269, 0), (269, 2), (146, 1), (55, symbol)]
         self.trades: list[int] = []
 

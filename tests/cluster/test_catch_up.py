@@ -12,11 +12,13 @@ from contextlib import ExitStack, suppress
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 
 from seriatim._common.log import Log
 from seriatim.client import Client
+from seriatim.cluster import failure_detector
 from seriatim.cluster.admin.init import init_cluster
 from seriatim.cluster.catch_up import catch_up, copier, repair, sources
 from seriatim.cluster.certificates import tls_context
@@ -41,6 +43,7 @@ from seriatim.sequencer.recovery.snapshot_store import restore_replica
 from seriatim.sequencer.replica import Replica
 from seriatim.tools.supervisor.helpers import freeze
 from tests.bus.bus_help import flow, instrument, send_all, wait_for
+from tests.cluster.cluster_help import BOUND_S, wait_queried
 from tests.journal.member_wal import MemberWal
 
 KEY = b"operator"
@@ -92,7 +95,7 @@ class Members:
 
     def wait_served(self, last: int = 3) -> None:
         """Wait until the members from 2 to `last` respond."""
-        wait_for(lambda: all(member["responds"] for member in cluster_status(self.cluster, 10)["members"][1:last]), 60)
+        wait_queried(lambda: all(member["responds"] for member in cluster_status(self.cluster, 10)["members"][1:last]))
 
     def catch_up(self) -> None:
         catch_up(lambda: self.cluster, 1, self.config(1), BLOCKS, self.stop)
@@ -116,9 +119,14 @@ class Members:
 
 @pytest.fixture(scope="module")
 def log(tmp_path_factory: pytest.TempPathFactory) -> list[bytes]:
-    """The first blocks of a real node's journal."""
+    """The first blocks of a real node's journal, without ticks, which a test could mistake for clients' commands."""
     folder = tmp_path_factory.mktemp("log")
-    config = NodeConfig(journal=folder / "journal", aeron_dir=str(folder / "aeron"), segment_bytes=SEGMENT_BYTES)
+    config = NodeConfig(
+        journal=folder / "journal",
+        aeron_dir=str(folder / "aeron"),
+        segment_bytes=SEGMENT_BYTES,
+        tick_interval_ns=3_600 * 10**9,
+    )
     with Node(config), Client(ClientConfig(aeron_dir=config.aeron_dir)) as client:
         client.call(instrument())
         for batch in range(BLOCKS):
@@ -130,6 +138,8 @@ def log(tmp_path_factory: pytest.TempPathFactory) -> list[bytes]:
 @pytest.fixture
 def members(tmp_path: Path, log: list[bytes], monkeypatch: pytest.MonkeyPatch) -> Iterator[Members]:
     monkeypatch.setattr(sources, "SNAPSHOT_DELAY_S", 0.0)  # most tests leave a member down
+    monkeypatch.setattr(sources, "STALL_S", BOUND_S)  # a slow source would be passed over for another
+    monkeypatch.setattr(copier, "TIMEOUT_S", BOUND_S)
     with ExitStack() as stack:
         yield Members(tmp_path, log, stack)
 
@@ -382,6 +392,28 @@ def test_only_members_are_served_and_strangers_do_no_harm(members: Members, tmp_
     wait_for(lambda: service.set_status({}) or any("has refused a connection" in event for event in events))
 
 
+def test_a_failure_detector_does_not_abandon_its_handshake_with_a_slow_service(
+    members: Members, monkeypatch: pytest.MonkeyPatch
+):
+    monkeypatch.setattr(failure_detector, "CONNECT_TIMEOUT_S", 0.1)
+    cluster = replace(members.cluster, members=members.cluster.members[:2])
+    with (
+        socket.create_server(cluster.member(2).address) as listener,
+        failure_detector.FailureDetector(cluster, 1, lambda *_: None),
+    ):
+        listener.settimeout(BOUND_S)
+        with wait_for(lambda: accept_hello(listener), BOUND_S) as connection:
+            connection.settimeout(0.5)
+            with pytest.raises(TimeoutError):
+                connection.recv(1)
+
+
+def accept_hello(listener: socket.socket) -> socket.socket | None:
+    """Accept a connection and read its first TLS message. None if the client's `connect` had timed out."""
+    connection, _ = listener.accept()
+    return connection if connection.recv(1 << 16) else connection.close()
+
+
 def test_the_service_has_low_priority_is_restarted_and_ends_with_its_parent(members: Members, events: list[str]):
     program = (
         "import sys; from seriatim.cluster.peer_service.service import PeerService;"
@@ -390,15 +422,18 @@ def test_the_service_has_low_priority_is_restarted_and_ends_with_its_parent(memb
     )
     with subprocess.Popen([sys.executable, "-c", program, members.file], stdin=-1, stdout=-1) as parent:
         child = int(parent.stdout.readline())
-        with pytest.raises(ConfigError, match="not running already"):
+        with (
+            patch(f"{PeerService.__module__}.BIND_TIMEOUT_S", 0),
+            pytest.raises(ConfigError, match="not running already"),
+        ):
             members.serve(1)
-        wait_for(lambda: cluster_status(members.cluster)["members"][0].get("state") == "starting")
+        wait_queried(lambda: cluster_status(members.cluster)["members"][0].get("state") == "starting")
         assert os.getpriority(os.PRIO_PROCESS, child) == min(19, os.getpriority(os.PRIO_PROCESS, 0) + 10)
         parent.kill()
     service = members.serve(1)  # the address is free again
     service._child.kill()
     wait_for(lambda: service.set_status({"state": "new"}) or any("restarted" in event for event in events))
-    wait_for(lambda: cluster_status(members.cluster)["members"][0].get("state") == "new")
+    wait_queried(lambda: cluster_status(members.cluster)["members"][0].get("state") == "new")
 
 
 @pytest.mark.parametrize(("role", "timeout_s"), [("follower", 2.0), ("candidate", 3600.0)])

@@ -2,8 +2,6 @@
 
 import json
 import re
-import subprocess
-import sys
 import time
 from collections import Counter
 from collections.abc import Iterator
@@ -41,6 +39,7 @@ from tests.bus.bus_help import has_logged, instrument, order, suspended, wait_fo
 from tests.bus.raw_connection import RawConnection
 from tests.cluster.cluster_help import BOUND_S, followers, new_cluster, wait_executed
 from tests.cluster.traders import ClientTrader, FixTrader, HttpTrader, LinkTrader, Trader
+from tests.command_line import output_of
 from tests.gateways.deployment import order as fix_order
 from tests.gateways.http_venue import HttpClient, write_http_config
 from tests.recorder.recorder_help import take_until
@@ -209,12 +208,13 @@ def test_a_client_that_knows_one_member_retries_until_it_leads_or_says_what_to_d
     def config_of(member: SupervisedMember, timeout_s: float) -> ClientConfig:
         return replace(venue.config, members=(), ingress=member.ingress[0], timeout_s=timeout_s)
 
+    venue.cluster.await_caught_up()  # the successor needs a member that an earlier test may have restarted
     follower, leader = followers(venue.cluster)[0], venue.cluster.leader()
     wait_for(lambda: follower.counters().get("leader id") == leader.id, BOUND_S)
     started_at = time.monotonic()
     with pytest.raises(NoAnswer, match=rf"follows member {leader.id}\. Name all members: --cluster FILE"):
-        Client(config_of(follower, 2.0)).connect()
-    assert time.monotonic() - started_at >= 2.0
+        Client(config_of(follower, 5.0)).connect()
+    assert time.monotonic() - started_at >= 5.0
 
     with ThreadPoolExecutor(2) as pool:
         clients = {member: Client(config_of(member, 8.0)) for member in followers(venue.cluster)}
@@ -342,19 +342,4 @@ def hashes_agreed(member: SupervisedMember) -> int:
 def test_admin_finds_the_leader_and_resolves_a_symbol(venue: ClusterVenue):
     cluster = venue.cluster
     options = "--cluster", str(cluster.file), "--key-file", str(cluster.key_file), "--aeron-dir", venue.config.aeron_dir
-    command = [
-        sys.executable,
-        "-m",
-        "seriatim",
-        "admin",
-        "halt",
-        "OAK",
-        "--resume",
-        *options,
-        "--timeout",
-        "60",
-        "--json",
-    ]
-    result = subprocess.run(command, capture_output=True, text=True, timeout=2 * BOUND_S, check=False)
-    assert result.returncode == 0, result.stderr
-    assert json.loads(result.stdout)["done"]
+    assert json.loads(output_of("admin", "halt", "OAK", "--resume", *options, "--timeout", BOUND_S, "--json"))["done"]

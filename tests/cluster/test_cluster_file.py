@@ -6,8 +6,6 @@ import shutil
 import socket
 import ssl
 import stat
-import subprocess
-import sys
 from pathlib import Path
 from typing import Any
 
@@ -20,6 +18,7 @@ from seriatim.cluster.config import certificate_name, load_cluster
 from seriatim.errors import ConfigError
 from seriatim.journal import JournalFull, Meta
 from seriatim.journal.member import MEMBER_WAL_BYTES_MIN
+from tests.command_line import output_of
 
 SMALL: dict[str, Any] = {"segment_bytes": 2 << 20, "wal_bytes": MEMBER_WAL_BYTES_MIN}
 TEXT = f'id = "{"ab" * 16}"\nca = "ca.pem"\n' + "".join(
@@ -73,9 +72,9 @@ def test_a_mistake_is_refused_with_the_name_of_the_file(tmp_path: Path, old: str
 
 
 def test_init_writes_journals_and_private_keys_and_never_overwrites(tmp_path: Path):
-    command = [sys.executable, "-m", "seriatim", "cluster", "init", str(tmp_path / "new" / "venue"), "--json"]
+    command = ["cluster", "init", str(tmp_path / "new" / "venue"), "--json"]
     command += ["--hosts", "a.example,a.example,::1", "--ingress-ports", "7001,7005,7001", "--publisher-ports", "9601"]
-    result = json.loads(subprocess.run(command, capture_output=True, check=True).stdout)
+    result = json.loads(output_of(*command))
     file = Path(result["cluster_file"])
     cluster, text = load_cluster(file), file.read_text()
     assert [member.peer for member in cluster.members] == ["a.example:9401", "a.example:9402", "[::1]:9401"]

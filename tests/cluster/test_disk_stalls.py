@@ -40,6 +40,7 @@ def running(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Venue]:
 @pytest.fixture
 def venue(running: Venue) -> Venue:
     running[0].await_caught_up()
+    wait_for(lambda: len(set(terms(running[0]))) == 1, BOUND_S)  # this counter lags
     return running
 
 

@@ -23,8 +23,8 @@ from seriatim.sequencer.node import Node
 from seriatim.sequencer.recovery.overrides import authenticated_skips, seal
 from seriatim.tools.journal.state import journal_state
 from seriatim.tools.supervisor.cluster import SupervisedCluster
-from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, order, send_all, stamped, wait_for
-from tests.cluster.cluster_help import BOUND_S, WAL_BYTES, client_of, wait_executed
+from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, order, send_all, stamped
+from tests.cluster.cluster_help import BOUND_S, WAL_BYTES, cluster_client, wait_executed, wait_queried
 from tests.command_line import error_of, output_of
 from tests.golden import test_golden as golden
 from tests.recorder.recorder_help import record_once
@@ -47,8 +47,15 @@ def grown(folder: Path, journal: Path, key_file: Path | None = None) -> Supervis
 
 
 def wait_all_vote(cluster: SupervisedCluster) -> None:
+    """Wait until every member has stored the full membership. Before that, the cluster cannot lose its leader."""
     ids = [member.id for member in cluster.members]
-    wait_for(lambda: cluster.check_running() or cluster_status(cluster.config)["voters"] == ids, BOUND_S)
+
+    def all_vote() -> bool:
+        cluster.check_running()
+        status = cluster_status(cluster.config, BOUND_S)
+        return all(each.get("voters") == ids for each in (status, *status["members"]))
+
+    wait_queried(all_vote)
 
 
 def crash_at_each_step(command: str, folder: Path, every: int) -> int:
@@ -75,12 +82,12 @@ def test_a_truncated_journal_trades_on_alone_and_then_survives_the_loss_of_its_m
     try:
         assert "is the journal of a cluster member" in error_of("node", journal, "--aeron-dir", tmp_path / "aeron")
         first.start()
-        with client_of(cluster, cluster.leader()) as client:
+        with cluster_client(cluster) as client:
             assert client.call(order(9_001))["order_id"][0] == before["last_order_id"] + 1
         cluster.start()
         wait_all_vote(cluster)
         first.kill()
-        with client_of(cluster, cluster.leader()) as client:
+        with cluster_client(cluster) as client:
             event = client.call(order(9_002))[0]
         assert event["order_id"] == before["last_order_id"] + 2
         for member in learners:

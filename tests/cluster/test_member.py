@@ -25,16 +25,17 @@ from seriatim.tools.supervisor.process import start_together
 from tests.bus.bus_help import order, wait_for
 from tests.cluster.cluster_help import (
     BOUND_S,
+    STABLE_TIMEOUT_MS,
     catch_up_with_a_full_disk,
     check_journals_agree,
     client_of,
     followers,
     new_cluster,
-    seriatim,
     trade,
     wait_executed,
+    wait_logged,
 )
-from tests.command_line import error_of
+from tests.command_line import error_of, run_main
 
 
 def test_acknowledged_orders_survive_a_killed_leader_and_a_crash_of_all_members(cluster: SupervisedCluster):
@@ -110,7 +111,7 @@ def test_a_stop_waits_for_the_agent_after_an_interrupted_one(tmp_path: Path, mon
 
 
 def test_five_members_continue_without_two_but_acknowledge_nothing_without_three(tmp_path: Path):
-    with new_cluster(tmp_path, 5) as cluster:
+    with new_cluster(tmp_path, 5, election_timeout_ms=STABLE_TIMEOUT_MS) as cluster:
         trade(cluster, 1)
         for member in (cluster.leader(), followers(cluster)[0]):
             member.kill()
@@ -129,15 +130,15 @@ def test_five_members_continue_without_two_but_acknowledge_nothing_without_three
 
 
 def test_a_leader_that_gets_sigterm_hands_over_without_an_election_timeout(tmp_path: Path):
-    with new_cluster(tmp_path, election_timeout_ms=3_000) as cluster:
+    with new_cluster(tmp_path, election_timeout_ms=8_000) as cluster:
         seq = trade(cluster, 1)
         leader, others = cluster.leader(), followers(cluster)
         for member in others:  # the successor needs the third member, which may still be connecting
             wait_executed(member, seq)
         term = leader.counters()["term"]
         assert leader.stop()["seq"] >= seq
-        assert any("stepped down" in line for line in leader.log)
-        assert cluster.leader(2.0) in others
+        wait_logged(leader, "stepped down")
+        assert cluster.leader(5.0) in others
         assert cluster.leader().counters()["term"] == term + 1
 
 
@@ -161,7 +162,9 @@ def test_a_member_copies_what_the_others_no_longer_have_in_memory_once_its_disk_
     check_journals_agree(cluster, trade(cluster, 100_000))
 
 
-def test_a_member_that_was_rolled_back_stops_and_harms_nothing(cluster: SupervisedCluster, tmp_path: Path):
+def test_a_member_that_was_rolled_back_stops_and_harms_nothing(stable_cluster: SupervisedCluster, tmp_path: Path):
+    cluster = stable_cluster  # only the leader that got the acknowledgements can detect the loss
+    cluster.await_caught_up()  # a copy from before the member has joined would count as wiped
     member = followers(cluster)[0]
     member.stop()
     shutil.copytree(member.journal, tmp_path / "old")
@@ -216,7 +219,7 @@ def test_a_wiped_member_is_refused_by_a_restarted_peer_and_harms_nothing(tmp_pat
 def test_a_member_starts_only_on_its_own_intact_journal(tmp_path: Path):
     cluster, other = new_cluster(tmp_path / "ours"), new_cluster(tmp_path / "theirs")
     first, second, third = cluster.members
-    assert seriatim("journal", "backup", first.journal, tmp_path / "backup").returncode == 0
+    assert run_main("journal", "backup", first.journal, tmp_path / "backup").returncode == 0
     refusals = {
         second.journal: "belongs to member 2, not 1",
         other.members[0].journal: "belongs to cluster",
@@ -258,6 +261,6 @@ def test_a_member_starts_only_on_its_own_intact_journal(tmp_path: Path):
     ],
 )
 def test_options_that_a_member_cannot_honour_are_refused(tmp_path: Path, options: tuple[object, ...], problem: str):
-    result = seriatim("node", "--cluster", new_cluster(tmp_path).file, *options)
+    result = run_main("node", "--cluster", new_cluster(tmp_path).file, *options)
     assert result.returncode != 0
     assert problem in " ".join(result.stderr.split())

@@ -39,6 +39,7 @@ from tests.cluster.cluster_help import (
     trade,
     wait_executed,
     wait_logged,
+    wait_queried,
     wait_shown,
 )
 from tests.cluster.traders import ClientTrader
@@ -51,12 +52,14 @@ def operate(cluster: SupervisedCluster, command: str, *arguments: object) -> dic
     return json.loads(done.stdout)
 
 
-def refusal(cluster: SupervisedCluster, command: str, *arguments: object, file: Path | None = None) -> str:
-    """Return the error of a refused command. A temporary refusal takes the whole timeout, which is therefore short."""
+def refusal(
+    cluster: SupervisedCluster, command: str, *arguments: object, file: Path | None = None, timeout_s: float = BOUND_S
+) -> str:
+    """Return the error of a refused command. A temporary refusal takes the whole timeout."""
     before = cluster.file.read_text()
 
     def attempt() -> str | None:
-        done = run_main("cluster", command, file or cluster.file, *arguments, "--timeout", 4)
+        done = run_main("cluster", command, file or cluster.file, *arguments, "--timeout", timeout_s)
         assert (done.returncode, cluster.file.read_text()) == (1, before), done
         message = " ".join(done.stderr.split())
         return None if "no leader was found" in message else message
@@ -127,9 +130,9 @@ def test_members_are_replaced_added_and_removed_while_a_client_trades(cluster: S
             )
 
         first.kill()  # from here on, nothing is committed without member 4
-        wait_for(lambda: is_silent(cluster, first.id), BOUND_S)
+        wait_queried(lambda: is_silent(cluster, first.id))
         for needed in (second.id, 4):
-            assert "no majority of the voters would be running" in refusal(cluster, "remove", needed)
+            assert "no majority of the voters would be running" in refusal(cluster, "remove", needed, timeout_s=4)
         assert not fourth.counters()["leadership transfers"]
         first.start()
         assert operate(cluster, "remove", 4)["voters"] == [first.id, second.id]
@@ -254,7 +257,7 @@ def test_the_logic_version_is_raised_once_all_members_have_been_restarted(tmp_pa
             for count, member in enumerate(cluster.members):
                 if count == 2:
                     assert "member 3 supports only logic version 6" in wait_for(
-                        lambda: "supports" in (text := refusal(cluster, "upgrade")) and text, BOUND_S
+                        lambda: "member 3" in (text := refusal(cluster, "upgrade")) and text, BOUND_S
                     )
                     operate(cluster, "transfer", "--to", 1)
                     assert status(cluster)["logic_version"] == 6
@@ -262,7 +265,7 @@ def test_the_logic_version_is_raised_once_all_members_have_been_restarted(tmp_pa
                 del member.command[(index := member.command.index(older[0])) : index + 2]
                 member.start()
                 cluster.await_caught_up()
-            wait_for(lambda: "cluster upgrade" in run_main("cluster", "status", cluster.file).stdout, BOUND_S)
+            wait_queried(lambda: "cluster upgrade" in run_main("cluster", "status", cluster.file).stdout)
             assert operate(cluster, "upgrade") == {"previous_logic_version": 6, "logic_version": 7}
         cluster.members[0].command += older
         with pytest.raises(NodeFailed, match="the log has reached 7"):

@@ -13,6 +13,7 @@ from seriatim.tools.supervisor.process import start_together
 from tests.bus.bus_help import order, popen, wait_for
 from tests.cluster.cluster_help import (
     BOUND_S,
+    STABLE_TIMEOUT_MS,
     client_of,
     followers,
     new_cluster,
@@ -40,7 +41,7 @@ def test_each_member_that_stops_can_skip_the_command_and_an_absent_one_copies_th
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):
     monkeypatch.setenv("SERIATIM_PLANT_PANIC", str(POISON_ID))
-    with new_cluster(tmp_path, election_timeout_ms=2_000) as cluster:
+    with new_cluster(tmp_path, election_timeout_ms=STABLE_TIMEOUT_MS) as cluster:
         follower, absent = followers(cluster)
         absent.stop()
         trade(cluster, 1)

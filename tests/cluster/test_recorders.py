@@ -17,7 +17,7 @@ from seriatim.recorder.follow import follow
 from seriatim.schemas import SCHEMA
 from seriatim.schemas.dynamic import bundled_ir
 from tests.bus.bus_help import flow, instrument, order, send_all, wait_for
-from tests.cluster.cluster_help import client_of, followers, new_cluster, wait_executed
+from tests.cluster.cluster_help import cluster_client, followers, new_cluster, wait_executed
 
 
 @pytest.fixture(scope="module")
@@ -26,15 +26,15 @@ def journals(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Path, P
     folder = tmp_path_factory.mktemp("recorders")
     with new_cluster(folder) as cluster:
         member = followers(cluster)[0]
-        with client_of(cluster, cluster.leader()) as client:
+        with cluster_client(cluster) as client:
             wait_executed(member, int(client.call(instrument())["seq"][0]))
         member.stop()
         shutil.copytree(member.journal, folder / "earlier")
         member.start()
-        with client_of(cluster, cluster.leader()) as client:
+        with cluster_client(cluster) as client:
             send_all(client, flow(1, 2_000))
         cluster.leader().stop()
-        with client_of(cluster, cluster.leader()) as client:
+        with cluster_client(cluster) as client:
             seq = int(client.call(order(1))["seq"][0])
         cluster.start()
         wait_executed(member, seq)

@@ -32,13 +32,16 @@ from seriatim.tools.supervisor.cluster import SupervisedCluster
 from tests.bus.bus_help import COMMAND_HEADER, SMALL_SEGMENTS, instrument, order, wait_for
 from tests.cluster.cluster_help import (
     BOUND_S,
+    STABLE_TIMEOUT_MS,
     WAL_BYTES,
     client_of,
+    cluster_client,
     followers,
     new_cluster,
     standby_process,
     trade,
     wait_executed,
+    wait_queried,
 )
 from tests.cluster.test_from_journal import crash_at_each_step, wait_all_vote
 from tests.command_line import error_of, output_of, run_main
@@ -71,7 +74,7 @@ class Remains:
 
 @pytest.fixture(scope="module")
 def original(tmp_path_factory: pytest.TempPathFactory) -> Remains:
-    cluster = new_cluster(tmp_path_factory.mktemp("lost"), election_timeout_ms=3_000)
+    cluster = new_cluster(tmp_path_factory.mktemp("lost"), election_timeout_ms=STABLE_TIMEOUT_MS)
     with standby_process(cluster) as standby, cluster:
         seq = trade(cluster, 1, 200)
         wait_for(lambda: journal_end(cluster.file.parent / "standby-101/journal") >= seq, BOUND_S)
@@ -82,6 +85,7 @@ def original(tmp_path_factory: pytest.TempPathFactory) -> Remains:
             event = client.call(order(1_000))[0]
             for member in others:
                 wait_executed(member, int(event["seq"]))
+            for member in others:
                 member.pause()
             end = whole_log_end(leader.journal)
             client.submit(order(1_001))
@@ -128,7 +132,7 @@ def test_a_recovery_keeps_the_uncommitted_end_opens_halted_and_shuts_the_old_mem
     with old, new:  # the lost majority returns
         wait_all_vote(new)
         new.leader().kill()
-        with client_of(new, new.leader()) as client:
+        with cluster_client(new) as client:
             assert client.call(order(1))["reason"][0] == RejectReason.HALTED
             administer(client, SetHalt(1, on=False))
             event = client.call(order(2))[0]
@@ -151,7 +155,7 @@ def test_a_recovery_refuses_while_the_old_cluster_has_a_leader_or_a_majority(rem
         assert "three or five members" in error_of("cluster", "recover", remains.file, "--from", 1, *two_hosts)
         assert "choose one with --from" in error_of("cluster", "recover", remains.file)
         cluster.members[2].start()
-        wait_for(lambda: cluster_status(cluster.config)["leader"], BOUND_S)
+        wait_queried(lambda: cluster_status(cluster.config)["leader"])
         dry_run = run_main("cluster", "recover", remains.file, "--from", 101, "--dry-run", *LONG_TIMEOUT)
         assert dry_run.returncode == 3
         assert "Objection: the cluster still has a leader" in dry_run.stdout
@@ -199,7 +203,7 @@ def test_a_leader_that_a_survivor_only_remembers_is_no_objection(remains: Remain
             def has_leader() -> bool:
                 return any("still has a leader" in text for text in recover(remains, 2, dry_run=True)["objections"])
 
-            wait_for(lambda expected=is_connected: has_leader() == expected, BOUND_S)
+            wait_queried(lambda expected=is_connected: has_leader() == expected)
 
 
 def stop_in_an_auction(journal: Path, remaining_ns: int) -> int | None:

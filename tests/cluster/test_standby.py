@@ -32,7 +32,15 @@ from seriatim.sequencer.recovery.overrides import seal
 from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.process import SupervisedProcess
 from tests.bus.bus_help import has_logged, wait_for
-from tests.cluster.cluster_help import BOUND_S, header_hashes, new_cluster, standby_process, trade, wait_shown
+from tests.cluster.cluster_help import (
+    BOUND_S,
+    header_hashes,
+    new_cluster,
+    standby_process,
+    trade,
+    wait_queried,
+    wait_shown,
+)
 from tests.cluster.test_catch_up import BLOCKS, KEY, Members, log  # noqa: F401 - a fixture
 from tests.cluster.test_late_skips import advance, put_skip, running_recorder, state_with_skip
 from tests.command_line import error_of
@@ -66,7 +74,7 @@ def test_a_standby_and_its_recorder_follow_through_failures_and_report_the_lag(t
         trade_and_wait(1)
         wait_for(lambda: has_logged(recorder, "the member is in sync"), BOUND_S)
         wait_shown(cluster, "Standby 101 copies from member")
-        cluster.members[wait_for(lambda: standby_status(cluster.file)["source"], BOUND_S) - 1].kill()
+        cluster.members[wait_queried(lambda: standby_status(cluster.file)["source"]) - 1].kill()
         trade_and_wait(2_000)
 
         standby.kill()
@@ -94,6 +102,7 @@ def test_a_standby_and_its_recorder_follow_through_failures_and_report_the_lag(t
 def members(tmp_path: Path, log: list[bytes], monkeypatch: pytest.MonkeyPatch) -> Iterator[Members]:  # noqa: F811
     """Journals of three members, and that of standby 101 as the one that copies."""
     monkeypatch.setattr(sources, "SNAPSHOT_DELAY_S", 0.0)
+    monkeypatch.setattr(sources, "STALL_S", BOUND_S)  # a slow source would be passed over for another
     with ExitStack() as stack:
         members = Members(tmp_path, log, stack)
         members.own = add_standby(members.file, f"127.0.0.1:{free_port()}", tmp_path / "ca.key").journal
@@ -127,13 +136,13 @@ def serving(members: Members, member: int, last_index: int) -> tuple[PeerService
 
 
 def wait_copied(members: Members, last_index: int = BLOCKS) -> None:
-    wait_for(lambda: standby_status(members.file).get("last_index") == last_index, BOUND_S)
+    wait_queried(lambda: standby_status(members.file).get("last_index") == last_index)
 
 
 def test_a_standby_leaves_a_member_that_responds_but_is_cut_off(members: Members):
     with running_standby(members, serving(members, 1, 20), serving(members, 3, BLOCKS)):
         wait_copied(members)
-        assert wait_for(lambda: standby_status(members.file)["source"], BOUND_S) == 3
+        assert wait_queried(lambda: standby_status(members.file)["source"]) == 3
     members.assert_recovers()
 
 
@@ -142,7 +151,7 @@ def test_a_standby_shows_its_source_before_it_has_caught_up(members: Members, mo
     monkeypatch.setattr(Source, "blocks", lambda source, first: shown.wait(BOUND_S) and blocks(source, first))
     with running_standby(members, serving(members, 3, BLOCKS)):
         try:
-            wait_for(lambda: standby_status(members.file).get("source") == 3, BOUND_S / 2)
+            wait_queried(lambda: standby_status(members.file).get("source") == 3, BOUND_S / 2)
         finally:
             shown.set()
 
@@ -204,7 +213,7 @@ def test_a_standby_follows_a_changed_cluster_file_and_ignores_a_broken_one(membe
     with running_standby(members, *services):
         wait_copied(members, 20)
         members.file.write_text("[standby")
-        wait_for(lambda: cluster_status(members.cluster, BOUND_S)["standbys"][0]["lag_commands"] > 0, BOUND_S)
+        wait_queried(lambda: cluster_status(members.cluster, BOUND_S)["standbys"][0]["lag_commands"] > 0)
         members.file.write_text(text)
         wait_copied(members)
     members.assert_recovers()

@@ -2,6 +2,7 @@
 
 import json
 import shutil
+from subprocess import CompletedProcess
 
 from seriatim.cluster.status import cluster_status
 from seriatim.journal import JournalReader, Meta
@@ -11,7 +12,7 @@ from seriatim.journal.storage.preallocation import discard
 from seriatim.sequencer.recovery.replay import remaining_blocks, replay
 from seriatim.sequencer.replica import Replica
 from seriatim.tools.journal.state import journal_state
-from seriatim.tools.supervisor.cluster import SupervisedCluster
+from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.tools.supervisor.helpers import free_port
 from tests.bus.bus_help import wait_for
 from tests.cluster.cluster_help import (
@@ -19,33 +20,49 @@ from tests.cluster.cluster_help import (
     catch_up_with_a_full_disk,
     check_journals_agree,
     followers,
-    seriatim,
     trade,
     wait_executed,
     wait_logged,
+    wait_queried,
     wait_shown,
 )
-from tests.command_line import error_of
+from tests.command_line import error_of, run_main
 
 
-def test_status_shows_roles_and_lags_and_exits_with_3_without_a_leader(cluster: SupervisedCluster):
+def test_status_shows_roles_and_lags_and_exits_with_3_without_a_leader(stable_cluster: SupervisedCluster):
+    cluster = stable_cluster
+    wait_queried(lambda: all(member.get("leader") for member in cluster_status(cluster.config, BOUND_S)["members"]))
     leader, (paused, follower) = cluster.leader(), followers(cluster)
     paused.pause()
     seq = trade(cluster, 1)
-    wait_for(lambda: cluster_status(cluster.config)["members"][paused.id - 1].get("state") == "stalled", BOUND_S)
-    done = seriatim("cluster", "status", cluster.file, "--json", "--timeout", BOUND_S)
+
+    def current_status() -> CompletedProcess[str] | None:
+        """The command's result, once the running members have reported the orders and the paused one is overdue."""
+        done = run_main("cluster", "status", cluster.file, "--json", "--timeout", BOUND_S)
+        states = {
+            each["id"]: (each.get("state"), each.get("seq", 0) >= seq) for each in json.loads(done.stdout)["members"]
+        }
+        expected = {leader.id: ("running", True), follower.id: ("running", True), paused.id: ("stalled", False)}
+        return done if states == expected else None
+
+    def claim_of(member: SupervisedMember) -> int:
+        return next(claim.claimed.index for claim in readers(leader.journal) if claim.name == f"member-{member.id}")
+
+    done = wait_queried(current_status)
     status = json.loads(done.stdout)
     members = {member["id"]: member for member in status["members"]}
     assert (done.returncode, status["leader"], status["term"]) == (0, leader.id, leader.counters()["term"])
     assert (members[leader.id]["role"], members[follower.id]["role"]) == ("leader", "follower")
     assert members[follower.id]["seq"] >= seq
     assert members[follower.id]["lag_commands"] < 2_000 < members[paused.id]["lag_commands"]
-    claims = {claim.name: claim for claim in readers(leader.journal)}
-    assert claims[f"member-{follower.id}"].claimed.index > claims[f"member-{paused.id}"].claimed.index
-    wait_for(lambda: f"member-{paused.id}" not in {claim.name for claim in readers(leader.journal) if claim.is_alive})
+    wait_for(lambda: claim_of(follower) > claim_of(paused), BOUND_S)
+    wait_for(
+        lambda: f"member-{paused.id}" not in {claim.name for claim in readers(leader.journal) if claim.is_alive},
+        BOUND_S,
+    )
 
     leader.kill()
-    done = seriatim("cluster", "status", cluster.file)
+    done = run_main("cluster", "status", cluster.file, "--timeout", BOUND_S)
     assert done.returncode == 3
     for text in (f"Member {leader.id} at 127.0.0.1", "does not respond", "is paused or hung", "There is no leader"):
         assert text in done.stdout

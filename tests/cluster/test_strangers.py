@@ -12,7 +12,7 @@ from seriatim.cluster.config import load_cluster
 from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.tools.supervisor.helpers import free_port
 from tests.bus.bus_help import wait_for
-from tests.cluster.cluster_help import BOUND_S, new_cluster, trade, wait_logged
+from tests.cluster.cluster_help import BOUND_S, STABLE_TIMEOUT_MS, new_cluster, trade, wait_logged
 
 STREAMS = (106, 107)
 
@@ -45,7 +45,10 @@ def send_garbage(cluster: SupervisedCluster, member: SupervisedMember) -> None:
 
 
 def test_strangers_are_refused_with_a_log_line_and_disturb_nothing(tmp_path: Path):
-    ours, theirs = new_cluster(tmp_path / "ours"), new_cluster(tmp_path / "theirs")
+    ours, theirs = (
+        new_cluster(tmp_path / "ours", election_timeout_ms=STABLE_TIMEOUT_MS),
+        new_cluster(tmp_path / "theirs"),
+    )
     first, second, _ = ours.members
     peers = [member.peer for member in ours.config.members]
     other_cluster = copied_member(theirs, tmp_path / "other", 3, (theirs.config.member(1).peer, peers[0]))
@@ -70,5 +73,6 @@ def test_strangers_are_refused_with_a_log_line_and_disturb_nothing(tmp_path: Pat
         wait_logged(first, "claims to be member 3: invalid peer certificate")
         wait_logged(forger, "cannot connect to member 1")
         assert trade(ours, 10_000) > seq
+        assert all(member.wait_ready(BOUND_S) for member in (first, second, other_cluster, clone, forger))
         assert first.counters()["term"] == second.counters()["term"] == term
         assert [stranger.counters()["last index"] for stranger in (other_cluster, clone, forger)] == [0, 0, 0]
