@@ -255,6 +255,8 @@ def send(
         elif sent == allowed_count:
             client.wait(IDLE_S)
         run.poll()
+    while len(events := client.poll()):  # `answered` also counts responses that have not been polled
+        run.record_seqs(events)
     return time.monotonic() - start_s
 
 
