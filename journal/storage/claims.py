@@ -5,18 +5,18 @@ truncated. The readers of an event log claim its seqs in the same way.
 The file is fixed-length JSON, overwritten in place so that the lock is kept. An unreadable claim holds back everything.
 """
 
-import fcntl
 import hashlib
 import json
 import os
-import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
-from typing import Any, Protocol, Self
+from typing import Any, Protocol
 
+from seriatim._common.closeable import Closeable
 from seriatim.journal.format.layout import claim_path, scan
+from seriatim.journal.storage.lock import has_owner, lock_exclusively
 from seriatim.journal.system.permissions import file_mode
 
 LENGTH_BYTES = 4_096
@@ -43,7 +43,7 @@ class ClaimRecord:
     """True if a dead reader's claim lapses when the disk is nearly full. Otherwise only an operator releases it."""
 
 
-class Claim:
+class Claim(Closeable):
     """This process's claim on a journal. It stays in effect until its file is removed, even after `close`.
 
     Raises OSError, in particular `BlockingIOError` if another process holds the same claim.
@@ -55,7 +55,7 @@ class Claim:
         self._record = ClaimRecord(who, log_path, 0, lapses)
         self._fd = os.open(self.path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, file_mode(journal))
         try:
-            _lock(self._fd)
+            lock_exclusively(self._fd, LOCK_TIMEOUT_S)
             previous = _read(self.path)
         except BaseException:
             os.close(self._fd)
@@ -76,12 +76,6 @@ class Claim:
     def close(self) -> None:
         """Unlock the claim. It stays in effect, as that of a dead reader."""
         os.close(self._fd)
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.close()
 
 
 def claim_name(who: str, location: str) -> str:
@@ -122,8 +116,9 @@ def readers(journal: Path) -> list[ClaimStatus]:
     """All claims on a journal. Raises OSError."""
     statuses = []
     for path in scan(journal).claims:
-        record = _read(path) or ClaimRecord(path.stem, "", 0, lapses=False)
-        statuses.append(ClaimStatus(path, record, _is_locked(path)))
+        with suppress(FileNotFoundError):  # released since the scan
+            record = _read(path) or ClaimRecord(path.stem, "", 0, lapses=False)
+            statuses.append(ClaimStatus(path, record, _is_locked(path)))
     return statuses
 
 
@@ -131,24 +126,13 @@ def lower_claims(folder: Path, index: int) -> None:
     """Move the claims beyond `index` back to it, because what followed it is being replaced. Raises OSError."""
     for reader in readers(folder):
         if reader.claimed.index > index:
-            with suppress(PermissionError), reader.path.open("r+b") as file:  # another user's claim stays
+            # The claim may be another user's, or have been released meanwhile.
+            with suppress(PermissionError, FileNotFoundError), reader.path.open("r+b") as file:
                 _write(file.fileno(), replace(reader.claimed, index=index))
 
 
 def _write(fd: int, record: ClaimRecord) -> None:
     os.pwrite(fd, json.dumps(asdict(record)).encode().ljust(LENGTH_BYTES), 0)
-
-
-def _lock(fd: int) -> None:
-    """Lock with retries, because other processes lock the file briefly to test whether its owner is alive."""
-    deadline = time.monotonic() + LOCK_TIMEOUT_S
-    while True:
-        try:
-            return fcntl.flock(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            if time.monotonic() > deadline:
-                raise
-            time.sleep(0.001)
 
 
 def _read(path: Path) -> ClaimRecord | None:
@@ -162,9 +146,6 @@ def _read(path: Path) -> ClaimRecord | None:
 def _is_locked(path: Path) -> bool:
     fd = os.open(path, os.O_RDONLY | os.O_CLOEXEC)
     try:
-        fcntl.flock(fd, fcntl.LOCK_SH | fcntl.LOCK_NB)
-    except BlockingIOError:
-        return True
+        return has_owner(fd)
     finally:
         os.close(fd)
-    return False

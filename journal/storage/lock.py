@@ -3,22 +3,22 @@
 import fcntl
 import os
 import time
-import weakref
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from pathlib import Path
 
+from seriatim._common.closeable import Closeable, close_in_forked_child
 from seriatim.journal.errors import JournalLocked, JournalReadOnly
 from seriatim.journal.format.layout import RUNNING_NAME, WRITER_LOCK_NAME, not_readable, sync_folder
 from seriatim.journal.system.permissions import file_mode, open_new
 
-LOCK_TRIES, LOCK_PAUSE_S = 20, 0.005
-"""Locking is retried, because readers take the lock briefly to test for a writer."""
+WRITER_TIMEOUT_S, LOCK_PAUSE_S = 0.1, 0.005
+"""Time to wait for another writer to close, and the pause between attempts."""
+PROBE_TIMEOUT_S = 10.0
+"""Time to wait for a process that was descheduled while it held a shared lock to test for an owner."""
 
-_held_locks: "weakref.WeakSet[WriterLock]" = weakref.WeakSet()
 
-
-class WriterLock:
+class WriterLock(Closeable):
     """Holds `writer.lock`. Raises `JournalLocked` if it is already held, `JournalReadOnly` without write access."""
 
     def __init__(self, folder: Path) -> None:
@@ -28,7 +28,7 @@ class WriterLock:
         except OSError as error:
             raise JournalReadOnly(f"cannot write to {folder}: {error.strerror}") from error
         try:
-            _lock_exclusively(self._fd)
+            lock_exclusively(self._fd, WRITER_TIMEOUT_S)
         except OSError:
             locked_error = _locked_error(self._fd, folder)
             os.close(self._fd)
@@ -39,7 +39,7 @@ class WriterLock:
         except OSError:  # on a full disk; this process may try again
             self.close()
             raise
-        _held_locks.add(self)
+        close_in_forked_child(self)
 
     @property
     def current_folder(self) -> Path | None:
@@ -56,12 +56,26 @@ class WriterLock:
             self._fd = -1
 
 
-def _lock_exclusively(fd: int) -> None:
-    for _ in range(LOCK_TRIES - 1):
-        with suppress(BlockingIOError):
+def lock_exclusively(fd: int, timeout_s: float) -> None:
+    """Become the owner of a lock file. Raises `BlockingIOError` if it still has another owner after `timeout_s`."""
+    start_s = time.monotonic()
+    while True:
+        try:
             return fcntl.flock(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            if time.monotonic() - start_s > (timeout_s if has_owner(fd) else PROBE_TIMEOUT_S):
+                raise
         time.sleep(LOCK_PAUSE_S)
-    return fcntl.flock(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
+
+
+def has_owner(fd: int) -> bool:
+    """True if the file is locked exclusively. `fd` itself must hold no lock."""
+    try:
+        fcntl.flock(fd, fcntl.LOCK_SH | fcntl.LOCK_NB)
+    except BlockingIOError:
+        return True
+    fcntl.flock(fd, fcntl.LOCK_UN)
+    return False
 
 
 @contextmanager
@@ -114,15 +128,6 @@ def check_unlocked(folder: Path) -> None:
 def _locked_error(fd: int, folder: Path) -> JournalLocked:
     holder = os.pread(fd, 64, 0).decode(errors="replace").strip() or "unknown"
     return JournalLocked(f"process {holder} writes to {folder}; stop it first")
-
-
-def _drop_in_child() -> None:
-    # A forked child shares the open file, and would keep the lock after the parent has exited.
-    for lock in list(_held_locks):
-        lock.close()
-
-
-os.register_at_fork(after_in_child=_drop_in_child)
 
 
 def is_marked_running(folder: Path) -> bool:
