@@ -112,8 +112,8 @@ class JournalWriter(Closeable):
         self.folder = Path(folder)
         check_name(self.folder)
         self._counters = WriterCounters()
-        self._mutex = threading.Lock()
-        """Held while segments are written."""
+        self._mutex = threading.RLock()
+        """Held while segments are written. Reentrant, because Ctrl-C can leave `_writing` suspended before `close`."""
         self._pid = os.getpid()
         self._segment_bytes = segment_bytes
         self._segment: Segment | None = None

@@ -229,3 +229,12 @@ def test_an_interrupted_append_is_resolved_by_the_next(folder: Path, monkeypatch
             writer.append(2, second.data)
         writer.append(3, third.data)
     assert indices(folder) == [1, 2, 3]
+
+
+def test_ctrl_c_just_after_an_append_has_taken_the_mutex_does_not_deadlock_close(folder: Path):
+    with open_writer(folder, spares=0) as writer:
+        fill(writer, 1)
+        suspended = writer._writing()  # the traceback of a KeyboardInterrupt in `__enter__` keeps it alive
+        suspended.__enter__()
+    with open_writer(folder, spares=0) as writer:
+        assert (writer.position.index, writer.recovery.unclean) == (1, False)
