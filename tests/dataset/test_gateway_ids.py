@@ -3,6 +3,7 @@
 from pathlib import Path
 
 from seriatim import open_journal
+from tests.bus.bus_help import wait_for
 from tests.gateways.deployment import BUY, SELL, TIME, order, request
 from tests.gateways.http_venue import KEYS, http_venue
 
@@ -27,6 +28,8 @@ def test_the_tables_have_every_request_of_a_live_venue_under_its_clients_id(tmp_
         request(fix, "F", {**cancel, 11: "a-6", 41: "17"})
         request(fix, "D", {tag: value for tag, value in order("a-7", BUY, 1, "1").items() if tag != 54})
         request(fix, "q", {11: "all", 530: 7, 60: TIME})
+        # A block is published to readers just after its commands are acknowledged.
+        wait_for(lambda: "all" in open_journal(venue.node.journal).commands.to_arrow()["client_order_id"].to_pylist())
         journal = open_journal(venue.node.journal)
         request(fix, "D", order("after the end", BUY, 1, "1"))
         events = journal.order_events.to_arrow()

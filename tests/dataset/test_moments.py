@@ -49,6 +49,7 @@ from seriatim.tools.journal.state import journal_state
 from seriatim.tools.options.market_source import past_books
 from seriatim.tools.output import progress
 from seriatim.tools.supervisor.node import SupervisedNode
+from tests.bus.bus_help import wait_for
 from tests.command_line import error_of, output_of
 from tests.dataset import timed_journals as timed
 from tests.dataset.timed_journals import ELM, OAK, START_NS, USERS, ns, write
@@ -529,7 +530,7 @@ def test_a_journal_whose_node_was_killed_ends_with_the_last_acknowledged_command
             administer(client, OAK)
             for number in range(1, 21):
                 client.call(NewOrder(number, OAK.id, Side.BUY, 1, number))
-            assert len(open_journal(venue.journal).at().orders) == 20
+            wait_for(lambda: len(open_journal(venue.journal).at().orders) == 20)  # published just after the ack
         venue.kill()
     journal = open_journal(venue.journal)
     assert (journal.last_seq, len(journal.at().orders)) == (journal_state(venue.journal)["seq"], 20)

@@ -5,12 +5,15 @@ import signal
 import subprocess
 import time
 from collections.abc import Iterator
+from contextlib import contextmanager
 from decimal import Decimal
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 
+from seriatim._transport import recorder_query
 from seriatim.auth.keys import write_key
 from seriatim.client import Client
 from seriatim.dataset.playing.playback import Playback
@@ -35,6 +38,31 @@ def node() -> Iterator[SupervisedNode]:
     with SupervisedNode(options=("--segment-mib", "2")) as node:
         node.administer(Instrument(1, "TAKEN", Decimal(1), Decimal(1)))
         yield node
+
+
+@pytest.fixture(autouse=True)
+def short_discovery(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Outside `recorder_of` there is no recorder to wait for."""
+    monkeypatch.setattr(recorder_query, "DISCOVERY_TIMEOUT_S", 0.05)
+
+
+@contextmanager
+def recorder_of(node: SupervisedNode, log: Path, *options: str) -> Iterator[None]:
+    """Run a recorder, which players wait for even if it is slow."""
+    arguments = ["recorder", str(node.journal), str(log), "--aeron-dir", node.aeron_dir, *options]
+    with (
+        SupervisedProcess(arguments, "recorder found the media driver"),
+        patch.object(recorder_query, "DISCOVERY_TIMEOUT_S", 60),
+    ):
+        yield
+
+
+def published(node: SupervisedNode) -> Path:
+    """The node's journal, once it shows every acknowledged command. A node publishes a block after its acks, but before
+    it writes the next one, such as that of a logon.
+    """
+    with Client(node.client_config(timeout_s=60)):
+        return node.journal
 
 
 def recorded(folder: Path, *rows: str) -> Path:
@@ -86,7 +114,7 @@ def test_a_venue_with_every_kind_of_order_and_rule_is_repeated_exactly(tmp_path:
     journal = write_random_venue(tmp_path / "recorded", seed)
     with SupervisedNode(options=("--segment-mib", "2")) as node:
         result, expected = play(node, journal, "--speed", "max"), trades(journal, 1, "order_id")
-        assert trades(node.journal, 1, "cl_ord_id") == expected
+        assert trades(published(node), 1, "cl_ord_id") == expected
         assert books(node.journal) == books(journal)
     assert (result["trades"], result["trades_with_others"], result["rejected"]) == (len(expected), 0, {})
     assert len(expected) > 100
@@ -98,7 +126,7 @@ def test_a_later_start_sets_up_the_book_and_replaces_the_previous_run(node: Supe
     for since in (1, 200, 400):
         first_seq = JournalRange(node.journal).last_seq + 1
         play(node, journal, "--speed", 10, "--since", since)
-        assert trades(node.journal, first_seq, "cl_ord_id") == trades(journal, since, "order_id") != []
+        assert trades(published(node), first_seq, "cl_ord_id") == trades(journal, since, "order_id") != []
         assert books(journal).items() <= books(node.journal).items()
 
 
@@ -125,7 +153,7 @@ def test_a_strategy_fills_recorded_orders_and_takes_their_fills(node: Supervised
         run.run()
     result = run.result()
     assert [result[name] for name in ("trades_with_others", "already_filled", "displaced")] == [2, 1, 1]
-    assert books(node.journal)["YEW"][:2] == [[(8, 1, 1)], []]
+    assert books(published(node))["YEW"][:2] == [[(8, 1, 1)], []]
     assert result["seconds"] >= 0.5
 
 
@@ -140,7 +168,7 @@ def test_ctrl_c_cancels_the_orders_and_a_second_player_needs_its_own_session(nod
             process.send_signal(signal.SIGINT)
         result = json.loads(process.communicate(timeout=60)[0])
     assert (process.returncode, result["live_orders"]) == (130, 0)
-    assert books(node.journal)["FIR"][:2] == [[], []]
+    assert books(published(node))["FIR"][:2] == [[], []]
 
 
 def test_other_sizes_are_converted_with_a_recorder_and_refused_without(tmp_path: Path):
@@ -150,11 +178,10 @@ def test_other_sizes_are_converted_with_a_recorder_and_refused_without(tmp_path:
     with SupervisedNode(options=("--segment-mib", "2")) as node:
         node.administer(Instrument(7, "OAK", Decimal("0.25"), Decimal("0.1")))
         assert "run `seriatim recorder`" in error_of("journal", "play", journal, "--aeron-dir", node.aeron_dir)
-        arguments = ["recorder", str(node.journal), str(tmp_path / "events"), "--aeron-dir", node.aeron_dir]
-        with SupervisedProcess(arguments, "recorder found the media driver"):
+        with recorder_of(node, tmp_path / "events"):
             result = play(node, journal, "--symbol", "OAK")
         assert (result["off_grid"], result["already_filled"]) == (1, 0)
-        assert {symbol: book[0] for symbol, book in books(node.journal).items()} == {"OAK": [(42, 30, 1)]}
+        assert {symbol: book[0] for symbol, book in books(published(node)).items()} == {"OAK": [(42, 30, 1)]}
 
 
 def test_a_truncated_journal_starts_with_the_book_of_its_snapshot(node: SupervisedNode, tmp_path: Path):
@@ -170,7 +197,7 @@ def test_a_truncated_journal_starts_with_the_book_of_its_snapshot(node: Supervis
         venue.send(1, NewOrder(4, 1, Side.BUY, 2, 501))
     remove_segments(venue.folder, 1)
     assert play(node, venue.folder, "--speed", "max", "--session", "ash")["trades"] == 1
-    assert books(node.journal)["ASH"][:2] == [[], [(501, 3, 1)]]
+    assert books(published(node))["ASH"][:2] == [[], [(501, 3, 1)]]
     assert "was truncated" in error_of("journal", "play", venue.folder, "--since", 2, "--aeron-dir", node.aeron_dir)
 
 
@@ -184,8 +211,8 @@ def test_a_user_who_cannot_set_phases_is_stopped_before_a_crossed_book_trades(tm
     desk = "--user", "desk", "--key-file", tmp_path / "desk.key"
     with SupervisedNode(options=("--segment-mib", "2", *access)) as node:
         play(node, journal, "--until", 4, *access[:2])  # defines the instrument
-        arguments = ["recorder", str(node.journal), str(tmp_path / "events"), "--aeron-dir", node.aeron_dir, *access]
-        with SupervisedProcess(arguments, "recorder started"):
+        with recorder_of(node, tmp_path / "events", *access):
             assert play(node, journal, "--until", 5, *desk)["live_orders"] == 1
             assert "the role administer" in error_of("journal", "play", journal, "--aeron-dir", node.aeron_dir, *desk)
+        node.stop()
         assert (trades(node.journal, 1, "cl_ord_id"), books(node.journal)["OAK"][:2]) == ([], [[], []])

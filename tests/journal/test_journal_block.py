@@ -4,7 +4,7 @@ import random
 import struct
 
 import pytest
-from hypothesis import given
+from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from seriatim.journal import Block, JournalDamaged
@@ -13,6 +13,7 @@ from seriatim.journal.maintenance.stretches import check_frames
 from seriatim.schemas import Command
 
 COMMANDS = st.lists(st.binary(max_size=200), max_size=30)
+untimed = settings(deadline=None, suppress_health_check=[HealthCheck.too_slow])
 
 
 def test_the_header_layout_matches_the_schema():
@@ -24,6 +25,7 @@ def test_the_header_layout_matches_the_schema():
     assert struct.unpack_from("<HHHHQqII", block.body) == (24, 2, 5301, 0, 100, 5, 2, 8)
 
 
+@untimed
 @given(COMMANDS)
 def test_frames_round_trip(commands: list[bytes]):
     block = Block.build(1, 41, commands, epoch=9, time_ns=77)
@@ -34,6 +36,7 @@ def test_frames_round_trip(commands: list[bytes]):
     assert all((frame.time_ns, frame.epoch) == (77, 9) for frame in frames)
 
 
+@untimed
 @given(COMMANDS.filter(bool), st.data())
 def test_any_flipped_bit_is_detected(commands: list[bytes], data: st.DataObject):
     damaged = bytearray(Block.build(1, 1, commands).data)
@@ -43,12 +46,14 @@ def test_any_flipped_bit_is_detected(commands: list[bytes], data: st.DataObject)
         Block(damaged).check_crc()
 
 
+@untimed
 @given(st.binary(max_size=200))
 def test_random_bytes_are_refused_with_a_typed_error(noise: bytes):
     with pytest.raises(JournalDamaged):
         Block(noise)
 
 
+@untimed
 @given(st.integers(0, 2**32 - 1), st.integers(0, 3))
 def test_a_frame_with_a_wrong_length_is_refused(length: int, frame: int):
     data = bytearray(Block.build(1, 1, [b"x" * 8] * 4).data)

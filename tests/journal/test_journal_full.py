@@ -26,13 +26,13 @@ def fill_up():
             with contextlib.suppress(OSError):
                 while True: file.write(bytes(size))
 
-def append(writer, messages=50):
-    block = next(chain(1, writer.position, messages=messages, noise=True))
+def append(writer, messages=50, **shape):
+    block = next(chain(1, writer.position, messages=messages, noise=True, **shape))
     writer.append(block.index, block.data)
 
-def append_until_full(writer, messages=50):
+def append_until_full(writer, messages=50, **shape):
     for _ in range(10000):
-        try: append(writer, messages)
+        try: append(writer, messages, **shape)
         except JournalFull as error: return str(error)
     raise AssertionError("never full")
 
@@ -44,6 +44,7 @@ def read():
 FULL_BETWEEN_SEGMENTS = """
 with wal_writer(folder, spares=1) as writer:
     append(writer)
+    assert writer.wait_prepared(1, 60)  # or the spare could become ready after the first refusal
     fill_up()
     message = append_until_full(writer)
     assert "no space for the next block" in message, message
@@ -117,10 +118,13 @@ assert read() == list(range(1, last + 2))
 """
 
 FULL_WHILE_IT_GROWS = """
+LARGER_THAN_A_WAL_RECORD = {"messages": 540, "message_bytes": 1000}
 def used(): return 1 - shutil.disk_usage(folder).free / shutil.disk_usage(folder).total
 
 with wal_writer(folder, segment_bytes=256 << 20, spares=2) as writer:
-    message = append_until_full(writer, messages=5000)
+    append_until_full(writer, **LARGER_THAN_A_WAL_RECORD)
+    writer.wait_prepared(2, 60)  # an unfinished spare holds space until it is ready or has failed
+    message = append_until_full(writer, **LARGER_THAN_A_WAL_RECORD)
     assert "no space for the next block" in message, message
     acknowledged = writer.position.index
     sizes = [path.stat().st_size >> 20 for path in sorted(folder.glob("0*.lmdb"))]
@@ -128,10 +132,10 @@ with wal_writer(folder, segment_bytes=256 << 20, spares=2) as writer:
     assert used() > 0.9, "the remaining space is too small for a segment"
     assert read() == list(range(1, acknowledged + 1))
 with wal_writer(folder, segment_bytes=256 << 20, spares=2) as writer:
-    append_until_full(writer, messages=5000)
+    append_until_full(writer, **LARGER_THAN_A_WAL_RECORD)
     acknowledged = writer.position.index
     subprocess.run(["mount", "-o", "remount,size=300m", folder.parent], check=True)
-    for _ in range(50): append(writer, messages=5000)
+    for _ in range(50): append(writer, **LARGER_THAN_A_WAL_RECORD)
     assert read() == list(range(1, acknowledged + 51))
 assert verify(folder).whole
 """

@@ -33,6 +33,8 @@ def test_a_new_journal_takes_little_disk_space(folder: Path):
 
 def test_segments_and_spares_grow_with_the_log_up_to_the_maximum(folder: Path):
     with open_writer(folder, segment_bytes=LARGEST, spares=2) as writer:
+        grow(writer, LARGEST)
+        assert writer.wait_prepared(2, 60)  # or a small spare that is finished late could become the last segment
         grow(writer, 3 * LARGEST)
         assert writer.wait_prepared(2, 30)
         sizes, total_mib = sizes_mib(folder), 0

@@ -59,6 +59,7 @@ def test_a_writer_reports_a_moved_journal_until_it_is_moved_back(tmp_path: Path)
 def test_closing_a_moved_writer_does_not_touch_a_new_journal_at_the_old_path(tmp_path: Path):
     folder, elsewhere = tmp_path / "journal", tmp_path / "elsewhere"
     with open_writer(folder) as moved:
+        assert moved.wait_prepared(1, 30)  # or it would create its spare in the new journal
         moved.append(1, next(chain(1)).data)
         folder.rename(elsewhere)
         with open_writer(folder):

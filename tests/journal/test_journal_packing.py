@@ -8,8 +8,10 @@ import sys
 import tempfile
 import tracemalloc
 from collections.abc import Iterable
+from functools import cache
 from pathlib import Path
 
+import numpy as np
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
@@ -53,6 +55,7 @@ def write_packed(folder: Path, batches: Iterable[list[bytes]], **options: int) -
         return [append(writer, commands) for commands in batches]
 
 
+@cache
 def orders(count: int) -> list[bytes]:
     """Commands that vary like real orders."""
     rng = random.Random(count)
@@ -145,7 +148,13 @@ def batches(draw: st.DrawFn) -> list[bytes]:
     rng = random.Random(draw(st.integers(0, 2**32)))
     kinds = [rng.choice([bytes, rng.randbytes])(length) for length in lengths]
     chosen = rng.choices(kinds, k=draw(st.sampled_from([0, 1, 35, 120])))
-    return [bytes(rng.randrange(256) if rng.random() < noise else byte for byte in kind) for kind in chosen]
+    generator = np.random.default_rng(rng.getrandbits(32))
+
+    def with_noise(command: bytes) -> bytes:
+        other, original = (np.frombuffer(data, np.uint8) for data in (rng.randbytes(len(command)), command))
+        return np.where(generator.random(len(command)) < noise, other, original).tobytes()
+
+    return list(map(with_noise, chosen))
 
 
 @settings(max_examples=60, deadline=None)
@@ -200,7 +209,7 @@ def flipped(value: bytes, position: int, bit: int) -> bytes:
 
 
 def test_a_flipped_bit_or_wrong_length_is_damage_of_that_block(folder: Path):
-    blocks, value = write_packed(folder, [orders(35)] * 3), values(folder)[1]
+    blocks, value = write_packed(folder, [orders(35)] * 3, segment_bytes=SEGMENT_BYTES_MIN), values(folder)[1]
     damaged = [flipped(value, position, position % 8) for position in range(len(value))]
     for corrupt_value in (*damaged, value[:40], value[:88], value[:89], value[:-1], value + b"\0"):
         replace_value(folder, 2, corrupt_value)

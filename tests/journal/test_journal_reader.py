@@ -24,6 +24,7 @@ def test_a_reader_of_the_same_process_follows_the_writer_over_segments(folder: P
     with open_writer(folder) as writer, JournalReader(folder) as reader:
         assert reader.step() is None
         for block in chain(60, messages=300):
+            assert writer.wait_prepared(1, 30)  # a spare created just before a roll could hide it: mtimes are coarse
             writer.append(block.index, block.data)
             read = reader.step()
             assert read is not None

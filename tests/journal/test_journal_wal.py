@@ -17,6 +17,7 @@ from seriatim.journal.storage.bounds import journal_end
 from seriatim.journal.storage.segment import Segment
 from seriatim.journal.storage.wal import PAGE_BYTES
 from seriatim.tools.journal.inspect import journal_info
+from tests.bus.bus_help import wait_for
 from tests.files import open_files
 from tests.journal.journal_chain import (
     LARGE,
@@ -228,6 +229,7 @@ def test_checkpoints_in_another_thread_and_a_reader_miss_nothing_while_the_index
             for number in range(count):
                 fill(writer, 1, **LARGE if number % 97 == 0 else {"messages": 1 + number % 60})
                 seen += [block.index for block in reader] if number % 7 == 0 else []
+            wait_for(lambda: checkpoints)
         finally:
             is_done.set()
             appender.request_checkpoint()
