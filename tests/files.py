@@ -1,6 +1,7 @@
 """Helpers for tests that damage files, or check that none has changed or is left open."""
 
 import os
+import re
 from contextlib import suppress
 from pathlib import Path
 
@@ -29,6 +30,11 @@ def flip(path: Path, offset: int, mask: int = 1) -> None:
         file.write(bytes([byte ^ mask]))
 
 
-def flip_last(path: Path, needle: bytes) -> None:
-    """Flip one bit in the last occurrence of `needle`."""
-    flip(path, path.read_bytes().rindex(needle))
+def flip_all(path: Path, needle: bytes) -> None:
+    """Flip one bit in every occurrence of `needle`. LMDB's free pages hold stale copies of small values, both before
+    and after the live one.
+    """
+    offsets = [match.start() for match in re.finditer(re.escape(needle), path.read_bytes())]
+    assert offsets, f"{path} does not contain the bytes to damage"
+    for offset in offsets:
+        flip(path, offset)

@@ -47,3 +47,9 @@ def venue_folder(long_lived: Path, tmp_path: Path) -> Path:
         with Claim(folder / "journal", "recorder", folder / "log") as claim:
             claim.advance(reader.claimed.index)
     return folder
+
+
+@pytest.fixture
+def long_discovery(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Give a query without a configured recorder as much time to find one as a busy machine needs."""
+    monkeypatch.setattr("seriatim._transport.recorder_query.DISCOVERY_TIMEOUT_S", 30.0)

@@ -4,8 +4,8 @@ import json
 import signal
 import subprocess
 import threading
-from collections.abc import Iterator
-from contextlib import contextmanager, nullcontext
+from collections.abc import Iterable, Iterator
+from contextlib import ExitStack, contextmanager, nullcontext
 from functools import partial
 from pathlib import Path
 from typing import Any, Self
@@ -14,8 +14,9 @@ from unittest.mock import patch
 import lmdb
 import numpy as np
 
+from seriatim._common.limits import DRIVER_SETTINGS
 from seriatim.client import Client
-from seriatim.config import NodeConfig, RecorderConfig
+from seriatim.config import ClientConfig, NodeConfig, RecorderConfig
 from seriatim.journal import JournalReader, Meta
 from seriatim.journal.format.layout import scan, segment_path
 from seriatim.metrics.counters import RECORDER
@@ -27,8 +28,18 @@ from seriatim.recorder.replica import RecordingReplica
 from seriatim.sequencer.node import Node
 from seriatim.tools.drill.orders import noise
 from seriatim.tools.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, counters, flow, instrument, send_all, wait_for
+from tests.bus.bus_help import (
+    SMALL_SEGMENTS,
+    counters,
+    external_driver,
+    flow,
+    instrument,
+    send_all,
+    small_config,
+    wait_for,
+)
 from tests.command_line import SERIATIM, output_of, run_main
+from tests.files import flip_all
 
 COMMANDS_PER_BLOCK = 1_000
 """Upper bound for journals made here: small blocks yield many records and segments."""
@@ -171,19 +182,41 @@ def remove_segments(journal: Path, kept: int) -> None:
         segment_path(journal, first).unlink()
 
 
+def damage_segment(log: Path, first_seq: int) -> None:
+    """Flip a bit of the event in the middle of an event log's segment."""
+    with EventLog(log) as events:
+        end_seq = next((seq for seq in segments(log) if seq > first_seq), events.next_seq)
+        rows = np.concatenate([batch.rows for batch in events.range(first_seq, end_seq - 1)])
+        seq = int(rows["seq"][len(rows) // 2])
+        record = events.at(seq)
+    assert record is not None
+    stored = record.events.rows  # unlike a copy, it has the padding bytes too
+    flip_all(segment_path(log, first_seq), stored[np.searchsorted(stored["seq"], seq)].tobytes())
+
+
+@contextmanager
+def node_without_ticks(journal: Path) -> Iterator[Client]:
+    """Run a node in this process, and yield a client. Seqs are predictable, because it stamps no `Tick`."""
+    with (
+        external_driver(client_liveness_timeout_ns=DRIVER_SETTINGS["client_liveness_timeout_ns"]) as aeron_dir,
+        ExitStack() as stack,  # closes the client after the node, so that the journal ends with its last command
+        Node(small_config(journal, aeron_dir, tick_interval_ns=60_000_000_000)),
+    ):
+        yield stack.enter_context(Client(ClientConfig(aeron_dir=aeron_dir, timeout_s=30.0)))
+
+
 def make_journal(journal: Path, commands: int = 20_000, starts: int = 1, noise_commands: int = 0) -> None:
     """Write a journal with real nodes: `starts` epochs of `commands` each, plus incompressible noise to fill
     segments.
     """
     rng, parts = np.random.default_rng(1), -(-commands // COMMANDS_PER_BLOCK)
     for start in range(starts):
-        with SupervisedNode(journal, options=SMALL_SEGMENTS) as venue, Client(venue.client_config()) as client:
+        with node_without_ticks(journal) as client:
             client.call(instrument())
             for part in np.array_split(flow(start, commands), parts):
                 send_all(client, part)
                 for _ in range(-(-noise_commands // parts)):
                     client.call(noise(rng))
-            venue.stop()
 
 
 def replayed_events(journal: Path) -> np.ndarray:
@@ -192,9 +225,9 @@ def replayed_events(journal: Path) -> np.ndarray:
         return np.concatenate([replica.record(block.data).events.rows.copy() for block in reader])
 
 
-def take_until(follow: Follower, seq: int, bound_s: float = 30.0) -> np.ndarray:
-    """All rows that a follower returns up to `seq`."""
-    rows: list[np.ndarray] = []
+def take_until(follow: Follower, seq: int, bound_s: float = 30.0, *, earlier: Iterable[np.ndarray] = ()) -> np.ndarray:
+    """All rows that a follower returns up to `seq`, after the `earlier` batches that it has already returned."""
+    rows = list(earlier)
 
     def reached() -> bool:
         batch = follow.poll()
@@ -211,7 +244,7 @@ def started(journal: Path) -> tuple[dict, list[dict]]:
     """Start and stop a node on the journal. Return its final state and its log lines."""
     with SupervisedNode(journal, options=SMALL_SEGMENTS) as venue:
         state = venue.stop()
-        return state, [json.loads(line) for line in venue.log]
+    return state, [json.loads(line) for line in venue.log]
 
 
 def replay_from(log_lines: list[dict]) -> int:

@@ -38,7 +38,7 @@ from seriatim.sequencer.replica import Replica
 from seriatim.tools.journal.restore import restore
 from seriatim.tools.journal.snapshot import write_snapshot
 from tests.bus.bus_help import MID_TICKS, flow, instrument, order, send_all, wait_for
-from tests.files import flip_last
+from tests.files import flip_all
 from tests.recorder.checkpoint_model import Checkpoint, replayed
 from tests.recorder.recorder_help import recording, remove_segments, running, short_segments
 
@@ -361,7 +361,7 @@ def test_a_damaged_checkpoint_is_found(folder: Path):
     with EventLog(folder / "log") as log:
         entry = log.last_entry(checkpoint_key(BUSY, 0), checkpoint_key(BUSY, SEQ_MAX))
     assert entry is not None
-    flip_last(segment_path(folder / "log", first_seq), entry.value[8:72])
+    flip_all(segment_path(folder / "log", first_seq), entry.value[8:72])
     assert "a checkpoint" in (examine(folder / "log")[-1].problem or "")
 
 

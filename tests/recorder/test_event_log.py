@@ -18,24 +18,10 @@ from seriatim.recorder.event_log import EventLog, EventLogWriter, encode_record
 from seriatim.recorder.event_log.layout import segments
 from seriatim.tools.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, replayed, send_all
-from tests.files import flip_last
-from tests.recorder.recorder_help import logged, make_journal, record_once, replayed_events
+from tests.recorder.recorder_help import damage_segment, logged, make_journal, record_once, replayed_events
 
 COMPARED_COLUMNS = ["seq", "time_ns", "number", "index", "kind", "session"]
 COMPARED_COLUMNS += ["order_id", "cl_ord_id", "price", "quantity", "leaves"]
-
-
-def middle_row(log: Path, position: int) -> bytes:
-    """The bytes of an event in the middle of a segment's largest record."""
-    with EventLog(log) as events:
-        first_seqs = [*segments(log), events.next_seq]
-        seq, end = segments(log)[position], first_seqs[first_seqs.index(segments(log)[position]) + 1]
-        records = []
-        while seq < end and (record := events.at(seq)) is not None:
-            records.append(record.events.rows)
-            seq = record.next_seq
-    rows = max(records, key=len)
-    return rows[len(rows) // 2].tobytes()
 
 
 def test_the_log_holds_every_event_of_the_journal_in_order(recorded: Path):
@@ -94,7 +80,7 @@ def test_a_range_is_inclusive_and_objects_match_rows(recorded: Path):
 def test_a_flipped_bit_is_detected_and_the_log_is_rebuilt_with_a_warning(copied: Path, position: int):
     log = copied / "log"
     expected, damaged_seq = logged(log), segments(log)[position]
-    flip_last(segment_path(log, damaged_seq), middle_row(log, position))
+    damage_segment(log, damaged_seq)
     with pytest.raises(EventLogDamaged, match="checksum"):
         logged(log)
     _, log_lines = record_once(copied / "journal", log)

@@ -8,6 +8,7 @@ import pytest
 
 import seriatim
 from seriatim.client import Client
+from seriatim.config import ClientConfig
 from seriatim.errors import ConfigError, FollowerBehind, LogRewound, PositionGone
 from seriatim.journal import HistoryTruncated
 from seriatim.journal.format.layout import segment_path
@@ -16,8 +17,8 @@ from seriatim.recorder.event_log.layout import segments
 from seriatim.recorder.follow import Follower, SequencedCommand
 from seriatim.schemas import NewOrder, OpenEpoch
 from seriatim.tools.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, external_driver, flow, instrument, order, stamped
-from tests.recorder.recorder_help import RecorderProcess, remove_segments, replayed_events, take_until
+from tests.bus.bus_help import SMALL_SEGMENTS, external_driver, flow, instrument, order, send_all, stamped
+from tests.recorder.recorder_help import RecorderProcess, remove_segments, replayed_events, running, take_until
 
 SOURCES: dict[str, dict[str, str]] = {
     "order": {"content": "order", "journal": "journal"},
@@ -49,7 +50,9 @@ def test_followers_join_and_stay_without_a_gap_or_a_repeat_under_load_and_kills(
                 rows: dict[str, list[np.ndarray]] = {source: [] for source in followers}
                 late_joiners: list[Follower] = []
                 for iteration in range(40):
-                    client.send(flow(iteration, 500, first_id=1 + 500 * iteration))
+                    commands = flow(iteration, 500, first_id=1 + 500 * iteration)
+                    if (sent := client.send(commands)) < len(commands):
+                        send_all(client, commands[sent:])
                     client.poll()
                     if iteration == 20:
                         venue.kill()
@@ -64,8 +67,7 @@ def test_followers_join_and_stay_without_a_gap_or_a_repeat_under_load_and_kills(
                 client.wait_all()
                 end = venue.stop()["seq"]
                 received = {
-                    source: np.concatenate([*rows[source], take_until(follow, end)])
-                    for source, follow in followers.items()
+                    source: take_until(follow, end, earlier=rows[source]) for source, follow in followers.items()
                 }
                 joined = [take_until(follow, end) for follow in late_joiners]
     all_events = replayed_events(journal)
@@ -187,9 +189,12 @@ def test_invalid_arguments_are_refused():
             seriatim.follow(**settings)
 
 
-def test_commands_can_be_followed_from_a_new_journal(tmp_path: Path):
-    venue = SupervisedNode(tmp_path / "journal", options=SMALL_SEGMENTS)
-    with venue, start(tmp_path, "order") as follow, Client(venue.client_config()) as client:
+def test_commands_can_be_followed_from_a_new_journal(tmp_path: Path, aeron_dir: str):
+    with (
+        running(tmp_path, aeron_dir, is_recorded=False, tick_interval_ns=60_000_000_000),
+        start(tmp_path, "order") as follow,
+        Client(ClientConfig(aeron_dir=aeron_dir)) as client,
+    ):
         client.call(instrument())
         client.call(order(1))
         assert take_until(follow, 4)["template_id"].tolist() == [32, 30, 60, 10]

@@ -126,7 +126,7 @@ def test_bad_channels_do_not_fill_the_log(recorder: RecorderProcess, aeron_dir: 
         for _ in range(300):
             send(publication, bad_connect.encode())
         assert is_serving(aeron_dir)
-    warnings = recorder.logged("channel cannot be opened")
+    warnings = wait_for(lambda: recorder.logged("channel cannot be opened"))
     assert 1 <= len(warnings) <= 2
     assert len(warnings[0]["channel"]) <= 200
 

@@ -8,18 +8,21 @@ import pytest
 
 import seriatim
 from seriatim.config import IPC
-from seriatim.engine import EVENT
 from seriatim.errors import Disconnected, FollowRefused
 from seriatim.journal import JournalClosed
-from seriatim.journal.format.layout import segment_path
 from seriatim.journal.storage.bounds import journal_end
-from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.event_log.layout import segments
 from seriatim.recorder.follow import Follower
 from seriatim.schemas import FollowEnd
 from tests.bus.bus_help import wait_for
-from tests.files import flip_last
-from tests.recorder.recorder_help import RecorderProcess, caught_up, make_journal, replayed_events, take_until
+from tests.recorder.recorder_help import (
+    RecorderProcess,
+    caught_up,
+    damage_segment,
+    make_journal,
+    replayed_events,
+    take_until,
+)
 
 TIMEOUT_S = 5.0
 """A call that blocked on the recorder would take at least this long."""
@@ -82,11 +85,7 @@ def test_a_follower_does_not_switch_to_another_journal(recorded: Path, tmp_path:
 def test_a_recorder_logs_why_it_cannot_serve_a_follower(copied: Path, aeron_dir: str):
     log = copied / "log"
     with caught_up(copied / "journal", log, aeron_dir) as recorder:
-        with EventLog(log) as events:
-            record = events.at(segments(log)[1])
-            assert record is not None
-            needle = record.events.rows[0].tobytes()
-        flip_last(segment_path(log, segments(log)[1]), needle)
+        damage_segment(log, segments(log)[1])
         with (
             pytest.raises(FollowRefused, match="see its log") as refused,
             seriatim.follow(1, "events", channel=IPC, aeron_dir=aeron_dir) as follow,
@@ -96,7 +95,6 @@ def test_a_recorder_logs_why_it_cannot_serve_a_follower(copied: Path, aeron_dir:
         log_line = recorder.wait_for("a follower was ended because log or journal cannot be read")
         assert "checksum" in log_line["error"]
         assert recorder.process.poll() is None
-    assert EVENT.itemsize == len(needle)
 
 
 def test_a_follower_beyond_the_end_learns_the_end_seq(recorded: Path, tmp_path: Path, aeron_dir: str):

@@ -9,6 +9,7 @@ import seriatim
 from seriatim.auth.users import User
 from seriatim.config import IPC, RecorderConfig
 from seriatim.errors import FollowRefused
+from seriatim.journal.storage.bounds import journal_end
 from seriatim.schemas import FollowEnd, Roles
 from tests.recorder.recorder_help import recording
 
@@ -23,12 +24,13 @@ def test_one_observer_leaves_slots_for_others_and_the_operator(recorded: Path, t
         users=users,
         followers_max=16,
     )
+    next_seq = journal_end(config.journal) + 1  # a follower that leaves a backlog unread loses its slot
     slots = {"eye": 0, "ear": 0, "": 0}
     with recording(config), ExitStack() as stack:
 
         def fill(user: str, key: bytes) -> None:
             while True:
-                follow = seriatim.follow(1, user=user, key=key, channel=IPC, aeron_dir=aeron_dir)
+                follow = seriatim.follow(next_seq, user=user, key=key, channel=IPC, aeron_dir=aeron_dir)
                 stack.enter_context(follow)
                 slots[user] += 1
 

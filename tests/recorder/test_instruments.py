@@ -39,6 +39,7 @@ def test_any_user_gets_all_instruments_including_one_just_defined(tmp_path: Path
         assert refused.value.reason is FollowEnd.DENIED
 
 
+@pytest.mark.usefixtures("long_discovery")
 def test_instruments_spanning_several_messages_arrive_complete(tmp_path: Path, aeron_dir: str):
     count = 5_000
     with running(tmp_path, aeron_dir), Client(ClientConfig(aeron_dir=aeron_dir)) as operator:

@@ -40,5 +40,5 @@ def test_without_a_key_a_venue_with_users_is_not_served(tmp_path: Path, aeron_di
                     wait_for(follow.poll)
             with pytest.raises(FollowRefused):
                 seriatim.follow(channel=IPC, aeron_dir=aeron_dir)
-            assert recorder.logged("followers are not served")
+            recorder.wait_for("followers are not served")
             assert recorder.stop()["seq"] == 3  # it keeps recording

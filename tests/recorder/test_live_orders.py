@@ -1,5 +1,6 @@
 """A client queries its session's live orders, consistently with a known event number."""
 
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -24,6 +25,7 @@ def rows(orders: np.ndarray) -> list[tuple[Any, ...]]:
     return orders[COMPARED_COLUMNS].tolist()
 
 
+@pytest.mark.usefixtures("long_discovery")
 def test_a_client_gets_its_live_orders_as_the_venue_has_them(tmp_path: Path, aeron_dir: str):
     with running(tmp_path, aeron_dir):
         config = ClientConfig(aeron_dir=aeron_dir)
@@ -59,6 +61,7 @@ def test_a_query_includes_every_order_that_the_client_has_seen_accepted(tmp_path
             assert client.orders().orders["cl_ord_id"].tolist() == list(range(1, cl_ord_id + 1))
 
 
+@pytest.mark.usefixtures("long_discovery")
 def test_orders_spanning_several_messages_arrive_complete(tmp_path: Path, aeron_dir: str):
     with running(tmp_path, aeron_dir), Client(ClientConfig(aeron_dir=aeron_dir)) as client:
         client.call(instrument())
@@ -71,12 +74,15 @@ def test_orders_spanning_several_messages_arrive_complete(tmp_path: Path, aeron_
 def test_an_orders_query_without_a_recorder_raises(tmp_path: Path, aeron_dir: str):
     with running(tmp_path, aeron_dir, is_recorded=False):
         for recorder in ("", IPC):
-            config = ClientConfig(aeron_dir=aeron_dir, recorder=recorder, timeout_s=1.0)
-            with Client(config) as client, pytest.raises(NoRecorder, match="recorder"):
-                client.orders()
+            config = ClientConfig(aeron_dir=aeron_dir, recorder=recorder)
+            with Client(config) as client:
+                client._link.config = replace(config, timeout_s=1.0)  # for the query, but not for the logon
+                with pytest.raises(NoRecorder, match="recorder"):
+                    client.orders()
     assert issubclass(NoRecorder, NoAnswer)
 
 
+@pytest.mark.usefixtures("long_discovery")
 def test_a_user_cannot_query_another_users_orders(tmp_path: Path, aeron_dir: str):
     users = User("desk", b"desk's", Roles.TRADE), User("rival", b"rival's", Roles.TRADE | Roles.OBSERVE)
     with (

@@ -18,6 +18,15 @@ from tests.bus.bus_help import SMALL_SEGMENTS, instrument, order, replayed, wait
 from tests.recorder.recorder_help import record_once, replayed_events
 
 
+def schedule_halt(operator: Client) -> None:
+    """Schedule a halt as soon as possible. The node rejects a time that has passed when the command arrives."""
+    for delay_ms in (500, 2_000, 10_000):
+        events = operator.call(SchedulePhase(1, TradingPhase.HALT, time.time_ns() + delay_ms * 1_000_000))
+        if EventKind.REJECTED not in events["kind"]:
+            return
+    pytest.fail("the node rejects the halt")
+
+
 @pytest.fixture(scope="module")
 def recorded_auction(tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, int]:
     """A directory with `journal` and `log`, and a session's id. That session ran an auction between two others and
@@ -35,7 +44,7 @@ def recorded_auction(tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, in
         seller.call(order(1, Side.SELL))
         operator.call(SetPhase(TradingPhase.CONTINUOUS, 1))
         wait_for(lambda: buyer.poll()["kind"].tolist() == [EventKind.FILLED])
-        operator.call(SchedulePhase(1, TradingPhase.HALT, time.time_ns() + 500_000_000))
+        schedule_halt(operator)
         wait_for(lambda: 0 in replayed_events(folder / "journal")["session"])  # sending an order would also trigger it
         assert not len(operator.poll())
         session = operator.session

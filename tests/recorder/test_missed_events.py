@@ -33,7 +33,7 @@ from seriatim.sequencer.replica import Replica
 from seriatim.sequencer.settings import venue_settings
 from seriatim.tools.supervisor.helpers import free_port, freeze
 from seriatim.tools.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, order, send_all, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS, counters, flow, instrument, order, send_all, wait_for
 from tests.recorder.recorder_help import RecorderProcess, record_once, recording, running
 
 ORDERS = 60
@@ -118,6 +118,7 @@ def test_a_client_gets_each_event_once_across_a_pause_a_node_restart_and_a_kill(
         freeze(maker.process)
         trade(10)
         time.sleep(LIVENESS_S + 1.0)
+        wait_for(lambda: counters(venue.aeron_dir)["connections"] == 1)  # the node has dropped the maker's
         trade(10)
         maker.process.send_signal(signal.SIGCONT)
         wait_for(all_received)
@@ -407,6 +408,7 @@ def test_many_sessions_of_a_link_catch_up(venue: SupervisedNode, tmp_path: Path,
         # An explicitly configured recorder is waited for.
         with Link(venue.client_config(recorder=IPC if is_recorded else None)) as link:
             missing = {session: link.session(session, last_event=1) for session in sessions}
+            received_at: list[float] = []
 
             def all_received() -> bool:
                 for session in link.ready(0.1):
@@ -414,11 +416,11 @@ def test_many_sessions_of_a_link_catch_up(venue: SupervisedNode, tmp_path: Path,
                     if kinds:
                         assert kinds == [EventKind.FILLED if is_recorded else EventKind.EVENTS_MISSED]
                         del missing[session.session]
+                        received_at.append(time.monotonic())
                 return not missing
 
-            started_at = time.monotonic()
             wait_for(all_received)
-            assert is_recorded or time.monotonic() - started_at < 2 * DISCOVERY_TIMEOUT_S, (
+            assert is_recorded or received_at[-1] - received_at[0] < DISCOVERY_TIMEOUT_S, (
                 "only the first session waits for a recorder"
             )
 
@@ -430,7 +432,8 @@ def test_a_client_asks_another_recorder_for_events_that_one_no_longer_has(tmp_pa
     with running(tmp_path, aeron_dir, is_recorded=False, key=config.key), ExitStack() as stack:
         with Client(config) as maker, Client(config) as other:
             session, first = maker.session, maker.call(instrument())
-            send_all(other, flow(1, 15_000))
+            for part in np.array_split(flow(1, 15_000), 15):  # a large block would get a large segment
+                send_all(other, part)
         for number, channel in enumerate(channels):
             log = tmp_path / f"log-{number}"
             stack.enter_context(recording(RecorderConfig(log=log, serve=(channel,), segment_bytes=1 << 20, **shared)))

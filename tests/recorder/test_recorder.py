@@ -10,6 +10,7 @@ import pytest
 from seriatim.aeron import Aeron
 from seriatim.client import Client
 from seriatim.journal import JournalReader
+from seriatim.recorder.event_log import EventLog
 from seriatim.sequencer.node import COUNTER_TYPE_ID
 from seriatim.tools.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, replayed, send_all, wait_for
@@ -34,7 +35,9 @@ def test_the_log_matches_the_journal_however_often_the_recorder_is_killed(tmp_pa
                 recorder.kill()
                 recorder.start()
             end = venue.stop()
-            wait_for(lambda: recorder.logged("caught up"))
+            recorder.wait_for("caught up")  # possibly before the node's last block
+            with EventLog(log) as events:
+                wait_for(lambda: events.next_seq > end["seq"])
             result = recorder.stop()
     assert result["state_hash"] == end["state_hash"]
     assert np.array_equal(logged(log), replayed_events(journal))

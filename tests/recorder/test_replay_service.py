@@ -201,13 +201,11 @@ def test_a_slow_consumer_blocks_no_other_follower_and_resumes_later(tmp_path: Pa
 
 def test_one_follower_is_sent_no_more_than_its_rate(recorded: Path, tmp_path: Path, aeron_dir: str):
     size = replayed_events(recorded / "journal").nbytes
-    with (
-        caught_up(recorded / "journal", tmp_path / "log", aeron_dir, "--follower-mib-per-s", "2"),
-        seriatim.follow(1, "events", channel=IPC, aeron_dir=aeron_dir) as follow,
-    ):
-        started_at = time.monotonic()
-        take_until(follow, journal_end(recorded / "journal"))
-        rate = size / (time.monotonic() - started_at)
+    with caught_up(recorded / "journal", tmp_path / "log", aeron_dir, "--follower-mib-per-s", "2"):
+        started_at = time.monotonic()  # the recorder begins to send before `follow` returns
+        with seriatim.follow(1, "events", channel=IPC, aeron_dir=aeron_dir) as follow:
+            take_until(follow, journal_end(recorded / "journal"))
+            rate = size / (time.monotonic() - started_at)
     assert rate < 1.5 * (2 << 20)
 
 

@@ -31,8 +31,8 @@ from seriatim.schemas import Boolean, FollowEnd, Roles, SetNumbers, Side
 from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.tools.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, order, wait_for
-from tests.files import flip_last
-from tests.recorder.recorder_help import RecorderProcess, record_once, running
+from tests.files import flip_all
+from tests.recorder.recorder_help import RecorderProcess, node_without_ticks, record_once, running
 
 COMMAND_HEADER = struct.Struct("<QII")
 """The header of a command body: its seq, its length, and padding."""
@@ -108,9 +108,8 @@ def test_each_event_comes_with_its_command_even_after_truncation(tmp_path: Path)
         venue.stop()
     for _ in range(4):
         write_snapshot(journal)
-        with SupervisedNode(journal, options=SMALL_SEGMENTS) as venue, Client(venue.client_config()) as client:
+        with node_without_ticks(journal) as client:
             client.call(order(1))
-            venue.stop()
     record_once(journal, log)
     assert truncate(journal, Log("seriatim.test")).removed
     assert journal_start(journal) > last
@@ -133,7 +132,10 @@ def test_each_event_comes_with_its_command_even_after_truncation(tmp_path: Path)
         assert raised.value.seq == last + 1, "a log that began later has nothing of this session"
 
 
-def test_queries_reuse_one_connection_while_the_recorder_lives(tmp_path: Path, aeron_dir: str):
+def test_queries_reuse_one_connection_while_the_recorder_lives(
+    tmp_path: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
+):
+    monkeypatch.setattr("seriatim._transport.recorder_connection.IDLE_TIMEOUT_S", 600)
     pool, received = RecorderConnectionPool(), Collected()
     with SupervisedNode(tmp_path / "journal", aeron_dir=aeron_dir, options=SMALL_SEGMENTS) as venue:
         config = venue.client_config(recorder=IPC)
@@ -207,7 +209,7 @@ def test_a_damaged_command_is_never_returned_and_is_rebuilt(tmp_path: Path):
         session = client.session
         venue.stop()
     record_once(journal, log)
-    flip_last(segment_path(log, 1), b"unmistakable")
+    flip_all(segment_path(log, 1), b"unmistakable")
     with EventLog(log) as events, pytest.raises(EventLogDamaged, match=r"checksum.*restart the recorder"):
         events.told(session, 1)
     _, log_lines = record_once(journal, log)
@@ -293,20 +295,20 @@ def test_a_history_resumes_when_the_recorder_restarts(tmp_path: Path, aeron_dir:
     assert list(map(int, received.gateway_fields()[1:])) == list(range(1, count + 2))
 
 
+@pytest.mark.usefixtures("long_discovery")
 def test_a_history_query_without_permission_or_recorder_raises(tmp_path: Path, aeron_dir: str):
     users = User("desk", b"desk's", Roles.TRADE), User("rival", b"rival's", Roles.TRADE | Roles.OBSERVE)
-    settings = {"aeron_dir": aeron_dir, "reconnect_s": 1.0}
-    rival = ClientConfig(user="rival", key=b"rival's", **settings)
+    rival = ClientConfig(user="rival", key=b"rival's", aeron_dir=aeron_dir)
     with (
         running(tmp_path, aeron_dir, key=b"venue", users=users),
-        Client(ClientConfig(user="desk", key=b"desk's", **settings)) as desk,
+        Client(ClientConfig(user="desk", key=b"desk's", aeron_dir=aeron_dir)) as desk,
     ):
         desk.call(order(1))
         with history(rival, desk.session, 1, 1) as (query, _), pytest.raises(FollowRefused) as refused:
             wait_for(query.poll)
         assert refused.value.reason is FollowEnd.NOT_ALLOWED
     for recorder in (IPC, ""):
-        config = ClientConfig(recorder=recorder, **settings)
+        config = ClientConfig(recorder=recorder, aeron_dir=aeron_dir, reconnect_s=1.0)
         with history(config, 1, 1, 1) as (query, _), pytest.raises(NoRecorder, match="recorder"):
             wait_for(query.poll)
 

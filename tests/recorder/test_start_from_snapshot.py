@@ -61,7 +61,9 @@ def test_a_snapshot_of_a_lost_tail_is_skipped_and_eventually_deleted(venue_folde
     for _ in range(3):
         make_journal(shorter, 10)
         write_snapshot(shorter)
-    assert lost not in scan(shorter).snapshots
+    # Compare contents, because a later snapshot may have the same block index.
+    kept = [snapshot_path(shorter, index).read_bytes() for index in scan(shorter).snapshots]
+    assert snapshot_path(journal, lost).read_bytes() not in kept
     assert len(scan(shorter).snapshots) >= 3
 
 
@@ -82,9 +84,10 @@ def test_a_recorder_takes_snapshots_and_starts_from_them(tmp_path: Path, aeron_d
             recorder.start()
             assert recorder.wait_for("recorder started")["seq"] >= 1_000
             send_all(client, flow(first_id, 2_000, first_id=first_id))
-            venue.stop()
+            end_seq = venue.stop()["seq"]
             wait_for(lambda: recorder.logged("caught up"))
-            wait_for(lambda: journal_state(journal)["seq"] == EventLog(log_folder).next_seq - 1)
+            with EventLog(log_folder) as events:
+                wait_for(lambda: events.next_seq - 1 == end_seq)
             result = recorder.stop()
     state = journal_state(journal)
     assert {name: f"{result[name]}" for name in STATE_KEYS} == {name: f"{state[name]}" for name in STATE_KEYS}

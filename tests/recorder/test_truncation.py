@@ -12,7 +12,7 @@ from seriatim._common.log import Log
 from seriatim.config import RetentionPolicy
 from seriatim.errors import PositionGone
 from seriatim.journal import HistoryTruncated, verify
-from seriatim.journal.format.layout import scan, segment_path, snapshot_path
+from seriatim.journal.format.layout import scan, snapshot_path
 from seriatim.journal.maintenance.backup import backup
 from seriatim.journal.storage.bounds import journal_start
 from seriatim.journal.storage.claims import Claim, readers
@@ -24,10 +24,11 @@ from seriatim.recorder.truncation.truncate import truncate
 from seriatim.tools.journal import command as journal_commands
 from seriatim.tools.journal.state import journal_state
 from seriatim.tools.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS, has_logged, wait_for
 from tests.command_line import error_of, output_of, run_main
 from tests.files import flip
 from tests.recorder.recorder_help import (
+    damage_segment,
     logged,
     record_once,
     replayed_events,
@@ -155,7 +156,7 @@ def test_needed_segments_stay_and_the_reason_is_reported(venue_folder: Path, mon
 
 def test_a_flipped_bit_in_the_event_log_prevents_truncation(venue_folder: Path):
     journal = venue_folder / "journal"
-    flip(segment_path(venue_folder / "log", 1), 40_000)
+    damage_segment(venue_folder / "log", 1)
     result = truncate(journal, log)
     assert result.removed == 0
     assert "does not cover the blocks to be removed" in result.held_by
@@ -167,7 +168,7 @@ def test_a_node_truncates_its_journal_and_logs_it(venue_folder: Path):
     with SupervisedNode(
         journal, options=(*SMALL_SEGMENTS, "--keep", "0", "--archive", str(venue_folder / "archive"))
     ) as venue:
-        wait_for(lambda: any('"journal truncated"' in line for line in venue.log))
+        wait_for(lambda: has_logged(venue, '"journal truncated"'))
         wait_for(lambda: Activity(venue.aeron_dir).sample()["retention"].get("journal"))
         state = venue.stop()
     assert scan(journal).segments[0] > 1

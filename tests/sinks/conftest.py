@@ -23,7 +23,7 @@ def log(tmp_path_factory: pytest.TempPathFactory) -> Path:
             administer(client, instrument(number, symbol))
         send_all(client, flow(seed=1, count=2_000, instruments=len(SYMBOLS)))
         send_all(client, flow(seed=2, count=2_000, first_id=2_001, instruments=len(SYMBOLS)))
-    run_command("recorder", node.journal, folder / "log", "--once")
+    run_command("recorder", node.journal, folder / "log", "--once", "--aeron-dir", folder / "no-driver")
     return folder / "log"
 
 

@@ -211,11 +211,13 @@ def test_readers_never_see_partial_files(log: Path, tmp_path: Path):
     with ParquetStore(store.folder, "a journal") as writer, ThreadPoolExecutor(1) as pool:
         first, *others = split_batches(events_of(log), 15)
         write_batch(writer, first)
-        writing = pool.submit(lambda: [write_batch(writer, part) for part in others])
         counts = [0]
-        while not writing.done():
-            counts += [number for (number,) in store.fetch_all("SELECT count(*) FROM trades")]
-        writing.result()
+        for part in others:
+            writing, is_written = pool.submit(write_batch, writer, part), False
+            while not is_written:
+                counts += [number for (number,) in store.fetch_all("SELECT count(*) FROM trades")]
+                is_written = writing.done()
+            writing.result()
     assert counts == sorted(counts)
     assert len(set(counts)) > 2
 
