@@ -67,7 +67,7 @@ class Checkpointer:
             self._needs_snapshot = True
         elif self._needs_snapshot:
             self._needs_snapshot, self._awaited_seq = False, state.seq
-            self._snapshots.hasten()
+            self._snapshots.request_now()
 
     def holds(self) -> list[Hold]:
         """A hold on the whole event log while a restart would rebuild the ledger from it."""

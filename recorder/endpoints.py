@@ -82,7 +82,7 @@ class EndpointOpener:
         self._open_guard = ChannelOpenGuard(f"followers cannot be served on {', '.join(config.serve)}")
 
     def set_users(self, config: RecorderConfig) -> None:
-        """Accept the keys in `config` on later drivers."""
+        """Use the keys in `config` for endpoints that are opened later."""
         self._config = config
 
     def __call__(self, aeron: Aeron, stack: ExitStack) -> Endpoints:

@@ -48,7 +48,7 @@ class Recorder(LogBuilder):
 
     def reload(self, config: RecorderConfig) -> None:
         """Replace the keys, users and certificate, and end the followers that have lost access. Call it between two
-        turns. Raises ConfigError, and changes nothing, if another setting differs.
+        duty cycles. Raises ConfigError, and changes nothing, if another setting differs.
         """
         check_reload(self.config, config)
         reload_server_certificate(self._certificate, config.tls_certificate, config.tls_key)
@@ -63,7 +63,11 @@ class Recorder(LogBuilder):
     def _begin(self, last_index: int | None) -> LedgerReplica:
         config = self.config
         self._recording = restore_with_ledger(
-            self._reader, config.key, self.log, last_index=last_index, on_progress=lambda _, seq: self._report(seq)
+            self._reader,
+            config.key,
+            self.log,
+            last_index=last_index,
+            on_progress=lambda _, seq: self._report_progress(seq),
         )
         lacks_history = self._recording.ledger is None and not segments(config.log)
         if lacks_history and newest_snapshot_has_ledger(config.journal, config.key, self.log):
@@ -72,19 +76,19 @@ class Recorder(LogBuilder):
         return self._recording
 
     def _restore_within_log(self) -> list[SegmentEnd]:
-        """Begin a new log beside a member that has continued from a snapshot. A single node's gap is left to the
-        operator, because no other recorder has those events.
+        """Start a new log if the cluster member has installed a snapshot beyond the end of this one. With a single node
+        the operator must resolve such a gap, because no other recorder has those events.
         """
         try:
             return super()._restore_within_log()
         except PositionGone:
-            if not self._is_beside_member:
+            if not self._is_member_journal:
                 raise
         self._restore_or_raise(None, []).close()  # without a valid snapshot the log stays in place
         self._quarantine(0, "out of date", "it ends before the oldest snapshot")
         return super()._restore_within_log()
 
-    def _report(self, seq: int) -> None:
+    def _report_progress(self, seq: int) -> None:
         if self._on_progress is not None:
             self._on_progress(seq)
 
@@ -93,7 +97,7 @@ class Recorder(LogBuilder):
 
     def _record(self, run: Run) -> None:
         recorded = self._recording.record(run.data)
-        self._note(run)
+        self._advance_position(run)
         if not recorded.commands:
             return
         rows, terms = recorded.events.rows, recorded.events.listings
@@ -112,7 +116,7 @@ class Recorder(LogBuilder):
         self.events += len(recorded.events)
 
     def _begin_serving(self, cluster_id: bytes) -> None:
-        self._checkpointer = Checkpointer(self._recording, self.config.log, self.snapshots, self._report)
+        self._checkpointer = Checkpointer(self._recording, self.config.log, self.snapshots, self._report_progress)
         self._writer.segment_checkpoints = self._checkpointer.take_all
         self._resend_holds = ResendHolds(self.config.log, self.config.fix_hold_ns)
         self.watch = HashChecker(self.live)  # `live` has the running node's counters

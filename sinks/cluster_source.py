@@ -15,7 +15,7 @@ from seriatim.errors import ConfigError, Disconnected, LogRewound, NoAnswer, Pos
 from seriatim.recorder.event_log import Events
 from seriatim.recorder.event_log.position import LogPosition
 from seriatim.recorder.follow.remote import RemoteSource
-from seriatim.sinks.cursor import with_own_terms
+from seriatim.sinks.cursor import event_batch
 from seriatim.sinks.proof import Mark, Proof
 from seriatim.sinks.source import DIVERGED
 from seriatim.sinks.store import START, Checkpoint, Store
@@ -26,7 +26,7 @@ POLL_S, CONNECTING_POLL_S = 0.01, 0.001
 RETRY_S = 1.0
 TIME_SLICE_S = 0.1
 """Time limit of one poll, so that a long stretch of commands without events does not delay a stop."""
-BESIDE_A_MEMBER = "run the sink once beside a member, with its recorder's LOG and --once in place of --cluster"
+RUN_LOCALLY_HINT = "run the sink once beside a member, with its recorder's LOG and --once in place of --cluster"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -42,7 +42,7 @@ class ClusterRecorders:
 
 
 class _Piece(NamedTuple):
-    """Received events of one epoch, and the first seq that they may not complete."""
+    """Received events of one epoch. All events of the commands before `next_seq` have arrived."""
 
     events: Events
     epoch: int
@@ -58,7 +58,7 @@ class RemoteCursor:
         self._recorders, self._once = recorders, once
         self._checkpoint, self._proof = checkpoint, Proof.decode(checkpoint.epochs)
         if checkpoint != START and not self._proof.spans:
-            raise ConfigError(f"the store was written by an earlier release; {BESIDE_A_MEMBER}")
+            raise ConfigError(f"the store was written by an earlier release; {RUN_LOCALLY_HINT}")
         self._stream: RemoteSource | None = None
         self._pieces: deque[_Piece] = deque()
         self._count, self._retry_at = 0, 0.0
@@ -69,10 +69,8 @@ class RemoteCursor:
         recorders, event = self._recorders, self._checkpoint.event
         last = self._proof.last if self._proof.spans else Mark(0, 0, 0)
         after = LogPosition(recorders.journal, last.seq, last.epoch, last.time_ns if last.seq else None)
-        address, position = (
-            (recorders.aeron_dir, recorders.channels, None),
-            (last.seq + (not event), event, after),
-        )
+        address = recorders.aeron_dir, recorders.channels, None
+        position = (last.seq if event else last.seq + 1), event, after
         return RemoteSource(
             address,
             "events",
@@ -100,7 +98,7 @@ class RemoteCursor:
                     self._pieces.append(_Piece(events, stream.origin[1], stream.next_seq))
                     self._count += len(events)
         except LogRewound:
-            self.close()  # the store may have none of the lost events, which the next attempt to open shows
+            self.close()  # reopening at the store's checkpoint shows whether it has any of the lost events
         except Disconnected:
             if self._once:
                 raise
@@ -147,14 +145,14 @@ class RemoteCursor:
         terms = np.concatenate([piece.events.listings for piece in pieces])
         # All pieces of a record have the same attribution.
         attribution = b"".join(dict.fromkeys(piece.events.attribution for piece in pieces))
-        events, next_seq = with_own_terms(rows[:events_max], terms, attribution), pieces[-1].next_seq
+        events, next_seq = event_batch(rows[:events_max], terms, attribution), pieces[-1].next_seq
         if count > events_max:
             self._pieces.appendleft(
                 _Piece(Events(rows[events_max:], terms, pieces[-1].events.attribution), epoch, next_seq)
             )
         self._count -= len(events)
-        is_cut = count > events_max or next_seq <= events.rows["seq"][-1]
-        self.next_seq, next_event = Checkpoint.after(events)[:2] if is_cut else (next_seq, 0)
+        is_partial = count > events_max or next_seq <= events.rows["seq"][-1]
+        self.next_seq, next_event = Checkpoint.after(events)[:2] if is_partial else (next_seq, 0)
         self._proof = self._proof.covering(events.rows, epoch)
         self._checkpoint = Checkpoint(self.next_seq, next_event, self._proof.encode())
         return events, self._checkpoint
@@ -195,7 +193,7 @@ class ClusterSource:
     def resolve_divergence(self, store: Store, *, take_back: bool) -> None:
         del store, take_back
         raise ConfigError(
-            f"{DIVERGED}. The store is unchanged, and may be their only record. To undo them, {BESIDE_A_MEMBER}, and "
+            f"{DIVERGED}. The store is unchanged, and may be their only record. To undo them, {RUN_LOCALLY_HINT}, and "
             "with --take-back"
         ) from None
 
@@ -203,7 +201,7 @@ class ClusterSource:
         del wait
         raise PositionGone(
             f"the store ends at seq {store.checkpoint.seq}, but the recorders' event logs begin with seq {error.seq}; "
-            f"{BESIDE_A_MEMBER}",
+            f"{RUN_LOCALLY_HINT}",
             error.seq,
         ) from None
 

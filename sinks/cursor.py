@@ -105,15 +105,15 @@ class Cursor:
             return None
         last, rows = records[-1], np.concatenate([record.events.rows for record in records])
         terms = np.concatenate([record.events.listings for record in records])
-        events = with_own_terms(rows[:events_max], terms, b"".join(record.events.attribution for record in records))
-        is_cut = len(rows) > events_max
-        self.next_seq, self._next_event = Checkpoint.after(events)[:2] if is_cut else (last.next_seq, 0)
+        events = event_batch(rows[:events_max], terms, b"".join(record.events.attribution for record in records))
+        is_partial = len(rows) > events_max
+        self.next_seq, self._next_event = Checkpoint.after(events)[:2] if is_partial else (last.next_seq, 0)
         self._last_read = Mark(last.next_seq - 1, last.epoch, last.time_ns)
         self.is_at_end = is_at_end
         if not len(events):
             return None
         self._proof = self._proof.covering(events.rows, last.epoch)
-        if is_cut:
+        if is_partial:
             self._last_read = self._proof.last
         self._checkpoint = Checkpoint(self.next_seq, self._next_event, self._proof.encode())
         return events, self._checkpoint
@@ -142,6 +142,6 @@ def needed_seq(checkpoint: Checkpoint) -> int:
     return proof.last.seq if proof.spans else checkpoint.seq
 
 
-def with_own_terms(rows: np.ndarray, terms: np.ndarray, attribution: bytes = b"") -> Events:
-    """Return the rows with only the instruments that they define. A restore may reassign the ids of later ones."""
+def event_batch(rows: np.ndarray, terms: np.ndarray, attribution: bytes = b"") -> Events:
+    """Build a batch with only the instruments that its rows define or retire: a restore may reassign later ids."""
     return Events(rows, listings_changed_by(rows, terms), attribution)

@@ -1,7 +1,7 @@
 """The main loop of a sink: read events from a source, write batches to a store, and reopen it after outages.
 
-Several sinks may share a database, because a batch is committed only if the checkpoint is still the one that it
-continues. A sink that finds it moved stands by, until it stops moving.
+Several sinks may share a database, because a batch is committed only if the stored checkpoint has not moved. A sink
+that finds it moved stands by, and takes over once the checkpoint stops advancing.
 """
 
 import time
@@ -76,7 +76,7 @@ class Exporter:
         self.location = ""
         """The store's location, once it has responded."""
         self.has_failed = False
-        """True from a failure until the store has accepted a batch or passed a check. Opening it proves too little."""
+        """True from a failure until the store has accepted a batch or passed a check, not merely been reopened."""
         self.is_standby = False
         """True from finding that another sink writes to the store until this one has written."""
         self.seq = self.events = 0
@@ -142,7 +142,7 @@ class Exporter:
             has_written = self._write_batch(store, cursor)
             self.seq = cursor.next_seq - 1
             if self._once and cursor.is_at_end:
-                if (checkpoint := cursor.idle_checkpoint()) is not None:  # the next log may begin only there
+                if (checkpoint := cursor.idle_checkpoint()) is not None:  # the log after an archive may begin there
                     store.write(NO_EVENTS, checkpoint)
                 return
             if cursor.is_at_end or not has_written:

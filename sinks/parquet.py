@@ -112,7 +112,11 @@ class ParquetStore(Closeable):
             self._merge()
 
     def _new_files(self, events: Events) -> Iterator[File]:
-        defined = {one.id: one for one in map(instrument_of, events.listings) if one.id not in self._instruments}
+        defined = {
+            listing.id: listing
+            for listing in map(instrument_of, events.listings)
+            if listing.id not in self._instruments
+        }
         self._instruments |= defined
         yield from self._instruments_file(defined.values())
         tables = {name: columns_of(events.rows) for name, columns_of in history.TABLES.items()}
@@ -144,8 +148,13 @@ class ParquetStore(Closeable):
 
     def _instruments_file(self, instruments: Iterable[Instrument]) -> Iterator[File]:
         rows = [
-            {"id": one.id, "symbol": one.symbol, "tick_size": f"{one.tick_size:f}", "lot_size": f"{one.lot_size:f}"}
-            for one in instruments
+            {
+                "id": listing.id,
+                "symbol": listing.symbol,
+                "tick_size": f"{listing.tick_size:f}",
+                "lot_size": f"{listing.lot_size:f}",
+            }
+            for listing in instruments
         ]
         if rows:
             yield f"{INSTRUMENTS}/{self._directory.next_number}.parquet", pa.Table.from_pylist(rows)

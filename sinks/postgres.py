@@ -93,7 +93,7 @@ class PostgresStore(Closeable):
         return checkpoint or START
 
     def _read_checkpoint(self, *, for_update: bool) -> Checkpoint | None:
-        """The lock of `for_update` waits for a batch that a previous connection may still be committing."""
+        """Read the checkpoint; with `for_update`, wait for a batch that a previous connection is still committing."""
         try:
             row = self._connection.execute(READ_CHECKPOINT + (" FOR UPDATE" if for_update else "")).fetchone()
         except (errors.UndefinedTable, errors.UndefinedColumn) as error:  # a pooler has switched to another server
@@ -153,17 +153,17 @@ class PostgresStore(Closeable):
             ) from error
 
     def _advance_checkpoint(self, checkpoint: Checkpoint) -> None:
-        self._expect(self._read_checkpoint(for_update=True))
+        self._check_checkpoint(self._read_checkpoint(for_update=True))
         self._connection.execute("UPDATE seriatim.place SET seq = %s, index = %s, epochs = %s", checkpoint)
 
     def check(self) -> None:
         """Raise StoreUnavailable if the database is gone, unresponsive or read-only, or has lost commits."""
         with time_limit(self._connection, CHECK_TIMEOUT_S), translated_errors():
-            self._expect(self._read_checkpoint(for_update=False))
+            self._check_checkpoint(self._read_checkpoint(for_update=False))
             if is_read_only(self._connection):
                 raise StoreBusy("the database accepts no writes: it is read-only")
 
-    def _expect(self, stored: Checkpoint | None) -> None:
+    def _check_checkpoint(self, stored: Checkpoint | None) -> None:
         if stored is not None and stored[:2] > self.checkpoint[:2]:
             raise Superseded("another sink is writing to this database")
         if stored != self.checkpoint:

@@ -113,7 +113,7 @@ class RedisStore(Closeable):
             raise ConfigError("this Redis evicts keys when its memory is full: set its maxmemory-policy to noeviction")
 
     def _claim(self) -> None:
-        """Claim the database for this journal unless it has one. Fails on a read-only server in either case."""
+        """Assign the database to this journal if it is unassigned. Fails on a read-only server in either case."""
         with suppress(OutOfMemoryError):
             self._redis.hsetnx(CHECKPOINT, "journal", self._journal)
 
@@ -239,26 +239,26 @@ class RedisStore(Closeable):
         Raises StoreUnavailable, and ConfigError if entries must be removed but the baseline has no positions.
         """
         instruments = InstrumentTable(baseline.instruments, baseline.retired)
-        first_void_seq = baseline.checkpoint.seq
+        first_lost_seq = baseline.checkpoint.seq
         with self._translated_errors(), self._reset_lease():
-            self._check_checkpoint(self._redis, taking_back=first_void_seq)
+            self._check_checkpoint(self._redis, taking_back=first_lost_seq)
             if self.checkpoint != START:
                 if baseline.positions is None:
                     raise ConfigError(
                         "the event log begins at a snapshot without positions, so Redis cannot be taken back; "
                         f"delete all keys {PREFIX}* or use another database"
                     )
-                self._announce_restore(first_void_seq)
-                self._delete_entries(first_void_seq)
+                self._announce_restore(first_lost_seq)
+                self._delete_entries(first_lost_seq)
             for chunk in _chunks(self._redis.scan_iter(f"{ORDER_KEY_PREFIX}*", count=CHUNK)):
-                with self._reset_step(first_void_seq) as pipe:
+                with self._reset_step(first_lost_seq) as pipe:
                     pipe.unlink(*chunk)
             for orders in _chunks(baseline.orders):
-                with self._reset_step(first_void_seq) as pipe:
+                with self._reset_step(first_lost_seq) as pipe:
                     for order in orders:
                         fields = values.live_order_fields(order, instruments[order.instrument])
                         pipe.hset(_order_key(order.state.order_id), mapping=fields)
-            with self._reset_step(first_void_seq) as pipe:
+            with self._reset_step(first_lost_seq) as pipe:
                 pipe.unlink(POSITIONS, INSTRUMENTS)
                 _set_fields(pipe, POSITIONS, values.position_fields(baseline.positions or {}, instruments))
                 _set_fields(pipe, INSTRUMENTS, values.instrument_fields(baseline.instruments, baseline.retired))
@@ -281,11 +281,11 @@ class RedisStore(Closeable):
                     pipe.unlink(RESET_LEASE).execute()
 
     @contextmanager
-    def _reset_step(self, first_void_seq: int) -> Iterator[Any]:
+    def _reset_step(self, first_lost_seq: int) -> Iterator[Any]:
         """A transaction that takes effect only while no other sink has written, or begun a reset."""
         with self._redis.pipeline(transaction=True) as pipe:
             pipe.watch(CHECKPOINT, RESET_LEASE)
-            self._check_checkpoint(pipe, taking_back=first_void_seq)
+            self._check_checkpoint(pipe, taking_back=first_lost_seq)
             if pipe.get(RESET_LEASE) not in (None, self._lease):
                 raise StoreBusy("another sink has taken over the reset of this Redis database")
             pipe.multi()
@@ -293,27 +293,27 @@ class RedisStore(Closeable):
             yield pipe
             pipe.execute()
 
-    def _announce_restore(self, first_void_seq: int) -> None:
+    def _announce_restore(self, first_lost_seq: int) -> None:
         """Append a `restored` entry to each stream, and mark the database as incomplete."""
-        restores, last_seq = self._restores + 1, first_void_seq - 1
+        restores, last_seq = self._restores + 1, first_lost_seq - 1
         first_part = restores * IDS_PER_RESTORE + last_seq
         with self._redis.pipeline(transaction=True) as pipe:
             pipe.watch(CHECKPOINT, *STREAMS)
-            self._check_checkpoint(pipe, taking_back=first_void_seq)
+            self._check_checkpoint(pipe, taking_back=first_lost_seq)
             for name in STREAMS:
                 _check_appendable(name, _last_id(pipe, name), (first_part, 0))
             pipe.multi()
             for name in STREAMS:
                 pipe.xadd(name, {"what": "restored", "last_seq": last_seq}, id=f"{first_part}-0")
-            pipe.hset(CHECKPOINT, mapping={"format": FORMAT, "restores": restores, "taking_back": first_void_seq})
+            pipe.hset(CHECKPOINT, mapping={"format": FORMAT, "restores": restores, "taking_back": first_lost_seq})
             pipe.execute()
         self._restores = restores
 
-    def _delete_entries(self, first_void_seq: int) -> None:
+    def _delete_entries(self, first_lost_seq: int) -> None:
         for name in STREAMS:
             for base in range(0, self._restores * IDS_PER_RESTORE, IDS_PER_RESTORE):
-                while entries := self._redis.xrange(name, base + first_void_seq, base + IDS_PER_RESTORE - 1, CHUNK):
-                    with self._reset_step(first_void_seq) as pipe:
+                while entries := self._redis.xrange(name, base + first_lost_seq, base + IDS_PER_RESTORE - 1, CHUNK):
+                    with self._reset_step(first_lost_seq) as pipe:
                         pipe.xdel(name, *(entry_id for entry_id, _ in entries))
 
     def interrupt(self) -> None:

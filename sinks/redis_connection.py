@@ -67,9 +67,8 @@ def connect(address: str, key: str, known_nodes: list[Node]) -> Any:
             errors[node] = error
         except RedisError as error:
             errors[node] = error
-    raise min(
-        errors.values(), key=lambda error: isinstance(error, MovedError)
-    )  # a redirection is the least informative error
+    # A redirection is the least informative error.
+    raise min(errors.values(), key=lambda error: isinstance(error, MovedError))
 
 
 def cluster_nodes(client: Any) -> list[Node]:

@@ -116,11 +116,11 @@ def position_fields(positions: Mapping[tuple[int, int, int], int], instruments: 
 def instrument_fields(instruments: Iterable[Instrument], retired: Mapping[int, int | None]) -> dict[int, str]:
     """Convert instruments to the fields of their hash. Only a retired id has the key `successor`."""
     return {
-        one.id: json.dumps(
-            {"symbol": one.symbol, "tick_size": f"{one.tick_size:f}", "lot_size": f"{one.lot_size:f}"}
-            | ({"successor": retired[one.id]} if one.id in retired else {})
+        listing.id: json.dumps(
+            {"symbol": listing.symbol, "tick_size": f"{listing.tick_size:f}", "lot_size": f"{listing.lot_size:f}"}
+            | ({"successor": retired[listing.id]} if listing.id in retired else {})
         )
-        for one in instruments
+        for listing in instruments
     }
 
 
@@ -128,11 +128,11 @@ def parse_instruments(fields: Mapping[str, str]) -> InstrumentTable:
     """The inverse of `instrument_fields`."""
     terms = {int(number): json.loads(text) for number, text in fields.items()}
     instruments = (
-        Instrument(number, one["symbol"], Decimal(one["tick_size"]), Decimal(one["lot_size"]))
-        for number, one in terms.items()
+        Instrument(number, listing["symbol"], Decimal(listing["tick_size"]), Decimal(listing["lot_size"]))
+        for number, listing in terms.items()
     )
     return InstrumentTable(
-        instruments, {number: one["successor"] for number, one in terms.items() if "successor" in one}
+        instruments, {number: listing["successor"] for number, listing in terms.items() if "successor" in listing}
     )
 
 

@@ -65,12 +65,12 @@ class EventSource(Protocol):
         """Reset a store that holds events of another history. Raises ConfigError if that is not allowed or possible."""
 
     def resolve_gap(self, store: Store, error: PositionGone, wait: Callable[[], object] | None) -> None:
-        """Give a new store the state at which the source begins, or call `wait` if that may yet appear. Raises
-        PositionGone.
+        """Give a new store the state at which the source begins, or call `wait` if the recorder has yet to write that
+        state. Raises PositionGone.
         """
 
     def pause(self) -> None:
-        """Release what a sink without a store should not hold."""
+        """Release connections and truncated segments while the store is unavailable."""
 
     def close(self) -> None: ...
 

@@ -87,7 +87,7 @@ class LogBuilder(ABC):
 
     `on_progress(seq)` is called a few times a second until it has caught up.
 
-    Beside a cluster member whose journal ends before the log, entering waits for the missing blocks. It raises
+    If a cluster member's journal ends before the log does, entering waits for the missing blocks. It raises
     RecorderFailed if `stopped()` becomes true meanwhile.
 
     Raises the journal's errors, `JournalLocked` and `EventLogMismatch` for the log, and PositionGone if the journal was
@@ -103,7 +103,7 @@ class LogBuilder(ABC):
     commit_interval_s: ClassVar[float] = COMMIT_INTERVAL_S
     """Commit interval once it has caught up."""
     rest_s: ClassVar[float] = 0.0
-    """Pause after reading, to batch blocks: ten cost little more than one."""
+    """Pause after reading, so that blocks accumulate: reading ten at once costs little more than reading one."""
 
     def __init__(
         self, config: BuilderConfig, *, on_progress: OnProgress | None = None, stopped: Stopped | None = None
@@ -114,7 +114,7 @@ class LogBuilder(ABC):
         self.recorded = 0
         """Commands recorded since it was started."""
         self._is_stale = False
-        """True if a cluster may have continued without this journal's member."""
+        """True if the journal may lag the cluster: its member is down, behind or without a leader."""
         self._on_progress = on_progress
         self._stack = ExitStack()
         self._retention: LogRetention | None = None
@@ -135,7 +135,7 @@ class LogBuilder(ABC):
             self._reader = self._stack.enter_context(JournalReader(config.journal))
             self._reader.check_complete()
             cluster_id = self._reader.meta.cluster_id
-            self._is_beside_member = self._reader.meta.is_member
+            self._is_member_journal = self._reader.meta.is_member
             self._writer = self._stack.enter_context(
                 EventLogWriter(
                     config.log,
@@ -209,7 +209,7 @@ class LogBuilder(ABC):
         """Update the counters. Return extra fields for the periodic status log line."""
 
     def _holds(self) -> list[Hold]:
-        """The seqs that this service keeps from truncation, in addition to readers' claims."""
+        """This service's own holds on the log's truncation, in addition to readers' claims."""
         return []
 
     @property
@@ -229,7 +229,7 @@ class LogBuilder(ABC):
         """
         for end in filter(lambda end: end.index, self._restore_within_log()):
             self._replay_through(end.index)
-            if self._is_beside_member:
+            if self._is_member_journal:
                 self._await_member(end.index)
             if self._reader.next_index <= end.index:
                 if self._await_node_recovery():
@@ -244,13 +244,13 @@ class LogBuilder(ABC):
     def _replay_through(self, index: int) -> None:
         while (run := self._next_run(index)) is not None:
             self._execute(run)
-            self._note(run)
+            self._advance_position(run)
 
     def _next_run(self, last_index: int | None = None) -> Run | None:
         try:
             return self._reader.run(last_index)
         except HistoryTruncated as error:
-            if not self._is_beside_member:
+            if not self._is_member_journal:
                 raise
             raise HistoryTruncated(
                 f"{error}, as after its member has caught up from a snapshot. Start the {self.who} again with the same "
@@ -483,7 +483,7 @@ class LogBuilder(ABC):
         )
         self._appended_index = end.index
 
-    def _note(self, run: Run) -> None:
+    def _advance_position(self, run: Run) -> None:
         """Track the position after executed blocks, and report progress."""
         self._seq, self._time_ns = run.end.next_seq - 1, run.end.time_ns
         now = time.monotonic()
@@ -535,7 +535,7 @@ class LogBuilder(ABC):
 
     def _check_member(self) -> None:
         journal, was_stale = self._settings.journal, self._is_stale
-        self._is_stale = self._is_beside_member and (
+        self._is_stale = self._is_member_journal and (
             self.live.has_no_leader or not is_in_sync(journal) or not is_locked(journal)
         )
         if self._is_stale != was_stale:
@@ -548,7 +548,7 @@ class LogBuilder(ABC):
             self._claim.advance(self._needed_from())
 
     def _needed_from(self) -> int:
-        """Index of the block after which a restart would need the journal."""
+        """Index of the last block that a restart does not need."""
         return self._committed_index
 
     def close(self) -> None:

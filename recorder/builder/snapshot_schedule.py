@@ -16,7 +16,7 @@ from seriatim.sequencer.replica import Replica
 
 PAUSE_FACTOR = 20
 """The pause after a snapshot, as a multiple of its duration. A large venue's snapshot takes about a second. The pause
-ends early when the journal's history needs the next one.
+ends early after `history_interval` commands, so that reading a past moment never needs a long replay.
 """
 
 
@@ -30,7 +30,7 @@ class SnapshotSchedule(Closeable):
         self._log = log
         self._last_seq = start_seq
         self._pause_end_seq = start_seq
-        self._is_hastened = False
+        self._is_requested = False
         self._started_at = self._next_at = 0.0
         self._executor = ThreadPoolExecutor(1, "snapshots")
         self._pending_write: Future[Path] | None = None
@@ -47,17 +47,17 @@ class SnapshotSchedule(Closeable):
         if self._pending_write is not None and self._pending_write.done():
             self._finish()
         is_idle = self._pending_write is None and (time.monotonic() >= self._next_at or seq >= self._pause_end_seq)
-        is_reached = self._is_hastened or self._interval_commands <= seq - self._last_seq
+        is_reached = self._is_requested or self._interval_commands <= seq - self._last_seq
         return is_idle and self.is_enabled and is_reached
 
-    def hasten(self) -> None:
+    def request_now(self) -> None:
         """Make the next snapshot due at once, unless snapshots are disabled."""
-        self._is_hastened = True
+        self._is_requested = True
 
     def take(self, replica: Replica) -> None:
         """Serialise the replica, and write it in the background."""
         self._started_at, state = time.monotonic(), replica.state
-        self._last_seq, self._is_hastened = state.seq, False
+        self._last_seq, self._is_requested = state.seq, False
         data = replica.save(self._cluster_id)
         self._pause_end_seq = state.seq + history_interval(len(data))
         self._pending_write = self._executor.submit(

@@ -1,5 +1,7 @@
-"""The attribution of a record on the wire. A follower requests it with `MARK` after its `FollowRequest`, and then gets
-it before each record, in messages that begin with `MARK`.
+"""The wire format of a record's attribution: the users, session names and client order ids of its events.
+
+A follower requests it by appending `MARK` to its `FollowRequest`. It then precedes each record, in messages that begin
+with `MARK`.
 """
 
 from seriatim.recorder.event_log.session_commands import seal, unseal
@@ -15,6 +17,6 @@ def attribution_messages(attribution: bytes, bytes_max: int) -> list[bytes]:
 
 
 def attribution_of(messages: list[bytes]) -> bytes:
-    """Join those messages. Raises `EventLogDamaged`."""
+    """Reassemble the attribution from `attribution_messages`. Raises `EventLogDamaged`."""
     sealed = b"".join(message[len(MARK) :] for message in messages)
     return unseal(sealed, "the attribution of a record") if sealed else b""

@@ -48,7 +48,7 @@ class VenueCheckpoint(NamedTuple):
     ledger: bytes
 
     def entry(self) -> Entry:
-        """The entry that stores it."""
+        """The key and value under which the log stores this checkpoint."""
         header = _VENUE_HEADER.pack(self.time_ns, self.epoch, len(self.terms))
         payload = header + self.terms.tobytes() + self.ledger
         return venue_checkpoint_key(self.seq), _value(self.seq, payload)
@@ -111,6 +111,6 @@ def venue_checkpoint(log: EventLog, seq: int | None) -> VenueCheckpoint | None:
 
 
 def last_segment_has_checkpoints(log: EventLog) -> bool:
-    """True if the log could be continued from its last segment alone."""
+    """True if the last segment has a venue checkpoint, so that readers need no earlier segment."""
     found = log.last_entry(venue_checkpoint_key(0), venue_checkpoint_key(SEQ_MAX))
     return found is not None and found.segment == max(segments(log.folder))

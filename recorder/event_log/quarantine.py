@@ -27,7 +27,7 @@ def set_aside(folder: Path, seq: int) -> Path | None:
     if not paths and not is_split:
         return None
     target = _new_quarantine(folder)
-    # A reader proves its position with the last command that stays. If none does, the histories may diverge anywhere.
+    # Readers need the last remaining command to verify their position. If none remains, they need the whole new log.
     lower_claims(folder, max(cut_seq - 2, 0) if first_seqs[0] < cut_seq else 0)
     for path in reversed(paths):
         path.rename(target / path.name)

@@ -51,7 +51,7 @@ class Events:
     attribution: bytes = b""
     """The encoded users, session names and client order ids of these events' records. Only sinks request it."""
     listings: np.ndarray = field(init=False, compare=False)
-    """`terms` as a LISTING array, which also says which ids are retired. `where` keeps that, and `replace` does not."""
+    """`terms` as a LISTING array, which also marks retired ids. `dataclasses.replace` drops these marks."""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "listings", as_listings(self.terms))
@@ -140,7 +140,7 @@ class Record:
 
 
 def encode_record(place: Any, rows: np.ndarray, terms: np.ndarray, *, rows_left: int = 0) -> bytes:
-    """Encode a record of EVENT rows and LISTING. `place` supplies `index`, `first_seq`, `next_seq`, `time_ns`,
+    """Encode a record of EVENT and LISTING rows. `place` supplies `index`, `first_seq`, `next_seq`, `time_ns`,
     `state_hash` and `epoch`.
     """
     header = EventRecord(

@@ -88,7 +88,7 @@ def follow(
     """
     if content not in ("order", "events"):
         raise ConfigError(f"content is {content!r}; it must be 'order' or 'events'")
-    from_seq, _, proven = position = check_start(from_seq, from_index, epoch, after, content)
+    from_seq, _, to_verify = position = check_start(from_seq, from_index, epoch, after, content)
     if behind_max is not None:
         behind_max = check_integer("behind_max", behind_max, 0, SEQ_MAX)
     check_sources(journal, log, channel)
@@ -102,7 +102,7 @@ def follow(
     elif content == "order":
         if journal is None:
             raise ConfigError("specify the journal to follow it on this host, or a recorder's channel")
-        source = JournalSource(Path(journal), from_seq, proven, reconnect_s=reconnect_s)
+        source = JournalSource(Path(journal), from_seq, to_verify, reconnect_s=reconnect_s)
     elif log is not None:
         source = LogSource(EventLog(Path(log)), *position, owned=True)
     elif journal is not None:

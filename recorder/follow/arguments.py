@@ -30,7 +30,7 @@ def check_integer(name: str, value: Any, minimum: int, maximum: int) -> int:
 def check_start(
     from_seq: Any, from_index: Any, epoch: Any, after: Any, content: str
 ) -> tuple[int, int, LogPosition | None]:
-    """The first seq and event index to return, and the position to prove. Raises ConfigError."""
+    """The first seq and event index to return, and the position to verify. Raises ConfigError."""
     seq, index = check_integer("from_seq", from_seq, 1, SEQ_MAX), check_integer("from_index", from_index, 0, INDEX_MAX)
     if after is None:
         epoch = None if epoch is None else check_integer("epoch", epoch, 1, EPOCH_MAX)
@@ -68,7 +68,7 @@ def check_sources(journal: Any, log: Any, channel: Any) -> None:
 
 
 def check_channels(channel: Any) -> Sequence[str]:
-    """One channel or several, as a sequence; not a copy, because it may follow a cluster file. Raises ConfigError."""
+    """The channels as a sequence. It is not copied, because it may track a cluster file. Raises ConfigError."""
     channels: Sequence[Any] = channel if _is_sequence(channel) and len(channel) else [channel]
     for each in channels:
         check_channel("channel", each)

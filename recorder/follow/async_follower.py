@@ -78,7 +78,7 @@ class AsyncFollower(AsyncCloseable):
 
 
 class _Objects:
-    """Not a generator, because a cancellation would end that."""
+    """The iterator that `objects` returns. Unlike an asynchronous generator, it survives a cancellation."""
 
     def __init__(self, next_object: Callable[[], Awaitable[SequencedCommand | SequencedEvent]]) -> None:
         self._next_object = next_object

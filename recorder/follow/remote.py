@@ -39,8 +39,8 @@ RECONNECT_PAUSE_S = 0.25
 CONNECT_POLLS_MIN = 12
 """A connection advances only when it is polled, so an attempt times out after no fewer polls than this."""
 STUCK_POSITIONS = 3
-"""Consecutive positions, a second apart, after which a recorder that sends less than it has is stuck."""
-OWN_REFUSALS = FollowEnd.GONE, FollowEnd.FAILED, FollowEnd.TOO_MANY
+"""A recorder is stuck after this many `FollowPosition` heartbeats in a row that report data which it does not send."""
+FAILOVER_REASONS = FollowEnd.GONE, FollowEnd.FAILED, FollowEnd.TOO_MANY
 """The refusals that are specific to one recorder, so that another may accept the request."""
 CONTENTS = {"order": FollowContent.ORDER, "events": FollowContent.EVENTS}
 """The streams that a follower can request; "order" is the log of commands."""
@@ -86,7 +86,7 @@ class RemoteSource:
         self._channel = ""
         self._refused_by: set[str] = set()  # since the last progress
         self._stuck_positions = 0
-        self._goal_seq: int | None = None  # the end of the journal when this connection began
+        self._target_seq: int | None = None  # the end of the journal when this connection began
         self._caught_up_seq: int | None = None
         self._content = CONTENTS[content]
         self._seq, self._index, after = position  # the next position to receive
@@ -115,7 +115,7 @@ class RemoteSource:
                     raise
 
     @property
-    def _has_others(self) -> bool:
+    def _can_fail_over(self) -> bool:
         return len(self._channels) > 1
 
     @property
@@ -125,8 +125,8 @@ class RemoteSource:
 
     @property
     def has_caught_up(self) -> bool:
-        """True once all that the log had when a connection began was returned. A recorder whose member is cut off does
-        not confirm that.
+        """True once the log has been returned up to where it ended when a connection began. A recorder does not
+        confirm this while its member is cut off from the cluster.
         """
         return self._caught_up_seq is not None and self.next_seq >= self._caught_up_seq
 
@@ -161,7 +161,7 @@ class RemoteSource:
             elif self._connection is None or not self._connection.is_connected:
                 self._lost_reason = "the stream has ended"
             elif (silent_s := time.monotonic() - self._received_at) > RECORDER_LAG_S and (
-                self._has_others or silent_s > NODE_SILENCE_S
+                self._can_fail_over or silent_s > NODE_SILENCE_S
             ):
                 self._lost_reason = f"nothing was received for {silent_s:.0f} s"
         except AeronError as error:
@@ -201,11 +201,11 @@ class RemoteSource:
     def _on_position(self, position: FollowPosition) -> None:
         self._cluster, self._end_seq = position.cluster or NO_CLUSTER, position.end_seq
         self._is_streaming = True
-        self._goal_seq = position.end_seq if self._goal_seq is None else self._goal_seq
-        if position.next_seq > self._goal_seq and self._caught_up_seq is None:
+        self._target_seq = position.end_seq if self._target_seq is None else self._target_seq
+        if position.next_seq > self._target_seq and self._caught_up_seq is None:
             self._caught_up_seq = self._seq
         self._stuck_positions = self._stuck_positions + 1 if position.end_seq >= self._seq else 0
-        if self._has_others and self._stuck_positions >= STUCK_POSITIONS:
+        if self._can_fail_over and self._stuck_positions >= STUCK_POSITIONS:
             self._lost_reason = f"the recorder on {self._channel} makes no progress"
 
     def _append(self, batch: Batch, epoch: int) -> None:
@@ -246,7 +246,7 @@ class RemoteSource:
 
     def _on_end(self, reason: FollowEnd, seq: int) -> None:
         match reason:
-            case _ if reason in OWN_REFUSALS and self._has_others and self._channel not in self._refused_by:
+            case _ if reason in FAILOVER_REASONS and self._can_fail_over and self._channel not in self._refused_by:
                 self._refused_by.add(self._channel)
                 self._lost_reason = f"the recorder on {self._channel} cannot serve seq {self._seq} ({reason.name})"
             case FollowEnd.GONE:
@@ -275,7 +275,7 @@ class RemoteSource:
 
     def _connecting(self) -> Iterator[str]:
         """Connect step by step. Whenever it must wait, yields the message to report if that wait times out."""
-        self._is_streaming, self._lost_reason, self._stuck_positions, self._goal_seq = False, None, 0, None
+        self._is_streaming, self._lost_reason, self._stuck_positions, self._target_seq = False, None, 0, None
         self._attribution_messages, self._attribution = [], b""
         channels = list(self._channels)
         index = channels.index(self._channel) + 1 if self._channel in channels else 0

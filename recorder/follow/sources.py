@@ -91,7 +91,7 @@ class JournalSource:
         self._after = after or ANY_POSITION
         self._journal_id = self._reader.meta.cluster_id.hex()
         try:
-            self._is_proven = check_history(JournalHistory(self._reader), self._after)
+            self._is_verified = check_history(JournalHistory(self._reader), self._after)
             self._seek()
         except BaseException:
             self._reader.close()
@@ -157,7 +157,7 @@ class JournalSource:
         if not is_in_place(*self._meta_file) and not self._reopen():
             return None
         try:
-            run = self._reader.run(last_index) if self._is_proven or self._prove() else None
+            run = self._reader.run(last_index) if self._is_verified or self._verify_position() else None
         except (JournalError, OSError) as error:
             if not is_in_place(*self._meta_file):
                 return None  # it was replaced during the read
@@ -185,10 +185,10 @@ class JournalSource:
             self._reopen_deadline = None
             raise
         previous.close()
-        self._reopen_deadline, self._is_proven = None, False
+        self._reopen_deadline, self._is_verified = None, False
         return True
 
-    def _prove(self) -> bool:
+    def _verify_position(self) -> bool:
         """Check the position, and continue reading if it is on the journal's history."""
         position, run = self._after._replace(journal_id=self._journal_id), self._last_run
         if run is not None and run.end.next_seq > position.seq:
@@ -196,8 +196,8 @@ class JournalSource:
             position = LogPosition(self._journal_id, run.end.next_seq - 1, epoch, run.end.time_ns)
         if check_history(JournalHistory(self._reader), position):
             self._reader.seek(self._next_index)
-            self._is_proven = True
-        return self._is_proven
+            self._is_verified = True
+        return self._is_verified
 
     def poll(self) -> Commands | None:
         run = self.run()
@@ -247,11 +247,11 @@ class LogSource:
         self._position = after or ANY_POSITION
         """The position after the last record."""
         self._last_event: LogPosition | None = None
-        """The position of the last event. Even a rebuilt log can prove it, unlike that of a command without events."""
-        self._proven_at: int | None = None
-        """`EventLog.changes` at the last proof."""
+        """The position of the last event. A rebuilt log can verify it, but not that of a command without events."""
+        self._verified_at: int | None = None
+        """`EventLog.changes` when the position was last verified."""
         try:
-            self._prove()
+            self._verify_position()
             self._position = self._position._replace(journal_id=self._position.journal_id or self._history.journal_id())
             if self.next_seq < self._log.first_seq:
                 raise truncated_error(self.next_seq, self._log.first_seq)
@@ -263,14 +263,14 @@ class LogSource:
     def origin(self) -> tuple[str, int]:
         return self._position.journal_id, self._position.epoch
 
-    def _prove(self) -> bool:
+    def _verify_position(self) -> bool:
         """Check the position. Return False if the log has not reached it."""
-        self._proven_at, changes = None, self._log.changes
+        self._verified_at, changes = None, self._log.changes
         if self._last_event is not None and self._last_event.seq >= self._log.first_seq:
             check_history(self._history, self._last_event)
         if check_history(self._history, self._position):
-            self._proven_at = changes
-        return self._proven_at is not None
+            self._verified_at = changes
+        return self._verified_at is not None
 
     def _next_record(self) -> Record | None:
         """The record that covers `next_seq`, with the events from there on."""
@@ -278,8 +278,8 @@ class LogSource:
             record = self._record_at(self.next_seq)
         except HistoryTruncated as error:
             raise truncated_error(self.next_seq, error.first_index) from error
-        is_in_doubt = self._proven_at != self._log.changes or (record and record.epoch != self._position.epoch)
-        if (is_in_doubt and not self._prove()) or record is None:
+        needs_check = self._verified_at != self._log.changes or (record and record.epoch != self._position.epoch)
+        if (needs_check and not self._verify_position()) or record is None:
             return None
         remaining = record.events.where(at_or_after(record.events.rows, self.next_seq, self.next_index))
         self.next_seq, self.next_index = record.next_seq, 0

@@ -12,9 +12,7 @@ from seriatim.schemas import CheckpointRequest, SessionCheckpoint
 
 
 class CheckpointSource(SessionResponse):
-    """A session's newest checkpoint at or before the requested event from which the log continues, or else the oldest
-    one.
-    """
+    """A session's newest checkpoint at or before the requested event or, if that was truncated, its oldest one."""
 
     def __init__(
         self, log: EventLog, replica: LedgerReplica, request: CheckpointRequest, is_allowed: Callable[[], bool | None]

@@ -8,7 +8,7 @@ from functools import partial
 import numpy as np
 
 from seriatim.recorder.ledger import LedgerReplica
-from seriatim.recorder.replay.response import in_pieces
+from seriatim.recorder.replay.response import chunk_messages
 from seriatim.recorder.replay.session_source import SessionResponse
 from seriatim.recorder.venue_state import VENUE_ORDER
 from seriatim.schemas import OrdersRequest, SessionOrders
@@ -34,7 +34,7 @@ class OrdersSource(SessionResponse):
         orders, last_event = self._replica.orders(self._session)
         if orders["filled"].any():
             self._set_average_prices(orders)
-        return in_pieces(orders, rows_max, partial(SessionOrders, last_event=last_event, session=self._session))
+        return chunk_messages(orders, rows_max, partial(SessionOrders, last_event=last_event, session=self._session))
 
     def _is_behind_client(self) -> bool:
         """True if the client has seen later events than the replica, unless a crash has rolled them back."""

@@ -31,14 +31,14 @@ class Response(ABC):
         """Do nothing: the underlying log is shared."""
 
 
-def in_pieces(rows: np.ndarray, rows_max: int, head: Callable[..., Message]) -> list[bytes]:
-    """Split an array into one or more messages of at most `rows_max` rows, each with a header built by `head`."""
+def chunk_messages(rows: np.ndarray, rows_max: int, header: Callable[..., Message]) -> list[bytes]:
+    """Split an array into one or more messages of at most `rows_max` rows, each with a header built by `header`."""
     pieces = []
     for start in range(0, max(len(rows), 1), rows_max):
         data = rows[start : start + rows_max].tobytes()
         count = len(data) // rows.itemsize
         rows_left = len(rows) - start - count
         pieces.append(
-            head(rows=count, rows_left=rows_left, row_bytes=rows.itemsize, crc=crc32c(0, data)).encode() + data
+            header(rows=count, rows_left=rows_left, row_bytes=rows.itemsize, crc=crc32c(0, data)).encode() + data
         )
     return pieces

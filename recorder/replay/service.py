@@ -71,8 +71,8 @@ Query = (
     EventsRequest | OrdersRequest | InstrumentsRequest | NamedSessionsRequest | CheckpointRequest | FixSessionsRequest
 )
 RESPONSES_MAX_S = 0.25
-"""Responses share as much time as the rest of the duty cycle took, up to this. A logon waits for them, and with fixed
-time slices a busy recorder would hardly advance it.
+"""Upper limit of the time per duty cycle for query responses. Together they get as long as the rest of the cycle took:
+logons wait for them, and with fixed time slices a busy recorder would starve them.
 """
 END_REFRESH_CYCLES = 64
 """The end of the journal is refreshed once per this many duty cycles, and for each request."""
@@ -181,7 +181,7 @@ class ReplayService(Closeable):
         self._requests.append((header.session_id, bytes(data), is_ipc))
 
     def _on_received(self, session_id: int, data: bytes, *, is_ipc: bool) -> None:
-        """A follower's first message decides whether it is encrypted."""
+        """Decrypt and dispatch a message. A follower's first message decides whether its connection uses TLS."""
         follower = self._followers.get(session_id)
         if follower is not None and follower.tunnel is not None:
             try:

@@ -47,7 +47,7 @@ class ReplaySession:
         self.user = ""
         """The authenticated user; empty for the operator."""
         self.key: bytes | None = None
-        """The key that its last request has proven."""
+        """The key that authenticated its last request."""
         self.ended = False
         self.is_evicted = False
         self._quota = SendQuota(bytes_per_s, STALLED_S)
@@ -115,8 +115,8 @@ class ReplaySession:
         self, end_seq: int, last_index: int | None = None, *, is_stale: bool = False, response_s: float = 0.0
     ) -> bool:
         """Send what the quota allows, up to block `last_index`. Return True if any work was done. `end_seq` is the end
-        of the journal. While that `is_stale`, a peer that waits for more gets no heartbeat, and so gives this recorder
-        up. A response may take `response_s`, if that is more than the time slice.
+        of the journal. While the journal `is_stale`, a peer that waits for more gets no heartbeat, so that it fails
+        over. A response may take `response_s`, if that is more than the time slice.
         """
         self._last_index = last_index
         now = time.monotonic()

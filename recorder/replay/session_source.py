@@ -15,8 +15,8 @@ from seriatim.sequencer.replica import Replica
 COMMAND_BYTES_MAX = 256 << 10
 """Maximum size of the commands in one message, which keeps it below Aeron's limit together with its events."""
 BYTES_PER_EVENT = 16 << 10
-"""Log read ahead for each further event of a request. Most sessions miss only a few, and a full batch costs ten times
-as much as one record.
+"""Bytes of the log to read ahead per remaining event of a request. Most sessions miss only a few events, and a full
+batch costs ten times as much as one record.
 """
 
 

@@ -8,17 +8,17 @@ import numpy as np
 
 from seriatim._common.limits import RECORDER_LAG_S
 from seriatim.journal.storage.bounds import journal_end
-from seriatim.recorder.replay.response import Response, in_pieces
+from seriatim.recorder.replay.response import Response, chunk_messages
 from seriatim.schemas import Message
 from seriatim.sequencer.replica import Replica
 
 STALE_DELAY_S = RECORDER_LAG_S + 1.0
-"""Delay of a table that may be outdated: a client with other recorders asks them, and one without still gets it."""
+"""Delay before a possibly outdated table is sent, so that a client with other recorders fails over first."""
 
 
 class TableSource(Response):
-    """The rows that `read` returns, in pieces with a `head` message. Waits until the replica has executed all that was
-    in the journal at the time of the query, so a client sees an instrument that it has just defined.
+    """The rows that `read` returns, in chunks that each have a `header`. Waits until the replica has executed all that
+    was in the journal at the time of the query, so a client sees an instrument that it has just defined.
     """
 
     def __init__(
@@ -26,12 +26,12 @@ class TableSource(Response):
         journal: Path,
         replica: Replica,
         read: Callable[[], np.ndarray],
-        head: type[Message],
+        header: type[Message],
         may_be_stale: Callable[[], bool],
     ) -> None:
         self._may_be_stale, self._stale_response_at = may_be_stale, time.monotonic() + STALE_DELAY_S
         self._journal, self._replica = journal, replica
-        self._read, self._head = read, head
+        self._read, self._header = read, header
         self._end_seq: int | None = None
         self._is_sent = False
 
@@ -48,4 +48,4 @@ class TableSource(Response):
         if time.monotonic() < self._stale_response_at and self._may_be_stale():
             return []
         self._is_sent = True
-        return in_pieces(self._read(), rows_max, self._head)
+        return chunk_messages(self._read(), rows_max, self._header)

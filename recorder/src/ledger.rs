@@ -185,7 +185,7 @@ impl<G: GatewayState> Ledger<G> {
             }
         }
         self.sessions
-            .retain(|session| !session.is_blank() || session.named.as_ref().is_some_and(|it| it.last_event > 0));
+            .retain(|session| !session.is_empty() || session.named.as_ref().is_some_and(|it| it.last_event > 0));
         for (session, slot) in self.sessions.iter().zip(1..) {
             self.slots.replace(session.id, slot);
         }

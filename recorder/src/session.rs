@@ -151,7 +151,7 @@ impl<G: GatewayState> SessionLedger<G> {
     }
 
     /// Returns true if the session has neither orders nor positions.
-    pub fn is_blank(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.orders.is_empty() && self.positions.is_empty()
     }
 

@@ -36,7 +36,7 @@ SNAPSHOTS_MIN = 2
 EVENT_LOG_WRITER = "recorder"
 """A claim with this reader name belongs to an event log."""
 ARCHIVE = "archive"
-"""The holder of what is not archived yet. While a node archives, it has a claim of this name."""
+"""The name of the hold on unarchived blocks. While a node archives, it has a claim of this name."""
 KEEP_NEEDED = RetentionPolicy(keep_bytes=0)
 """Keeps only the segments that something holds."""
 
@@ -128,7 +128,7 @@ def _excess(folder: Path, log: WarningLogger, policy: RetentionPolicy) -> tuple[
     claims = claim_holds(folder, "block", log, lapse_before=excess.end if is_nearly_full(folder) else 0)
     holds = [_snapshot_hold(folder), *(hold for hold in claims if hold.name != ARCHIVE)]
     if policy.archive is None and any(reader.name == ARCHIVE and reader.is_alive for reader in readers(folder)):
-        holds.append(Hold(ARCHIVE, 0, "its node archives what it removes: leave it to that, or specify its --archive"))
+        holds.append(Hold(ARCHIVE, 0, "the running node archives it: let the node truncate, or pass its --archive"))
     return excess, holds
 
 

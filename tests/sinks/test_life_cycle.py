@@ -11,7 +11,7 @@ from seriatim.engine.terms import retirements
 from seriatim.recorder.event_log import EventLog, Events
 from seriatim.recorder.venue_state import venue_state
 from seriatim.sinks import redis
-from seriatim.sinks.cursor import with_own_terms
+from seriatim.sinks.cursor import event_batch
 from seriatim.sinks.postgres import PostgresStore
 from seriatim.sinks.store import Baseline, Checkpoint, Store
 from tests.bus.bus_help import run_command
@@ -43,14 +43,16 @@ def log(tmp_path_factory: pytest.TempPathFactory) -> Path:
         *((1, BustTrade(1)), (1, DelistInstrument(4))),
     )
     folder = tmp_path_factory.mktemp("amended")
-    run_command("recorder", write(folder / "journal", entries), folder / "log", "--once")
+    run_command(
+        "recorder", write(folder / "journal", entries), folder / "log", "--once", "--aeron-dir", folder / "no-driver"
+    )
     return folder / "log"
 
 
 def export(store: Store, log: Path, size: int) -> None:
     events = events_of(log)
     for start in range(0, len(events), size):
-        write_batch(store, with_own_terms(events.rows[start : start + size], events.listings))
+        write_batch(store, event_batch(events.rows[start : start + size], events.listings))
 
 
 def after_first_rename(log: Path) -> Baseline:

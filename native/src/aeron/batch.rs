@@ -63,6 +63,10 @@ struct BatchFill<'a> {
     assembler: Option<&'a mut Assembler>,
 }
 
+/// The fragment handler of a batch poll.
+///
+/// # Safety
+/// `filling` points to a `BatchFill` that nothing else uses, and the other arguments are those of Aeron's poll.
 unsafe extern "C" fn fill(filling: *mut c_void, data: *const u8, length: usize, header: *mut aeron_header_t) -> c_int {
     // SAFETY: Aeron passes back our `BatchFill` and a fragment of `length` bytes.
     unsafe {

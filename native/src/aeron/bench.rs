@@ -12,7 +12,7 @@ use sequencer_io::error::Code;
 const FRAGMENT_LIMIT: usize = 256;
 const SPINS_BEFORE_YIELD: u32 = 1_000;
 /// A benchmark that moves nothing for this long has failed.
-const STALLED: Duration = Duration::from_secs(5);
+const STALL_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Spins, and then yields to the driver, because there may be more spinning threads than cores.
 struct SpinIdle {
@@ -25,8 +25,8 @@ impl SpinIdle {
         Self { spins: 0, spins_before_yield }
     }
 
-    fn after(&mut self, count: u64) {
-        if count > 0 {
+    fn idle(&mut self, work_count: u64) {
+        if work_count > 0 {
             self.spins = 0;
             return;
         }
@@ -109,7 +109,7 @@ pub unsafe extern "C" fn seriatim_bench_throughput(
             while !stop.load(Ordering::Relaxed) {
                 let count = stream.poll();
                 received.fetch_add(count, Ordering::Relaxed);
-                idle.after(count);
+                idle.idle(count);
             }
         });
         std::thread::sleep(Duration::from_nanos(duration_ns));
@@ -157,7 +157,7 @@ pub unsafe extern "C" fn seriatim_bench_ping_pong(
             let mut idle = SpinIdle::new(spins_before_yield);
             while !stop.load(Ordering::Relaxed) {
                 let count = ping.poll();
-                idle.after(count);
+                idle.idle(count);
                 for _ in 0..count {
                     while pong.offer(&message) < 0 && !stop.load(Ordering::Relaxed) {}
                 }
@@ -174,14 +174,14 @@ fn measure(ping: Stream, pong: Stream, message: &[u8], spins_before_yield: u32, 
     for round_trip_ns in round_trips_ns {
         let start = Instant::now();
         while ping.offer(message) < 0 {
-            if start.elapsed() > STALLED {
+            if start.elapsed() > STALL_TIMEOUT {
                 return measured;
             }
         }
         let mut idle = SpinIdle::new(spins_before_yield);
         while pong.poll() == 0 {
-            idle.after(0);
-            if idle.spins.is_multiple_of(65_536) && start.elapsed() > STALLED {
+            idle.idle(0);
+            if idle.spins.is_multiple_of(65_536) && start.elapsed() > STALL_TIMEOUT {
                 return measured;
             }
         }

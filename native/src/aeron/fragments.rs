@@ -73,6 +73,10 @@ unsafe extern "C" fn on_peeked_fragment(
     AERON_ACTION_ABORT
 }
 
+/// Records up to `limit` committed fragments in `block`, starting at `first`.
+///
+/// # Safety
+/// The term is mapped for `available` bytes from the start of `first`.
 unsafe fn scan(block: &mut FragmentBlock, first: Frame, available: usize, limit: usize) {
     let (mut offset, mut count) = (0usize, 0usize);
     while count < limit && offset < available {

@@ -14,20 +14,20 @@ use super::resource::{Resource, to_code};
 use aeron_io::sys::*;
 use sequencer_io::error::Code;
 
-const SHUT: u64 = 1 << 63;
+const CLOSED: u64 = 1 << 63;
 
 /// Number of forks between the process that loaded the module and this one.
 static FORKS: AtomicU64 = AtomicU64::new(0);
 
 /// The guard of one Aeron object.
 pub struct Gate {
-    /// Number of calls inside, plus `SHUT` once closed.
+    /// Number of calls inside, plus `CLOSED` once closed.
     state: AtomicU64,
     released: AtomicBool,
     fork_generation: u64,
     resource: Resource,
     parent: Option<Arc<Gate>>,
-    inbox: AtomicBool,
+    owns_inbox: AtomicBool,
     inbox_pointer: *const Inbox,
 }
 
@@ -44,11 +44,11 @@ impl Gate {
         }
         let before = self.state.fetch_add(1, Ordering::Acquire);
         let guard = GateGuard(self);
-        if before & SHUT != 0 { Err(Code::Closed) } else { Ok(guard) }
+        if before & CLOSED != 0 { Err(Code::Closed) } else { Ok(guard) }
     }
 
     fn leave(&self) {
-        if self.state.fetch_sub(1, Ordering::AcqRel) == SHUT | 1 {
+        if self.state.fetch_sub(1, Ordering::AcqRel) == CLOSED | 1 {
             self.release();
         }
     }
@@ -58,7 +58,7 @@ impl Gate {
         if FORKS.load(Ordering::Relaxed) != self.fork_generation {
             return Code::Forked as i32;
         }
-        if self.state.fetch_or(SHUT, Ordering::AcqRel) & !SHUT == 0 { self.release() } else { 0 }
+        if self.state.fetch_or(CLOSED, Ordering::AcqRel) & !CLOSED == 0 { self.release() } else { 0 }
     }
 
     fn release(&self) -> i32 {
@@ -79,8 +79,8 @@ impl Gate {
         unsafe {
             match self.resource {
                 Resource::Subscription(subscription) => {
-                    let known = self.inbox.swap(false, Ordering::AcqRel);
-                    let on_complete: aeron_notification_t = if known { Some(drop_inbox) } else { None };
+                    let owns_inbox = self.owns_inbox.swap(false, Ordering::AcqRel);
+                    let on_complete: aeron_notification_t = if owns_inbox { Some(drop_inbox) } else { None };
                     to_code(aeron_subscription_close(subscription, on_complete, self.inbox_pointer as *mut c_void))
                 }
                 Resource::Client(..) => {
@@ -94,7 +94,7 @@ impl Gate {
     }
 
     fn drop_inbox(&self) {
-        if self.inbox.swap(false, Ordering::AcqRel) {
+        if self.owns_inbox.swap(false, Ordering::AcqRel) {
             // SAFETY: the flag admits one caller, and `seriatim_gate_new` gave this gate the reference.
             unsafe { drop_inbox(self.inbox_pointer as *mut c_void) }
         }
@@ -112,7 +112,7 @@ impl Gate {
 
     /// Returns the number of events in this gate's inbox.
     pub fn events(&self) -> i32 {
-        if !self.inbox.load(Ordering::Acquire) {
+        if !self.owns_inbox.load(Ordering::Acquire) {
             return 0;
         }
         // SAFETY: the flag shows that the reference is still held, and callers are inside the gate.
@@ -159,7 +159,7 @@ pub unsafe extern "C" fn seriatim_gate_new(
         fork_generation: FORKS.load(Ordering::Relaxed),
         resource,
         parent,
-        inbox: AtomicBool::new(!inbox.is_null()),
+        owns_inbox: AtomicBool::new(!inbox.is_null()),
         inbox_pointer: inbox,
     });
     // SAFETY: `gate` is writable.

@@ -17,7 +17,7 @@ pub fn detached<T: Send>(py: Python<'_>, body: impl FnOnce() -> Result<T, Error>
     py.detach(|| catching(body)).map_err(native_error)
 }
 
-/// Locks a mutex even if a call has panicked with it. That call has reported the panic.
+/// Locks a mutex even if it is poisoned: the call that panicked has already reported its error.
 pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -71,8 +71,8 @@ impl<T> ForkAwareMutex<T> {
     }
 }
 
-/// A value that is not `Send` by itself, and that one thread at a time uses. Each user states why it may change
-/// threads.
+/// A value that is not `Send` by itself, and that one thread at a time uses. Each `unsafe impl Send` for it
+/// states why the value may move between threads.
 pub struct Exclusive<T>(Mutex<T>);
 
 impl<T> Exclusive<T> {

@@ -1,4 +1,4 @@
-//! `seriatim._core.certificates`
+//! `seriatim._core.certificates`: creating and checking the certificates of cluster members and gateways.
 
 use super::error::exception;
 use gateways_io::tls::{Pems, ServerTls};

@@ -1,4 +1,4 @@
-//! `seriatim._core.crc`
+//! `seriatim._core.crc`: the CRC-32C checksum.
 
 use pyo3::prelude::*;
 

@@ -60,7 +60,7 @@ impl From<Problem> for Prepared {
 enum Parsed<'a> {
     /// The authorization and the Idempotency-Key of a request with one valid order.
     Order(&'a [u8], Option<&'a [u8]>),
-    /// Anything else; true for the start of such a request.
+    /// Any other input. The flag is true if more bytes may still complete such a request.
     Other(bool),
 }
 
@@ -84,7 +84,7 @@ fn to_problem((status, code, message): ProblemFields) -> Problem {
 /// The mantissa and the exponent of a tick or lot size.
 type SizeFields = (i64, i8);
 
-/// An instrument's latest id and symbol; and under one of its ids: tick size, lot size, lots, and their cost basis.
+/// A position: the instrument's current id and symbol, the traded id's tick and lot size, the lots, and the cost basis.
 type PositionFields = (u32, Vec<u8>, SizeFields, SizeFields, i64, Option<(i128, i128)>);
 
 /// Commands, and the index and idempotency key of those that have one.

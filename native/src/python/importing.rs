@@ -20,7 +20,7 @@ use std::collections::BTreeMap;
 
 // SAFETY: a `repr(C)` struct of integers without padding.
 unsafe impl Plain for MarketRow {}
-// SAFETY: likewise.
+// SAFETY: a `repr(C)` struct of integers without padding.
 unsafe impl Plain for TradeRow {}
 
 type Rows<'py> = Bound<'py, PyByteArray>;

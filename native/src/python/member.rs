@@ -110,7 +110,7 @@ struct Progress {
     membership_committed: bool,
 }
 
-/// Whether it is a warning, text, detail, term and leader of a line for the member's log.
+/// A line for the member's log: warning flag, text, detail, term and leader.
 type EventFields = (bool, &'static str, String, u64, MemberId);
 
 /// The reason for which a request was refused, and whether it is temporary; `None` if it was accepted.
@@ -133,7 +133,7 @@ impl Member {
     }
 }
 
-/// Only `close` frees the member, as it does a node.
+/// Only `close` frees the member: the garbage collector could run after the Aeron client is closed.
 #[pyclass(frozen, name = "Member", module = "seriatim._core.member")]
 pub struct MemberHandle(ManuallyDrop<Shared<Member>>);
 

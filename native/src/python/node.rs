@@ -135,7 +135,7 @@ pub fn notices(take: impl FnMut() -> Option<Notice>) -> Vec<NoticeFields> {
 fn build(config: &NodeConfig, term: u64, mut replica: Replica) -> Result<Node, Error> {
     let durability = Durability::from(config.durability);
     if !matches!(durability, Durability::Relaxed | Durability::Fsync) {
-        return Err(Error::new(Code::InvalidArgument, "durability is relaxed or fsync on one node"));
+        return Err(Error::new(Code::InvalidArgument, "a single node's durability must be relaxed or fsync"));
     }
     let Parts {
         sequencer: sequencer_config,

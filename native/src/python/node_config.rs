@@ -87,7 +87,7 @@ impl NodeConfig {
         let Self { nonce_seed, responds_beyond_loopback, tick_interval_ns, session_expiry_ns, .. } = *self;
         let (durability, logic_version) =
             (Durability::from(self.durability), check_logic(self.logic_version, replica.logic_version())?);
-        replica.reserve_orders(self.room_orders).map_err(|_| no_room(self.room_orders))?;
+        replica.reserve_orders(self.room_orders).map_err(|_| allocation_error(self.room_orders))?;
         let assigned = check_assigned(&self.assigned, logic_version)?;
         let users = self.known_users();
         let (parker, park_max) = (Parker::new(self.asleep as _), Duration::from_nanos(self.park_max_ns));
@@ -131,31 +131,32 @@ impl NodeConfig {
 fn check_assigned(rows: &[AssignedRange], logic_version: u32) -> Result<Vec<Assigned>, Error> {
     let mut trial = Engine::new();
     trial.set_logic_version(logic_version);
-    let fits = |&(user, kind, first, last): &AssignedRange| {
+    let validate = |&(user, kind, first, last): &AssignedRange| {
         let assigned = Assigned { user, kind: AssignedKind::from(kind), first, last };
         trial.assign(assigned.kind, assigned.first, assigned.last, assigned.user).then_some(assigned)
     };
-    let assigned = if rows.len() > ASSIGNED_MAX { None } else { rows.iter().map(fits).collect() };
+    let assigned = if rows.len() > ASSIGNED_MAX { None } else { rows.iter().map(validate).collect() };
     assigned.ok_or_else(|| Error::new(Code::InvalidArgument, "the assignments to users cannot be recorded in the log"))
 }
 
-fn no_room(orders: u32) -> Error {
-    let why = format!("cannot allocate {orders} live orders of at least 64 bytes each; ask for fewer (--room-orders)");
-    Error::new(Code::InvalidArgument, why)
+fn allocation_error(orders: u32) -> Error {
+    let message =
+        format!("cannot allocate {orders} live orders of at least 64 bytes each; ask for fewer (--room-orders)");
+    Error::new(Code::InvalidArgument, message)
 }
 
 /// Returns the logic version of the epoch that the node opens: the requested one, or the newest for 0.
-fn check_logic(wanted: u32, before: u32) -> Result<u32, Error> {
-    let version = if wanted == 0 { LOGIC_VERSION } else { wanted };
+fn check_logic(requested: u32, current: u32) -> Result<u32, Error> {
+    let version = if requested == 0 { LOGIC_VERSION } else { requested };
     if !(LOGIC_VERSION_MIN..=LOGIC_VERSION).contains(&version) {
-        let known =
+        let message =
             format!("logic version {version} is unknown; this release knows {LOGIC_VERSION_MIN} to {LOGIC_VERSION}");
-        return Err(Error::new(Code::InvalidArgument, known));
+        return Err(Error::new(Code::InvalidArgument, message));
     }
-    if version < before {
-        let back =
-            format!("the journal follows logic version {before} already, and cannot go back to version {version}");
-        return Err(Error::new(Code::InvalidArgument, back));
+    if version < current {
+        let message =
+            format!("the journal follows logic version {current} already, and cannot go back to version {version}");
+        return Err(Error::new(Code::InvalidArgument, message));
     }
     Ok(version)
 }

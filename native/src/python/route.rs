@@ -1,4 +1,4 @@
-//! `seriatim._core.route`
+//! `seriatim._core.route`: the default response channel for a request channel.
 
 use pyo3::prelude::*;
 

@@ -1,4 +1,4 @@
-//! `seriatim._core.timer`
+//! `seriatim._core.timer`: a timer descriptor that paces polling.
 
 use pyo3::prelude::*;
 

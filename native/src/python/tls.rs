@@ -1,4 +1,4 @@
-//! `seriatim._core.tls`
+//! `seriatim._core.tls`: TLS tunnels over Aeron, and their certificates.
 
 use pyo3::prelude::*;
 

@@ -1,4 +1,4 @@
-//! Replicas and recordings, as several parts use them.
+//! The replica and recording code that several bindings share.
 
 mod fault_injection;
 pub mod recording;

@@ -88,7 +88,7 @@ pub fn apply_block(
     match applied {
         Ok(Ok(count)) => Ok(count as c_int),
         Ok(Err(error)) => Err(Error::bad_block(replica, error)),
-        // The position moves when a frame is done.
+        // The position advances only after a frame, so the next seq is the one that panicked.
         Err(panic) => Err(Error::poison(replica.position().seq + 1, &*panic)),
     }
 }

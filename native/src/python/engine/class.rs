@@ -256,7 +256,7 @@ struct QueuedRow {
 // SAFETY: a `repr(C)` struct of integers without padding.
 unsafe impl Plain for QueuedRow {}
 
-/// Extracts a bool, for which 0 and 1 may stand.
+/// Extracts a bool, or the integer 0 or 1.
 pub fn flag(value: &Bound<'_, PyAny>) -> PyResult<bool> {
     value.extract().or_else(|_| match value.extract::<u8>()? {
         number @ 0..=1 => Ok(number == 1),

@@ -103,7 +103,7 @@ impl Executor {
         (executed, written)
     }
 
-    /// Logic versions without time never run what is due.
+    /// Returns the time of the next timer, if it is due by `time_ns`. Versions before `VENUE_CONTROLS` run no timers.
     fn due_by(&self, time_ns: i64) -> Option<i64> {
         self.engine.next_due().filter(|&due_ns| due_ns <= time_ns && self.engine.logic_version() >= VENUE_CONTROLS)
     }

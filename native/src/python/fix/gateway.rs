@@ -35,7 +35,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 /// The standard dictionaries, indexed by `Version`.
-const SHIPPED: [&str; 3] = [
+const STANDARD_DICTIONARIES: [&str; 3] = [
     include_str!("../../../../gateways/fix/dictionaries/fix42.txt"),
     include_str!("../../../../gateways/fix/dictionaries/fix44.txt"),
     include_str!("../../../../gateways/fix/dictionaries/fix50sp2.txt"),
@@ -85,7 +85,7 @@ impl From<AdmissionFields> for Admission {
         } = fields;
         let options =
             SessionOptions { is_drop_copy, keeps_good_till, keeps_on_logout, has_microseconds, gets_session_status };
-        let dictionary = dictionary.map(|own| SHIPPED.len() + own as usize);
+        let dictionary = dictionary.map(|custom| STANDARD_DICTIONARIES.len() + custom as usize);
         Self { dictionary, options, messages_per_s, cancel_after_ns, day_began_ns, takeover_wait_ns }
     }
 }
@@ -107,21 +107,23 @@ fn read_dictionary(text: &str) -> Result<Dictionary, Error> {
 }
 
 fn standard_dictionaries() -> Result<Vec<Dictionary>, Error> {
-    SHIPPED.into_iter().map(read_dictionary).collect()
+    STANDARD_DICTIONARIES.into_iter().map(read_dictionary).collect()
 }
 
 fn start<Agent>(start: &Start<Agent>) -> Result<Agent, Error> {
     let create = lock(start).take();
-    create.map(|create| create()).ok_or_else(|| Error::new(Code::Closed, "this loop has run; create another gateway"))
+    create
+        .map(|create| create())
+        .ok_or_else(|| Error::new(Code::Closed, "this event loop has already run; create another gateway"))
 }
 
 impl Gateway {
     fn send_to_orders(&self, message: OrderMessage) {
-        self.orders.send(message).ok(); // the loop has ended
+        self.orders.send(message).ok(); // fails only if the loop has ended
     }
 
     fn send_to_market(&self, message: MarketMessage) {
-        self.market.send(message).ok(); // the loop has ended
+        self.market.send(message).ok(); // fails only if the loop has ended
         self.books_changed();
     }
 }

@@ -1,4 +1,4 @@
-//! `seriatim._core.marketdata`
+//! `seriatim._core.marketdata`: the publisher's packets and the receiver's books.
 
 mod books;
 mod market;

@@ -30,7 +30,7 @@ struct Owned<T>(T);
 
 // SAFETY: a world's reference counts are reachable only through it, so they move with it.
 unsafe impl Send for Owned<::simulator::run::Run> {}
-// SAFETY: likewise.
+// SAFETY: a controlled world's reference counts, including those of its links, are reachable only through it.
 unsafe impl Send for Owned<Option<::simulator::world::controlled::ControlledWorld>> {}
 
 /// The fields of `seriatim.simulator.Simulation`.
