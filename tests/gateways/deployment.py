@@ -4,24 +4,50 @@ import json
 import subprocess
 import time
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
+from click.testing import CliRunner
+
+from seriatim._common.limits import CLIENT_LIVENESS_NS
 from seriatim.client import administer
 from seriatim.errors import Disconnected
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.fix.message import Message
 from seriatim.schemas import Decimal, DefineInstrument
+from seriatim.tools.main import cli
 from seriatim.tools.supervisor.services import GatewayProcess, PublisherProcess, RecorderProcess
-from seriatim.tools.testing import NodeProcess
+from seriatim.tools.testing import NodeProcess, node_process
 from seriatim.tools.testing.node_process import OPTIONS
-from tests.bus.bus_help import run_command
+from tests.bus.bus_help import wait_for
 
 CENT, ONE = Decimal(mantissa=1, exponent=-2), Decimal(mantissa=1, exponent=0)
 BUY, SELL = 1, 2
 TIME = "20261224-10:00:00"
 """TransactTime (60) of every order."""
+TIMEOUT_S = 30.0
+LONG_LOOKUP_PROGRAM = (
+    "import gc; gc.disable(); from seriatim.gateways.fix import instrument_lookup; "
+    f"instrument_lookup.TIMEOUT_S = {TIMEOUT_S}; from seriatim.__main__ import main; main()"
+)
+"""`seriatim` with a longer timeout for instrument lookups. By default a FIX gateway rejects a new symbol if its
+recorder stalls for two seconds.
+"""
+
+
+class LongTimeoutClient(FixClient):
+    """A client whose default timeouts outlast a stalled venue. A logout that times out would confirm no report."""
+
+    def __init__(self, host: str, port: int, *, timeout_s: float = TIMEOUT_S, **settings: Any) -> None:
+        super().__init__(host, port, timeout_s=timeout_s, **settings)
+
+    def receive(self, timeout_s: float = TIMEOUT_S) -> Message:
+        return super().receive(timeout_s)
+
+    def log_out(self, timeout_s: float = TIMEOUT_S) -> list[Message]:
+        return super().log_out(timeout_s)
 
 
 class Deployment:
@@ -48,19 +74,23 @@ class Deployment:
         self.gateway.start()
 
     def status(self) -> dict[str, Any]:
-        """Return the FIX gateway's entry in `seriatim gateway status`."""
-        gateways = map(json.loads, run_command("gateway", "status", "--json").splitlines())
-        return next(gateway for gateway in gateways if gateway["ports"] == [self.gateway.port])
+        """Return the FIX gateway's entry in `seriatim gateway status`, which omits a gateway while it is stalled."""
+
+        def entry() -> dict[str, Any] | None:
+            lines = CliRunner().invoke(cli, ["gateway", "status", "--json"]).stdout.splitlines()
+            return next((each for each in map(json.loads, lines) if each["ports"] == [self.gateway.port]), None)
+
+        return wait_for(entry)
 
     def client_status(self, name: str) -> dict[str, str]:
         """Return a client's part of `status`."""
         return self.status()["clients"].get(name, {"state": "unknown", "why": ""})
 
     def client(self, sender: str = "DESK", **settings: object) -> FixClient:
-        return FixClient("127.0.0.1", self.gateway.port, sender=sender, target="SERIATIM", **settings)
+        return LongTimeoutClient("127.0.0.1", self.gateway.port, sender=sender, target="SERIATIM", **settings)
 
     def define(self, number: int, symbol: str) -> None:
-        with self.node.client() as operator:
+        with self.node.client(timeout_s=TIMEOUT_S) as operator:
             administer(operator, DefineInstrument(instrument=number, symbol=symbol, tick_size=CENT, lot_size=ONE))
 
     def buy(self, price: str) -> None:
@@ -73,6 +103,15 @@ class Deployment:
 
 
 @contextmanager
+def running_node(folder: Path, *options: str) -> Iterator[NodeProcess]:
+    """Run a node with the liveness timeout of a real venue. The test kit's ends a briefly stalled node."""
+    with ExitStack() as stack:
+        with patch.object(node_process, "LIVENESS_S", CLIENT_LIVENESS_NS / 1e9):
+            node = stack.enter_context(NodeProcess(folder, options=options))
+        yield node
+
+
+@contextmanager
 def deployed(
     folder: Path,
     *options: str,
@@ -82,13 +121,15 @@ def deployed(
 ) -> Iterator[Deployment]:
     """Start a venue with the instrument OAK. `options` are passed to the gateway, by default a FIX gateway."""
     pinned = () if logic_version is None else ("--logic-version", str(logic_version))
-    with NodeProcess(folder, options=(*OPTIONS, *pinned)) as node:
+    is_fix, node_options = protocol == "fix", (*OPTIONS, *pinned)
+    with running_node(folder, *node_options) if is_fix else NodeProcess(folder, options=node_options) as node:
         assert node.venue is not None
         aeron_dir = node.venue.aeron_dir
-        with (
-            RecorderProcess(node.journal, folder / "log", aeron_dir=aeron_dir, options=recorder_options) as recorder,
-            GatewayProcess(aeron_dir, *options, protocol=protocol) as gateway,
-        ):
+        recorder = RecorderProcess(node.journal, folder / "log", aeron_dir=aeron_dir, options=recorder_options)
+        gateway = GatewayProcess(aeron_dir, *options, protocol=protocol)
+        if is_fix:
+            gateway.command[1:3] = "-c", LONG_LOOKUP_PROGRAM
+        with recorder, gateway:
             deployment = Deployment(node, gateway, recorder)
             deployment.define(1, "OAK")
             yield deployment

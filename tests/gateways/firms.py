@@ -3,6 +3,7 @@
 import atexit
 import json
 import os
+import re
 import shutil
 import socket
 import subprocess
@@ -41,9 +42,10 @@ class Firm(ABC):
         self.is_logged_on = False
         self.session_id = fix.SessionID(version, sender, "SERIATIM")
         store_dir = folder / f"{sender}-{version}"
+        self._store = store_dir / "store"
         store_dir.mkdir(parents=True, exist_ok=True)
         default = {"ConnectionType": "initiator", "SocketConnectHost": "127.0.0.1", "SocketConnectPort": port}
-        default |= {"FileStorePath": store_dir / "store", "FileLogPath": store_dir / "log", "ReconnectInterval": 1}
+        default |= {"FileStorePath": self._store, "FileLogPath": store_dir / "log", "ReconnectInterval": 1}
         default |= {"LogoutTimeout": 5, **self.dictionary(version), **overrides}
         session = {"BeginString": version, "SenderCompID": sender, "TargetCompID": "SERIATIM", **VERSIONS[version]}
         self.configuration = store_dir / "initiator.cfg"
@@ -89,6 +91,11 @@ class Firm(ABC):
     def reports(self, cl_ord_id: str = "") -> list[Message]:
         """Return the execution reports received, optionally only those with this ClOrdID (11)."""
         return [message for message in list(self.inbound) if message.kind == "8" and cl_ord_id in ("", message.get(11))]
+
+    def stored_next_in(self) -> int:
+        """Return the next inbound sequence number in the file store. It is incremented after a message's callback."""
+        (file,) = *self._store.glob("*.seqnums"), *self._store.glob("*.targetseqnums")
+        return int(re.findall(rb"\d+", file.read_bytes())[-1])
 
     def rejects(self) -> list[str]:
         """Return the session-level and business rejects of both sides."""

@@ -5,18 +5,26 @@ import subprocess
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
+from datetime import UTC, datetime
 from pathlib import Path
 
 from seriatim.tools.supervisor.helpers import free_port
 
 HERE = Path(__file__).parent
 VERSIONS = {"FIX.4.2": {}, "FIX.4.4": {}, "FIXT.1.1": {"DefaultApplVerID": "FIX.5.0SP2"}}
-ALL_DAY = {"StartTime": "00:00:00", "EndTime": "00:00:00", "HeartBtInt": 30, "UseDataDictionary": "N"}
+RESET_HOUR = (datetime.now(UTC).hour - 2) % 24
+"""The engines disconnect and reset their sessions once a day. No test run lasts until this hour."""
+DEFAULTS = {
+    "StartTime": f"{RESET_HOUR:02}:00:01",
+    "EndTime": f"{RESET_HOUR:02}:00:00",
+    "HeartBtInt": 30,
+    "UseDataDictionary": "N",
+}
 
 
 def settings(default: dict[str, object], sessions: list[dict[str, object]]) -> str:
     """Return the text of a QuickFIX configuration file."""
-    sections = [("DEFAULT", {**ALL_DAY, **default}), *(("SESSION", session) for session in sessions)]
+    sections = [("DEFAULT", {**DEFAULTS, **default}), *(("SESSION", session) for session in sessions)]
     return "\n".join(line for name, values in sections for line in (f"[{name}]", *lines(values))) + "\n"
 
 

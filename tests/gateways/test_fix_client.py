@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 from click.testing import CliRunner
@@ -17,8 +18,9 @@ from seriatim.errors import Disconnected, FixLogonRefused, NoAnswer
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.fix.message import Message
 from seriatim.tools.main import cli
-from seriatim.tools.supervisor.helpers import freeze
+from seriatim.tools.supervisor.helpers import free_port, freeze
 from tests.bus.bus_help import wait_for
+from tests.gateways.deployment import LongTimeoutClient
 from tests.gateways.quickfix_help import acceptor, compile_loopback_library
 
 pytest.importorskip("quickfix")
@@ -37,38 +39,36 @@ def port(tmp_path: Path, library: Path) -> Iterator[int]:
         yield port
 
 
-def trade(client: FixClient, *symbols: str) -> list[tuple[str, str]]:
+def trade(client: FixClient, *symbols: str, count: int) -> list[tuple[str, str]]:
     """Send an order for each symbol, and return `reports`."""
     for symbol in symbols:
         client.send("D", {11: symbol, 55: symbol})
-    return reports(client)
+    return reports(client, count)
 
 
-def reports(client: FixClient) -> list[tuple[str, str]]:
-    """Return ClOrdID (11) and OrdStatus (39) of each report until the connection is idle."""
-    received = []
-    while True:
-        try:
-            message = client.receive(0.2)
-        except NoAnswer:
-            return received
-        received.append((message[11], message[39]))
+def reports(client: FixClient, count: int) -> list[tuple[str, str]]:
+    """Return ClOrdID (11) and OrdStatus (39) of the next `count` reports, and of any that follow at once."""
+    received = [client.receive() for _ in range(count)]
+    with suppress(NoAnswer):
+        while True:
+            received.append(client.receive(0.2))
+    return [(message[11], message[39]) for message in received]
 
 
 @pytest.mark.parametrize("version", ["FIX.4.2", "FIX.4.4", "FIX.5.0SP2"])
 def test_orders_get_reports_in_each_version(port: int, version: str):
-    with FixClient("localhost", port, version=version, **COMP_IDS) as client:
-        assert trade(client, "FILL", "BAD") == [("FILL", "0"), ("FILL", "1"), ("FILL", "2"), ("BAD", "8")]
+    with LongTimeoutClient("localhost", port, version=version, **COMP_IDS) as client:
+        assert trade(client, "FILL", "BAD", count=4) == [("FILL", "0"), ("FILL", "1"), ("FILL", "2"), ("BAD", "8")]
 
 
 def test_missed_messages_arrive_once_and_in_order(port: int):
-    with FixClient("localhost", port, **COMP_IDS) as client:
-        assert trade(client, "OAK", "LATER", "FILL")[:2] == [("OAK", "0"), ("LATER", "0")]
+    with LongTimeoutClient("localhost", port, **COMP_IDS) as client:
+        assert trade(client, "OAK", "LATER", "FILL", count=5)[:2] == [("OAK", "0"), ("LATER", "0")]
         rewound_seq_num = client.next_in - 3
     client.next_in = rewound_seq_num
     client.log_on()
-    assert reports(client) == [("FILL", "0"), ("FILL", "1"), ("FILL", "2"), ("LATER", "2")]
-    assert trade(client, "OAK") == [("OAK", "0")]
+    assert reports(client, 4) == [("FILL", "0"), ("FILL", "1"), ("FILL", "2"), ("LATER", "2")]
+    assert trade(client, "OAK", count=1) == [("OAK", "0")]
     client.log_out()
 
 
@@ -76,39 +76,39 @@ def test_missed_messages_arrive_once_and_in_order(port: int):
 def test_orders_from_an_earlier_logon_are_resent_only_with_the_resend_option(
     port: int, resends: bool, again: list[tuple[str, str]]
 ):
-    with FixClient("localhost", port, resend=resends, **COMP_IDS) as client:
-        assert trade(client, "OAK", "FORGET") == [("OAK", "0"), ("FORGET", "0")]
+    with LongTimeoutClient("localhost", port, resend=resends, **COMP_IDS) as client:
+        assert trade(client, "OAK", "FORGET", count=2) == [("OAK", "0"), ("FORGET", "0")]
         client.log_out()
         client.log_on()
-        assert trade(client, "FILL")[: len(again) + 1] == [*again, ("FILL", "0")]
+        assert trade(client, "FILL", count=len(again) + 3)[: len(again) + 1] == [*again, ("FILL", "0")]
 
 
 def test_messages_since_the_logon_are_always_resent(port: int):
-    with FixClient("localhost", port, **COMP_IDS) as client:
-        assert trade(client, "OAK", "FORGET") == [("OAK", "0"), ("FORGET", "0")]
-        assert trade(client, "BAD") == [("OAK", "0"), ("FORGET", "0"), ("BAD", "8")]
+    with LongTimeoutClient("localhost", port, **COMP_IDS) as client:
+        assert trade(client, "OAK", "FORGET", count=2) == [("OAK", "0"), ("FORGET", "0")]
+        assert trade(client, "BAD", count=3) == [("OAK", "0"), ("FORGET", "0"), ("BAD", "8")]
 
 
 def test_a_refused_logon_reports_the_reason(port: int):
     with pytest.raises(FixLogonRefused, match=r"refused: .*wrong password") as refused:
-        FixClient("localhost", port, username="jane", password="x", **COMP_IDS).log_on()
+        LongTimeoutClient("localhost", port, username="jane", password="x", **COMP_IDS).log_on()
     assert refused.value.text.endswith("wrong password")
     for version in ("FIX.4.2", "FIX.4.4"):
-        with FixClient("localhost", port, password="secret", version=version, **COMP_IDS):
+        with LongTimeoutClient("localhost", port, password="secret", version=version, **COMP_IDS):
             pass
     with pytest.raises(FixLogonRefused, match=r"without a reply\. See the acceptor's log"):
-        FixClient("localhost", port, sender="NOBODY", target="VENUE").log_on()
+        LongTimeoutClient("localhost", port, sender="NOBODY", target="VENUE").log_on()
     with pytest.raises(FixLogonRefused, match=r"too low.*If the sequence numbers are lost, reset the session"):
-        FixClient("localhost", port, reset=False, **COMP_IDS).log_on()
+        LongTimeoutClient("localhost", port, reset=False, **COMP_IDS).log_on()
 
 
 def test_a_silent_or_closed_port_is_reported():
     with socket.create_server(("127.0.0.1", 0)) as silent:
         port = silent.getsockname()[1]
         with pytest.raises(NoAnswer, match="Is this a FIX port"):
-            FixClient("127.0.0.1", port, timeout_s=0.2, **COMP_IDS).log_on()
+            LongTimeoutClient("127.0.0.1", port, timeout_s=0.2, **COMP_IDS).log_on()
     with pytest.raises(Disconnected, match="Check that the gateway is running there"):
-        FixClient("127.0.0.1", port, **COMP_IDS).log_on()
+        LongTimeoutClient("127.0.0.1", free_port(), **COMP_IDS).log_on()
 
 
 def try_log_on(client: FixClient) -> bool:
@@ -120,27 +120,27 @@ def try_log_on(client: FixClient) -> bool:
 
 
 def test_the_session_continues_after_a_logout_by_the_venue(port: int):
-    with FixClient("localhost", port, **COMP_IDS) as client:
-        assert trade(client, "OAK") == [("OAK", "0")]
+    with LongTimeoutClient("localhost", port, **COMP_IDS) as client:
+        assert trade(client, "OAK", count=1) == [("OAK", "0")]
         client.send("D", {11: "BYE", 55: "BYE"})
         with pytest.raises(Disconnected, match="logged out: the day is over"):
-            reports(client)
+            reports(client, 2)
         with pytest.raises(Disconnected, match="log on first"):
             client.send("D", {11: "OAK", 55: "OAK"})
         wait_for(lambda: try_log_on(client))
-        assert trade(client, "FILL")[0] == ("FILL", "0")
+        assert trade(client, "FILL", count=3)[0] == ("FILL", "0")
 
 
 def test_both_sides_send_heartbeats_and_the_client_detects_a_hung_venue(tmp_path: Path, library: Path):
     observed: list[Message] = []
     with acceptor(tmp_path, library) as (port, process):
-        client = FixClient("localhost", port, heartbeat_s=1, watch=observed.append, **COMP_IDS)
+        client = LongTimeoutClient("localhost", port, heartbeat_s=3, watch=observed.append, **COMP_IDS)
         client.log_on()
         with pytest.raises(NoAnswer):
-            client.receive(3.0)
+            client.receive(9.0)
         assert {(message[49], message.kind) for message in observed[2:]} >= {("DESK", "0"), ("VENUE", "0")}
         client.send("1", {112: "hello"})
-        assert trade(client, "OAK") == [("OAK", "0")]
+        assert trade(client, "OAK", count=1) == [("OAK", "0")]
         assert "hello" in [message.get(112) for message in observed if message[49] == "VENUE"]
         freeze(process)
         with pytest.raises(Disconnected, match="no response to a TestRequest"):
@@ -149,7 +149,7 @@ def test_both_sides_send_heartbeats_and_the_client_detects_a_hung_venue(tmp_path
 
 
 def test_a_killed_venue_is_detected_immediately(tmp_path: Path, library: Path):
-    with acceptor(tmp_path, library) as (port, process), FixClient("localhost", port, **COMP_IDS) as client:
+    with acceptor(tmp_path, library) as (port, process), LongTimeoutClient("localhost", port, **COMP_IDS) as client:
         process.kill()
         with pytest.raises(Disconnected, match="Log on again to continue the session"):
             client.receive()
@@ -181,19 +181,20 @@ def test_tls_connections_verify_the_server_certificate(tmp_path: Path, library: 
     files = {"ServerCertificateFile": certificate, "ServerCertificateKeyFile": certificate}
     with acceptor(tmp_path, library, **files) as (port, _):
         context = ssl.create_default_context(cafile=certificate)
-        with FixClient("localhost", port, tls=context, **COMP_IDS) as client:
-            assert trade(client, "OAK") == [("OAK", "0")]
+        with LongTimeoutClient("localhost", port, tls=context, **COMP_IDS) as client:
+            assert trade(client, "OAK", count=1) == [("OAK", "0")]
         with pytest.raises(Disconnected, match="CERTIFICATE_VERIFY_FAILED"):
-            FixClient("localhost", port, tls=True, **COMP_IDS).log_on()
+            LongTimeoutClient("localhost", port, tls=True, **COMP_IDS).log_on()
         with pytest.raises(FixLogonRefused, match="TLS mismatch"):
-            FixClient("localhost", port, **COMP_IDS).log_on()
+            LongTimeoutClient("localhost", port, **COMP_IDS).log_on()
         assert "39=0" in fix_send(port, "35=D", "55=OAK", "--ca", certificate)
 
 
 def fix_send(port: int, *arguments: Any, code: int = 0) -> str:
     """Run `seriatim fix send` and return its output, followed by the error message if the exit code is 1."""
     command = ["fix", "send", f"localhost:{port}", "--sender", "DESK", "--target", "VENUE"]
-    result = CliRunner().invoke(cli, [*command, *map(str, arguments)], env={"COLUMNS": "300"})
+    with patch("seriatim.tools.fix.FixClient", LongTimeoutClient):
+        result = CliRunner().invoke(cli, [*command, *map(str, arguments)], env={"COLUMNS": "300"})
     assert result.exit_code == code, (result.output, result.exception)
     return result.output + (str(result.exception) if code == 1 else "")
 
@@ -229,12 +230,12 @@ def test_the_command_continues_from_the_sequence_numbers_in_a_file(port: int, tm
     assert "delete it to reset them to 1" in fix_send(port, *numbers, code=1)
 
 
-def test_the_command_refuses_invalid_messages(port: int):
+def test_the_command_refuses_invalid_messages():
     for arguments, error in {
         ("55=OAK",): "a message needs a MsgType",
         ("35=D", "OAK"): "'OAK' is not a field",
         ("35=A",): "is a session-level message",
     }.items():
-        assert error in fix_send(port, *arguments, code=2)
+        assert error in fix_send(free_port(), *arguments, code=2)
     result = CliRunner().invoke(cli, ["fix", "send", "localhost", "--sender", "A", "--target", "B"])
     assert (result.exit_code, "an address such as localhost:9878" in result.output) == (2, True)

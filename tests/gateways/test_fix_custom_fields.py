@@ -4,12 +4,10 @@ from pathlib import Path
 
 import pytest
 
-from seriatim.gateways.fix.client import FixClient
-
 pytest.importorskip("quickfix")
 
 from seriatim.tools.supervisor.helpers import free_port
-from tests.gateways.deployment import deployed, order
+from tests.gateways.deployment import LongTimeoutClient, deployed, order
 from tests.gateways.firms import QuickFixJ, extract_dictionaries
 
 CUSTOM_FIELD_XML = {
@@ -47,7 +45,7 @@ def test_a_firm_can_use_custom_fields_in_5_0_sp2(tmp_path: Path):
             assert (reject[35], reject[371], reject[58]) == ("3", "5001", "Invalid tag number")
         # In FIX 4.4 the firm gets the default dictionary, on both ports.
         for port, expected in ((deployment.gateway.port, {320: "1"}), (market_port, {372: "x", 380: "0"})):
-            with FixClient("127.0.0.1", port, sender="DESK", target="SERIATIM", version="FIX.4.4") as client:
+            with LongTimeoutClient("127.0.0.1", port, sender="DESK", target="SERIATIM", version="FIX.4.4") as client:
                 client.send("x", {320: "1", 559: 4})
                 response = client.receive()
                 assert {tag: response.get(tag) for tag in expected} == expected, "this venue has no publisher"

@@ -9,7 +9,7 @@ import pytest
 pytest.importorskip("quickfix")
 
 from tests.bus.bus_help import wait_for
-from tests.gateways.deployment import deployed, order
+from tests.gateways.deployment import Deployment, order
 from tests.gateways.firms import Firm, QuickFixJ, QuickFixThreaded
 
 OPENS_IN = timedelta(seconds=25)
@@ -26,16 +26,16 @@ def time_of(moment: datetime) -> str:
 @pytest.mark.parametrize("kind", [QuickFixThreaded, QuickFixJ])
 @pytest.mark.proof
 def test_both_sides_reset_sequence_numbers_although_their_days_start_at_different_times(
-    kind: type[Firm], tmp_path: Path
+    kind: type[Firm], deployment: Deployment, tmp_path: Path
 ):
     engine = kind.prepared()
     opening = datetime.now(UTC).replace(microsecond=0) + OPENS_IN
     (tmp_path / "fix.toml").write_text(f"[hours]\nopen = {time_of(opening)}")
-    with deployed(tmp_path, "--config", str(tmp_path / "fix.toml")) as deployment, ExitStack() as stack:
+    with deployment.another_gateway("--config", str(tmp_path / "fix.toml")) as scheduled, ExitStack() as stack:
         firms: list[Firm] = []
         for name, day_start in ("EARLY", opening - SKEW), ("PUNCTUAL", opening), ("LATE", opening + SKEW):
             hours = {"StartTime": time_of(day_start), "EndTime": time_of(day_start - timedelta(seconds=1))}
-            firms.append(engine(tmp_path, deployment.gateway.port, name, **hours))
+            firms.append(engine(tmp_path, scheduled.gateway.port, f"{name}-{kind.__name__}", **hours))
             stack.callback(firms[-1].close)
             firms[-1].start()
         wait_for(lambda: all(firm.is_logged_on for firm in firms))

@@ -45,6 +45,7 @@ def test_orders_are_cancelled_unless_the_client_reconnects_within_its_grace_peri
             client.log_on()
             client.send("D", order("1", 1, 5, "1"))
             assert client.receive()[39] == "0"
+        wait_for(lambda: live_orders() == 3)
         deployment.gateway.kill()
         wait_for(lambda: live_orders() == 2, bound_s=45)
 
@@ -59,28 +60,30 @@ def test_orders_are_cancelled_unless_the_client_reconnects_within_its_grace_peri
             if name == "HASTY":
                 client.send("D", order("2", 1, 5, "1"))
                 assert client.receive()[39] == "0"
+                wait_for(lambda: live_orders() == 3)
             client.log_out()
         wait_for(lambda: live_orders() == 2, bound_s=45)
 
 
 def test_only_an_accepted_logon_stops_the_grace_period(tmp_path: Path):
     config = tmp_path / "fix.toml"
-    config.write_text('[client.LOST]\ncancel-on-disconnect = "6s"\n[client.BACK]\ncancel-on-disconnect = "6s"')
+    config.write_text('[client.LOST]\ncancel-on-disconnect = "10s"\n[client.BACK]\ncancel-on-disconnect = "10s"')
     options = "--config", str(config)
     with deployed(tmp_path, *options) as deployment, deployment.another_gateway(*options) as second:
         gateways = cycle([deployment, second])
         invalid = cycle([{"reset": False}, {"reset": False}, {"logon": {9999: "unknown"}}])
 
         def is_cancelled_after_a_refused_logon() -> bool:
-            time.sleep(0.1)  # still dozens of logons per grace period
+            time.sleep(0.2)  # still dozens of logons per grace period
             with pytest.raises(FixLogonRefused):
                 next(gateways).client("LOST", **next(invalid)).log_on()
             return counters(deployment.aeron_dir)["live orders"] < 2
 
-        for name in ("BACK", "LOST"):
+        for count, name in enumerate(("BACK", "LOST"), 1):
             with deployment.client(name) as client:
                 client.send("D", order("1", 1, 5, "1"))
                 assert client.receive()[39] == "0"
+                wait_for(lambda count=count: counters(deployment.aeron_dir)["live orders"] == count)
         with deployment.client("BACK") as reconnected:
             wait_for(is_cancelled_after_a_refused_logon, bound_s=30)
             assert status(reconnected) == "0"
@@ -90,5 +93,6 @@ def test_only_an_accepted_logon_stops_the_grace_period(tmp_path: Path):
                 marker.send("D", order("2", 1, 5, "1"))
                 while marker.receive(timeout_s=30)[11] != "2":
                     pass
+                wait_for(lambda: counters(deployment.aeron_dir)["live orders"] == 2)
             wait_for(is_cancelled_after_a_refused_logon, bound_s=30)
             assert status(reconnected) == "0"

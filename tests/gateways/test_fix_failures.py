@@ -9,19 +9,18 @@ from pathlib import Path
 import pytest
 
 from seriatim.errors import Disconnected
-from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.fix.message import encode, text_of
 from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.services import GatewayProcess
 from tests.bus.bus_help import has_logged, popen, suspended, wait_for
-from tests.gateways.deployment import TIME, Deployment, order
+from tests.gateways.deployment import TIME, Deployment, LongTimeoutClient, order
 
 
 def test_a_gateway_that_stops_logs_out_the_clients_of_both_ports(deployment: Deployment):
     market_port = free_port()
     with GatewayProcess(deployment.aeron_dir, "--market-data", f"127.0.0.1:{market_port}") as gateway:
         ports = gateway.port, market_port
-        clients = [FixClient("127.0.0.1", port, sender="STOPPED", target="SERIATIM") for port in ports]
+        clients = [LongTimeoutClient("127.0.0.1", port, sender="STOPPED", target="SERIATIM") for port in ports]
         for client in clients:
             client.log_on()
         popen(gateway).terminate()
@@ -61,7 +60,7 @@ def test_trading_continues_while_the_message_log_cannot_be_written(deployment: D
     with GatewayProcess(deployment.aeron_dir, "--config", str(config)) as gateway:
         limits = resource.prlimit(popen(gateway).pid, resource.RLIMIT_FSIZE)
         resource.prlimit(popen(gateway).pid, resource.RLIMIT_FSIZE, (limit_bytes, limits[1]))
-        with FixClient("127.0.0.1", gateway.port, sender="LOGGED", target="SERIATIM") as client:
+        with LongTimeoutClient("127.0.0.1", gateway.port, sender="LOGGED", target="SERIATIM") as client:
             wait_for(lambda: has_logged(gateway, "the message log cannot be written"))
             client.send("D", order("during", 1, 1, "1"))
             assert client.receive()[39] == "0"
@@ -91,7 +90,8 @@ def test_unknown_symbols_do_not_delay_a_session(deployment: Deployment):
 
 
 def test_a_cancel_after_unknown_symbols_does_not_wait_for_a_hung_recorder(deployment: Deployment):
-    with deployment.client("HURRIED") as client:
+    # Unlike the shared gateway, this one has the default timeout for instrument lookups.
+    with deployment.another_gateway() as other, other.client("HURRIED") as client:
         client.send("D", order("live", 1, 1, "1"))
         client.receive()
         with suspended(deployment.recorder):
@@ -105,7 +105,7 @@ def test_a_cancel_after_unknown_symbols_does_not_wait_for_a_hung_recorder(deploy
 
 def test_quickfix_stays_logged_on_while_the_node_is_down(deployment: Deployment, tmp_path: Path):
     firms = pytest.importorskip("tests.gateways.firms")
-    with firms.QuickFix(tmp_path, deployment.gateway.port, "PATIENT", HeartBtInt=2) as firm:
+    with firms.QuickFix(tmp_path, deployment.gateway.port, "PATIENT", HeartBtInt=3) as firm:
         deployment.node.kill()
         try:
             firm.send("D", order("meanwhile", 1, 1, "1"))

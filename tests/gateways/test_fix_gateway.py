@@ -119,17 +119,16 @@ def test_a_restarted_gateway_resends_identical_reports(deployment: Deployment):
 
 
 def test_a_client_stays_connected_while_its_resend_waits_for_the_recorder(deployment: Deployment):
-    with deployment.client("WAITING", heartbeat_s=1) as client:
+    with deployment.client("WAITING", heartbeat_s=3) as client:
         for number in range(4_000):  # more than the gateway keeps in memory
             client.send("D", order(str(number), 1, 1, "1"))
-        for _ in range(4_000):
-            client.receive()
+        numbers = [client.receive().number for _ in range(4_000)]
         with suspended(deployment.recorder):
-            client.next_in = 3
-            client.send("2", {7: 3, 16: 0})
+            client.next_in = numbers[1]
+            client.send("2", {7: numbers[1], 16: 0})
             with pytest.raises(NoAnswer):
-                client.receive(timeout_s=4)
-        assert [client.receive(timeout_s=20)[11] for _ in range(3_999)] == [str(number) for number in range(1, 4_000)]
+                client.receive(timeout_s=9)  # either side would give up after 2.4 silent intervals
+        assert [client.receive()[11] for _ in range(3_999)] == [str(number) for number in range(1, 4_000)]
 
 
 def test_clients_stay_connected_while_the_node_is_down(deployment: Deployment):

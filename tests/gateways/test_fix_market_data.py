@@ -18,9 +18,18 @@ from seriatim.gateways.fix.message import Message
 from seriatim.schemas import DefineInstrument
 from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.services import PublisherProcess
-from seriatim.tools.testing import NodeProcess
-from tests.bus.bus_help import wait_for
-from tests.gateways.deployment import CENT, ONE, TIME, Deployment, deployed, order, self_signed
+from tests.bus.bus_help import SMALL_SEGMENTS, wait_for
+from tests.gateways.deployment import (
+    CENT,
+    ONE,
+    TIME,
+    Deployment,
+    LongTimeoutClient,
+    deployed,
+    order,
+    running_node,
+    self_signed,
+)
 from tests.gateways.firms import SPECS, Firm, QuickFix
 from tests.gateways.quickfix_help import VERSIONS
 
@@ -36,7 +45,17 @@ class MarketDataVenue:
         self.deployment, self.publisher, self.port = deployment, publisher, port
 
     def client(self, sender: str = "DATA", **settings: object) -> FixClient:
-        return FixClient("127.0.0.1", self.port, sender=sender, target="SERIATIM", **settings)
+        return LongTimeoutClient("127.0.0.1", self.port, sender=sender, target="SERIATIM", **settings)
+
+    def await_listed(self, symbol: str) -> None:
+        """Wait until the gateway has the instrument from its feed. A request waits for that only briefly."""
+        with self.client("PROBE") as probe:
+
+            def is_listed() -> bool:
+                probe.send("x", {320: "probe", 559: 0, 55: symbol})
+                return probe.receive().get(55) == symbol
+
+            wait_for(is_listed, 60)
 
 
 @contextmanager
@@ -52,6 +71,7 @@ def market(folder: Path, *options: str) -> Iterator[MarketDataVenue]:
 @pytest.fixture(scope="module")
 def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[MarketDataVenue]:
     with market(tmp_path_factory.mktemp("venue")) as market_venue:
+        market_venue.await_listed("OAK")
         yield market_venue
 
 
@@ -200,6 +220,7 @@ def test_tls_passwords_and_the_throttle_apply_to_market_data(tmp_path: Path):
 
 def test_a_slow_consumer_converges_on_the_same_book(venue: MarketDataVenue):
     venue.deployment.define(2, "ELM")
+    venue.await_listed("ELM")
     with venue.deployment.client("BUSY") as trader, venue.client("LATE") as slow_consumer:
         slow_consumer.send("V", [(262, "elm"), (263, 1), (264, 0), (265, 1), (267, 1), (269, 0), (146, 1), (55, "ELM")])
         for number in range(5_000):
@@ -208,7 +229,9 @@ def test_a_slow_consumer_converges_on_the_same_book(venue: MarketDataVenue):
             trader.receive()
         book: dict[str, int] = {}
         while sum(book.values()) < 5_000:
-            for entry in entries(slow_consumer.receive()):
+            if is_snapshot(message := slow_consumer.receive()):  # also sent after a stall of the publisher
+                book.clear()
+            for entry in entries(message):
                 assert (entry[270] in book) == (entry.get(279) == "1")
                 book[entry[270]] = int(entry[271])
         assert book == {f"50.{cents:02}".rstrip("0").rstrip("."): 100 for cents in range(50)}
@@ -225,11 +248,12 @@ def test_gateway_status_lists_market_data_sessions(venue: MarketDataVenue):
 
 
 def test_market_data_from_another_venue_disconnects_the_subscribers(tmp_path: Path):
-    with NodeProcess(tmp_path / "other") as other:
+    with running_node(tmp_path / "other", *SMALL_SEGMENTS) as other:
         journal = other.journal
         with other.client() as operator:
             administer(operator, DefineInstrument(instrument=1, symbol="ASH", tick_size=CENT, lot_size=ONE))
     with market(tmp_path) as venue, venue.client() as client:
+        venue.await_listed("OAK")
         client.send("V", request("book"))
         assert client.receive().kind == "W"
         venue.publisher.kill()
@@ -237,6 +261,7 @@ def test_market_data_from_another_venue_disconnects_the_subscribers(tmp_path: Pa
         with PublisherProcess(journal, tmp_path / "other public", aeron_dir):
             with pytest.raises(Disconnected, match="another venue"):
                 read_until_disconnected(client)
+            venue.await_listed("ASH")
             with venue.client("ANEW") as reconnected:
                 reconnected.send("x", {320: "all", 559: 4})
                 assert reconnected.receive()[55] == "ASH"

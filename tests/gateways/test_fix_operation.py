@@ -1,8 +1,8 @@
 """Operating a FIX gateway: configuration, status, message log and metrics."""
 
 import ssl
-import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
@@ -10,12 +10,11 @@ import pytest
 from prometheus_client import CollectorRegistry
 
 from seriatim.errors import Disconnected
-from seriatim.gateways.fix.client import FixClient
 from seriatim.metrics._activity import Activity
 from seriatim.tools.metrics import CounterCollector
 from seriatim.tools.supervisor.helpers import free_port
 from tests.bus.bus_help import wait_for
-from tests.gateways.deployment import Deployment, deployed, log_on, order, self_signed
+from tests.gateways.deployment import Deployment, LongTimeoutClient, deployed, log_on, order, self_signed
 
 ORDERS = 200
 
@@ -26,7 +25,7 @@ def status(deployment: Deployment, client: str) -> str:
     return f"{entry['state']} {entry['why']}"
 
 
-def test_status_and_message_log_show_logons_refusals_and_throttled_orders(tmp_path: Path):
+def test_status_and_message_log_show_logons_refusals_and_throttled_orders(deployment: Deployment, tmp_path: Path):
     config = tmp_path / "fix.toml"
     config.write_text("""
         messages = "messages.log"
@@ -35,31 +34,32 @@ def test_status_and_message_log_show_logons_refusals_and_throttled_orders(tmp_pa
         [client.SLOW]
         messages-per-second = 10
     """)
-    with deployed(tmp_path, "--config", str(config)) as deployment:
+    with deployment.another_gateway("--config", str(config)) as configured:
         with pytest.raises(Disconnected):
-            deployment.client("DESK", password="wrong-one").log_on()
-        with deployment.client("SLOW") as slow, deployment.client("DESK", password="opensesame"):
+            configured.client("DESK", password="wrong-one").log_on()
+        with configured.client("SLOW") as slow, configured.client("DESK", password="opensesame"):
             started_at = time.monotonic()
             for number in range(30):
                 slow.send("D", order(str(number + 1), 1, 1, "1"))
             for _ in range(30):
                 slow.receive()
             assert time.monotonic() - started_at > 1.5, "a burst of ten, then ten per second"
-            wait_for(lambda: status(deployment, "DESK") == "logged on ")
+            wait_for(lambda: status(configured, "DESK") == "logged on ")
             for password, reason in (
                 ("wrong-one", "the password is wrong"),
                 ("opensesame", "another client is logged on"),
             ):
                 with pytest.raises(Disconnected):
-                    deployment.client("DESK", password=password).log_on()
-                wait_for(lambda reason=reason: reason in status(deployment, "DESK"))
-                assert status(deployment, "DESK").startswith("logged on another logon was refused")
-        wait_for(lambda: status(deployment, "DESK") == "gone the client has logged out")
+                    configured.client("DESK", password=password).log_on()
+                wait_for(lambda reason=reason: reason in status(configured, "DESK"))
+                assert status(configured, "DESK").startswith("logged on another logon was refused")
+        wait_for(lambda: status(configured, "DESK") == "gone the client has logged out")
         with pytest.raises(Disconnected):
-            deployment.client("NOBODY").log_on()
-        wait_for(lambda: "not a configured client" in status(deployment, "NOBODY"))
+            configured.client("NOBODY").log_on()
+        wait_for(lambda: "not a configured client" in status(configured, "NOBODY"))
         messages = tmp_path / "messages.log"
         wait_for(lambda: messages.read_text().count("|35=8|") == 30)
+        wait_for(lambda: messages.read_text().count(" < ") >= 34)
     logged = messages.read_text()
     assert (logged.count(" < "), messages.stat().st_mode & 0o777) == (34, 0o600)
     assert "|554=***|" in logged
@@ -82,13 +82,16 @@ def test_metrics_record_the_latency_of_each_request(tmp_path: Path):
         for _ in range(ORDERS):
             assert client.receive()[35] == "8"
         elapsed_s = time.monotonic() - started_at
-        wait_for(lambda: sample("all", "count") == ORDERS)
+        wait_for(lambda: sample("all", "count") == sample("venue", "count") == ORDERS and sample("venue", "sum"))
         sums = sample("all", "sum"), sample("venue", "sum")
-        assert sample("venue", "count") == ORDERS
         assert None not in sums
         assert 0 < sums[1] < sums[0] < ORDERS * elapsed_s
         latency_us = activity.sample()["latency_us"]
-        assert 0 < latency_us["fix venue"]["p50"] <= latency_us["fix all"]["p50"] < 1e6 * elapsed_s
+        # A percentile is interpolated within its bucket, so it can exceed every measured value.
+        samples = (each for metric in registry.collect() for each in metric.samples)
+        bounds_s = (float(each.labels["le"]) for each in samples if each.name == "seriatim_fix_stage_seconds_bucket")
+        bucket_end_s = min(bound_s for bound_s in bounds_s if bound_s >= elapsed_s)
+        assert 0 < latency_us["fix venue"]["p50"] <= latency_us["fix all"]["p50"] < 1e6 * bucket_end_s
         client.send("AF", {584: "all", 585: 7})
         for _ in range(ORDERS - 1):
             client.receive()
@@ -98,13 +101,13 @@ def test_metrics_record_the_latency_of_each_request(tmp_path: Path):
         assert registry.get_sample_value("seriatim_fix_connected", {"name": gateway}) == 1
 
 
-def test_a_configured_user_is_refused_if_the_venue_has_no_key_file(tmp_path: Path):
+def test_a_configured_user_is_refused_if_the_venue_has_no_key_file(deployment: Deployment, tmp_path: Path):
     config = tmp_path / "fix.toml"
     config.write_text("[client.DESK]\nuser = 'alice'")
-    with deployed(tmp_path, "--config", str(config)) as deployment:
+    with deployment.another_gateway("--config", str(config)) as configured:
         with pytest.raises(Disconnected):
-            deployment.client("DESK").log_on()
-        wait_for(lambda: "no key-file, which users require" in status(deployment, "DESK"))
+            configured.client("DESK").log_on()
+        wait_for(lambda: "no key-file, which users require" in status(configured, "DESK"))
 
 
 def test_status_shows_a_client_that_waits_for_a_recorder(tmp_path: Path):
@@ -114,42 +117,41 @@ def test_status_shows_a_client_that_waits_for_a_recorder(tmp_path: Path):
             client.receive()
         deployment.recorder.kill()
         deployment.crash_gateway()
-        waiting = deployment.client("DESK", reset=False, next_out=10, next_in=10)
-        thread = threading.Thread(target=lambda: log_on(waiting))
-        thread.start()
-        wait_for(lambda: "missed events from a recorder" in status(deployment, "DESK"))
-        deployment.recorder.start()
-        thread.join(30)
-        assert not thread.is_alive()
+        waiting = deployment.client("DESK", reset=False, next_out=client.next_out, next_in=client.next_in)
+        with ThreadPoolExecutor(1) as pool:
+            logon = pool.submit(log_on, waiting)
+            wait_for(lambda: "missed events from a recorder" in status(deployment, "DESK"))
+            deployment.recorder.start()
+            logon.result()
 
 
-def test_mutual_tls_requires_a_client_certificate(tmp_path: Path):
+def test_mutual_tls_requires_a_client_certificate(deployment: Deployment, tmp_path: Path):
     for name in ("venue", "firm"):
         self_signed(tmp_path, name)
     config = tmp_path / "fix.toml"
     config.write_text("[tls]\ncertificate = 'venue.pem'\nkey = 'venue.key'\nauthorities = 'firm.pem'")
-    with deployed(tmp_path, "--config", str(config)) as deployment:
+    with deployment.another_gateway("--config", str(config)) as configured:
         context = ssl.create_default_context(cafile=tmp_path / "venue.pem")
         with pytest.raises(Disconnected):
-            deployment.client(tls=context).log_on()
+            configured.client("SECURE", tls=context).log_on()
         context.load_cert_chain(tmp_path / "firm.pem", tmp_path / "firm.key")
-        with deployment.client(tls=context) as client:
+        with configured.client("SECURE", tls=context) as client:
             for number in range(1_000):
                 client.send("D", order(f"order {number}", 1, 1, "1"))
             assert [client.receive()[11] for _ in range(1_000)] == [f"order {number}" for number in range(1_000)]
         with pytest.raises(Disconnected):
-            deployment.client().log_on()
+            configured.client().log_on()
 
 
-def test_sequence_numbers_reset_each_trading_day(tmp_path: Path):
+def test_sequence_numbers_reset_each_trading_day(deployment: Deployment, tmp_path: Path):
     opening = datetime.now(UTC) + timedelta(seconds=20)
     config = tmp_path / "fix.toml"
     config.write_text(f"[hours]\nopen = {opening:%H:%M:%S}")
     port = free_port()
-    with deployed(tmp_path, "--config", str(config), "--market-data", f"127.0.0.1:{port}") as deployment:
+    with deployment.another_gateway("--config", str(config), "--market-data", f"127.0.0.1:{port}") as configured:
         client, subscriber = (
-            deployment.client(reset=False),
-            FixClient("127.0.0.1", port, sender="DATA", target="SERIATIM"),
+            configured.client("DAILY", reset=False),
+            LongTimeoutClient("127.0.0.1", port, sender="DATA", target="SERIATIM"),
         )
         client.log_on()
         subscriber.log_on()
@@ -159,7 +161,7 @@ def test_sequence_numbers_reset_each_trading_day(tmp_path: Path):
             client.receive(timeout_s=40)
         with pytest.raises(Disconnected, match="The trading day has ended"):
             subscriber.receive()
-        today = deployment.client(reset=False)
+        today = configured.client("DAILY", reset=False)
         log_on(today)
         today.send("F", {11: "off", 41: "yesterday", 55: "OAK", 54: 1, 60: "20261224-10:00:00"})
         assert (today.receive()[39], today.next_in) == ("4", 3)

@@ -1,6 +1,5 @@
 """Unmodified QuickFIX engines trade through a real gateway, in scenarios that their users report from other venues."""
 
-import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
@@ -10,12 +9,10 @@ from typing import Any
 
 import pytest
 
-from tests.gateways.deployment import Deployment
+from tests.gateways.deployment import Deployment, LongTimeoutClient
 
 pytest.importorskip("quickfix")
 
-from seriatim.errors import NoAnswer
-from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.fix.message import Message
 from seriatim.tools.supervisor.services import GatewayProcess
 from tests.bus.bus_help import wait_for
@@ -36,7 +33,7 @@ def open_firm(engine: type[Firm], gateway: GatewayProcess, tmp_path: Path) -> Op
     """A factory of firms, each with its store in a given directory."""
 
     def make(name: str, version: str = "FIX.4.4", folder: str = "files", **extra: object) -> Firm:
-        return engine(tmp_path / folder, gateway.port, f"{name}-{engine.__name__}", version, **extra)
+        return engine(tmp_path / folder, gateway.port, f"{name}-{engine.__name__}", version, LogonTimeout=30, **extra)
 
     return make
 
@@ -119,7 +116,7 @@ def test_a_firm_that_lost_its_messages_gets_identical_reports_resent(open_firm: 
         for number in range(5):
             firm.send("D", order(str(number), BUY, price="1"))
         wait_for(lambda: len(firm.reports()) == 5)
-        time.sleep(0.2)  # the engine increments its sequence number after the callback
+        wait_for(lambda: firm.stored_next_in() > firm.reports()[-1].number)
         firm.renumber(next_in=2)
         firm.send("D", order("one more", BUY, price="1"))
         wait_for(lambda: len(firm.reports()) == 11)
@@ -173,15 +170,18 @@ def test_a_reset_keeps_the_orders(open_firm: OpenFirm):
 
 
 def test_a_resend_request_after_a_reset_gets_no_earlier_messages(gateway: GatewayProcess):
-    with FixClient("127.0.0.1", gateway.port, sender="ANEW", target="SERIATIM") as first:
+    with LongTimeoutClient("127.0.0.1", gateway.port, sender="ANEW", target="SERIATIM") as first:
         first.send("D", order("first", BUY, price="1"))
         assert first.receive()[39] == "0"
     observed: list[Message] = []
-    with FixClient("127.0.0.1", gateway.port, sender="ANEW", target="SERIATIM", watch=observed.append) as reconnected:
+    with LongTimeoutClient(
+        "127.0.0.1", gateway.port, sender="ANEW", target="SERIATIM", watch=observed.append
+    ) as reconnected:
         reconnected.send("2", {7: 1, 16: 0})
         reconnected.send("1", {112: "then"})
-        with pytest.raises(NoAnswer):
-            reconnected.receive(1.0)
+        reconnected.send("D", order("last", BUY, price="1"))
+        assert reconnected.receive()[11] == "last"
+        assert reconnected.log_out() == []
         assert "then" in [message.get(112) for message in observed if message.kind == "0"]
         gap_fills = [(message[34], message[36]) for message in observed if message.kind == "4"]
         assert gap_fills == [("1", "2")]
@@ -209,7 +209,7 @@ def test_reports_to_a_hub_carry_deliver_to_ids(open_firm: OpenFirm):
 
 def test_a_test_request_gets_a_heartbeat_during_a_resend(gateway: GatewayProcess):
     observed: list[Message] = []
-    client = FixClient("127.0.0.1", gateway.port, sender="TESTER", target="SERIATIM", watch=observed.append)
+    client = LongTimeoutClient("127.0.0.1", gateway.port, sender="TESTER", target="SERIATIM", watch=observed.append)
     with client:
         for number in range(500):
             client.send("D", order(str(number), BUY, price="1"))
@@ -235,7 +235,7 @@ def test_next_expected_msg_seq_num_triggers_a_resend_without_a_request(open_firm
 
 
 def test_an_order_that_was_cancelled_is_not_entered_again(gateway: GatewayProcess):
-    with FixClient("127.0.0.1", gateway.port, sender="AGAIN", target="SERIATIM") as client:
+    with LongTimeoutClient("127.0.0.1", gateway.port, sender="AGAIN", target="SERIATIM") as client:
         client.send("D", order("cancelled", BUY, price="1"))
         client.send("F", cancel("off", "cancelled", BUY))
         first, _ = client.receive(), client.receive()
@@ -245,7 +245,7 @@ def test_an_order_that_was_cancelled_is_not_entered_again(gateway: GatewayProces
 
 
 def test_an_order_that_was_replaced_is_not_entered_again(gateway: GatewayProcess):
-    with FixClient("127.0.0.1", gateway.port, sender="ANEW", target="SERIATIM") as client:
+    with LongTimeoutClient("127.0.0.1", gateway.port, sender="ANEW", target="SERIATIM") as client:
         client.send("D", order("older", BUY, price="1"))
         client.send("G", {**order("newer", BUY, 20, price="1"), 41: "older"})
         first, _ = client.receive(), client.receive()
@@ -256,7 +256,7 @@ def test_an_order_that_was_replaced_is_not_entered_again(gateway: GatewayProcess
 
 def test_a_client_that_retries_during_a_gateway_restart_logs_on(gateway: GatewayProcess):
     for attempt in range(3):
-        client = FixClient("127.0.0.1", gateway.port, sender=f"EAGER{attempt}", target="SERIATIM")
+        client = LongTimeoutClient("127.0.0.1", gateway.port, sender=f"EAGER{attempt}", target="SERIATIM")
         client.log_on()
         gateway.kill()
         with ThreadPoolExecutor(1) as pool:

@@ -42,7 +42,7 @@ def test_a_fill_while_logged_out_is_delivered_once_after_a_reset(deployment: Dep
 
 def test_unconfirmed_reports_are_resent_in_order_from_the_recorder(deployment: Deployment):
     ids = [str(number) for number in range(3_000)]  # more than a gateway keeps in memory, and than one batch
-    client = deployment.client("CRASHES")
+    client = deployment.client("CRASHES", heartbeat_s=600)  # so that no TestRequest confirms the reports
     client.log_on()
     for cl_ord_id in ids:
         client.send("D", order(cl_ord_id, 1, 1, "1"))

@@ -15,7 +15,7 @@ from seriatim.gateways.fix.message import Message
 from seriatim.journal.maintenance.backup import backup
 from seriatim.tools.journal.restore import restore
 from tests.bus.bus_help import wait_for
-from tests.gateways.deployment import SELL, TIME, Deployment, deployed, log_on, order, request
+from tests.gateways.deployment import SELL, TIME, Deployment, LongTimeoutClient, deployed, log_on, order, request
 
 RESTORED = "The venue was restored from a backup"
 
@@ -114,7 +114,7 @@ def test_a_firm_learns_which_reports_hold_and_continues_after_a_reset(restored: 
 
 
 def test_the_notice_precedes_the_reports_at_each_reset_until_it_is_confirmed(restored: Restored):
-    for leave in (drop, drop, FixClient.log_out):
+    for leave in (drop, drop, LongTimeoutClient.log_out):
         firm = restored.deployment.client("HASTY", timeout_s=60)
         log_on(firm)
         news, copy, status = firm.receive(60), firm.receive(60), request(firm, "AF", {584: "all", 585: 7})

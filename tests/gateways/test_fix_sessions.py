@@ -15,9 +15,8 @@ from seriatim.client import administer
 from seriatim.errors import Disconnected, FixLogonRefused, SeriatimError
 from seriatim.gateways.fix.client import FixClient
 from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
-from seriatim.tools.testing import NodeProcess
 from tests.bus.bus_help import SMALL_SEGMENTS, has_logged, instrument, popen, wait_for
-from tests.gateways.deployment import BUY, SELL, Deployment, log_on, order, request
+from tests.gateways.deployment import BUY, SELL, Deployment, log_on, order, request, running_node
 from tests.gateways.fix_operator import fix_session
 
 BOUND_S = 60
@@ -45,7 +44,7 @@ def deployment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Deployment]
     for name in ("venue", "gateway"):
         write_key(folder / f"{name}.key")
     keys = "--key-file", str(folder / "venue.key"), "--users", str(folder / "users.toml")
-    with NodeProcess(folder, options=(*SMALL_SEGMENTS, *keys)) as node:
+    with running_node(folder, *SMALL_SEGMENTS, *keys) as node:
         assert node.venue is not None
         with node.client(key_file=folder / "venue.key", timeout_s=BOUND_S) as operator:
             administer(operator, instrument())
@@ -223,7 +222,9 @@ def test_a_gateway_may_get_its_new_key_before_the_node(deployment: Deployment, s
             server.log.clear()
             popen(server).send_signal(signal.SIGHUP)
             wait_for(lambda server=server: has_logged(server, "settings reloaded"), BOUND_S)
-        time.sleep(3)  # the gateway offers its key once a second
+        for _ in range(3):  # the gateway offers its key once a second; a response shows that it was not stalled
+            time.sleep(1)
+            assert status(client, "rests") == "0"
 
     reload(deployment, SETTINGS + 'EARLY = {cancel-on-disconnect = "60s"}')
     client, key_file = connect(stack, deployment, "EARLY"), deployment.node.folder / "gateway.key"

@@ -141,6 +141,7 @@ def received(tmp_path_factory: pytest.TempPathFactory) -> dict[tuple[str, str], 
     QuickFIX for C++, and `GO` like quickfixgo.
     """
     with market(tmp_path_factory.mktemp("venue")) as venue, venue.deployment.node.client() as operator:
+        venue.await_listed("OAK")
         clients = {
             (name, version): Subscriber(venue.port, version, name)
             for name in ("C", "GO")
