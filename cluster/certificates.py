@@ -40,9 +40,9 @@ def tls_context(certificate: Path, key: Path, ca: Path, *, is_server: bool) -> s
     context.verify_mode = ssl.CERT_REQUIRED
     if is_server:
         context.num_tickets = 0
-    with _naming_errors(str(ca)):
+    with _as_config_error(str(ca)):
         context.load_verify_locations(ca)
-    with _naming_errors(f"{certificate} with {key}"):
+    with _as_config_error(f"{certificate} with {key}"):
         context.load_cert_chain(certificate, key, password="")
     return context
 
@@ -60,12 +60,12 @@ class MemberCredentials:
 
 def read_pem(path: Path) -> bytes:
     """A PEM file without the byte-order mark that an editor may have added. Raises ConfigError."""
-    with _naming_errors(str(path)):
+    with _as_config_error(str(path)):
         return path.read_bytes().removeprefix(codecs.BOM_UTF8)
 
 
 @contextmanager
-def _naming_errors(files: str) -> Iterator[None]:
+def _as_config_error(files: str) -> Iterator[None]:
     try:
         yield
     except OSError as error:

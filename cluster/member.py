@@ -195,7 +195,7 @@ class ClusterMember(NodeLifecycle):
             progress = dict.fromkeys(("last_index", "commit", "checkpointed"), index)
             self._service.set_status(status | progress | {"state": "catching up", "peers": []})
 
-        with suppress(JournalDamaged):  # `_reopen` repairs it, such as the gap before a snapshot that filled the disk
+        with suppress(JournalDamaged):  # `_reopen` repairs it; a full disk can leave a gap before a snapshot
             catch_up(
                 lambda: self._service.cluster,
                 self.member_id,

@@ -14,7 +14,7 @@ FILE_LACKS_MEMBERS = "the cluster file lacks members; copy the current one to th
 
 
 class PeerAddresses:
-    """The settings of the node `node_id`: its cluster file, and the members of earlier ones that still belong."""
+    """The settings of the node `node_id`: its cluster file, plus current members that only an earlier file listed."""
 
     def __init__(self, cluster: ClusterConfig, node_id: int) -> None:
         self.cluster = self._listed = cluster

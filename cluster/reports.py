@@ -105,7 +105,9 @@ class MemberReports:
             connected.value, commit.value = int(peer["connected"]), peer["commit"]
 
     def _has_reached_leader(self, own: dict[str, Any], peers: list[dict[str, Any]]) -> bool:
-        """Compares with an earlier report, because under load a follower is always a little behind the latest."""
+        """True if this member has reached a commit index that its leader reported. It compares with an earlier report,
+        because under load a follower is always a little behind the latest.
+        """
         leader = next(
             (peer for peer in peers if peer["connected"] and peer["id"] == peer["leader"] == own["leader"]), None
         )

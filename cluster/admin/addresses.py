@@ -36,8 +36,8 @@ class AddressPlan:
     with_publishers: bool = False
 
     def __post_init__(self) -> None:
-        if mistakes := [host for host in self.hosts if not host or host.count(":") == 1]:
-            raise ConfigError(f"the hosts include {mistakes[0]!r}; give names or addresses, and the ports separately")
+        if invalid := [host for host in self.hosts if not host or host.count(":") == 1]:
+            raise ConfigError(f"the hosts include {invalid[0]!r}; give names or addresses, and the ports separately")
 
     def settings(self, retired: Collection[tuple[str, int]] = ()) -> list[Settings]:
         """The address keys of each member's table. No `retired` address is reused: a port that is given for all

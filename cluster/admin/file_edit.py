@@ -1,4 +1,4 @@
-"""Writes a cluster file, and parts of one."""
+"""Locks, edits and atomically replaces a cluster file."""
 
 import contextlib
 import fcntl
@@ -27,12 +27,12 @@ def table_text(name: str, settings: Mapping[str, str | list[str]]) -> str:
 def editing(file: Path) -> Iterator[ClusterConfig]:
     """Read a cluster file, and keep other commands from changing it until the context ends. Raises ConfigError."""
     load_cluster(file)
-    with excluding_others(file.resolve().parent):  # the file itself is replaced
+    with locked_folder(file.resolve().parent):  # not a lock on the file, which gets replaced
         yield load_cluster(file)
 
 
 @contextlib.contextmanager
-def excluding_others(folder: Path) -> Iterator[None]:
+def locked_folder(folder: Path) -> Iterator[None]:
     """Lock a cluster file's directory against other commands. Raises ConfigError if one has it."""
     fd = os.open(folder, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
     try:

@@ -24,7 +24,7 @@ from typing import Any
 from seriatim.auth.keys import read_key
 from seriatim.cluster.admin import init
 from seriatim.cluster.admin.addresses import AddressPlan
-from seriatim.cluster.admin.file_edit import excluding_others, load_draft
+from seriatim.cluster.admin.file_edit import load_draft, locked_folder
 from seriatim.cluster.admin.generation import open_generation
 from seriatim.cluster.config import check_size
 from seriatim.cluster.peer_service.peer_claims import claim_for
@@ -55,7 +55,7 @@ def init_from_journal(
     """Create a cluster in `folder` whose member 1 continues a stopped single node's journal, and return the path of its
     file. `key_file` has the node's key, by default `operator.key` in `folder`; a node without one gets a new key.
 
-    A backup opens a generation, as under a single node. Raises ConfigError and `JournalError`; a retry is safe.
+    A new generation is opened if the journal is a backup. Raises ConfigError and `JournalError`; a retry is safe.
     """
     file = Path(folder).expanduser().absolute() / init.CLUSTER_FILE
     with Conversion.open(file, Path(journal).expanduser(), plan, key_file) as conversion:
@@ -99,7 +99,7 @@ class Conversion:
         conversion._check_journal()
         with ExitStack() as undo:
             init.make_folders(file.parent, undo)
-            with excluding_others(file.parent):
+            with locked_folder(file.parent):
                 try:
                     yield conversion
                 finally:
@@ -121,7 +121,7 @@ class Conversion:
             raise ConfigError(f"{self.journal} is in use; first stop its {' and '.join(running)}")
 
     def note(self) -> dict[str, Any]:
-        """The note that the journal's last change of role has left."""
+        """The note that the journal's last conversion stored in its metadata."""
         with Meta(self.journal) as meta:
             return json.loads(meta.conversion_note or b"{}")
 

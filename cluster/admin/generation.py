@@ -27,7 +27,7 @@ class _NodeWithoutTimers(Node):
 
 
 def replayed_instruments(journal: Path, key: bytes) -> tuple[State, tuple[InstrumentSettings, ...]]:
-    """The state and the listed instruments at a journal's end. Raises as a node's recovery."""
+    """The state and the listed instruments at a journal's end. Raises the errors of `recover_replica`."""
     replica, _ = recover_replica(NodeConfig(journal=journal, key=key), None)
     with replica:
         engine = venue_settings(replica).engine

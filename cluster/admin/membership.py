@@ -80,7 +80,7 @@ def _outdated(file: Path, member_id: int) -> ConfigError:
 
 
 def _check_replaceable(leader: Status, member_id: int, new_id: int) -> None:
-    """Replacing one running voter after another, before their successors vote, would leave a single disk."""
+    """Refuse to replace a running voter while a learner is pending. Repeating that would leave a single voter."""
     check_not_sole_voter(leader, member_id)
     running = {leader["id"], *(peer["id"] for peer in leader["peers"] if peer["connected"])}
     if (learners := set(leader["learners"]) - {new_id}) and member_id in running & set(leader["voters"]):
@@ -88,7 +88,7 @@ def _check_replaceable(leader: Status, member_id: int, new_id: int) -> None:
 
 
 def _leave(client: LeaderClient, member_id: int) -> Status:
-    return client.carry_out(
+    return client.execute(
         "remove", member_id, lambda leader: member_id not in _members(leader) and leader["membership_committed"]
     )
 
@@ -114,10 +114,11 @@ def _join(
         if replaced_id is not None:
             _leave(client, replaced_id)
             is_removed = True
-        client.carry_out("add", member_id, is_added, was_accepted=was_added)
+        client.execute("add", member_id, is_added, was_accepted=was_added)
     except (OperationRefused, NoAnswer) as error:
         was_requested = isinstance(error, NoAnswer) and (is_removed or replaced_id is None)
-        if not (was_added or was_requested):  # or a repetition could take another command's member for this one
+        if not (was_added or was_requested):
+            # A retry would otherwise mistake a member that another command has added for this one.
             shutil.rmtree(member.key.parent)
         if is_removed:
             raise OperationIncomplete(
@@ -138,7 +139,7 @@ def _table(cluster: ClusterConfig, member_id: int, settings: Settings) -> Settin
 
 
 def _plan_addresses(cluster: ClusterConfig, plan: AddressPlan) -> Settings:
-    """Default ports are incremented past those in use. A port that the operator has named is taken as it is."""
+    """The new member's addresses. Default ports are incremented past those in use; explicit ones are kept."""
     if not plan.hosts and not all(member.address[0].startswith("127.") for member in cluster.members):
         raise ConfigError("name the new member's host, with --host")
     plan = replace_fields(
@@ -165,7 +166,7 @@ def _next_id(file: Path, cluster: ClusterConfig, leader: Status) -> int:
 
 
 def _is_created(journal: Path, cluster: ClusterConfig, member_id: int) -> bool:
-    """True if an earlier call has completed the member's directory, of which the journal's meta is the last file."""
+    """True if an earlier call has completed the member's directory. The journal's metadata is written last."""
     with contextlib.suppress(JournalError), Meta(journal) as meta:
         return (meta.cluster_id, meta.node_id) == (cluster.cluster_id, member_id)
     return False

@@ -57,7 +57,7 @@ class LeaderClient:
                 raise NoAnswer(f"no leader was found in {self._timeout_s:g} s; see `seriatim cluster status`")
             time.sleep(POLL_S)
 
-    def carry_out(
+    def execute(
         self, operation: str, member_id: int, is_done: Callable[[Status], bool], *, was_accepted: bool = False
     ) -> Status:
         """Make a request until a leader has accepted it and its status satisfies `is_done`. Return that status."""
@@ -111,7 +111,7 @@ def transfer(cluster: ClusterConfig, to: int | None = None, *, timeout_s: float 
     """Move the leadership to a voter, by default the most advanced healthy one. Return the new leader's status."""
     client = LeaderClient(cluster, timeout_s)
     successor = _best_successor(client.status()) if to is None else cluster.member(to).id
-    return client.carry_out("transfer", successor, lambda leader: leader["id"] == successor)
+    return client.execute("transfer", successor, lambda leader: leader["id"] == successor)
 
 
 def check_not_sole_voter(leader: Status, member_id: int) -> None:
@@ -138,4 +138,4 @@ def upgrade(cluster: ClusterConfig, *, timeout_s: float = TIMEOUT_S) -> tuple[in
 
     client = LeaderClient(cluster, timeout_s)
     before = client.status()["logic_version"]
-    return before, client.carry_out("upgrade", 0, is_done)["logic_version"]
+    return before, client.execute("upgrade", 0, is_done)["logic_version"]

@@ -61,7 +61,7 @@ def recover_cluster(
     wal_bytes: int = MEMBER_WAL_BYTES,
 ) -> dict[str, Any]:
     """Replace the cluster in `file` by one whose first member continues the journal of the stopped member or standby
-    `survivor_id`, by default the one on this machine. Return what is kept and what the others have.
+    `survivor_id`, by default the one on this machine. Return the log ends of all survivors.
 
     The new cluster has recorders and publishers if the old one had. `force` overrides the objections; `dry_run` only
     returns them. Raises RecoveryRefused, ConfigError, `JournalError` and the errors of `Node`; a retry is safe.
@@ -160,7 +160,9 @@ def _liveness_objections(cluster: ClusterConfig, survivors: list[Survivor], own_
 
 
 def _live_leaders(survivors: list[Survivor]) -> Iterator[int]:
-    """A learner never campaigns, and the status of a member that catches up is old: both may name a former leader."""
+    """The ids of the leaders that are known to run. A survivor's word alone is not enough: a learner or a member that
+    is catching up may still name a former leader.
+    """
     reporting = {survivor.id for survivor in survivors if "role" in survivor.status}
     for survivor in survivors:
         leader = survivor.status.get("leader")

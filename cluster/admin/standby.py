@@ -30,7 +30,8 @@ def _add(file: Path, cluster: ClusterConfig, peer: str, ca_key: Path, segment_by
     folder = file.absolute().parent
     split_address(peer, "the standby's address")
     ids = itertools.count(max(FIRST_ID, *(node.id + 1 for node in cluster.nodes)))
-    taken = {*os.listdir(folder), *(member.journal.parent.name for member in cluster.members)}  # a promoted standby's
+    # A promoted standby is a member, but keeps its directory's name.
+    taken = {*os.listdir(folder), *(member.journal.parent.name for member in cluster.members)}
     standby_id = next(number for number in ids if f"standby-{number}" not in taken)
     name = f"standby-{standby_id}"
     paths = {"journal": f"{name}/journal", "certificate": f"{name}/certificate.pem", "key": f"{name}/key.pem"}

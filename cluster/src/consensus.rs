@@ -95,7 +95,7 @@ pub struct Consensus {
     delayed_ticks: usize,
     suspicion: Option<Suspicion>,
     /// Steady time of the leader's last message.
-    leader_heard_ns: i64,
+    leader_contact_ns: i64,
     is_disk_healthy: bool,
     is_stopping: bool,
     /// Totals since the start.
@@ -143,7 +143,7 @@ impl Consensus {
             next_tick_ns: now.steady_ns + config.tick_ns(),
             delayed_ticks: 0,
             suspicion: None,
-            leader_heard_ns: now.steady_ns,
+            leader_contact_ns: now.steady_ns,
             is_disk_healthy: true,
             is_stopping: false,
             counts: ConsensusCounts::default(),
@@ -254,7 +254,7 @@ impl Consensus {
     }
 
     /// Returns true if a peer has acknowledged to this leader what was committed a heartbeat ago.
-    pub(crate) fn keeps_up(&self, id: MemberId) -> bool {
+    pub(crate) fn is_caught_up(&self, id: MemberId) -> bool {
         self.matched(id) >= self.recent_commits[0].max(1)
     }
 
@@ -322,7 +322,8 @@ impl Consensus {
         Ok(work + self.handle_ready(peers, storage)?)
     }
 
-    /// Raft would do this at each commit, which doubles the messages, and those compete with the clients' responses.
+    /// Broadcasts a commit index that no block has carried in time. Raft would do so at each commit, which doubles the
+    /// messages, and those compete with the clients' responses.
     fn broadcast_commit_if_due(&mut self) {
         if self.role() != MemberRole::Leader || self.commit() <= self.broadcast_commit {
             self.commit_notice_ns = None;

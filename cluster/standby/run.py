@@ -61,7 +61,7 @@ class Standby(Closeable):
         self._state, self._source_id, self._position = "starting", 0, START
         self._known_seq = 0
         self._target: Progress | None = None
-        """An earlier report, because under load a standby is always a little behind the latest."""
+        """The report to reach in order to count as in sync. Under load a standby never reaches the latest one."""
         with ExitStack() as stack:
             self._service = stack.enter_context(PeerService(self._cluster, standby_id))
             self._counts = stack.enter_context(Counts("standby", str(standby_id), config.aeron_dir))
@@ -87,7 +87,7 @@ class Standby(Closeable):
         return Monitor(self._cluster, self._id, lambda: self._position.index)
 
     def _follow_members(self) -> None:
-        """The status service reads the cluster file again when it changes."""
+        """Restart the monitor if the peer service has read a cluster file with other members."""
         if self._service.cluster.members != self._cluster.members:
             self._cluster = self._service.cluster
             self._monitor.close()
@@ -162,10 +162,8 @@ class Standby(Closeable):
     def _follow(self, copier: Copier, source: Source) -> bool:
         """Copy from one source. Return False if it has fallen behind, and True if the members have changed."""
         cluster, current_at = self._cluster, time.monotonic()
-        self._source_id, is_logged = (
-            source.member_id,
-            False,
-        )  # over a slow link, `copy_from` may never run out of blocks
+        self._source_id = source.member_id  # set first: over a slow link, `copy_from` may never return
+        is_logged = False
         try:
             while cluster is self._cluster:
                 next_index = copier.next_index()
@@ -185,7 +183,7 @@ class Standby(Closeable):
             self._source_id = 0
 
     def close(self) -> None:
-        """Stop the status service and the other helpers."""
+        """Stop the peer service and the other helpers."""
         self._monitor.close()
         self._stack.close()
 

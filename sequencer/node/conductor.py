@@ -236,7 +236,7 @@ class Node(NodeLifecycle):
 
     def _checkpoint_blocks(self) -> None:
         while not self._ended.is_set():
-            if (appender := self._writer.appender) is None:  # after a start on a full disk, one may follow
+            if (appender := self._writer.appender) is None:  # started on a full disk; it may be created later
                 self._ended.wait(POLL_MS / 1e3)
             elif appender.await_checkpoint_request(POLL_MS):
                 # The journal thread reports these if they last until the write-ahead log is full.

@@ -79,7 +79,8 @@ def _expired_snapshots(folder: Path) -> set[Path]:
     older = sorted(set(contents.snapshots).difference(recovery_snapshots(folder)))
     history = older.copy() if contents.has_meta else []
     if history:
-        # Those that are kept were checked earlier, so this stops at the first. After an error the next call continues.
+        # Check from the newest down to the first that is kept; earlier calls have checked the older ones. After an
+        # error, the next call continues.
         with suppress(JournalError, FileNotFoundError), JournalReader(folder) as reader:
             history = [index for index in history if index >= reader.first_index - 1]
             while history and not _extends_history(reader, history):

@@ -124,10 +124,8 @@ def check_no_running_node(aeron_dir: str) -> None:
 def _holder(use: ChannelUse, aeron_dir: str) -> str:
     """Id of the process that holds a channel of this driver for `use`; empty if there is none."""
     for path in Path(aeron_dir).glob(f"seriatim-{use.name}-*.lock"):
-        with (
-            suppress(FileNotFoundError, PermissionError),
-            open(path) as file,
-        ):  # a stopping driver removes its directory
+        # A stopping driver removes its directory.
+        with suppress(FileNotFoundError, PermissionError), open(path) as file:
             try:
                 fcntl.flock(file, fcntl.LOCK_SH | fcntl.LOCK_NB)
             except BlockingIOError:

@@ -8,7 +8,7 @@ from seriatim.schemas import AssignedKind
 
 RELOADABLE = {"key", "retiring_key", "users"}
 APPLY_TIMEOUT_MS = 10_000
-"""Time that a reload waits for the agent, which checks at least every 10 ms. A later agent still applies it."""
+"""Time that a reload waits for the agent, which checks at least every 10 ms. After a timeout it still applies."""
 REASSIGNMENT_LOGIC_VERSION = 7
 
 

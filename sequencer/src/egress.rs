@@ -1,6 +1,6 @@
 //! Routes the events of executed frames to the sessions that they concern.
 
-mod envelope;
+pub(crate) mod envelope;
 pub mod long_frame;
 pub mod outbox;
 pub mod recent;
@@ -74,7 +74,7 @@ pub struct Egress<O> {
     moves: VecDeque<(u64, PendingLogon)>,
     /// Frames whose events are encoded lazily.
     pub long_frames: LongFrames,
-    /// Kept by a new leader until its predecessor's clients are back.
+    /// The events that a new leader can resend, until its predecessor's clients have reconnected.
     pub(crate) recent: Option<RecentEvents>,
     durability: Durability,
     /// Number of events queued for a connection.

@@ -46,7 +46,7 @@ pub const SESSIONS_GRANTED: u32 = 1 << 16;
 pub const HELD_REFUSALS_MAX: usize = 1 << 12;
 
 /// Time after a change of leader within which a client can resume its logon. It covers a client that must first find a
-/// restarted member, and is half of the time after which Aeron reports a dead client.
+/// restarted member.
 pub const RESUME_LOGON_NS: i64 = 5_000_000_000;
 
 /// Events that a follower keeps for the clients of its leader, in 20 MiB: twice a session's window.

@@ -109,7 +109,7 @@ pub struct Sequencer {
     next_expiry_scan_ns: i64,
     expiry_cursor: (i64, u32),
     draining: bool,
-    /// Unpersisted bytes that one of several connections may have with `fsync`.
+    /// Unpersisted bytes that one of several connections may have, unless durability is `relaxed`.
     pub in_flight_bytes_max: usize,
 }
 
@@ -218,8 +218,8 @@ impl Sequencer {
         self.blocks.has_capacity(2 * message_bytes)
     }
 
-    /// Returns true if a sender is below its limit of in-flight bytes. The limit applies only with `fsync`, where later
-    /// commands wait for those bytes.
+    /// Returns true if a sender is below its limit of in-flight bytes. There is no limit with `relaxed` durability,
+    /// where later commands do not wait for those bytes.
     #[inline]
     pub fn is_below_in_flight_limit(&self, in_flight: &mut InFlightBytes) -> bool {
         let in_flight_bytes = in_flight.after(self.blocks.persisted());

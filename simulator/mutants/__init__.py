@@ -191,8 +191,8 @@ MUTANTS = (
     _mutant(
         "lose the last event of a long frame",
         "egress/long_frame.rs",
-        "if steps.first == steps.last {",
-        "if steps.first == steps.last || PLANTED && steps.last - steps.first == steps.step {",
+        "if stride.first == stride.last {",
+        "if stride.first == stride.last || PLANTED && stride.last - stride.first == stride.step {",
     ),
     _mutant(
         "address a drop copy to the wrong session",

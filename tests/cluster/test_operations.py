@@ -179,7 +179,7 @@ def test_an_interrupted_addition_is_completed_and_a_mistaken_one_changes_nothing
     with editing(cluster.file):
         assert "another command" in refusal(cluster, "remove", 2)
     with pytest.raises(OperationRefused, match="another command has added a member 4"):
-        LeaderClient(cluster.config, BOUND_S).carry_out("add", 4, lambda _: True)
+        LeaderClient(cluster.config, BOUND_S).execute("add", 4, lambda _: True)
 
     shutil.copy(outdated, cluster.file)  # the running members keep the address of member 4
     for member in cluster.members[:3]:
@@ -196,7 +196,7 @@ def test_a_command_whose_request_or_response_is_lost_reports_only_what_it_knows(
 
     def add_elsewhere(member_id: int) -> None:
         monkeypatch.undo()
-        rival.carry_out("add", member_id, lambda it: member_id in it["learners"] and it["membership_committed"])
+        rival.execute("add", member_id, lambda it: member_id in it["learners"] and it["membership_committed"])
 
     def fail_to_connect(*_: object) -> None:
         add_elsewhere(4)
@@ -206,7 +206,7 @@ def test_a_command_whose_request_or_response_is_lost_reports_only_what_it_knows(
     with pytest.raises(OperationRefused, match="another command has added a member 4"):
         membership.add(cluster.file, AddressPlan(), ca_key, timeout_s=BOUND_S)
     assert (cluster.file.read_text(), cluster.file.with_name("member-4").exists()) == (text, False)
-    rival.carry_out("remove", 4, lambda it: not it["learners"])
+    rival.execute("remove", 4, lambda it: not it["learners"])
 
     def lose_the_race(source: Source, operation: str, member_id: int) -> dict[str, Any]:
         if operation == "add":
@@ -218,7 +218,7 @@ def test_a_command_whose_request_or_response_is_lost_reports_only_what_it_knows(
     monkeypatch.setattr(Source, "operate", lose_the_race)
     with pytest.raises(OperationIncomplete, match=f"member {lost.id} was removed, but .* has added a member 5"):
         membership.replace(cluster.file, lost.id, None, ca_key, timeout_s=BOUND_S)
-    rival.carry_out("remove", 5, lambda it: not it["learners"])
+    rival.execute("remove", 5, lambda it: not it["learners"])
 
     def lose_the_response(_: Source, __: str, member_id: int) -> None:
         add_elsewhere(member_id)

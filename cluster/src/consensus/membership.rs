@@ -69,7 +69,7 @@ impl Consensus {
         self.set_membership(status.membership);
     }
 
-    /// raft-rs takes one change at a time, and refuses to lose its last voter, so additions come first.
+    /// Applies a membership. raft-rs takes one change at a time and always needs a voter, so additions come first.
     fn set_membership(&mut self, new: Membership) {
         let old = std::mem::replace(&mut self.membership, new);
         let voters = new.voters.iter().filter(|id| !old.voters.contains(*id));

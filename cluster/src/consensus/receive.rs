@@ -35,7 +35,7 @@ impl Consensus {
             (_, Ok(Received::Raft { message, block, time_ns, membership })) => {
                 let message = Message { from: sender, to: self.config.id, ..message };
                 if sender == self.leader() {
-                    self.leader_heard_ns = self.now.steady_ns;
+                    self.leader_contact_ns = self.now.steady_ns;
                 }
                 time_ns.inspect(|time_ns| self.on_time(&message, *time_ns));
                 self.add_participant(sender);
@@ -106,7 +106,8 @@ impl Consensus {
                 if !self.is_stopping && !self.has_backlog() {
                     self.offered.push(block.into());
                 } else if message.term > self.term() {
-                    // The term counts without the block: a deposed leader has just adopted its successor's time.
+                    // Drop the block, but pass on the new term: a deposed leader has just adopted its successor's
+                    // time, and must stop stamping.
                     message.entries.clear();
                 } else {
                     return Ok(());

@@ -8,13 +8,13 @@ use crate::config::{ELECTION_TICKS, HEARTBEAT_TICKS, MemberId};
 use messages::member_role::MemberRole;
 
 impl Consensus {
-    /// Returns true if this leader lacks the healthy majority to commit its blocks, and a peer has one. That must last,
-    /// because the members notice a failure at different times.
+    /// Returns true if this leader lacks the healthy majority to commit its blocks, and a peer has one. This must hold
+    /// for an election timeout, because the members notice a failure at different times.
     pub(crate) fn is_stuck(&self) -> bool {
         self.stuck_ticks >= ELECTION_TICKS
     }
 
-    /// Runs in each tick, before that records the commit index.
+    /// Updates `stuck_ticks`. Call it in each tick, before `recent_commits` is updated.
     pub(super) fn count_stuck_ticks(&mut self) {
         let is_waiting = self.recent_commits[HEARTBEAT_TICKS - 1] == self.commit() && self.commit() < self.end().index;
         let is_stuck = is_waiting

@@ -35,7 +35,7 @@ impl Consensus {
         let Some(Suspicion { leader, term, silence_ns, expiry_ns }) = self.suspicion else { return };
         if term != self.term() || self.now.steady_ns >= expiry_ns {
             self.suspicion = None;
-        } else if leader == self.leader() && self.now.steady_ns - self.leader_heard_ns >= silence_ns {
+        } else if leader == self.leader() && self.now.steady_ns - self.leader_contact_ns >= silence_ns {
             self.raft.raft.leader_id = raft::INVALID_ID; // ends its lease, during which votes are ignored
             let voters = self.membership.voters;
             if self.has_joined() && self.is_eligible() && voters.contains(self.config.id) && voters.count() > 1 {

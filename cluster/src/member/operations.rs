@@ -101,7 +101,7 @@ impl<A: ResponseStreams> Member<A> {
     fn ready_status(&self, id: MemberId) -> Result<Status, Refusal> {
         let status = self.consensus.recent_status(id).filter(|_| self.consensus.is_responding(id));
         let status = status.ok_or(Refusal::Silent(id))?;
-        if status.is_healthy && self.consensus.keeps_up(id) { Ok(status) } else { Err(Refusal::NotReady(id)) }
+        if status.is_healthy && self.consensus.is_caught_up(id) { Ok(status) } else { Err(Refusal::NotReady(id)) }
     }
 
     fn drain_for(&mut self, plan: Plan) {

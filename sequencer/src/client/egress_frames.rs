@@ -1,6 +1,7 @@
 //! Splits the node's egress messages into frames, and finds the session that each is for.
 
 use super::Logon;
+use crate::egress::envelope::EVENT_HEADER_BYTES;
 use crate::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader, aligned};
 use crate::session::gateway_numbers::GatewayNumbers;
 use messages::boolean::Boolean;
@@ -11,7 +12,6 @@ use messages::{
     session_opened_codec,
 };
 
-const EVENT_HEADER_BYTES: usize = MESSAGE_HEADER_BYTES + event_codec::SBE_BLOCK_LENGTH as usize;
 const SCHEMA_5_SESSION_OPENED_BLOCK_BYTES: u16 = 53;
 
 /// Response to a successful logon.
@@ -45,7 +45,7 @@ pub enum EgressFrame {
         session: u32,
         /// Reason for the refusal.
         reason: RefusalReason,
-        /// The number that goes with the reason.
+        /// See [`crate::egress::refusal::Refusal::expected`].
         expected: u64,
     },
     /// The events that a session has missed follow, for [`read_resend`].

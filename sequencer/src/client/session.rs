@@ -8,6 +8,7 @@ use super::pending_commands::PendingCommands;
 use super::response_rows::{closed_row, outcome_row};
 use super::rows::RowSink;
 use super::{CORRELATION_ID_MIN, FrameOutput, Logon};
+use crate::egress::envelope::EVENT_HEADER_BYTES;
 use crate::log::frame::{
     COMMAND_HEADER_BYTES, CommandFields, MESSAGE_HEADER_BYTES, MessageHeader, NEW_ORDER_BODY_BYTES, aligned,
     write_command,
@@ -24,8 +25,6 @@ use messages::{
 };
 use prefetch::{lines_ahead, prefetch};
 use std::collections::BTreeSet;
-
-const EVENT_HEADER_BYTES: usize = MESSAGE_HEADER_BYTES + event_codec::SBE_BLOCK_LENGTH as usize;
 
 /// Length of the shortest egress frame, which bounds the number of frames in a message.
 pub const EGRESS_FRAME_BYTES_MIN: usize = 24;
@@ -370,8 +369,8 @@ impl ClientSession {
         Some(())
     }
 
-    /// Only a logoff ends the session. A logon also ends when the node loses a connection that it was moving to, which
-    /// the client learns over the connection that it still has.
+    /// Handles the end of this logon. Only a logoff ends the session; otherwise the client must log on again. That
+    /// happens when the node loses the connection to which the logon was moving, and reports it on the old one.
     fn on_logon_ended(&mut self, end: SessionEnd) {
         match end {
             SessionEnd::Logoff => self.ended = true,

@@ -126,8 +126,8 @@ impl PendingEvents {
     /// Appends an event.
     pub fn push(&mut self, PendingEvent { position, subscriber }: PendingEvent) {
         match self.0.back_mut() {
-            Some(steps) if steps.continues_with(position, subscriber) => {
-                (steps.last, steps.step) = (position, position - steps.last)
+            Some(stride) if stride.continues_with(position, subscriber) => {
+                (stride.last, stride.step) = (position, position - stride.last)
             }
             _ => self.0.push_back(Stride { subscriber, first: position, last: position, step: 0 }),
         }
@@ -135,12 +135,12 @@ impl PendingEvents {
 
     /// Removes and returns the first event.
     pub fn pop(&mut self) -> Option<PendingEvent> {
-        let steps = self.0.front_mut()?;
-        let event = PendingEvent { position: steps.first, subscriber: steps.subscriber };
-        if steps.first == steps.last {
+        let stride = self.0.front_mut()?;
+        let event = PendingEvent { position: stride.first, subscriber: stride.subscriber };
+        if stride.first == stride.last {
             self.0.pop_front();
         } else {
-            steps.first += steps.step;
+            stride.first += stride.step;
         }
         Some(event)
     }

@@ -13,7 +13,7 @@ pub const REFUSED_BYTES: usize = MESSAGE_HEADER_BYTES + refused_codec::SBE_BLOCK
 pub struct Refusal {
     /// The number of the command, or the correlation id of a connect or logon.
     pub number: u64,
-    /// Command number that the session must send next.
+    /// Command number that the session must send next; the leader's id for `NotLeader`, the last event for `Restored`.
     pub expected: u64,
     /// Session id.
     pub session: u32,

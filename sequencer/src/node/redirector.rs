@@ -21,7 +21,7 @@ use messages::{connect_codec, logon_codec};
 pub struct Redirector<A> {
     /// The client connections.
     pub connections: A,
-    /// The owner records every frame that it executes here.
+    /// The events to resend after a promotion. The caller must record every frame that it executes.
     pub recent: RecentEvents,
     streams: IngressStreams,
     closed: Vec<ConnectionId>,

@@ -1,6 +1,6 @@
 //! Generations. A node that starts on a backup cannot know which ids the lost end of the log has used, so it skips far
-//! ahead. One number decides how far: the generation is its own first epoch and its first session id, and its order and
-//! trade ids start at [`IDS_PER_GENERATION`] times as much.
+//! ahead. A generation's number is also its first epoch and its first session id. Its order and trade ids start at that
+//! number times [`IDS_PER_GENERATION`].
 
 use crate::log::block::BlockError;
 use crate::replica::Replica;

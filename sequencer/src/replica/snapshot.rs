@@ -53,7 +53,6 @@ impl Replica {
             out.i64(self.position.time_ns);
             out.u32(self.position.epoch);
             out.u32(self.logic_version);
-            // `terms` holds the settings of the current epoch, from its `OpenEpoch`.
             out.u8(self.epoch_settings.durability as u8);
             out.u32(self.epoch_settings.first_session);
             out.i64(self.epoch_settings.session_expiry_ns);

@@ -26,7 +26,7 @@ pub(super) struct Access {
     listed: BTreeSet<UserName>,
     listed_only: bool,
     assigned: Vec<Assigned>,
-    /// Changes that wait for capacity. They get it before the ingress does, so no command comes between them.
+    /// Changes that wait for capacity. They are stamped before the ingress is read, so no command comes between them.
     pending: VecDeque<Change>,
     /// The engine's status revision at which no disabled user was logged on.
     enforced_revision: u64,
