@@ -75,7 +75,7 @@ class FixTrader(threading.Thread):
                 if client.next_in > last:
                     client.log_out()
                     return messages
-            except Disconnected as error:
+            except (Disconnected, NoAnswer) as error:
                 reason = str(error)
                 time.sleep(RETRY_S)
         raise NoAnswer(f"{self.name}: the new gateway did not resend everything within {timeout_s:g} s: {reason}")
@@ -88,7 +88,7 @@ class FixTrader(threading.Thread):
                 self.logons += 1
                 self._resubmit()
                 self._trade()
-            except Disconnected:
+            except (Disconnected, NoAnswer):  # a logon times out if a process is slow to restart
                 time.sleep(RETRY_S)
         self._client.log_out()
 
