@@ -14,6 +14,7 @@ import pytest
 from seriatim._common.ports import reserve
 from seriatim.cluster.admin import init
 from seriatim.cluster.admin.init import init_cluster
+from seriatim.cluster.certificates import generate
 from seriatim.cluster.config import certificate_name, load_cluster
 from seriatim.errors import ConfigError
 from seriatim.journal import JournalFull, Meta
@@ -69,6 +70,12 @@ def test_a_mistake_is_refused_with_the_name_of_the_file(tmp_path: Path, old: str
     (tmp_path / "cluster.toml").write_text(TEXT.replace(old, new))
     with pytest.raises(ConfigError, match=rf"cluster\.toml.*{message}"):
         load_cluster(tmp_path / "cluster.toml")
+
+
+def test_the_keys_are_on_the_curve_p_256():
+    authority, members = generate(bytes(16), [1])
+    curve_oid = bytes.fromhex("2a8648ce3d030107")
+    assert all(curve_oid in ssl.PEM_cert_to_DER_cert(each.certificate) for each in (authority, *members))
 
 
 def test_init_writes_journals_and_private_keys_and_never_overwrites(tmp_path: Path):

@@ -26,7 +26,7 @@ pub(super) fn hex(cluster: &ClusterId) -> String {
 /// Creates an authority, and one identity per member. All keys are ECDSA P-256. No certificate expires in practice,
 /// because an expiry or a wrong clock would stop all members at once.
 pub fn generate(cluster: &ClusterId, members: &[MemberId]) -> Result<(Identity, Vec<Identity>), rcgen::Error> {
-    let key = KeyPair::generate()?;
+    let key = generate_key()?;
     let certificate_pem = cluster_authority(cluster).self_signed(&key)?.pem();
     let authority = Identity { certificate_pem, key_pem: key.serialize_pem() };
     let identities = members.iter().map(|member| issue(cluster, *member, &authority.key_pem));
@@ -41,7 +41,7 @@ pub fn issue(cluster: &ClusterId, member: MemberId, authority_key_pem: &str) -> 
 
 /// Creates the authority that a venue's clients trust.
 pub fn generate_venue_authority() -> Result<Identity, rcgen::Error> {
-    let key = KeyPair::generate()?;
+    let key = generate_key()?;
     Ok(Identity { certificate_pem: venue_authority(&key).self_signed(&key)?.pem(), key_pem: key.serialize_pem() })
 }
 
@@ -51,6 +51,11 @@ pub fn issue_server(authority_key_pem: &str) -> Result<Identity, rcgen::Error> {
     sign(&Issuer::new(venue_authority(&key), key), SERVER_NAME.into(), "Seriatim server".into())
 }
 
+/// Creates a P-256 key. With rcgen's default, P-384, a handshake takes a member's thread far longer.
+fn generate_key() -> Result<KeyPair, rcgen::Error> {
+    KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)
+}
+
 fn sign(issuer: &Issuer<KeyPair>, dns_name: String, common_name: String) -> Result<Identity, rcgen::Error> {
     let mut params = CertificateParams::new([dns_name])?;
     params.distinguished_name.push(DnType::CommonName, common_name);
@@ -58,7 +63,7 @@ fn sign(issuer: &Issuer<KeyPair>, dns_name: String, common_name: String) -> Resu
     params.use_authority_key_identifier_extension = true;
     params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
     params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
-    let key = KeyPair::generate()?;
+    let key = generate_key()?;
     Ok(Identity { certificate_pem: params.signed_by(&key, issuer)?.pem(), key_pem: key.serialize_pem() })
 }
 
