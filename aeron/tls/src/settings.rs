@@ -3,7 +3,7 @@
 
 use rustls::client::{Resumption, verify_server_name};
 use rustls::crypto::CryptoProvider;
-use rustls::crypto::ring::{cipher_suite, default_provider};
+use rustls::crypto::ring::{cipher_suite, default_provider, kx_group};
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use rustls::server::ParsedCertificate;
@@ -15,9 +15,13 @@ use std::sync::{Arc, Mutex, PoisonError};
 /// venue, whatever its addresses are.
 pub const SERVER_NAME: &str = "venue.seriatim.invalid";
 
-/// Returns the cryptography, with the fastest cipher suite.
+/// Returns the cryptography, with the fastest cipher suite. The slow P-384, which rustls would prefer, comes last.
 pub fn provider() -> Arc<CryptoProvider> {
-    Arc::new(CryptoProvider { cipher_suites: vec![cipher_suite::TLS13_AES_128_GCM_SHA256], ..default_provider() })
+    Arc::new(CryptoProvider {
+        cipher_suites: vec![cipher_suite::TLS13_AES_128_GCM_SHA256],
+        kx_groups: vec![kx_group::X25519, kx_group::SECP256R1, kx_group::SECP384R1],
+        ..default_provider()
+    })
 }
 
 /// Begins the settings of a TLS 1.3 client.
