@@ -138,8 +138,8 @@ impl JournalHandoff {
                 else {
                     return Next::Block { index, bytes, length, packed };
                 };
+                appender.publish(); // first, so that a reader finds every acknowledged command
                 self.persisted(index);
-                appender.publish();
                 should_busy_wait = self.hot && length <= BUSY_WAIT_BYTES_MAX;
                 busy_wait_until = Instant::now() + BUSY_WAIT;
             }
