@@ -1,18 +1,27 @@
-"""A no-op endpoint on the HTTP gateway's server stack. Run it with `python -m` and a port."""
+"""A no-op endpoint on the HTTP gateway's fast path, which orders take. Run it with `python -m` and a port."""
 
 import sys
+from collections.abc import Callable
 
 import uvicorn
 from fastapi import FastAPI
 
-app = FastAPI()
+from seriatim.gateways.http.connection import connection_class
+from seriatim.gateways.http.metrics import RequestMetrics
+from seriatim.gateways.http.native_orders import Received
+from seriatim.gateways.http.responses import JsonResponse
+from seriatim.metrics.counters import Counts
 
 
-@app.post("/orders")
-async def no_op() -> dict[str, bool]:
-    """Accept the request without reading it."""
-    return {"ok": True}
+def no_op(request: bytes, respond: Callable[[JsonResponse], None]) -> Received:
+    """Respond once the request's JSON body has ended, without parsing it."""
+    if not request.endswith(b"}"):
+        return Received.INCOMPLETE
+    respond(JsonResponse(b'{"ok":true}'))
+    return Received.ORDER
 
 
 if __name__ == "__main__":
-    uvicorn.run(app, port=int(sys.argv[1]), loop="uvloop", http="httptools", access_log=False, log_level="warning")
+    app = RequestMetrics(FastAPI(), Counts("http", "no-op", "no-op"))  # these counts are never published
+    protocol = connection_class(no_op, app, None)
+    uvicorn.run(app, port=int(sys.argv[1]), loop="uvloop", http=protocol, server_header=False, log_level="warning")

@@ -20,7 +20,8 @@ AERON = "io.aeron:aeron-all:1.51.0"
 SOURCE = Path(__file__).with_name("ClusterEcho.java")
 OPENED = ("jdk.internal.misc", "sun.nio.ch", "java.util.zip")
 JAVA = ("java", "-Xms1g", "-Xmx1g", "-XX:+UseParallelGC", *(f"--add-opens=java.base/{it}=ALL-UNNAMED" for it in OPENED))
-SYNC_LEVELS = {"fsync": 2, "relaxed": 0}
+SYNC_LEVELS = {"fsync": 1, "relaxed": 0}
+"""At level 1 the archive flushes data but not metadata, as our journal does."""
 ENDPOINTS = 5
 
 

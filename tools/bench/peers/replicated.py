@@ -8,13 +8,11 @@ from pathlib import Path
 from typing import Any
 
 from seriatim.tools.bench.peers import PeerUnavailableError
-from seriatim.tools.bench.peers.cluster import JAVA, driver_folder, member_list
+from seriatim.tools.bench.peers.cluster import JAVA, SYNC_LEVELS, driver_folder, member_list
 from seriatim.tools.runtime.scratch import scratch_folder
 
 IDLE_STRATEGIES = "backoff", "yield", "sleep"
 """The idle strategies to try; the best one depends on the number of cores."""
-DATA_SYNC_LEVEL = 1
-"""The archive flushes data but not metadata, as our members do."""
 INTERVALS_PER_TIMEOUT = 10
 BUFFER_PROPERTIES = "aeron.socket.so_rcvbuf", "aeron.socket.so_sndbuf", "aeron.rcv.initial.window.length"
 BUFFER_BYTES_MAX = 2 << 20
@@ -88,7 +86,7 @@ def echo_cluster(
             stack.callback(process.kill)
             return process
 
-        sync_level = DATA_SYNC_LEVEL if flushes else 0
+        sync_level = SYNC_LEVELS["fsync" if flushes else "relaxed"]
         processes = [
             start("member", sync_level, scratch / str(index), driver_folder(stack), members, index)
             for index in range(nodes)
