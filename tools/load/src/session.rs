@@ -2,7 +2,7 @@
 //! acknowledgement.
 
 use aeron_io::idle::IdleStrategy;
-use aeron_io::parking::Parker;
+use aeron_io::parking::{Parker, announce_park, wait_for_sender};
 use client::error::Error;
 use client::link::Slot;
 use client_io::shared::{Guard, SharedLink};
@@ -75,7 +75,14 @@ pub fn run(
         let elapsed_ns = now.duration_since(generator.start).as_nanos() as f64;
         let due = interval_ns.map_or(total, |interval_ns| total.min((elapsed_ns / interval_ns) as u64 + 1));
         let work = generator.send(due, interval_ns) + generator.receive(now, latencies_ns)?;
-        idle.after(work);
+        match interval_ns.filter(|_| !pacing.is_hot) {
+            None => idle.after(work),
+            Some(interval_ns) if work == 0 => {
+                let until_due = Duration::from_nanos((due as f64 * interval_ns - elapsed_ns) as u64);
+                generator.park(if generator.sent == due && due < total { until_due } else { PARK_MAX });
+            }
+            Some(_) => {}
+        }
         now = Instant::now();
     }
     let drain_deadline = now + Duration::from_secs(10);
@@ -160,6 +167,16 @@ impl<'a, 'b> Generator<'a, 'b> {
         self.link.take(self.slot, count, |event, _| self.result.fills += u64::from(is_fill(event)));
         self.result.elapsed_ns = now_ns;
         Ok(count)
+    }
+
+    /// Parks until a response arrives or `timeout` passes. Yielding first would add milliseconds on a busy machine.
+    fn park(&mut self, timeout: Duration) {
+        let timeout = if self.link.flush() { timeout } else { timeout.min(PARK_MAX) };
+        self.link.transport.with_futex_word(|word| {
+            if !announce_park(word) {
+                wait_for_sender(word, timeout);
+            }
+        });
     }
 
     fn result(self) -> LoadResult {
