@@ -1,5 +1,6 @@
 """The periodic snapshot cycle: one instrument after another, each as of the moment when it is sent."""
 
+import math
 import time
 
 from seriatim.marketdata.outbox import Outbox
@@ -15,7 +16,7 @@ class SnapshotCycle:
     def __init__(self, outbox: Outbox, interval_s: float) -> None:
         self._outbox = outbox
         self._interval_s = interval_s
-        self._started_at = 0.0
+        self._started_at = -math.inf
         self._index: int | None = None
         self.done = 0
         """The number of completed cycles."""

@@ -2,9 +2,11 @@
 
 import os
 import sys
+import time
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
@@ -16,6 +18,7 @@ from seriatim.engine import NewOrder, ReduceOrder, SetPhase
 from seriatim.errors import FeedChanged, NoAnswer, NodeFailed
 from seriatim.marketdata import Indication, Receiver, UpdateKind
 from seriatim.marketdata.settings import MARKET_STREAM, REQUEST_STREAM
+from seriatim.marketdata.snapshot_cycle import SnapshotCycle
 from seriatim.schemas import MarketRequest, MarketRequestKind, Side, TradingPhase
 from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.node import SupervisedNode
@@ -169,6 +172,12 @@ def test_a_slow_consumer_delays_no_other_receiver_and_recovers(tmp_path: Path, a
         venue.check(slow, 60.0)
 
 
+def test_the_first_snapshot_cycle_does_not_wait_for_an_interval_of_uptime():
+    cycle = SnapshotCycle(outbox=None, interval_s=2 * time.monotonic())
+    cycle.poll(SimpleNamespace(listed=0))
+    assert cycle.done == 1
+
+
 def trade_until(venue: PublishingVenue, fast: Receiver, messages: int) -> None:
     """Trade while one receiver reads."""
     seed = 100
@@ -185,7 +194,7 @@ def test_garbage_and_endless_requests_harm_neither_publisher_nor_receivers(tmp_p
         publication = aeron.add_exclusive_publication("aeron:ipc", REQUEST_STREAM)
         wait_for(lambda: publication.is_connected)
         valid = request(stream=4_711, count=2**32 - 2)
-        channels = ("aeron:udp?endpoint=192.0.2.1:9", "aeron-spy:aeron:udp?endpoint=127.0.0.1:9", "nonsense", "")
+        channels = ("aeron:udp?endpoint=0.0.0.0:9", "aeron-spy:aeron:udp?endpoint=127.0.0.1:9", "nonsense", "")
         malformed = [os.urandom(length) for length in (0, 1, 7, 8, 60, 1_000)]
         malformed += [valid[:prefix_bytes] for prefix_bytes in range(0, len(valid), 5)]
         malformed += [request(channel=channel) for channel in channels]
