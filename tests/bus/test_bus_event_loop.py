@@ -16,8 +16,8 @@ from seriatim.errors import Disconnected, NoAnswer, OutcomeUnknown
 from seriatim.tools.supervisor.node import SupervisedNode
 from tests.bus.bus_help import instrument, order, small_node, suspended, wait_for
 
-NON_BLOCKING_S = 4.0
-"""Time limit for a non-blocking call. One that waits takes `timeout_s` (10 s) or `reconnect_s` (30 s)."""
+NON_BLOCKING_S = 0.2
+"""Time limit for a non-blocking call: too short to wait for a node, but long enough for a busy machine."""
 
 
 def open_sessions(link: Link, count: int) -> list[LinkSession]:

@@ -55,7 +55,11 @@ def test_books_are_not_current_while_a_full_disk_stops_publication(
             silent_at = time.monotonic() + SILENCE_S + 0.5
             wait_for(lambda: is_current() and time.monotonic() > silent_at)  # publication continues from memory
             disk.setattr(EventLogWriter, "wants_commit", True)  # As if the buffer in memory were full too.
-            wait_for(lambda: not is_current())
+            is_current()  # reads the last heartbeat
+            silent_at = time.monotonic() + SILENCE_S + 0.5
+            while time.monotonic() < silent_at:
+                is_current()
+            assert not is_current()
         wait_for(is_current)
 
 

@@ -47,7 +47,7 @@ def measure(commands: int, folder: Path) -> dict[str, Any]:
         "trades": scan["rows"],
         "replay_commands_per_second": round(messages / scan["replay_s"]),
         "trades_scan_commands_per_second": round(messages / scan["seconds"]),
-        "trades_scan_over_replay": round(scan["replay_s"] / scan["seconds"], 2),
+        "trades_scan_over_replay": float(f"{scan['replay_s'] / scan['seconds']:.2g}"),
         "sql_bars_s": round(whole["sql"]["seconds"], 2),
         "slowest_recorded_moment_s": round(max(recorded["first_s"], recorded["seconds"]), 3),
         "first_moment_s": round(whole["moment"]["first_s"], 3),
