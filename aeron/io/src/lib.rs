@@ -5,4 +5,5 @@ pub mod driver_parking;
 pub mod idle;
 pub mod parking;
 pub mod route;
+pub mod sender_parking;
 pub mod sys;

@@ -20,10 +20,10 @@ const SUBSCRIBER_POSITION_TYPE_ID: i32 = 4;
 const UNUSED: i32 = 0;
 const ALLOCATED: i32 = 1;
 
-const RUNNING: i64 = 0;
+pub(crate) const RUNNING: i64 = 0;
 /// Any sender may wake this thread. No other counter holds this value, so a stale pointer to a freed word never causes
 /// a write to the counter that reuses its slot.
-const PARKED: i64 = i64::from_le_bytes(*b"asleep !");
+pub(crate) const PARKED: i64 = i64::from_le_bytes(*b"asleep !");
 /// Only its own process wakes this thread: there is a backlog, and the producers should not pay for wake-ups.
 const PARKED_LOCAL: i64 = i64::from_le_bytes(*b"resting!");
 
@@ -147,6 +147,18 @@ pub unsafe fn subscriber_unparker(client: *mut aeron_t, publication: i64) -> Opt
         counters.find(WORD_TYPE_ID, |id| counters.read(id, aeron_counters_reader_counter_owner_id) == subscriber)?;
     // SAFETY: `word` is the id of an allocated counter, and the client is open.
     Some(Unparker(unsafe { aeron_counters_reader_addr(counters.0, word) }.cast()))
+}
+
+/// Finds the value of the first counter of this type.
+///
+/// # Safety
+/// `client` is open.
+pub(crate) unsafe fn find_counter(client: *mut aeron_t, type_id: i32) -> Option<*const AtomicI64> {
+    // SAFETY: `client` is open.
+    let counters = Counters(unsafe { aeron_counters_reader(client) });
+    let id = counters.find(type_id, |_| true)?;
+    // SAFETY: `id` is that of an allocated counter.
+    Some(unsafe { aeron_counters_reader_addr(counters.0, id) }.cast())
 }
 
 /// The counters of a driver.

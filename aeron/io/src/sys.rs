@@ -118,6 +118,8 @@ unsafe extern "C" {
     pub fn aeron_main_do_work(client: *mut aeron_t) -> c_int;
     pub fn aeron_is_closed(client: *mut aeron_t) -> bool;
     pub fn aeron_close(client: *mut aeron_t) -> c_int;
+    pub fn aeron_context(client: *mut aeron_t) -> *mut aeron_context_t;
+    pub fn aeron_context_get_dir(context: *mut aeron_context_t) -> *const c_char;
     pub fn aeron_context_close(context: *mut aeron_context_t) -> c_int;
     pub fn aeron_driver_close(driver: *mut aeron_driver_t) -> c_int;
     pub fn aeron_driver_context_close(context: *mut aeron_driver_context_t) -> c_int;

@@ -2,6 +2,7 @@
 //! changes a resource while the link uses it.
 
 use aeron_io::parking::WORD_TYPE_ID;
+use aeron_io::sender_parking::SenderWaker;
 use aeron_io::sys::*;
 use std::cell::{Cell, RefCell};
 use std::ffi::{CStr, CString, c_char, c_int, c_void};
@@ -24,6 +25,7 @@ const NAK_TYPE_IDS: [i32; 2] = [19, 20];
 /// A connection to the driver, with the futex word on which senders wake this client.
 pub struct AeronClient {
     pub raw: *mut aeron_t,
+    pub sender: Option<SenderWaker>,
     context: *mut aeron_context_t,
     dir: PathBuf,
     cnc_inode: u64,
@@ -51,6 +53,7 @@ impl AeronClient {
         }
         let mut client = Self {
             raw: null_mut(),
+            sender: None,
             context: null_mut(),
             dir: dir.into(),
             cnc_inode,
@@ -84,6 +87,8 @@ impl AeronClient {
                 ) >= 0
         };
         if is_started {
+            // SAFETY: the client is open, and each outbox that gets a clone is stored with a reference to `client`.
+            client.sender = unsafe { SenderWaker::open(client.raw) };
             Ok(client)
         } else {
             Err(format!("cannot use the media driver in {}: {}", dir.display(), last_error()))

@@ -184,8 +184,9 @@ impl Streams {
             let tunnel = Tunnel::connect(authorities, &self.response_channel, response_stream);
             self.tunnel = Some(SharedTunnel::new(tunnel.map_err(|error| error.to_string())?.into()));
         }
+        let (tunnel, sender) = (self.tunnel.clone(), self.client.sender.clone());
         // SAFETY: `self` keeps the client and the publication open.
-        self.outbox = Some(unsafe { Outbox::new(self.client.raw, self.publication, self.tunnel.clone()) });
+        self.outbox = Some(unsafe { Outbox::new(self.client.raw, self.publication, tunnel, sender) });
         Ok(())
     }
 

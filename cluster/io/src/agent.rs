@@ -8,6 +8,7 @@ use crate::peers::AeronPeers;
 use crate::reporter::Reporter;
 use aeron_io::driver_parking::DriverWaker;
 use aeron_io::idle::IdleStrategy;
+use aeron_io::sender_parking::SenderWaker;
 use cluster::error::MemberError;
 use cluster::member::Io;
 use cluster::ports::Now;
@@ -44,6 +45,8 @@ pub struct Agent {
     warnings: Warnings,
     idle: IdleStrategy,
     driver: DriverWaker,
+    /// Wakes the driver for the messages to peers.
+    sender: Option<SenderWaker>,
 }
 
 /// Reads both clocks.
@@ -67,9 +70,16 @@ fn pin_to(core: usize) -> Result<(), Error> {
 
 impl Agent {
     /// Creates an agent, ready to run.
-    pub fn new(member: Member, ingress: Ingress, peers: AeronPeers, counters: Counters, idle: IdleStrategy) -> Self {
+    pub fn new(
+        member: Member,
+        ingress: Ingress,
+        peers: AeronPeers,
+        counters: Counters,
+        idle: IdleStrategy,
+        sender: Option<SenderWaker>,
+    ) -> Self {
         let (reporter, driver) = (Reporter::new(counters), DriverWaker::new());
-        Self { member, ingress, peers, reporter, warnings: Warnings::default(), idle, driver }
+        Self { member, ingress, peers, reporter, warnings: Warnings::default(), idle, driver, sender }
     }
 
     /// Runs the member in this thread, and its disk in another, until it has stopped, fallen behind or failed. Only
@@ -135,6 +145,9 @@ impl Agent {
                 if now.steady_ns >= end_ns || has_disk_failed() {
                     return Ok(Ended::Stopped);
                 }
+            }
+            if let Some(sender) = self.sender.as_ref().filter(|_| work > 0) {
+                sender.wake();
             }
             self.driver.after(work);
             self.idle.after(work);

@@ -33,9 +33,16 @@ int seriatim_driver_add_resource_thread(aeron_driver_t *driver);
 /* Call between Aeron's `_init` and `_start`. Makes it survive wall clock steps and machine suspends. */
 int seriatim_driver_outlast_steps(aeron_driver_t *driver);
 int seriatim_client_outlast_steps(aeron_t *client);
-/* Call at the same point, for a shared-mode driver that parks when idle. It then calls the next two. */
+/* Call at the same point, for a shared-mode driver that parks when idle. It calls the next two functions. */
 int seriatim_driver_install_parking(aeron_driver_t *driver);
-uint32_t seriatim_driver_idle(int epoll_fd, uint32_t idle_cycles);
+/* `SenderParker` in aeron/io/src/sender_parking.rs. */
+typedef struct {
+    int64_t *counter;
+    int data_fd, control_fd, fifo_fd;
+    uint32_t woken_parks;
+    bool is_control_ready;
+} seriatim_sender_parker_t;
+uint32_t seriatim_driver_idle(seriatim_sender_parker_t *parker, uint32_t idle_cycles);
 void seriatim_unpark(int64_t *word);
 /* Type of the counters on which threads park (aeron/io/src/parking.rs). */
 #define SERIATIM_FUTEX_WORD_TYPE_ID 5304

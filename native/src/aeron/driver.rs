@@ -2,13 +2,13 @@
 
 use aeron_io::driver_parking::idle_driver;
 use aeron_io::parking::Unparker;
-use std::ffi::c_int;
+use aeron_io::sender_parking::SenderParker;
 use std::sync::atomic::AtomicI64;
 
-/// Idles a driver, and returns its new number of idle cycles. `epoll_fd` is -1 if it has no sockets.
+/// Idles a driver, and returns its new number of idle cycles. `parker` is null if it has no sockets.
 #[unsafe(no_mangle)]
-pub extern "C" fn seriatim_driver_idle(epoll_fd: c_int, idle_cycles: u32) -> u32 {
-    idle_driver((epoll_fd >= 0).then_some(epoll_fd), idle_cycles)
+pub extern "C" fn seriatim_driver_idle(parker: Option<&mut SenderParker>, idle_cycles: u32) -> u32 {
+    parker.map_or_else(|| idle_driver(idle_cycles), |parker| parker.idle(idle_cycles))
 }
 
 /// Wakes the thread that is parked on a futex word.

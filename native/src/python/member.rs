@@ -296,10 +296,11 @@ fn build(node_config: &NodeConfig, config: MemberConfig, mut replica: Replica) -
         settings_digest,
     };
     let epoch_config = EpochConfig { sequencer, assigned, users, listed_users_only: node_config.listed_users_only };
+    let sender = connections.sender.clone();
     let member = cluster_io::Member::new(cluster_config, epoch_config, stored, replica, connections, now());
     idle.park_up_to(park_max, true); // the driver wakes a member for its peers' messages, and the disk thread too
     idle.park_at_once();
-    let agent = Exclusive::new(Agent::new(member, ingress, peers, counters, idle));
+    let agent = Exclusive::new(Agent::new(member, ingress, peers, counters, idle, sender));
     Ok(Member { control: Control::new(unparker, checkpointed.index), files, core, agent })
 }
 

@@ -4,6 +4,7 @@ use super::engine::class::flag;
 use super::tls::tls::ServerCertificate;
 use aeron_io::idle::IdleStrategy;
 use aeron_io::parking::{Parker, Unparker};
+use aeron_io::sender_parking::SenderWaker;
 use engine::Engine;
 use engine::logic::{LOGIC_VERSION, LOGIC_VERSION_MIN};
 use messages::assigned_kind::AssignedKind;
@@ -98,6 +99,8 @@ impl NodeConfig {
             users: users.names(),
             connections: Connections::new(
                 self.client as _,
+                // SAFETY: Python keeps the client open while the node lives.
+                unsafe { SenderWaker::open(self.client as _) },
                 users,
                 nonce_seed,
                 responds_beyond_loopback,

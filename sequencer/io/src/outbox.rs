@@ -1,6 +1,7 @@
 //! An outbound queue of frames for one receiver, over an Aeron publication.
 
 use aeron_io::parking::{Unparker, subscriber_unparker};
+use aeron_io::sender_parking::SenderWaker;
 use aeron_io::sys::{
     AERON_PUBLICATION_ADMIN_ACTION, AERON_PUBLICATION_BACK_PRESSURED, AERON_PUBLICATION_NOT_CONNECTED,
     aeron_exclusive_publication_constants, aeron_exclusive_publication_offer, aeron_exclusive_publication_t,
@@ -13,7 +14,7 @@ use sequencer::egress::long_frame::{LongFrame, PendingEvent};
 use sequencer::egress::outbox;
 use sequencer::node::responses::FlushState;
 use std::cell::RefCell;
-use std::ffi::c_void;
+use std::ffi::{CStr, c_void};
 use std::ptr;
 use std::rc::Rc;
 
@@ -38,6 +39,8 @@ pub struct Outbox {
     registration: i64,
     /// Wakes the subscriber. Looked up after the first successful offer, when the subscriber is known to exist.
     unparker: Option<Option<Unparker>>,
+    /// Wakes the driver instead, on a network channel.
+    sender: Option<SenderWaker>,
     frames: outbox::Outbox,
     tunnel: Option<SharedTunnel>,
     packet_bytes_max: usize,
@@ -50,14 +53,15 @@ pub struct Outbox {
 }
 
 impl Outbox {
-    /// Sends on a publication of `client`, through the `tunnel` if there is one.
+    /// Sends on a publication of `client`, through the `tunnel` if there is one. `sender` wakes that client's driver.
     ///
     /// # Safety
-    /// Both stay open while the outbox is flushed.
+    /// The client and the publication stay open while the outbox is flushed.
     pub unsafe fn new(
         client: *mut aeron_t,
         publication: *mut aeron_exclusive_publication_t,
         tunnel: Option<SharedTunnel>,
+        sender: Option<SenderWaker>,
     ) -> Self {
         // SAFETY: all-zero bytes are valid for this struct of integers and a pointer.
         let mut constants: aeron_publication_constants_t = unsafe { std::mem::zeroed() };
@@ -68,11 +72,14 @@ impl Outbox {
         let frames =
             outbox::Outbox::new(if tunnel.is_some() { batch_bytes(packet_bytes_max) } else { packet_bytes_max });
         let registration = constants.original_registration_id;
+        // SAFETY: the open publication holds its NUL-terminated channel.
+        let is_udp = unsafe { CStr::from_ptr(constants.channel) }.to_bytes().starts_with(b"aeron:udp");
         Self {
             client,
             publication,
             registration,
             unparker: None,
+            sender: sender.filter(|_| is_udp),
             frames,
             tunnel,
             packet_bytes_max,
@@ -82,9 +89,9 @@ impl Outbox {
         }
     }
 
-    /// Returns true if the receiver is woken after a send. Waking is mutual: it then also wakes this process.
+    /// Returns true if a send wakes the receiver or the driver. Waking is mutual: that one also wakes this process.
     pub fn wakes_receiver(&self) -> bool {
-        matches!(self.unparker, Some(Some(_)))
+        self.sender.is_some() || matches!(self.unparker, Some(Some(_)))
     }
 
     /// Makes the next frame start a new Aeron message.
@@ -122,6 +129,9 @@ impl Outbox {
 
     #[inline]
     fn wake_receiver(&mut self) {
+        if let Some(sender) = &self.sender {
+            return sender.wake();
+        }
         // SAFETY: the client is open and outlives this outbox.
         let unparker =
             *self.unparker.get_or_insert_with(|| unsafe { subscriber_unparker(self.client, self.registration) });

@@ -7,6 +7,7 @@ use super::response_stream::{Publication, StreamRequest, start_async_add};
 use super::users::{Credentials, Revocations, Users};
 use crate::error::{Code, Error};
 use crate::outbox::{Outbox, SharedTunnel};
+use aeron_io::sender_parking::SenderWaker;
 use aeron_io::sys::{
     aeron_async_add_exclusive_publication_cancel, aeron_async_add_exclusive_publication_poll,
     aeron_async_add_exclusive_publication_t, aeron_errcode, aeron_is_closed, aeron_t,
@@ -79,6 +80,8 @@ struct Connection {
 /// The response streams of all connections.
 pub struct Connections {
     client: *mut aeron_t,
+    /// Wakes the driver of `client`.
+    pub sender: Option<SenderWaker>,
     /// Indexed by connection id minus 1.
     slots: Vec<Option<Connection>>,
     users: Users,
@@ -102,6 +105,7 @@ impl Connections {
     /// `backlog_bytes`.
     pub fn new(
         client: *mut aeron_t,
+        sender: Option<SenderWaker>,
         users: Users,
         nonce_seed: [u8; 32],
         responds_beyond_loopback: bool,
@@ -110,6 +114,7 @@ impl Connections {
     ) -> Self {
         Self {
             client,
+            sender,
             slots: Vec::new(),
             users,
             nonce_seed,
@@ -152,8 +157,12 @@ impl Connections {
     }
 
     /// Returns true if every client wakes the node when it sends. Waking is mutual, so the outboxes show it.
+    /// Nothing wakes it at the end of back pressure.
     pub fn all_clients_wake(&self) -> bool {
-        let wakes = |connection: &Connection| matches!(&connection.state, State::Open { outbox, .. } if outbox.wakes_receiver());
+        let wakes = |connection: &Connection| match &connection.state {
+            State::Open { outbox, .. } => outbox.wakes_receiver() && outbox.queued_bytes() == 0,
+            _ => false,
+        };
         self.slots.iter().flatten().all(wakes)
     }
 
@@ -279,10 +288,10 @@ impl Connections {
 
     /// Begins to respond on a new publication.
     fn open(&mut self, id: ConnectionId, publication: Publication, request: &StreamRequest) {
-        let client = self.client;
+        let (client, sender) = (self.client, self.sender.clone());
         let Some(connection) = self.get_mut(id) else { return };
         // SAFETY: the client outlives the node, and the publication is stored with the outbox.
-        let outbox = unsafe { Outbox::new(client, publication.0, connection.tunnel.clone()) };
+        let outbox = unsafe { Outbox::new(client, publication.0, connection.tunnel.clone(), sender) };
         match connection.tunnel {
             Some(_) => connection.state = State::Handshaking { outbox, publication },
             None => self.challenge(id, outbox, publication, request),

@@ -1,0 +1,64 @@
+"""A media driver with sockets parks when it is idle, and publishers in other processes wake it."""
+
+import os
+import select
+import shutil
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from seriatim.aeron import Aeron
+from seriatim.client import Client
+from seriatim.tools.bench.usage import cpu_s
+from seriatim.tools.supervisor.driver import fresh_aeron_dir
+from seriatim.tools.supervisor.helpers import free_port
+from seriatim.tools.supervisor.node import UDP_INGRESS
+from seriatim.tools.supervisor.process import SupervisedProcess
+from tests.bus.bus_help import counters, instrument, order, popen, small_node, suspended, wait_for
+
+PARKED_COUNTER_TYPE_ID = 5306
+
+
+@pytest.fixture(scope="module")
+def standalone() -> Iterator[tuple[SupervisedProcess, str]]:
+    """A driver process, and its directory."""
+    folder = fresh_aeron_dir()
+    with SupervisedProcess(("driver", "--aeron-dir", folder), "driver started") as driver:
+        yield driver, folder
+    shutil.rmtree(folder, ignore_errors=True)
+
+
+def test_a_udp_client_wakes_its_parked_driver(standalone: tuple[SupervisedProcess, str], journal: Path):
+    driver, folder = standalone
+
+    def is_woken_by_an_order() -> bool:
+        with suspended(driver):  # otherwise it would read the FIFO first
+            if not counters(folder, PARKED_COUNTER_TYPE_ID)["sender parked"] or select.select([fifo], [], [], 0)[0]:
+                return False
+            client.submit(order(client.next_number))
+            client.poll()
+            assert select.select([fifo], [], [], 0)[0]
+            return True
+
+    with (
+        small_node(journal, ingress=UDP_INGRESS.format(port=free_port())) as node,
+        Client(node.client_config(aeron_dir=folder, timeout_s=30)) as client,
+        open(os.open(f"{folder}/sender-wakeup", os.O_RDONLY | os.O_NONBLOCK), "rb") as fifo,
+    ):
+        client.call(instrument())
+        wait_for(is_woken_by_an_order)
+
+
+def test_absent_receivers_do_not_keep_a_driver_awake(standalone: tuple[SupervisedProcess, str]):
+    """Each leaves an error pending on a socket. With only one socket, Aeron would clear it by reading."""
+    driver, folder = standalone
+    with (
+        Aeron(folder) as aeron,
+        aeron.add_publication(f"aeron:udp?endpoint=127.0.0.1:{free_port()}|term-length=64k", 1),
+        aeron.add_publication(f"aeron:udp?endpoint=127.0.0.1:{free_port()}|term-length=64k", 1),
+    ):
+        start_s, start_cpu_s = time.monotonic(), cpu_s(popen(driver).pid)
+        time.sleep(3)
+        assert cpu_s(popen(driver).pid) - start_cpu_s < 0.35 * (time.monotonic() - start_s)
