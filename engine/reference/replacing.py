@@ -41,7 +41,7 @@ def replace(state: EngineState, order: Order, request: ReplaceOrder, *, extended
     if not priority_kept:
         match_or_rest(state, proposed)
         return
-    proposed.reduce(0)
+    proposed.reduce(0)  # caps an iceberg's displayed slice at the new leaves quantity
     state.live[proposed.session, proposed.cl_ord_id] = proposed
     if proposed.waiting and stop_price_changed:
         trigger_if_reached(state, proposed)

@@ -41,7 +41,7 @@ def venue_busy() -> HttpError:
 
 
 def history_changed(advice: str) -> HttpError:
-    """Return the error for a number or cursor that is not on the venue's current history."""
+    """Return the error for a sequence number or cursor from another log, such as one lost in a restore."""
     return HttpError(
         409,
         "history_changed",

@@ -1,4 +1,4 @@
-"""The messages of ITCH 5.0 and DBN that a random day lacks, as their specifications describe them."""
+"""Import of the ITCH 5.0 and DBN messages that `exchange_model` does not generate, built from the specifications."""
 
 import sys
 from decimal import Decimal
@@ -97,7 +97,7 @@ def event(number: int, *records: tuple[str, str, int, int, int]) -> bytes:
     return b"".join(mbo(*record, ts_event=OPEN_NS + number) for record in records)
 
 
-def test_dbn_orders_that_self_match_prevention_removes_make_way_for_their_event(tmp_path: Path):
+def test_dbn_self_match_cancels_are_applied_before_the_rest_of_their_event(tmp_path: Path):
     """CME reports their cancels last. A record of another channel may come between those of an event."""
     book = event(0, ("A", "A", 1, 100, 1), ("A", "A", 2, 101, 1), ("A", "A", 3, 101, 1), ("A", "A", 4, 102, 1))
     sweep = event(1, ("T", "B", 9, 101, 1), ("F", "A", 3, 101, 1), *(("C", "A", each, 101, 1) for each in (1, 2, 3)))
@@ -109,7 +109,7 @@ def test_dbn_orders_that_self_match_prevention_removes_make_way_for_their_event(
     assert (imported.orders(BUY), imported.orders(SELL)) == ([(5, Decimal("1.02"), 1)], [])
 
 
-def test_dbn_fills_in_an_auction_are_not_trades_as_in_itch(tmp_path: Path):
+def test_dbn_auction_fills_create_no_trades(tmp_path: Path):
     book = event(0, ("A", "B", 1, 102, 5), ("A", "A", 2, 100, 3))
     cme = event(
         1,

@@ -81,8 +81,8 @@ def http(port: int, path: str, key: str = "", body: object = None) -> Any:
 
 @pytest.mark.timeout(400)
 @pytest.mark.proof
-def test_the_commands_of_the_cluster_s_containers_trade_through_the_loss_of_the_leader_s(tmp_path: Path):
-    """There is no Docker engine here. The containers share a directory, the network and the shared memory anyway."""
+def test_the_compose_cluster_keeps_trading_after_the_leader_is_killed(tmp_path: Path):
+    """Runs the commands without Docker, as processes that share files, network and /dev/shm like the containers."""
     path = f"{Path(sys.executable).parent}:{os.environ['PATH']}"
     environment = {"AERON_DIR": f"compose{os.getpid()}-gateways", "PATH": path}
     options = {"cwd": tmp_path, "env": os.environ | environment}

@@ -48,7 +48,7 @@ pub enum EgressFrame {
         /// See [`crate::egress::refusal::Refusal::expected`].
         expected: u64,
     },
-    /// The events that a session has missed follow, for [`read_resend`].
+    /// Start of a resend of the events that a session has missed. Decode it with [`read_resend`].
     Resend,
     /// A new challenge: the node has no state for this connection.
     Challenge,

@@ -31,7 +31,7 @@ pub struct Session {
     pub roles: Roles,
     /// Session epoch, which grows by one at each logon.
     pub epoch: u32,
-    /// The instance of the client that logged on last.
+    /// Random instance id of the client that logged on last.
     pub instance: u64,
     /// True while a client is logged on.
     pub open: bool,
@@ -48,7 +48,7 @@ pub struct Session {
     /// Time at which the last logon ended.
     pub(crate) detached_ns: i64,
     pub(crate) outcomes: VecDeque<Outcome>,
-    /// Numbers above `next_number` that queries have closed.
+    /// Command numbers above `next_number` that an outcome query has closed: they will never be executed.
     pub(crate) closed: BTreeMap<u64, Outcome>,
 }
 
@@ -324,7 +324,7 @@ impl Sessions {
         ended
     }
 
-    /// Applies a new generation: the client of any session may be ahead of it.
+    /// Marks all sessions as restored from a backup: their clients may have seen events that the log has lost.
     pub(crate) fn mark_restored(&mut self) {
         for session in self.values_mut() {
             session.restored_after.get_or_insert(session.event_count);

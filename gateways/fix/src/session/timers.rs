@@ -1,4 +1,4 @@
-//! The timers of a session: heartbeats, test requests and timeouts. Time that the gateway itself loses does not count
+//! The timers of a session: heartbeats, test requests and timeouts. The gateway's own stalls do not count
 //! against the client.
 
 use super::{Session, SessionHandler, State};

@@ -1,4 +1,4 @@
-"""A client of the standard library's `http.client` that sends orders one by one, and polls for its executions.
+"""An HTTP gateway client, built on `http.client`, that sends orders one by one, and polls for its executions.
 
 As the guide describes, it retries a failed request at the next gateway, with the same Idempotency-Key.
 """
