@@ -15,11 +15,12 @@ use std::sync::{Arc, Mutex, PoisonError};
 /// venue, whatever its addresses are.
 pub const SERVER_NAME: &str = "venue.seriatim.invalid";
 
-/// Returns the cryptography, with the fastest cipher suite. The slow P-384, which rustls would prefer, comes last.
+/// Returns the cryptography, with the fastest cipher suite. There is only one key exchange group: given a choice, a
+/// rustls server requests the slow P-384, at the cost of another round trip.
 pub fn provider() -> Arc<CryptoProvider> {
     Arc::new(CryptoProvider {
         cipher_suites: vec![cipher_suite::TLS13_AES_128_GCM_SHA256],
-        kx_groups: vec![kx_group::X25519, kx_group::SECP256R1, kx_group::SECP384R1],
+        kx_groups: vec![kx_group::X25519],
         ..default_provider()
     })
 }
