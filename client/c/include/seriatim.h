@@ -478,7 +478,7 @@ typedef struct SeriatimEvent {
     uint64_t orig_cl_ord_id;
     // Price in ticks, or [`NO_PRICE`].
     int64_t price;
-    // Lots ordered, traded, displayed, taken off or cancelled; for a mass cancel, the number of orders.
+    // Lots ordered, traded, displayed, reduced or cancelled; for a mass cancel, the number of orders.
     int64_t quantity;
     // Lots left.
     int64_t leaves;
