@@ -39,8 +39,9 @@ test proofs: setup
 	@$(BIN)/pytest -n $(WORKERS) --dist loadfile --no-loadscope-reorder --max-worker-restart 0 -m 'not serial $(SELECTED)'; shared=$$?; \
 	[ $$shared -le 1 ] && $(BIN)/pytest -m 'serial $(SELECTED)' $(SERIAL) && exit $$shared
 
-# Only the tests that `make test PROOFS=no` leaves out.
+# Only the tests that `make test PROOFS=no` leaves out. Many run a whole cluster, so they get fewer workers.
 proofs: SELECTED = and proof
+proofs: WORKERS = $(shell nproc)
 
 docs: setup
 	NO_MKDOCS_2_WARNING=1 $(BIN)/mkdocs build --strict --site-dir build/site

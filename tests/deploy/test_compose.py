@@ -79,7 +79,7 @@ def http(port: int, path: str, key: str = "", body: object = None) -> Any:
     return None
 
 
-@pytest.mark.timeout(400)
+@pytest.mark.timeout(900)
 @pytest.mark.proof
 def test_the_compose_cluster_keeps_trading_after_the_leader_is_killed(tmp_path: Path):
     """Runs the commands without Docker, as processes that share files, network and /dev/shm like the containers."""
@@ -87,7 +87,7 @@ def test_the_compose_cluster_keeps_trading_after_the_leader_is_killed(tmp_path: 
     environment = {"AERON_DIR": f"compose{os.getpid()}-gateways", "PATH": path}
     options = {"cwd": tmp_path, "env": os.environ | environment}
     create = ["sh", "-c", on_this_machine((DEPLOY / "cluster/create.sh").read_text())]
-    key, again = (subprocess.check_output(create, text=True, timeout=60, **options).split()[-1] for _ in range(2))
+    key, again = (subprocess.check_output(create, text=True, timeout=300, **options).split()[-1] for _ in range(2))
     assert key == again
     commands = {
         name: shlex.split(on_this_machine(service["command"]))

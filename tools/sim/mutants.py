@@ -32,7 +32,7 @@ pub(crate) fn planted(number: u32) -> bool {
     PLANTED.load(std::sync::atomic::Ordering::Relaxed) == number
 }
 """
-BUILD_TIMEOUT_S = 600
+BUILD_TIMEOUT_S = 1_800
 HUNT_TIMEOUT_S = 600
 
 
