@@ -35,6 +35,7 @@ class LoadedTls:
 
 def _server_context(tls: Tls, authorities: bytes | None) -> ssl.SSLContext:
     context, files = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), f"{tls.certificate} with {tls.key}"
+    context.num_tickets = 0  # for the reason in io/src/tls.rs
     try:
         context.load_cert_chain(tls.certificate, tls.key, password="")
         if authorities is not None:
@@ -42,8 +43,7 @@ def _server_context(tls: Tls, authorities: bytes | None) -> ssl.SSLContext:
             context.load_verify_locations(cadata=authorities.decode())
             context.verify_mode = ssl.CERT_REQUIRED
             context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # as on the native ports, it need not be a root
-            context.num_tickets = 0  # a ticket omits the intermediates, which a reload needs to check the client
-            context.options |= ssl.OP_NO_TICKET
+            context.options |= ssl.OP_NO_TICKET  # a ticket omits the intermediates, which a reload needs
     except (OSError, ValueError) as error:
         raise ConfigError(f"{files} cannot be used for TLS: {error}") from None
     return context

@@ -22,6 +22,8 @@ from seriatim.config import Fallback
 from seriatim.engine import EventKind, NewOrder, Side
 from seriatim.errors import LogonRefused
 from seriatim.gateways.http.keys import hash_of
+from seriatim.gateways.settings import Tls
+from seriatim.gateways.tls import LoadedTls
 from seriatim.metrics.counters import counts
 from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.node import SupervisedNode
@@ -183,14 +185,19 @@ def test_a_certificate_is_accepted_on_all_ports_or_on_none(venue: Venue, firm: s
     assert set(venue.shown_certificates(firm)) == set(venue.ports if firm in ACCEPTED else ())
 
 
-def test_a_native_port_sends_close_notify(venue: Venue):
-    plain, context = (
-        socket.create_connection(("127.0.0.1", venue.ports["http market"]), BOUND_S),
-        venue.context("version_1"),
-    )
+def test_a_native_port_sends_close_notify_and_no_session_ticket(venue: Venue):
+    """A ticket can make a client with a reader thread lose its first request."""
+    plain = socket.create_connection(("127.0.0.1", venue.ports["http market"]), BOUND_S)
+    context = venue.context("version_1")
     with context.wrap_socket(plain, server_hostname="127.0.0.1", suppress_ragged_eofs=False) as tls:
         tls.sendall(b"GET / HTTP/1.1\r\nHost: venue\r\n\r\n")
         assert b"".join(iter(tls.recv, b"")).startswith(b"HTTP/1.1 426")
+        assert (tls.version(), tls.session.has_ticket) == ("TLSv1.3", False)
+
+
+def test_the_http_port_sends_no_session_ticket_to_clients_without_certificates(venue: Venue):
+    tls = Tls(certificate=venue.folder / "server.pem", key=venue.folder / "server.key")
+    assert LoadedTls(tls).context.num_tickets == 0
 
 
 def test_a_renewal_applies_to_all_ports_once_it_is_complete_and_its_expiry_is_reported(venue: Venue):

@@ -44,7 +44,11 @@ impl Settings {
         };
         let key = PrivateKeyDer::from_pem_slice(key).map_err(tls_error("the key"))?;
         let config = builder.with_single_cert(parse_certificates(chain, "the certificate")?, key);
-        Ok(Self { config: Arc::new(config.map_err(tls_error("the certificate with its key"))?), verifier })
+        let mut config = config.map_err(tls_error("the certificate with its key"))?;
+        // Tickets arrive after the handshake. An OpenSSL client that reads them in one thread while it writes in
+        // another, as Python's `websockets.sync` does, can lose its first request.
+        config.send_tls13_tickets = 0;
+        Ok(Self { config: Arc::new(config), verifier })
     }
 
     fn trusts(&self, chain: &Chain) -> bool {
