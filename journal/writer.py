@@ -85,7 +85,7 @@ class WriterCounters:
 
 class JournalWriter(Closeable):
     """Appends blocks to a journal, which it creates if the directory is missing or empty. Not thread-safe, except
-    that one other thread may call `checkpoint` and `check_place`.
+    that other threads may call `checkpoint` and `check_place`.
 
     Each `append` is durable when it returns. The writer starts a new segment when opened and whenever one is full.
     Segment sizes grow with the log, up to `segment_bytes`. From format 4 on (see `pack_blocks`), a block goes to the

@@ -5,8 +5,7 @@
     journal thread       appends blocks to the write-ahead log natively; any that does not fit is an LMDB commit from
                          Python, which releases the GIL while it waits for the disk
     checkpoint thread    moves blocks from the write-ahead log to segments, in batches
-
-No other Python code should run in this process: a busy thread would make those commits wait for the GIL.
+    watchdog thread      checks the node's environment, and logs the agent's warnings
 """
 
 import os
@@ -25,7 +24,7 @@ from seriatim._core.node import Node as NativeNode
 from seriatim.auth._tls import read_server_certificate, reload_server_certificate
 from seriatim.config import NodeConfig, check_settings
 from seriatim.errors import NodeFailed, SeriatimError
-from seriatim.journal import JournalFull, JournalMoved, JournalReader, JournalWriter
+from seriatim.journal import JournalError, JournalFull, JournalMoved, JournalReader, JournalWriter
 from seriatim.journal.format.layout import NEWEST_FORMAT, TIGHT_FORMAT
 from seriatim.journal.member import check_not_member
 from seriatim.journal.storage.lock import check_unlocked
@@ -47,6 +46,7 @@ from seriatim.sequencer.service.reload import APPLY_TIMEOUT_MS, check_reassignme
 log = Log("seriatim.node")
 
 POLL_MS = 500
+WATCH_INTERVAL_S = 0.1
 FULL_RETRY_S = 0.5
 SWITCH_INTERVAL_S = 1e-4
 
@@ -70,6 +70,9 @@ class Node(NodeLifecycle):
         self._failure: BaseException | None = None
         self._stopping = False
         self._threads: list[threading.Thread] = []
+        self._intake_lock = threading.Lock()
+        self._intake_stops: dict[type[JournalError], bool] = {}
+        """By cause: whether it stops the intake of commands now."""
         super().__init__()
 
     def start(self) -> None:
@@ -77,6 +80,7 @@ class Node(NodeLifecycle):
         is no media driver.
         """
         self._pid = os.getpid()
+        self._ended.clear()
         with avoiding_core(self.config.core):
             self._start()
 
@@ -128,6 +132,7 @@ class Node(NodeLifecycle):
             ("agent", self._run_agent),
             ("journal", partial(self._run_or_abort, self._commit_blocks)),
             ("checkpoint", partial(self._run_or_abort, self._checkpoint_blocks)),
+            ("watchdog", partial(self._run_or_abort, self._watch)),
         ):
             # Daemon threads, because the interpreter joins all others before its exit handlers get to stop them.
             thread = threading.Thread(target=run, name=f"seriatim-{name}", daemon=True)
@@ -193,7 +198,8 @@ class Node(NodeLifecycle):
         retention = start_retention(self._stack, self.config, log)
         start_own_driver(self._stack, self.config)
         self._resources = NodeResources(self._stack, self.config, self._writer.meta.cluster_id, self._certificate)
-        self._watchdog = self._resources.watchdog(self._writer, self._set_intake_stopped, retention)
+        set_moved = partial(self._set_intake_stopped, JournalMoved)
+        self._watchdog = self._resources.watchdog(self._writer, set_moved, retention)
         term = max(self._writer.position.term, 1)  # a cluster's backup has later terms
         return NativeNode(self._resources.native_config, term, replica.release())
 
@@ -219,19 +225,18 @@ class Node(NodeLifecycle):
 
     def _commit_blocks(self) -> None:
         native, writer = self._native, self._writer
-        while True:
-            has_ended, block = native.next_block(POLL_MS, None if writer.appender is None else writer.appender.native)
-            if has_ended:
-                break
-            if block is None:
-                log_notices(native.take_notices())
-            else:
-                index, data, packed = block
-                try:
-                    writer.append(index, data, native.persisted, packed=packed)
-                except JournalFull as full:
-                    self._wait_for_space(index, data, full)
+        while refused := native.append_blocks(None if writer.appender is None else writer.appender.native):
+            index, data, packed = refused
+            try:
+                writer.append(index, data, native.persisted, packed=packed)
+            except JournalFull as full:
+                self._wait_for_space(index, data, full)
+
+    def _watch(self) -> None:
+        while not self._ended.wait(WATCH_INTERVAL_S):
+            log_notices(self._native.take_notices())
             self._watchdog.do_work()
+        log_notices(self._native.take_notices())
         self._watchdog.check_now()  # so that `stop` can report a moved journal
 
     def _checkpoint_blocks(self) -> None:
@@ -249,7 +254,7 @@ class Node(NodeLifecycle):
         A stopping node raises instead of waiting. With `fsync` durability no client has seen a response to those
         commands.
         """
-        self._set_intake_stopped(True)
+        self._set_intake_stopped(JournalFull, True)
         log.error("journal full, intake stopped", error=f"{full_error}, and the node resumes by itself")
         while not self._ended.wait(FULL_RETRY_S):
             try:
@@ -258,12 +263,14 @@ class Node(NodeLifecycle):
                 if self._stopping:
                     raise stopped_while_full(error) from error
                 continue
-            self._set_intake_stopped(False)
+            self._set_intake_stopped(JournalFull, False)
             log.info("journal has room again, intake open")
             return
 
-    def _set_intake_stopped(self, stopped: bool) -> None:
-        self._native.set_intake_stopped(stopped)
+    def _set_intake_stopped(self, cause: type[JournalError], stopped: bool) -> None:
+        with self._intake_lock:
+            self._intake_stops[cause] = stopped
+            self._native.set_intake_stopped(any(self._intake_stops.values()))
 
     def _fail(self, error: BaseException) -> None:
         if self._failure is None:

@@ -20,7 +20,7 @@ class WatchedJournal(Protocol):
 
 
 class Watchdog:
-    """Runs the checks twice a second, between commits, and logs each finding once.
+    """Runs the checks twice a second, and logs each finding once.
 
     While the journal is away from its path, it stops the intake of commands, because a restart would not find them.
     """

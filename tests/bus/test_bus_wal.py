@@ -1,6 +1,9 @@
 """The node appends blocks natively to the write-ahead log (WAL), and another thread moves them to segments."""
 
+import ctypes
 import os
+import shlex
+import sys
 import threading
 from pathlib import Path
 
@@ -20,6 +23,16 @@ from tests.bus.bus_help import flow, instrument, order, replayed, send_all, stam
 
 SEGMENT_BYTES = 2 << 20
 PAGES = SEGMENT_BYTES // WALS_PER_SEGMENT // PAGE_BYTES
+SLOW_TRADER = """
+import sys, time
+from seriatim import Client, ClientConfig
+from seriatim.engine import NewOrder, Side
+
+with Client(ClientConfig(aeron_dir=sys.argv[1], timeout_s=30)) as client:
+    for number in range(1, 6):
+        client.call(NewOrder(number, 1, Side.BUY, 1, 1))
+        time.sleep(0.3)
+"""
 
 
 def embedded_node(journal: Path, aeron_dir: str) -> Node:
@@ -50,6 +63,15 @@ def test_a_reader_misses_no_order_while_space_is_reused_and_a_replay_agrees(jour
     assert verify(journal).whole
     assert replayed(journal).state_hash == state.state_hash
     assert sum(1 for _ in stamped(journal)) == 1 + count + 200
+
+
+def test_orders_are_committed_while_another_thread_holds_the_gil(journal: Path, aeron_dir: str):
+    system_holding_gil = ctypes.PyDLL(None).system
+    with embedded_node(journal, aeron_dir):
+        with Client(ClientConfig(aeron_dir=aeron_dir)) as client:
+            client.call(instrument())
+        assert system_holding_gil(shlex.join([sys.executable, "-c", SLOW_TRADER, aeron_dir]).encode()) == 0
+    assert sum(1 for _ in stamped(journal)) == 6
 
 
 def test_a_modified_wal_is_not_moved_to_a_segment(journal: Path, aeron_dir: str):

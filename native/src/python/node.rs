@@ -15,7 +15,7 @@ use sequencer::session::users::UserName;
 use sequencer_io::clock::Clock;
 use sequencer_io::error::{Code, Error};
 use sequencer_io::node::agent::Agent;
-use sequencer_io::node::handoff::{JournalHandoff, Next};
+use sequencer_io::node::handoff::JournalHandoff;
 use sequencer_io::node::notices::Notice;
 use std::mem::ManuallyDrop;
 use std::time::Duration;
@@ -57,28 +57,22 @@ impl NodeHandle {
         detached(py, || node.agent.lock().run(&node.handoff))
     }
 
-    fn next_block<'py>(
+    fn append_blocks<'py>(
         &self,
         py: Python<'py>,
-        timeout_ms: u32,
         appender: Option<&AppenderHandle>,
-    ) -> PyResult<(bool, Option<BlockViews<'py>>)> {
+    ) -> PyResult<Option<BlockViews<'py>>> {
         let (node, appender) = (self.0.get(py)?, appender.map(|appender| appender.0.get(py)).transpose()?);
-        let (has_ended, block) = detached(py, || {
-            Ok(match node.handoff.next_block(Duration::from_millis(timeout_ms.into()), appender.as_deref()) {
-                Next::Block { index, bytes, length, packed } => {
-                    (false, Some((index, (bytes as usize, length), (packed.cast::<u8>() as usize, packed.len()))))
-                }
-                Next::Timeout | Next::Notice => (false, None),
-                Next::Ended => (true, None),
-            })
+        let parts = |bytes: *const [u8]| (bytes.cast::<u8>() as usize, bytes.len());
+        let block = detached(py, || {
+            let refused = node.handoff.append_blocks(appender.as_deref());
+            Ok(refused.map(|block| (block.index, parts(block.bytes), parts(block.packed))))
         })?;
         // SAFETY: the agent keeps both buffers unchanged until the block is persisted; the caller uses neither after.
         let view = |(address, length): (usize, usize)| unsafe {
             Bound::from_owned_ptr_or_err(py, ffi::PyMemoryView_FromMemory(address as _, length as _, ffi::PyBUF_READ))
         };
-        let Some((index, bytes, packed)) = block else { return Ok((has_ended, None)) };
-        Ok((has_ended, Some((index, view(bytes)?, view(packed)?))))
+        block.map(|(index, bytes, packed)| Ok((index, view(bytes)?, view(packed)?))).transpose()
     }
 
     fn replace_users(&self, py: Python<'_>, config: NodeConfig, timeout_ms: u64) -> PyResult<()> {
@@ -95,7 +89,7 @@ impl NodeHandle {
     }
 
     fn take_notices(&self, py: Python<'_>) -> PyResult<Vec<NoticeFields>> {
-        self.0.get(py).map(|node| notices(|| node.handoff.notice()))
+        self.0.get(py).map(|node| notices(|| node.handoff.notices.take()))
     }
 
     fn set_intake_stopped(&self, py: Python<'_>, is_stopped: bool) -> PyResult<()> {

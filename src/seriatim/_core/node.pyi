@@ -18,13 +18,9 @@ class Node:
     def run(self) -> None:
         """Run in the calling thread until the node is stopped."""
 
-    def next_block(
-        self, timeout_ms: int, appender: Appender | None
-    ) -> tuple[bool, tuple[int, memoryview, memoryview] | None]:
-        """Commit blocks through `appender` until one does not fit, a notice is pending, or the time is up.
-
-        Return whether the node has ended, and that block's index, bytes and stored form. Both views are invalid after
-        `persisted` or `close`.
+    def append_blocks(self, appender: Appender | None) -> tuple[int, memoryview, memoryview] | None:
+        """Commit blocks through `appender` until it refuses one, and return that block's index, bytes and stored form.
+        Both views are invalid after `persisted` or `close`. Return None once the node has ended.
         """
 
     def replace_users(self, config: dict[str, Any], timeout_ms: int) -> None:

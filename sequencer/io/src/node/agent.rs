@@ -130,7 +130,9 @@ impl Agent {
         let mut journal = handoff.journal(&mut self.commits, now_ns);
         let mut work = self.node.duty_cycle(now_ns, &mut self.ingress, &mut journal, &mut self.statistics)?;
         if self.node.denied.is_some() {
-            self.warnings.denied(&mut self.node, &mut self.ingress, now_ns).inspect(|notice| handoff.notify(*notice));
+            self.warnings
+                .denied(&mut self.node, &mut self.ingress, now_ns)
+                .inspect(|notice| handoff.notices.push(*notice));
         }
         if now_ns >= self.housekeeping_ns {
             self.housekeeping_ns = now_ns + HOUSEKEEPING_INTERVAL_NS;
@@ -152,7 +154,7 @@ impl Agent {
             self.details_ns = now_ns + DETAILS_INTERVAL_NS;
             self.counters.publish_details(&self.node, &self.commits, &self.statistics);
         }
-        self.warnings.sessions_low(&self.node).inspect(|notice| handoff.notify(*notice));
+        self.warnings.sessions_low(&self.node).inspect(|notice| handoff.notices.push(*notice));
         let senders_wake = self.node.egress.connections.all_clients_wake();
         self.idle.park_up_to(if senders_wake { self.woken_park_max(now_ns) } else { self.park_max }, senders_wake);
         Ok(completed)

@@ -2,7 +2,7 @@
 //! the journal reports the commit. Blocks are appended to the write-ahead log here; Python stores what it refuses.
 //! There is no queue, so the open block grows for as long as a commit takes.
 
-use super::notices::{Notice, Notices};
+use super::notices::Notices;
 use super::packed::PackedBlock;
 use super::users::UserList;
 use crate::clock::steady_ns;
@@ -19,27 +19,18 @@ use std::sync::{Mutex, OnceLock, PoisonError};
 use std::thread::Thread;
 use std::time::{Duration, Instant};
 
-/// The result of [`JournalHandoff::next_block`].
-pub enum Next {
-    /// A block to commit. Its bytes do not change until it is persisted.
-    Block {
-        /// The block's index in the log.
-        index: u64,
-        /// Header and frames.
-        bytes: *const u8,
-        /// Length of `bytes`.
-        length: usize,
-        /// The block as it is stored: packed if [`JournalHandoff::pack_blocks`] was called.
-        packed: *const [u8],
-    },
-    /// The timeout passed.
-    Timeout,
-    /// The agent has ended; there will be no further block.
-    Ended,
-    /// A notice is waiting to be logged.
-    Notice,
+/// A block that the write-ahead log has not taken. Its bytes do not change until it is persisted.
+pub struct RefusedBlock {
+    /// The block's index in the log.
+    pub index: u64,
+    /// Header and frames.
+    pub bytes: *const [u8],
+    /// The block as it is stored: packed if [`JournalHandoff::pack_blocks`] was called.
+    pub packed: *const [u8],
 }
 
+/// The longest park. An agent that ends just as the journal thread registers may not wake it.
+const PARK_MAX: Duration = Duration::from_millis(500);
 /// Time that a hot journal thread busy-waits before it parks. A client that sends one command at a time has sent the
 /// next by then, and a wake-up costs a fifth of a commit.
 const BUSY_WAIT: Duration = Duration::from_micros(100);
@@ -66,7 +57,8 @@ pub struct JournalHandoff {
     aborted: AtomicBool,
     ended: AtomicBool,
     intake_stopped: AtomicBool,
-    notices: Notices,
+    /// The agent's warnings, for the watchdog to log.
+    pub notices: Notices,
     /// A reloaded user list, for the agent.
     pub users: Mailbox<UserList>,
     journal: OnceLock<Thread>,
@@ -116,15 +108,14 @@ impl JournalHandoff {
         self.agent.unpark_local();
     }
 
-    /// Journal: waits for the next block that does not go into the write-ahead log. If the cause is an error, the
-    /// journal's writer meets it again and reports it.
-    pub fn next_block(&self, timeout: Duration, appender: Option<&Appender>) -> Next {
+    /// Journal: appends blocks to the write-ahead log until it refuses one, or returns `None` once the agent has ended.
+    /// If the cause of a refusal is an error, the journal's writer meets it again and reports it.
+    pub fn append_blocks(&self, appender: Option<&Appender>) -> Option<RefusedBlock> {
         if self.journal.set(std::thread::current()).is_ok() {
             self.is_block_requested.store(true, Ordering::Release);
         }
         let mut should_busy_wait = self.hot && self.length.load(Ordering::Relaxed) <= BUSY_WAIT_BYTES_MAX;
-        let start = Instant::now();
-        let (mut busy_wait_until, deadline) = (start + BUSY_WAIT, start + timeout);
+        let mut busy_wait_until = Instant::now() + BUSY_WAIT;
         loop {
             let index = self.index.swap(0, Ordering::Acquire);
             if index != 0 {
@@ -136,27 +127,20 @@ impl JournalHandoff {
                 let stored = unsafe { &*packed };
                 let Some(appender) = appender.filter(|appender| appender.append(stored, length).unwrap_or(false))
                 else {
-                    return Next::Block { index, bytes, length, packed };
+                    return Some(RefusedBlock { index, bytes: block, packed });
                 };
                 appender.publish(); // first, so that a reader finds every acknowledged command
                 self.persisted(index);
                 should_busy_wait = self.hot && length <= BUSY_WAIT_BYTES_MAX;
                 busy_wait_until = Instant::now() + BUSY_WAIT;
             }
-            if self.notices.is_pending() {
-                return Next::Notice;
-            }
             if self.ended.load(Ordering::Acquire) {
-                return Next::Ended;
+                return None;
             }
-            let now = Instant::now();
-            if now >= deadline {
-                return Next::Timeout;
-            }
-            if should_busy_wait && now < busy_wait_until {
+            if should_busy_wait && Instant::now() < busy_wait_until {
                 std::thread::yield_now();
             } else {
-                std::thread::park_timeout(deadline - now);
+                std::thread::park_timeout(PARK_MAX);
             }
         }
     }
@@ -168,18 +152,6 @@ impl JournalHandoff {
             return block;
         }
         self.packed.lock().unwrap_or_else(PoisonError::into_inner).finish(index, block)
-    }
-
-    /// Journal: takes the next notice to log.
-    pub fn notice(&self) -> Option<Notice> {
-        self.notices.take()
-    }
-
-    /// Agent: queues a notice for the journal thread to log.
-    #[cold]
-    pub fn notify(&self, notice: Notice) {
-        self.notices.push(notice);
-        self.journal.get().inspect(|journal| journal.unpark());
     }
 
     /// Agent: returns the journal for the duty cycle at `now_ns`.
@@ -218,7 +190,7 @@ impl JournalHandoff {
         self.aborted.load(Ordering::Relaxed)
     }
 
-    /// Journal: sets whether new commands are refused, because the disk is full or the journal was moved.
+    /// Sets whether new commands are refused, because the disk is full or the journal was moved.
     pub fn set_intake_stopped(&self, stopped: bool) {
         self.intake_stopped.store(stopped, Ordering::Release);
     }
@@ -230,7 +202,7 @@ impl JournalHandoff {
     }
 }
 
-/// The agent's record of commits. A commit counts as returned when the journal thread holds the GIL again.
+/// The agent's record of commits.
 #[derive(Default)]
 pub struct Commits {
     persisted: u64,

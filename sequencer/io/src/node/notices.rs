@@ -1,11 +1,10 @@
-//! Warnings that the agent raises, and that the journal thread logs between two blocks.
+//! Warnings that the agent raises, and that another thread logs.
 
 use super::Node;
 use super::ingress::Ingress;
 use sequencer::limits::SESSIONS;
 use sequencer::session::users::UserName;
 use std::collections::VecDeque;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 /// Rate limit for logging denied logons.
@@ -77,31 +76,18 @@ impl DenialLimiter {
 
 /// The queue of notices not yet logged.
 #[derive(Default)]
-pub struct Notices {
-    is_pending: AtomicBool,
-    queue: Mutex<VecDeque<Notice>>,
-}
+pub struct Notices(Mutex<VecDeque<Notice>>);
 
 impl Notices {
-    /// Agent: queues a notice.
+    /// Queues a notice.
     #[cold]
     pub fn push(&self, notice: Notice) {
-        self.queue.lock().unwrap_or_else(PoisonError::into_inner).push_back(notice);
-        self.is_pending.store(true, Ordering::Release);
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).push_back(notice);
     }
 
-    /// Journal: returns true if a notice is queued.
-    #[inline]
-    pub fn is_pending(&self) -> bool {
-        self.is_pending.load(Ordering::Acquire)
-    }
-
-    /// Journal: takes the next notice.
+    /// Takes the next notice.
     pub fn take(&self) -> Option<Notice> {
-        let mut queue = self.queue.lock().unwrap_or_else(PoisonError::into_inner);
-        let notice = queue.pop_front();
-        self.is_pending.store(!queue.is_empty(), Ordering::Release);
-        notice
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).pop_front()
     }
 }
 
