@@ -26,8 +26,9 @@ def test_the_flow_is_exported_in_its_published_format():
     assert entered[:, 4].min() >= 1
 
 
-def test_a_peer_that_cannot_be_installed_reports_the_reason(tmp_path):
-    unknown = peers.Peer("liquibook", "0.0.0.dev1", "reported")
+@pytest.mark.parametrize("from_sdist", [False, True])
+def test_a_peer_that_cannot_be_installed_reports_the_reason(tmp_path, from_sdist):
+    unknown = peers.Peer("liquibook", "0.0.0.dev1", "reported", from_sdist=from_sdist)
     with pytest.raises(peers.PeerUnavailableError, match="liquibook"):
         peers._install(unknown, tmp_path)
 

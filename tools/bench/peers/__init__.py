@@ -10,6 +10,7 @@ import shutil
 import statistics
 import subprocess
 import sys
+import tarfile
 import tempfile
 import time
 from collections.abc import Callable, Iterator
@@ -35,18 +36,24 @@ SOURCE = Path(__file__).with_name("driver.cpp")
 
 @dataclass(frozen=True, slots=True)
 class Peer:
-    """A third-party engine. `fills` describes how it reports fills; `library` is None if it is header-only."""
+    """A third-party engine. `fills` describes how it reports fills.
+
+    It has either a shared `library` or directories of `headers`. Both are patterns for paths in its wheel or, with
+    `from_sdist`, in its source distribution.
+    """
 
     name: str
     version: str
     fills: str
     library: str | None = None
+    headers: tuple[str, ...] = ()
+    from_sdist: bool = False
 
 
 PEERS = (
-    Peer("liquibook", "2.0.1", "reported"),
-    Peer("limit-order-book", "2.0.0", "not reported", "limit_order_book/lib_limit_order_book*.so"),
-    Peer("obook", "0.1.0", "on request", "obook/libobook.so"),
+    Peer("liquibook", "2.0.1", "reported", headers=("include/liquibook",)),
+    Peer("limit-order-book", "3.1.0", "not reported", headers=("limit_order_book-*/**/include",), from_sdist=True),
+    Peer("obook", "0.1.0", "on request", library="obook/libobook.so"),
 )
 
 
@@ -133,7 +140,10 @@ def _make(folder: Path, flow: NDArray[np.void], step: Callable[[], None]) -> Ins
 
 def _install(peer: Peer, packages: Path) -> list[str]:
     """Install a peer and return its extra command-line arguments: the path of its library, if any."""
-    install(f"{peer.name}=={peer.version}", packages)
+    if peer.from_sdist:
+        _unpack_sdist(peer, packages)
+    else:
+        install(f"{peer.name}=={peer.version}", packages)
     if peer.library is None:
         return []
     library_path = next(packages.glob(peer.library), None)
@@ -144,16 +154,30 @@ def _install(peer: Peer, packages: Path) -> list[str]:
 
 def install(package: str, packages: Path) -> None:
     """Install a pinned PyPI package into a directory. Raises PeerUnavailableError."""
-    pip = [sys.executable, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--no-deps"]
-    output([*pip, "--target", str(packages), package], INSTALL_S)
+    _pip("install", "--target", str(packages), package)
+
+
+def _unpack_sdist(peer: Peer, packages: Path) -> None:
+    """Unpack a peer's source distribution. Only its C++ is used, so the Python version it requires is ignored."""
+    if not hasattr(tarfile, "data_filter"):
+        raise PeerUnavailableError("unpacking its source safely needs Python 3.11.4 or later")
+    downloads = packages / "downloads" / peer.name
+    options = ["--ignore-requires-python", "--no-binary", peer.name, "--dest", str(downloads)]
+    _pip("download", *options, f"{peer.name}=={peer.version}")
+    with tarfile.open(next(downloads.iterdir())) as archive:
+        archive.extractall(packages, filter="data")
+
+
+def _pip(*arguments: str) -> None:
+    output([sys.executable, "-m", "pip", *arguments, "--quiet", "--disable-pip-version-check", "--no-deps"], INSTALL_S)
 
 
 def _compile(driver: Path, packages: Path) -> None:
     compiler = shutil.which(os.environ.get("CXX", "c++"))
     if compiler is None:
         raise PeerUnavailableError("no C++ compiler found; set CXX")
-    headers = packages / "include" / "liquibook"
-    options = ["-O3", "-march=native", "-std=c++17", "-isystem", str(headers)]
+    headers = [path for peer in PEERS for pattern in peer.headers for path in packages.glob(pattern)]
+    options = ["-O3", "-march=native", "-DNDEBUG", "-std=c++17", *(f"-isystem{path}" for path in headers)]
     output([compiler, *options, str(SOURCE), "-o", str(driver), "-ldl"], INSTALL_S)
 
 

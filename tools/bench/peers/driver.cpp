@@ -1,7 +1,7 @@
 // Feeds the published flow to a third-party engine through its native API, and times it.
 //
-// Usage: driver liquibook FLOW RUNS              with the headers of liquibook at compile time
-//        driver limit-order-book FLOW RUNS LIBRARY
+// Usage: driver liquibook FLOW RUNS              with its headers at compile time
+//        driver limit-order-book FLOW RUNS       with its headers at compile time
 //        driver obook FLOW RUNS LIBRARY
 // FLOW holds int32 rows of (op, id, side, price, quantity): op 0 limit, 1 cancel, 2 immediate-or-cancel; side 0 buy.
 // Prints one line of JSON: the nanoseconds of each run, the trade count (-1 if unreported) and the orders left.
@@ -19,6 +19,10 @@
 #if __has_include(<book/order_book.h>)
 #include <book/order_book.h>
 #define HAS_LIQUIBOOK
+#endif
+#if __has_include(<limit_order_book.hpp>)
+#include <limit_order_book.hpp>
+#define HAS_LIMIT_ORDER_BOOK
 #endif
 
 struct Row {
@@ -97,34 +101,31 @@ class Liquibook {
 
 #endif
 
+#ifdef HAS_LIMIT_ORDER_BOOK
 // This engine reports no trades and has no immediate-or-cancel, which is emulated by a limit order and a cancel.
 class LimitOrderBook {
   public:
-    LimitOrderBook(size_t, void *library)
-        : limit_(symbol<decltype(limit_)>(library, "limit")), has_(symbol<decltype(has_)>(library, "has")),
-          cancel_(symbol<decltype(cancel_)>(library, "cancel")), count_(symbol<decltype(count_)>(library, "count")),
-          book_(symbol<void *(*)()>(library, "new_")()) {}
+    LimitOrderBook(size_t, void *) {}
     void take(const Row &row) {
-        const auto id = static_cast<uint64_t>(row.id);
+        const auto id = static_cast<LOB::UID>(row.id);
         if (row.op == CANCEL) {
-            cancel_(book_, id);
+            book_.cancel(id);
             return;
         }
-        limit_(book_, row.side == 0, id, static_cast<uint32_t>(row.quantity), static_cast<uint64_t>(row.price));
-        if (row.op == IOC && has_(book_, id)) {
-            cancel_(book_, id);
+        const auto side = row.side == 0 ? LOB::Side::Buy : LOB::Side::Sell;
+        book_.limit(side, id, static_cast<LOB::Quantity>(row.quantity), static_cast<LOB::Price>(row.price));
+        if (row.op == IOC && book_.has(id)) {
+            book_.cancel(id);
         }
     }
     int64_t trades() const { return -1; }
-    int64_t resting() const { return count_(book_); }
+    int64_t resting() const { return book_.count(); }
 
   private:
-    void (*limit_)(void *, bool, uint64_t, uint32_t, uint64_t);
-    bool (*has_)(void *, uint64_t);
-    void (*cancel_)(void *, uint64_t);
-    uint32_t (*count_)(void *);
-    void *book_;
+    LOB::LimitOrderBook book_;
 };
+
+#endif
 
 // This engine assigns its own order IDs and prevents self-trades, so each order has a different user. Its events are
 // drained after every operation.
@@ -212,11 +213,15 @@ int main(int count, char **arguments) {
         return 0;
     }
 #endif
+#ifdef HAS_LIMIT_ORDER_BOOK
     if (peer == "limit-order-book") {
         run<LimitOrderBook>(rows, runs, library);
-    } else if (peer == "obook") {
-        run<Obook>(rows, runs, library);
-    } else {
-        return 2;
+        return 0;
     }
+#endif
+    if (peer == "obook") {
+        run<Obook>(rows, runs, library);
+        return 0;
+    }
+    return 2;
 }
