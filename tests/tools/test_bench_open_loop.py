@@ -1,17 +1,20 @@
-"""`seriatim bench path` over UDP, and at fixed rates."""
+"""`seriatim bench path` at fixed rates, and its choice among periods and idle strategies."""
 
 import json
 import signal
 import threading
+from functools import partial
 from pathlib import Path
+from unittest.mock import Mock
 
 import numpy as np
 import pytest
 
 from seriatim import Client
+from seriatim.tools.bench.contenders import PathSettings, measure_closed_loop
 from seriatim.tools.bench.latency_chart import draw
-from seriatim.tools.bench.load import load, terms, trading
-from seriatim.tools.bench.open_loop import RateResult, best_at_each_rate
+from seriatim.tools.bench.load import LoadResult, load, terms, trading
+from seriatim.tools.bench.open_loop import RateResult, best_at_each_rate, measure_rates
 from seriatim.tools.output.labels import field_rows
 from tests.bus.bus_help import popen, run_command, small_node
 from tests.command_line import error_of
@@ -31,10 +34,10 @@ def test_a_stall_counts_in_every_order_that_was_due_meanwhile(tmp_path: Path):
 
 
 @pytest.mark.serial
-@pytest.mark.parametrize(("transport", "nodes"), [("udp", 1), ("udp-tls", 3)])
+@pytest.mark.parametrize(("transport", "nodes"), [("ipc", 1), ("ipc", 3), ("udp", 1), ("udp-tls", 3)])
 def test_the_benchmark_measures_and_plots_each_rate(transport: str, nodes: int, tmp_path: Path):
     report = tmp_path / "latency.svg"
-    options = "--transport", transport, "--nodes", nodes, "--seconds", 0.5, "--window", 256, "--folder", tmp_path
+    options = "--transport", transport, "--nodes", nodes, "--seconds", 0.5, "--window", 4, "--folder", tmp_path
     rates = "--rate", 20_000_000, "--rate", 100, "--report", report
     result = json.loads(run_command("bench", "path", *options, *rates, "--json"))
     assert (result["client_transport"], result["nodes"]) == (transport, nodes)
@@ -46,11 +49,26 @@ def test_the_benchmark_measures_and_plots_each_rate(transport: str, nodes: int, 
     assert list(tmp_path.iterdir()) == [report]
 
 
+@pytest.mark.parametrize(("best_median", "best_tail"), [("hot", "parked"), ("parked", "hot")])
+def test_the_best_period_and_the_best_idle_strategy_count(best_median: str, best_tail: str):
+    latencies_ns, periods = {best_median: [1_000, 1_000, 9_000], best_tail: [2_000] * 3}, [10, 30, 20]
+
+    def send(idle: str, window: int, _seconds: float, rate: int | None = None) -> LoadResult:
+        return LoadResult(rate or (periods.pop() if window > 1 else 1), 0, 1.0, np.array(latencies_ns[idle]))
+
+    senders = {idle: partial(send, idle) for idle in ("parked", "hot")}
+    contender = Mock(load=senders["parked"], senders=lambda: senders)
+    settings = PathSettings(seconds=3, window=8, rates=[100], with_peer=True)
+    loaded, rtt_us, idle = measure_closed_loop(contender, settings)
+    assert (loaded.per_second, rtt_us["p50"], idle, periods) == (30, 1, best_median, [])
+    assert [result.idle for result in measure_rates(contender, settings)] == [best_tail]
+
+
 def test_the_chart_shows_the_percentiles_of_the_best_runs():
     fast = np.arange(1, 1002) * 1e6
     runs = (
-        [RateResult(10, 10, fast), RateResult(20, 4, fast)],
-        [RateResult(10, 9, fast / 2), RateResult(20, 5, 2 * fast)],
+        [RateResult(10, 10, fast, "yield"), RateResult(20, 4, fast, "yield")],
+        [RateResult(10, 9, fast / 2, "sleep"), RateResult(20, 5, 2 * fast, "sleep")],
     )
     by_percentile, by_load = draw({"peer": best_at_each_rate(runs)}, "").axes
     assert {line.get_label(): line.get_ydata().round().tolist() for line in by_load.lines} == {
@@ -64,7 +82,7 @@ def test_the_chart_shows_the_percentiles_of_the_best_runs():
 @pytest.mark.parametrize(
     ("options", "cause"),
     [
-        ("--rate 100", "needs --transport"),
+        ("--rate 100 --pause 1ms", "and --rate"),
         ("--transport udp --report a.png", "add --rate"),
         ("--transport udp --rate 100 --report a.pdf", ".png or .svg"),
         ("--transport udp --rate 100 --report missing/a.png", "missing/a.png"),

@@ -44,13 +44,15 @@ def command(
 ) -> None:
     """Measure throughput and latency on this machine.
 
-    Without a subcommand, runs the headline benchmarks in about a minute. Each result is printed with a baseline from
+    Without a subcommand, runs the headline benchmarks in about two minutes. Results are printed with baselines from
     the same run, such as the disk's write latency. Use a quiet machine, and compare results only within one run.
+
+    --core pins our node in the benchmarks over IPC, and no peer.
 
     \b
     Examples:
       seriatim bench
-      seriatim bench --peers --core 0
+      seriatim bench --peers
       seriatim bench path --durability relaxed
       seriatim bench engine --json
       seriatim bench journal commit .

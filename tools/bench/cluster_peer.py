@@ -1,24 +1,21 @@
-"""`seriatim bench path --nodes --peer`: our cluster and an Aeron Cluster of the same size, one after the other.
+"""`seriatim bench path --peer`: an Aeron Cluster of the same size, measured after our venue by the same code.
 
-Both run on loopback UDP with the same MTU and buffers and one process per member, flush each write, and have a client
-with its own media driver. Every measurement has a new cluster. The peer only echoes, whereas our members match orders
-and encrypt their traffic.
+Both have the same window, transport, socket buffers, durability and layout of processes. The peer only echoes, never
+encrypts and is never pinned. Each of its results is the best among its idle strategies.
 """
 
 import statistics
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from contextlib import AbstractContextManager
 from functools import partial
 from pathlib import Path
 from typing import Any
 
-from seriatim.tools.bench.cluster_path import ClusterPathSettings
-from seriatim.tools.bench.contenders import Contender, best_of_peer, measure_closed_loop, own_venue, ratios_to_peer
-from seriatim.tools.bench.machine import machine
+from seriatim.tools.bench.contenders import ClosedLoop, Contender, PathSettings, measure_closed_loop
+from seriatim.tools.bench.open_loop import PathResult, RateResult, best_at_each_rate, measure_rates, rate_fields
 from seriatim.tools.bench.peers import PeerUnavailableError
-from seriatim.tools.bench.peers.cluster import build
-from seriatim.tools.bench.peers.replicated import IDLE_STRATEGIES, buffer_properties, echo_cluster
-from seriatim.tools.output import progress
+from seriatim.tools.bench.peers.cluster import AERON, build
+from seriatim.tools.bench.peers.replicated import IDLE_STRATEGIES, echo_cluster
 from seriatim.tools.runtime.scratch import scratch_folder
 
 KILLS = 3
@@ -36,53 +33,60 @@ def measure_failover(start: Callable[[], AbstractContextManager[Contender]], kil
     return {"p50": round(statistics.median(times_ms)), "min": min(times_ms), "max": max(times_ms)}
 
 
-def measure_peer(
-    settings: ClusterPathSettings, folder: Path, program: Sequence[str], timeout_ns: int
-) -> dict[str, Any]:
-    """The peer's best rate and best round trip among its idle strategies, and its failover times.
+def beside_peer(own: dict[str, Any], rates: list[RateResult], settings: PathSettings, folder: Path) -> PathResult:
+    """Our `own` fields and `rates`, and if requested the peer's results with the ratios, or why there are none.
 
-    Under load it has its default timeouts, so that it loses no time to elections.
+    The peer fails over if our venue did.
     """
-    start, runs = partial(echo_cluster, program, folder, settings.nodes), {}
+    fields, systems = own | rate_fields(rates), {"Seriatim": rates}
+    if not settings.with_peer:
+        return PathResult(fields, systems)
+    name = "Aeron Cluster" + ", plain" * (settings.transport == "udp-tls") + ", unpinned" * (settings.core is not None)
+    try:
+        with scratch_folder("cluster-", folder.resolve()) as scratch:
+            peer, systems[name] = _measure_peer(settings, scratch, own.get("election_timeout_ms"))
+    except PeerUnavailableError as error:
+        return PathResult({**fields, "cluster": {"not_measured": str(error)}}, systems)
+    return PathResult({**fields, "cluster": peer, **_ratios(own, peer)}, systems)
+
+
+def _measure_peer(
+    settings: PathSettings, folder: Path, election_timeout_ms: int | None
+) -> tuple[dict[str, Any], list[RateResult]]:
+    """Under load the peer has its default timeouts, so that it loses no time to elections."""
+    is_ipc = settings.transport == "ipc"
+    start = partial(echo_cluster, build(folder), folder, settings.nodes, durability=settings.durability, is_ipc=is_ipc)
+    runs: dict[str, ClosedLoop] = {}
+    open_loops: list[list[RateResult]] = []
     for idle in IDLE_STRATEGIES:
         with start(idle) as peer:
             runs[idle] = measure_closed_loop(peer, settings)
-    best = best_of_peer(runs)
-    quickest = best["idle_for_rtt"]
-    return {
-        **best,
-        "failover_ms": measure_failover(partial(start, quickest, timeout_ns), KILLS),
-        "default_failover_ms": measure_failover(partial(start, quickest), 1)["p50"],
+            open_loops.append(measure_rates(peer, settings))
+    fastest = max(runs, key=lambda idle: runs[idle].loaded.per_second)
+    quickest = min(runs, key=lambda idle: runs[idle].rtt_us["p50"])
+    rates = best_at_each_rate(open_loops)
+    fields: dict[str, Any] = {
+        "version": AERON.rpartition(":")[2],
+        "same_pinning": settings.core is None,
+        "messages_per_second": round(runs[fastest].loaded.per_second),
+        "idle_under_load": fastest,
+        "rtt_us": runs[quickest].rtt_us,
+        "idle_for_rtt": quickest,
+        **rate_fields(rates),
     }
+    if election_timeout_ms is not None:
+        fields["failover_ms"] = measure_failover(partial(start, quickest, election_timeout_ms * 1_000_000), KILLS)
+        fields["default_failover_ms"] = measure_failover(partial(start, quickest), 1)["p50"]
+    return fields, rates
 
 
-def compare_clusters(settings: ClusterPathSettings, folder: Path) -> dict[str, Any]:
-    """Run the benchmark with its files in `folder`. A peer that cannot be measured is reported with the reason."""
-    with progress("measuring", 4) as advance_to, scratch_folder("cluster-", folder.resolve()) as scratch:
-        start = partial(own_venue, settings, scratch, buffer_properties())
-        with start() as own:
-            per_second, rtt_us = measure_closed_loop(own, settings)
-        failover_ms, timeout_ns = measure_failover(start, KILLS), own.cluster.config.election_timeout_ns
-        advance_to(1)
-        result = {
-            **settings.summary("udp"),
-            "election_timeout_ms": timeout_ns // 1_000_000,
-            "orders_per_second": per_second,
-            "rtt_us": rtt_us,
-            "failover_ms": failover_ms,
-        }
-        try:
-            peer = measure_peer(settings, scratch, build(scratch), timeout_ns)
-        except PeerUnavailableError as error:
-            return {**result, "cluster": {"not_measured": str(error)}, "machine": machine()}
+def _ratios(own: dict[str, Any], peer: dict[str, Any]) -> dict[str, float]:
     ratios = {
-        **ratios_to_peer((per_second, rtt_us), peer),
-        "failover_over_cluster": failover_ms["p50"] / peer["failover_ms"]["p50"],
-        "failover_over_cluster_default": failover_ms["p50"] / peer["default_failover_ms"],
+        "times_cluster": own["orders_per_second"] / peer["messages_per_second"],
+        "rtt_over_cluster": own["rtt_us"]["p50"] / peer["rtt_us"]["p50"],
+        "rtt_p99_over_cluster": own["rtt_us"]["p99"] / peer["rtt_us"]["p99"],
     }
-    return {
-        **result,
-        "cluster": peer,
-        **{name: round(ratio, 3) for name, ratio in ratios.items()},
-        "machine": machine(),
-    }
+    if "failover_ms" in peer:
+        ratios["failover_over_cluster"] = own["failover_ms"]["p50"] / peer["failover_ms"]["p50"]
+        ratios["failover_over_cluster_default"] = own["failover_ms"]["p50"] / peer["default_failover_ms"]
+    return {name: round(ratio, 3) for name, ratio in ratios.items()}

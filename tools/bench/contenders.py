@@ -1,13 +1,13 @@
-"""The two sides of a benchmark over loopback UDP, and the measurements that both get.
+"""The two sides of `seriatim bench path`, and the closed-loop measurement that both get."""
 
-Each node is a process, and the client has its own media driver, as on separate machines.
-"""
-
+import math
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
-from typing import Any, Protocol
+from typing import Any, NamedTuple, Protocol
 
 import numpy as np
 
@@ -16,9 +16,9 @@ from seriatim.cluster.admin.init import init_cluster
 from seriatim.cluster.clients import venue_config
 from seriatim.engine import NewOrder, Side
 from seriatim.errors import NoAnswer
-from seriatim.tools.bench.cluster_path import TIMEOUT_S, ClusterPathSettings
-from seriatim.tools.bench.load import INSTRUMENT, LOAD_ORDERS, load, prepare_flow, terms, wait_prepared
-from seriatim.tools.bench.peers.cluster import AERON
+from seriatim.sequencer.node.affinity import avoiding_core
+from seriatim.tools.bench.load import INSTRUMENT, LOAD_ORDERS, LoadResult, load, prepare_flow, terms, wait_prepared
+from seriatim.tools.bench.peers.replicated import buffer_properties
 from seriatim.tools.bench.percentiles import percentiles_us
 from seriatim.tools.keygen import write_tls_files
 from seriatim.tools.runtime.scratch import scratch_folder
@@ -27,20 +27,74 @@ from seriatim.tools.supervisor.driver import supervised_driver
 from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.node import UDP_INGRESS, SupervisedNode
 
-PERIODS = 3
-"""Measured periods. The JVMs spend the first ones on JIT compilation."""
+TIMEOUT_S = 30.0
+WARM_UP_S = 0.2
+JIT_PERIODS, JIT_S = 2, 3.0
+"""The minimum of load that precedes a comparison. After one second, a JVM still has only a third of its rate."""
+ROUND_S = 0.25
+"""Round trips alternate between idle strategies at this interval, because disk latency drifts by half in seconds."""
 
-ClosedLoop = tuple[int, dict[str, float]]
-"""Responses per second with a full window, and the percentiles of single round trips in microseconds."""
+Sender = Callable[[int, float, int | None], LoadResult]
+"""Sends with a window for some seconds, as fast as possible or at a rate per second."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class PathSettings:
+    """Benchmark parameters."""
+
+    seconds: float
+    window: int
+    nodes: int = 1
+    transport: str = "ipc"
+    durability: str = "fsync"
+    """The durability of a single node."""
+    idle_mode: str = "parked"
+    """The idle mode of our nodes."""
+    resting: int = 0
+    """Orders kept in the book and continually replaced. With 0, orders trade with each other."""
+    rates: Sequence[int] = ()
+    core: int | None = None
+    """The core reserved for our node's agent. The client avoids it under load."""
+    with_peer: bool = False
+
+    def summary(self) -> dict[str, Any]:
+        """The fields that head a result."""
+        return {
+            "nodes": self.nodes,
+            "durability": self.durability if self.nodes == 1 else "quorum",
+            "client_transport": self.transport,
+            "idle_mode": self.idle_mode,
+            "window": self.window,
+            "resting_orders": self.resting,
+        }
+
+
+class ClosedLoop(NamedTuple):
+    """The best period with a full window, and the single round trips of the idle strategy with the lowest median."""
+
+    loaded: LoadResult
+    rtt_us: dict[str, float]
+    idle_for_rtt: str
+
+    def own_fields(self) -> dict[str, Any]:
+        """The fields of our side's result."""
+        return {
+            "orders_per_second": round(self.loaded.per_second),
+            "rtt_us": self.rtt_us,
+            "client_idle_for_rtt": self.idle_for_rtt,
+            "loaded_latency_us": percentiles_us(self.loaded.latencies_ns),
+        }
 
 
 class Contender(Protocol):
     """A running node or cluster with a connected client."""
 
-    def load(self, window: int, seconds: float, rate: int | None = None) -> tuple[float, np.ndarray | list[int]]:
-        """Send with up to `window` messages in flight, as fast as possible or at a `rate` per second. Return the
-        responses per second, and latencies in nanoseconds, which with a rate count from the time a message was due.
-        """
+    def load(self, window: int, seconds: float, rate: int | None = None) -> LoadResult:
+        """The default `Sender`."""
+        ...
+
+    def senders(self) -> Mapping[str, Sender]:
+        """A sender for each idle strategy that the client can use without a restart."""
         ...
 
     def fail_over(self) -> int:
@@ -51,8 +105,8 @@ class Contender(Protocol):
 class OwnVenue:
     """Our `Contender`. Only a cluster can fail over."""
 
-    def __init__(self, cluster: SupervisedCluster | None, client: Client, settings: ClusterPathSettings) -> None:
-        self._cluster, self._client, self._is_hot = cluster, client, settings.idle_mode == "hot"
+    def __init__(self, client: Client, settings: PathSettings, cluster: SupervisedCluster | None = None) -> None:
+        self._cluster, self._client, self._core = cluster, client, settings.core
         administer(client, terms())
         self._flow = prepare_flow(client, settings.resting)
 
@@ -61,12 +115,15 @@ class OwnVenue:
         assert self._cluster is not None, "the venue has several nodes"
         return self._cluster
 
-    def load(self, window: int, seconds: float, rate: int | None = None) -> tuple[float, np.ndarray]:
-        is_hot = None if rate is None else self._is_hot
-        result = load(self._client, window, seconds, self._flow, rate=rate, is_hot=is_hot)
+    def load(self, window: int, seconds: float, rate: int | None = None, *, is_hot: bool = False) -> LoadResult:
+        with avoiding_core(self._core if window > 1 else None):
+            result = load(self._client, window, seconds, self._flow, rate=rate, is_hot=is_hot)
         if self._client.answered < self._client.next_number - 1:
             raise NoAnswer("the venue has stopped responding to the benchmark; repeat it on a quiet machine")
-        return result.per_second, result.latencies_ns
+        return result
+
+    def senders(self) -> Mapping[str, Sender]:
+        return {"parked": self.load, "hot": partial(self.load, is_hot=True)}
 
     def fail_over(self) -> int:
         leader, order = self.cluster.leader(), NewOrder(self._flow.sent + LOAD_ORDERS, INSTRUMENT, Side.BUY, 1, 1)
@@ -77,23 +134,18 @@ class OwnVenue:
 
 
 @contextmanager
-def own_venue(
-    settings: ClusterPathSettings,
-    folder: Path,
-    properties: Mapping[str, int],
-    *,
-    durability: str = "fsync",
-    is_encrypted: bool = False,
-) -> Iterator[OwnVenue]:
-    """Run a new venue with the default timeouts. All its drivers get Aeron's `properties`. `durability` is that of a
-    single node.
+def udp_venue(settings: PathSettings, folder: Path) -> Iterator[OwnVenue]:
+    """Run a new venue with the default timeouts, and a client with its own media driver, as on separate machines.
+
+    In a comparison, all drivers get the peer's socket buffers.
     """
+    properties, durability = buffer_properties() if settings.with_peer else {}, settings.durability
     environment = {name.upper().replace(".", "_"): str(value) for name, value in properties.items()}
     with ExitStack() as stack:
         scratch = stack.enter_context(scratch_folder("members-", folder))
         options = ("--low-latency",) if settings.idle_mode == "hot" else ()
         client: dict[str, Any] = {"timeout_s": TIMEOUT_S}
-        if is_encrypted:
+        if settings.transport == "udp-tls":
             tls = write_tls_files(scratch / "tls")
             options, client["tls_ca_file"] = (*options, *tls.server_options, "--require-tls"), tls.ca
         aeron_dir = stack.enter_context(supervised_driver(environment=environment))
@@ -110,34 +162,28 @@ def own_venue(
             nodes, config = cluster.members, venue_config(**cluster.connection(aeron_dir), **client)
         for each in nodes:
             wait_prepared(each.journal)
-        yield OwnVenue(cluster, stack.enter_context(Client(config)), settings)
+        yield OwnVenue(stack.enter_context(Client(config)), settings, cluster)
 
 
-def measure_closed_loop(contender: Contender, settings: ClusterPathSettings) -> ClosedLoop:
-    """The best rate of several periods with a full window, and the round trips of single messages."""
-    per_second = max(contender.load(settings.window, settings.seconds)[0] for _ in range(PERIODS))
-    contender.load(1, settings.seconds / 2)  # lets the followers catch up
-    return round(per_second), percentiles_us(contender.load(1, settings.seconds / 2)[1])
+def measure_closed_loop(
+    contender: Contender, settings: PathSettings, after_round: Callable[[float], None] = lambda _: None
+) -> ClosedLoop:
+    """Measure single round trips, and then throughput. In a comparison, further periods of load come first.
 
-
-def best_of_peer(runs: Mapping[str, ClosedLoop]) -> dict[str, Any]:
-    """The peer's best rate and its best round trip, from a run with each idle strategy."""
-    fastest = max(runs, key=lambda idle: runs[idle][0])
-    quickest = min(runs, key=lambda idle: runs[idle][1]["p50"])
-    return {
-        "version": AERON.rpartition(":")[2],
-        "messages_per_second": runs[fastest][0],
-        "idle_under_load": fastest,
-        "rtt_us": runs[quickest][1],
-        "idle_for_rtt": quickest,
-    }
-
-
-def ratios_to_peer(own: ClosedLoop, peer: Mapping[str, Any]) -> dict[str, float]:
-    """Our results, divided by those of `best_of_peer`."""
-    per_second, rtt_us = own
-    return {
-        "times_cluster": round(per_second / peer["messages_per_second"], 3),
-        "rtt_over_cluster": round(rtt_us["p50"] / peer["rtt_us"]["p50"], 3),
-        "rtt_p99_over_cluster": round(rtt_us["p99"] / peer["rtt_us"]["p99"], 3),
-    }
+    `after_round` receives the duration of each round of round trips, to interleave a baseline with them.
+    """
+    window, seconds, senders = settings.window, settings.seconds, contender.senders()
+    early_periods = max(JIT_PERIODS, math.ceil(JIT_S / seconds)) if settings.with_peer else 0
+    periods = [contender.load(window, seconds) for _ in range(early_periods)]
+    contender.load(1, seconds / 2 if periods else WARM_UP_S)  # lets journals and followers catch up
+    trips_ns: dict[str, list[np.ndarray]] = {idle: [] for idle in senders}
+    rounds = math.ceil(seconds / 2 / ROUND_S)
+    round_s = seconds / 2 / rounds
+    for _ in range(rounds):
+        for idle, send in senders.items():
+            trips_ns[idle].append(send(1, round_s, None).latencies_ns.copy())  # a view would keep the whole buffer
+        after_round(round_s)
+    periods.append(contender.load(window, seconds))
+    rtt_us = {idle: percentiles_us(np.concatenate(each)) for idle, each in trips_ns.items()}
+    quickest = min(rtt_us, key=lambda idle: rtt_us[idle]["p50"])
+    return ClosedLoop(max(periods, key=lambda period: period.per_second), rtt_us[quickest], quickest)

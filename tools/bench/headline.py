@@ -4,17 +4,22 @@ import json
 import math
 import shutil
 from collections.abc import Callable, Iterator
+from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any, NamedTuple
 
 from rich.text import Text
 
 from seriatim.tools.bench import campaign, engine, engine_flow, fix, path, peers
+from seriatim.tools.bench.contenders import PathSettings
 from seriatim.tools.bench.machine import machine
 from seriatim.tools.output.labels import human
 from seriatim.tools.output.tables import console, plain_table
+from seriatim.tools.runtime.scratch import scratch_folder
 
 BUS_WINDOW, FIX_WINDOW = 8_192, 4_096
+PERCENTILES = "p50", "p99"
 
 
 class Row(NamedTuple):
@@ -47,22 +52,32 @@ def show(result: dict[str, Any], as_json: bool) -> None:
 
 
 def _bus(seconds: float, folder: Path, core: int | None, with_peer: bool) -> Iterator[Row]:
-    for durability, baseline_key, name in (
-        ("fsync", "write_us", "write and flush"),
-        ("relaxed", "aeron_ipc_rtt_us", "Aeron"),
+    common = PathSettings(seconds=seconds, window=BUS_WINDOW, with_peer=with_peer)
+    ipc, udp = replace(common, idle_mode="hot", core=core), replace(common, transport="udp")
+    for label, settings, rtt_baselines in (
+        ("orders, fsync", ipc, {"write and flush": "write_us"}),
+        ("orders, relaxed", replace(ipc, durability="relaxed"), {"Aeron": "aeron_ipc_rtt_us"}),
+        ("orders over UDP", udp, {}),
+        ("three nodes, UDP", replace(udp, nodes=3), {}),
     ):
-        settings = path.PathSettings(durability, "hot", seconds, BUS_WINDOW, 0, core, with_peer)
-        result = path.measure(settings, folder / durability)
-        throughput_baselines = [f"journal alone {_millions(result['journal_messages_per_second'])}"]
-        throughput_baselines += _peer("Aeron Cluster", result.get("cluster"), "messages_per_second", _millions)
-        latency_baselines = [
-            f"{name} {_p50(result[baseline_key])}",
-            *_peer("Aeron Cluster", result.get("cluster"), "rtt_us", _p50),
-        ]
-        yield Row(
-            f"orders, {durability}", _millions(result["orders_per_second"]), "\n".join(throughput_baselines), "path"
-        )
-        yield Row("one at a time, p50", _p50(result["rtt_us"]), "\n".join(latency_baselines), "path")
+        with scratch_folder("path-", folder) as scratch:
+            result = path.measure(settings, scratch).fields
+        yield from _path_rows(label, result, rtt_baselines)
+
+
+def _path_rows(label: str, result: dict[str, Any], rtt_baselines: dict[str, str]) -> Iterator[Row]:
+    """Throughput and round trips. `rtt_baselines` maps each baseline's name to its key in `result`."""
+    peer = partial(_peer, "Aeron Cluster", result.get("cluster"))
+    caveat = [] if result.get("cluster", {}).get("same_pinning", True) else ["(only Seriatim is pinned)"]
+    journal = result.get("journal_messages_per_second")
+    lines = [f"journal alone {_millions(journal)}"] if journal else []
+    lines += peer("messages_per_second", _millions) + caveat
+    yield Row(label, _millions(result["orders_per_second"]), "\n".join(lines), "path")
+    for percentile in PERCENTILES:
+        latency = partial(_latency, percentile)
+        lines = [f"{name} {latency(result[key])}" for name, key in rtt_baselines.items()]
+        lines += peer("rtt_us", latency) + caveat
+        yield Row(f"one at a time, {percentile}", latency(result["rtt_us"]), "\n".join(lines), "path")
 
 
 def _engine(with_peers: bool) -> Row:
@@ -82,7 +97,7 @@ def _fix(seconds: float, folder: Path, with_peer: bool) -> Iterator[Row]:
     result = fix.measure(FIX_WINDOW, seconds, with_peer, False, folder / "fix")
     for label, key, format_value in (
         ("orders over FIX", "orders_per_second", _rate),
-        ("one at a time, p50", "rtt_us", _p50),
+        *((f"one at a time, {each}", "rtt_us", partial(_latency, each)) for each in PERCENTILES),
     ):
         yield Row(
             label,
@@ -99,6 +114,7 @@ def _http(seconds: float, folder: Path) -> Iterator[Row]:
     ten, bare = result["ten_connections"], result["does_nothing"]
     baselines = f"no-op endpoint {_rate(bare['orders_per_second'])}"
     yield Row("orders over HTTP", _rate(ten["orders_per_second"]), baselines, "campaign")
+    yield Row("orders over WebSocket", _rate(result["websocket_lists"]["orders_per_second"]), "", "campaign")
 
 
 def _peer(name: str, results: dict[str, Any] | None, key: str, format_value: Callable[[Any], str]) -> list[str]:
@@ -116,5 +132,5 @@ def _millions(per_second: float) -> str:
     return f"{per_second / 1e6:.2f} M/s"
 
 
-def _p50(times_us: dict[str, float]) -> str:
-    return f"{human(float(times_us['p50']))} µs"
+def _latency(percentile: str, times_us: dict[str, float]) -> str:
+    return f"{human(float(times_us[percentile]))} µs"

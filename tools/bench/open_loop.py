@@ -5,7 +5,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from seriatim.tools.bench.contenders import Contender
+from seriatim.tools.bench.contenders import Contender, PathSettings
 from seriatim.tools.bench.percentiles import NAMES, percentiles_us
 
 MESSAGES_MAX = 50_000_000
@@ -22,6 +22,8 @@ class RateResult(NamedTuple):
     rate: int
     per_second: float
     latencies_ns: np.ndarray
+    idle: str
+    """The idle strategy of the sender."""
 
     @property
     def is_sustained(self) -> bool:
@@ -29,14 +31,26 @@ class RateResult(NamedTuple):
         return self.per_second >= SUSTAINED_SHARE * self.rate
 
 
-def measure_rates(contender: Contender, rates: Iterable[int], window: int, seconds: float) -> list[RateResult]:
-    """Send at each rate for `seconds`, in ascending order."""
-    results = []
-    for rate in sorted(set(rates)):
-        per_second, latencies_ns = contender.load(window, seconds, rate)
-        # The last message is due an interval before the end, which would flatter a low rate.
-        results.append(RateResult(rate, min(per_second, rate), np.minimum(latencies_ns, LATENCY_MAX_NS)))
-    return results
+class PathResult(NamedTuple):
+    """The fields of a benchmark's result, and each system's rates for the chart."""
+
+    fields: dict[str, Any]
+    systems: dict[str, list[RateResult]]
+
+
+def measure_rates(contender: Contender, settings: PathSettings) -> list[RateResult]:
+    """Send at each rate in ascending order with each idle strategy, and return the best result at each rate."""
+    senders = contender.senders()
+    runs: dict[str, list[RateResult]] = {idle: [] for idle in senders}
+    if settings.rates:
+        contender.load(1, settings.seconds / 2)  # lets journals and followers catch up
+    for rate in sorted(set(settings.rates)):
+        for idle, send in senders.items():
+            result = send(settings.window, settings.seconds, rate)
+            # The last message is due an interval before the end, which would flatter a low rate.
+            per_second = min(result.per_second, rate)
+            runs[idle].append(RateResult(rate, per_second, np.minimum(result.latencies_ns, LATENCY_MAX_NS), idle))
+    return best_at_each_rate(runs.values())
 
 
 def best_at_each_rate(runs: Iterable[Sequence[RateResult]]) -> list[RateResult]:
@@ -54,6 +68,7 @@ def rate_fields(results: Sequence[RateResult]) -> dict[str, Any]:
     fields = {
         "per_second": {str(each.rate): round(each.per_second) for each in results},
         "sustained": {str(each.rate): each.is_sustained for each in results},
+        "idle": {str(each.rate): each.idle for each in results},
         **{f"{name}_us": {rate: values[name] for rate, values in latencies_us.items()} for name in NAMES},
     }
     return {"open_loop": fields} if results else {}

@@ -6,7 +6,7 @@ round trips with one command in flight. Latency runs from submitting a command t
 
 import time
 from contextlib import closing
-from dataclasses import dataclass
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -14,113 +14,111 @@ import click
 import lmdb
 import numpy as np
 
+from seriatim._common.extras import optional_extra
 from seriatim._common.limits import DRIVER_SETTINGS
 from seriatim.aeron import Aeron, Channel, MediaDriver
-from seriatim.client import Client, administer
+from seriatim.client import Client
 from seriatim.config import DURABILITIES
 from seriatim.journal.writer import SEGMENT_BYTES, SPARES
-from seriatim.sequencer.node.affinity import avoiding_core
 from seriatim.tools.bench import aeron as aeron_bench
 from seriatim.tools.bench import pause
-from seriatim.tools.bench.cluster_path import ClusterPathSettings, measure_cluster
-from seriatim.tools.bench.cluster_peer import compare_clusters
+from seriatim.tools.bench.cluster_path import measure_cluster
+from seriatim.tools.bench.cluster_peer import beside_peer
+from seriatim.tools.bench.contenders import TIMEOUT_S, ClosedLoop, OwnVenue, PathSettings, measure_closed_loop
 from seriatim.tools.bench.disk import PageWriter
 from seriatim.tools.bench.journal import measure_sustained
-from seriatim.tools.bench.load import CyclicFlow, load, prepare_flow, terms, wait_prepared
+from seriatim.tools.bench.load import wait_prepared
 from seriatim.tools.bench.machine import machine
-from seriatim.tools.bench.open_loop import MESSAGES_MAX
+from seriatim.tools.bench.open_loop import MESSAGES_MAX, PathResult, measure_rates
 from seriatim.tools.bench.options import RESTING_MAX, WINDOW_MAX, benchmark, core_option
-from seriatim.tools.bench.peers import cluster
 from seriatim.tools.bench.percentiles import percentiles_us
-from seriatim.tools.bench.udp_path import REPORT_SUFFIXES, UdpPathSettings, measure_udp
+from seriatim.tools.bench.udp_path import measure_udp
 from seriatim.tools.options.param_types import Duration, Integer, NonEmptyPath, Number
 from seriatim.tools.options.shared import durability_option, nodes_option, option
-from seriatim.tools.output import progress
+from seriatim.tools.output import progress, replacing
 from seriatim.tools.supervisor.node import SupervisedNode
 
 COMMITS = 400
-ROUNDS = 10
+REPORT_SUFFIXES = ".png", ".svg"
 BASELINE_S = 1.0
 JOURNAL_BLOCK_MESSAGES = 8_192
 MESSAGE_BYTES = 120
 """Size of one order in a block: stamp, command header, `NewOrder` and padding."""
 
 
-@dataclass(frozen=True, slots=True)
-class PathSettings:
-    """Benchmark parameters."""
-
-    durability: str
-    idle_mode: str
-    seconds: float
-    window: int
-    resting: int
-    """Orders kept in the book and continually replaced. With 0, orders trade with each other."""
-    core: int | None = None
-    """The core reserved for the node's agent. The client avoids it under load."""
-    with_peer: bool = False
+def measure(settings: PathSettings, folder: Path) -> PathResult:
+    """Run the benchmark that the settings select, with its files in `folder`."""
+    if settings.transport != "ipc":
+        return measure_udp(settings, folder)
+    if settings.nodes == 1:
+        return measure_node(settings, folder)
+    if settings.with_peer:  # an IPC client could not follow a failover
+        return measure_udp(replace(settings, transport="udp"), folder, with_failover=True)
+    return measure_cluster(settings, folder)
 
 
-def measure(settings: PathSettings, folder: Path) -> dict[str, Any]:
-    """Run the benchmark with its journal in `folder`."""
-    durability, seconds, resting = settings.durability, settings.seconds, settings.resting
+def measure_and_plot(settings: PathSettings, folder: Path, report: Path) -> PathResult:
+    """Run `measure`, and plot the latency at each rate in `report`."""
+    with optional_extra("plot"):
+        from seriatim.tools.bench.latency_chart import render  # noqa: PLC0415 - optional
+
+    with replacing(report) as file:  # first, so that a wrong path wastes no run
+        result = measure(settings, folder)
+        nodes = "one node" if settings.nodes == 1 else f"{settings.nodes} members"
+        durability, transport = result.fields["durability"], result.fields["client_transport"]
+        title = f"Open-loop latency: {nodes}, {durability}, {transport} on one machine"
+        file.write(render(result.systems, title, report.suffix.lower()[1:]))
+    return result
+
+
+def measure_node(settings: PathSettings, folder: Path) -> PathResult:
+    """Measure a single node over IPC, and its baselines."""
+    durability, seconds = settings.durability, settings.seconds
     with progress("measuring", 2.5 * seconds) as advance_to:
         commit_us = measure_commit(folder)
         ipc = measure_ipc()
         advance_to(seconds / 2)
         is_hot, options = settings.idle_mode == "hot", () if settings.core is None else ("--core", str(settings.core))
         with SupervisedNode(folder / "journal", durability=durability, low_latency=is_hot, options=options) as venue:
-            with Client(venue.client_config(timeout_s=30)) as client:
-                administer(client, terms())
+            with Client(venue.client_config(timeout_s=TIMEOUT_S)) as client:
                 wait_prepared(venue.journal)
-                flow = prepare_flow(client, resting)
-                load(client, 1, 0.2, flow)
-                rtt_us, write_us = round_trips(client, flow, folder, seconds / 2)
-                advance_to(seconds)
-                with avoiding_core(settings.core):
-                    throughput = load(client, settings.window, seconds, flow)
+                own = OwnVenue(client, settings)
+                closed_loop, write_us = measure_beside_writes(own, settings, folder)
+                rates = measure_rates(own, settings)
                 advance_to(2 * seconds)
             state = venue.stop()
         journal = measure_sustained(folder, JOURNAL_BLOCK_MESSAGES, seconds / 2, SEGMENT_BYTES, SPARES)
-    orders_per_second = throughput.per_second
+    throughput = closed_loop.loaded
     baseline_us = write_us if durability == "fsync" else ipc["rtt_us"]
-    own = {
-        "durability": durability,
-        "idle_mode": settings.idle_mode,
+    fields = {
+        **settings.summary(),
         "core": settings.core,
-        "window": settings.window,
-        "resting_orders": resting,
-        "orders_per_second": round(orders_per_second),
+        **closed_loop.own_fields(),
         "executions_per_second": round(throughput.fills / 2 / throughput.seconds),
-        "rtt_us": rtt_us,
-        "loaded_latency_us": percentiles_us(throughput.latencies_ns),
         "write_us": write_us,
         "lmdb_commit_us": commit_us,
         "journal_messages_per_second": journal["messages_per_second"],
         "aeron_ipc_rtt_us": ipc["rtt_us"],
         "aeron_ipc_messages_per_second": ipc["messages_per_second"],
-        "throughput_over_journal": round(orders_per_second / journal["messages_per_second"], 2),
-        "rtt_over_limit": round(rtt_us["p50"] / baseline_us["p50"], 2),
+        "throughput_over_journal": round(throughput.per_second / journal["messages_per_second"], 2),
+        "rtt_over_limit": round(closed_loop.rtt_us["p50"] / baseline_us["p50"], 2),
         "orders": state["seq"],
         "outcome_hash": state["outcome_hash"],
     }
-    return {**own, **(cluster.compare(own, seconds, folder) if settings.with_peer else {}), "machine": machine()}
+    return beside_peer(fields, rates, settings, folder)
 
 
-def round_trips(
-    client: Client, flow: CyclicFlow, folder: Path, seconds: float
-) -> tuple[dict[str, float], dict[str, float]]:
-    """Latency of single orders and of a write and flush, interleaved because disk latency drifts by half in seconds.
+def measure_beside_writes(own: OwnVenue, settings: PathSettings, folder: Path) -> tuple[ClosedLoop, dict[str, float]]:
+    """The closed loop, and the latency of a write and flush, interleaved with its round trips.
 
     Next to a spinning node, a write takes up to 3 % longer than alone.
     """
-    path, trips_ns, writes_ns = folder / "written", [], []
+    path = folder / "written"
+    writes_ns: list[int] = []
     with closing(PageWriter(path)) as writer:
-        for _ in range(ROUNDS):
-            trips_ns.append(load(client, 1, seconds / ROUNDS, flow).latencies_ns.copy())
-            writes_ns += writer.time_writes(seconds / ROUNDS / 4)
+        result = measure_closed_loop(own, settings, lambda round_s: writes_ns.extend(writer.time_writes(round_s / 4)))
     path.unlink()
-    return percentiles_us(np.concatenate(trips_ns)), percentiles_us(writes_ns)
+    return result, percentiles_us(writes_ns)
 
 
 def measure_commit(folder: Path) -> dict[str, float]:
@@ -149,16 +147,29 @@ def measure_ipc() -> dict[str, Any]:
     return {"rtt_us": {name: rtt_us[name] for name in ("p50", "p99", "p999")}, **rate}
 
 
-def check_open_loop(transport: str, rates: tuple[int, ...], seconds: float, report: Path | None) -> None:
+def check_open_loop(rates: tuple[int, ...], seconds: float, report: Path | None) -> None:
     """Raise UsageError if --rate or --report cannot be honoured."""
-    if rates and transport == "ipc":
-        raise click.UsageError("--rate needs --transport udp or udp-tls")
     if rates and max(rates) > MESSAGES_MAX / seconds:
         raise click.UsageError(f"--rate times --seconds must be at most {MESSAGES_MAX:,}; lower one of them")
     if report is not None and not rates:
         raise click.UsageError("--report plots the latency at fixed rates; add --rate")
     if report is not None and report.suffix.lower() not in REPORT_SUFFIXES:
         raise click.UsageError(f"--report must end in .png or .svg, unlike {report}")
+
+
+def check_combinations(settings: PathSettings, *, has_durability: bool, has_pause: bool) -> None:
+    """Raise UsageError for options that exclude each other."""
+    has_core = settings.core is not None
+    if settings.nodes > 1 and (has_durability or has_pause or has_core):
+        raise click.UsageError("--nodes cannot be combined with --durability, --pause or --core")
+    if settings.transport != "ipc" and (has_pause or has_core):
+        raise click.UsageError(f"--transport {settings.transport} cannot be combined with --pause or --core")
+    if settings.transport == "ipc" and settings.nodes > 1 and settings.with_peer and settings.resting:
+        raise click.UsageError("--nodes with --peer sends orders that trade; omit --resting")
+    if has_pause and (settings.resting or settings.rates or settings.window != WINDOW_MAX):
+        raise click.UsageError("--pause sends single orders to an empty book; omit --window, --resting and --rate")
+    if has_pause and (has_core or settings.with_peer):
+        raise click.UsageError("--pause measures a node with default settings; omit --core and --peer")
 
 
 @click.command("path", short_help="Measure order throughput and round trips through a node.")
@@ -175,7 +186,7 @@ def check_open_loop(transport: str, rates: tuple[int, ...], seconds: float, repo
     "rates",
     type=Integer(10),
     multiple=True,
-    help="With UDP: also send this many orders per second, and count latency from when each was due. Repeatable.",
+    help="Also send this many orders per second, and count latency from when each was due. Repeatable.",
 )
 @option(
     "--report", type=NonEmptyPath(dir_okay=False), help="Plot the latency at each --rate in this .png or .svg file."
@@ -236,15 +247,19 @@ def command(
     With --peer too, and no --transport, both clusters' clients use UDP, and their failover times are compared as well.
     That takes some minutes.
 
-    Over UDP, throughput is the best of three periods. With --peer both sides get socket buffers of up to 2 MiB, and the
-    peer, which never encrypts, gets the best of three idle strategies: by throughput, by median round trip, and by p99
-    at each rate. Latencies above 4.29 s count as 4.29 s.
+    Latency is measured with a hot and with a parked client. The better one counts: by median for round trips, and by
+    p99 at each rate. Latencies above 4.29 s count as 4.29 s.
+
+    With --peer both sides get the same window and transport, socket buffers of up to 2 MiB, and the best of at least
+    three periods of load. The peer gets the best of three idle strategies. It never encrypts, and --core does not pin
+    it, so omit --core for an equal comparison.
 
     \b
     Examples:
       seriatim bench path --durability relaxed
       seriatim bench path --durability fsync --seconds 30 --json
-      seriatim bench path --window 8192 --core 0 --peer
+      seriatim bench path --window 8192 --peer
+      seriatim bench path --rate 10000 --rate 100000 --report latency.svg
       seriatim bench path --resting 1000000
       seriatim bench path --pause 10ms
       seriatim bench path --transport udp-tls --nodes 3
@@ -252,26 +267,22 @@ def command(
       seriatim bench path --nodes 3 --json
       seriatim bench path --nodes 3 --peer --json
     """
-    check_open_loop(transport, rates, seconds, report)
-    if nodes > 1 and (durability or pause_s is not None or core is not None):
-        raise click.UsageError("--nodes cannot be combined with --durability, --pause or --core")
-    if transport != "ipc":
-        if pause_s is not None or core is not None:
-            raise click.UsageError(f"--transport {transport} cannot be combined with --pause or --core")
-        durability = durability or ("fsync" if nodes == 1 else "quorum")
-        common = nodes, idle_mode or "parked", seconds, window, resting
-        return measure_udp(UdpPathSettings(*common, transport, durability, rates, with_peer), folder, report)
-    if nodes > 1:
-        if with_peer and resting:
-            raise click.UsageError("--nodes with --peer sends orders that trade; omit --resting")
-        run = compare_clusters if with_peer else measure_cluster
-        return run(ClusterPathSettings(nodes, idle_mode or "parked", seconds, window, resting), folder)
-    if pause_s is not None and (resting or window != WINDOW_MAX):
-        raise click.UsageError("--pause sends single orders to an empty book; omit --window and --resting")
-    if pause_s is not None and (core is not None or with_peer):
-        raise click.UsageError("--pause measures a node with default settings; omit --core and --peer")
-    if pause_s is None:
-        settings = PathSettings(durability or "fsync", idle_mode or "hot", seconds, window, resting, core, with_peer)
-        return measure(settings, folder)
-    durabilities = (durability,) if durability else tuple(DURABILITIES)
-    return pause.measure(durabilities, idle_mode or "parked", pause_s, seconds, folder)
+    check_open_loop(rates, seconds, report)
+    settings = PathSettings(
+        seconds=seconds,
+        window=window,
+        nodes=nodes,
+        transport=transport,
+        durability=durability or "fsync",
+        idle_mode=idle_mode or ("hot" if transport == "ipc" and nodes == 1 else "parked"),
+        resting=resting,
+        rates=rates,
+        core=core,
+        with_peer=with_peer,
+    )
+    check_combinations(settings, has_durability=durability is not None, has_pause=pause_s is not None)
+    if pause_s is not None:
+        durabilities = (durability,) if durability else tuple(DURABILITIES)
+        return pause.measure(durabilities, idle_mode or "parked", pause_s, seconds, folder)
+    result = measure(settings, folder) if report is None else measure_and_plot(settings, folder, report)
+    return {**result.fields, "machine": machine()}

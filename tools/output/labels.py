@@ -233,10 +233,11 @@ LABELS = {
     "cluster.rtt_us": Label("Aeron Cluster: round trip, {}", "µs"),
     **{
         f"{prefix}open_loop.{field}": Label(f"{system}at {{}}/s: {what}", unit)
-        for prefix, system in (("", ""), ("cluster.", "Aeron Cluster "))
+        for prefix, system in (("", ""), ("cluster.", "Aeron Cluster "), ("one_node.", "one node "))
         for field, what, unit in (
             ("per_second", "achieved", "messages/s"),
             ("sustained", "sustained", ""),
+            ("idle", "best idle strategy", ""),
             *(
                 (f"{name}_us", f"latency, {LEAF_LABELS.get(name, name)}", "µs")
                 for name in ("p50", "p99", "p999", "max")
@@ -245,6 +246,7 @@ LABELS = {
     },
     "cluster.not_measured": Label("Aeron Cluster: not measured"),
     "cluster.version": Label("Aeron Cluster: version"),
+    "cluster.same_pinning": Label("Aeron Cluster: same pinning as our node"),
     "cluster.idle_under_load": Label("Aeron Cluster: best idle strategy under load"),
     "cluster.idle_for_rtt": Label("Aeron Cluster: best idle strategy for round trips"),
     "cluster.failover_ms": Label("Aeron Cluster: failover with the same timeout, {}", "ms"),
@@ -322,6 +324,8 @@ LABELS = {
     "nodes": Label("members"),
     "client_transport": Label("transport of the client"),
     "followers_caught_up_s": Label("followers caught up after the load in", "s"),
+    "client_idle_for_rtt": Label("best client idle mode for round trips"),
+    "one_node.client_idle_for_rtt": Label("one node: best client idle mode"),
     "one_node.durability": Label("one node: durability"),
     "one_node.orders_per_second": Label("one node: orders under load", "orders/s"),
     "one_node.rtt_us": Label("one node: round trip, {}", "µs"),

@@ -1,13 +1,13 @@
 // An Aeron Cluster with an echo service, and its client, which sends 96 bytes. The first argument selects the program:
 //
-//   single SYNC_LEVEL FOLDER AERON_DIR MEMBERS WINDOW SECONDS   One member and its client over IPC. Prints one line.
-//   member SYNC_LEVEL FOLDER AERON_DIR MEMBERS ID               A member, until its standard input closes.
-//   client AERON_DIR INGRESS_ENDPOINTS                          A client over UDP. It prints a line when it is connected,
-//                                                               and for each request: `load WINDOW SECONDS RATE`, or
-//                                                               `kill PID...` with the members' process ids.
+//   member AERON_DIR SYNC_LEVEL FOLDER MEMBERS ID ipc|udp   A member with its media driver.
+//   driver AERON_DIR                                        The media driver of a client over UDP.
+//   client AERON_DIR ipc|INGRESS_ENDPOINTS                  A client. It prints a line when it is connected, and for
+//                                                           each request: `load WINDOW SECONDS RATE`, or `kill PID...`
+//                                                           with the members' process ids.
 //
 // MEMBERS is Aeron's list of members and endpoints. The property `idle` selects the idle strategy of all threads, and
-// Aeron's own properties set the timeouts. Output lines are JSON.
+// Aeron's own properties set the timeouts. Output lines are JSON. Each program runs until its standard input closes.
 import io.aeron.ExclusivePublication;
 import io.aeron.Image;
 import io.aeron.archive.Archive;
@@ -49,13 +49,20 @@ public class ClusterEcho {
 
     public static void main(String[] arguments) throws IOException {
         var requests = new BufferedReader(new InputStreamReader(System.in));
-        if (arguments[0].equals("client")) {
-            new ClusterEcho().serve(arguments[1], arguments[2], requests);
-            return;
+        switch (arguments[0]) {
+            case "client" -> new ClusterEcho().serve(arguments[1], arguments[2], requests);
+            case "member" -> runMember(arguments, requests);
+            default -> {
+                try (var driver = MediaDriver.launch(driver(arguments[1]))) {
+                    requests.readLine();
+                }
+            }
         }
-        boolean isSingle = arguments[0].equals("single");
-        int syncLevel = Integer.parseInt(arguments[1]), id = isSingle ? 0 : Integer.parseInt(arguments[5]);
-        String folder = arguments[2], aeronDir = arguments[3], members = arguments[4];
+    }
+
+    static void runMember(String[] arguments, BufferedReader requests) throws IOException {
+        int syncLevel = Integer.parseInt(arguments[2]), id = Integer.parseInt(arguments[5]);
+        String aeronDir = arguments[1], folder = arguments[3], members = arguments[4];
         var archive = new Archive.Context().aeronDirectoryName(aeronDir).archiveDir(new File(folder, "archive"))
             .controlChannel("aeron:udp?endpoint=" + members.split("\\|")[id].split(",")[5]).replicationChannel(ANY_PORT)
             .localControlChannel(IPC).recordingEventsEnabled(false)
@@ -65,17 +72,13 @@ public class ClusterEcho {
             .controlRequestChannel(IPC).controlResponseChannel(IPC);
         var consensus = new ConsensusModule.Context().aeronDirectoryName(aeronDir).clusterDir(new File(folder, "cluster"))
             .clusterMemberId(id).clusterMembers(members).replicationChannel(ANY_PORT)
-            .ingressChannel(INGRESS).isIpcIngressAllowed(isSingle)
+            .ingressChannel(INGRESS).isIpcIngressAllowed(arguments[6].equals("ipc"))
             .archiveContext(toArchive.clone()).idleStrategySupplier(ClusterEcho::idleStrategy).fileSyncLevel(syncLevel);
         var service = new ClusteredServiceContainer.Context().aeronDirectoryName(aeronDir).clusterDir(consensus.clusterDir())
             .archiveContext(toArchive.clone()).idleStrategySupplier(ClusterEcho::idleStrategy).clusteredService(new Echo());
         try (var node = ClusteredMediaDriver.launch(driver(aeronDir), archive, consensus);
              var container = ClusteredServiceContainer.launch(service)) {
-            if (isSingle) {
-                new ClusterEcho().measure(aeronDir, Integer.parseInt(arguments[5]), Double.parseDouble(arguments[6]));
-            } else {
-                requests.readLine();
-            }
+            requests.readLine();
         }
     }
 
@@ -93,23 +96,16 @@ public class ClusterEcho {
             .threadingMode(ThreadingMode.SHARED).sharedIdleStrategy(idleStrategy()).termBufferSparseFile(true);
     }
 
-    AeronCluster.Context toCluster(String aeronDir) {
-        return new AeronCluster.Context().aeronDirectoryName(aeronDir).egressListener(this::onEcho)
-            .messageTimeoutNs(TIMEOUT_NS).newLeaderTimeoutNs(TIMEOUT_NS).idleStrategy(idleStrategy());
-    }
-
-    void measure(String aeronDir, int window, double seconds) {
-        try (var client = AeronCluster.connect(toCluster(aeronDir).ingressChannel(IPC).egressChannel(IPC))) {
-            run(client, window, 3, 0); // JIT warm-up: after one second the rate is still only a third
-            long perSecond = run(client, window, seconds, 0);
-            run(client, 1, seconds / 2, 0);
-            report(perSecond);
-        }
-    }
-
     void serve(String aeronDir, String endpoints, BufferedReader requests) throws IOException {
-        var context = toCluster(aeronDir).ingressChannel(INGRESS).ingressEndpoints(endpoints).egressChannel(ANY_PORT);
-        try (var driver = MediaDriver.launch(driver(aeronDir)); var client = AeronCluster.connect(context)) {
+        System.setProperty("aeron.driver.timeout", Long.toString(TIMEOUT_NS / 1_000_000)); // it may still be starting
+        var context = new AeronCluster.Context().aeronDirectoryName(aeronDir).egressListener(this::onEcho)
+            .messageTimeoutNs(TIMEOUT_NS).newLeaderTimeoutNs(TIMEOUT_NS).idleStrategy(idleStrategy());
+        if (endpoints.equals("ipc")) {
+            context.ingressChannel(IPC).egressChannel(IPC);
+        } else {
+            context.ingressChannel(INGRESS).ingressEndpoints(endpoints).egressChannel(ANY_PORT);
+        }
+        try (var client = AeronCluster.connect(context)) {
             System.out.println("{}");
             for (String request; (request = requests.readLine()) != null; ) {
                 String[] words = request.split(" ");
@@ -143,7 +139,7 @@ public class ClusterEcho {
         return System.nanoTime() - startNs;
     }
 
-    /** Sends for the given time with up to window messages in flight; returns the echoes per second. With a rate above
+    /** Sends for the given time with up to window messages in flight; returns the nanoseconds taken. With a rate above
      *  0, each message carries the time at which it was due, and a backlog gets the time once more. */
     long run(AeronCluster client, int window, double seconds, long rate) {
         long term = client.leadershipTermId(), total = rate > 0 ? Math.round(rate * seconds) : Long.MAX_VALUE;
@@ -169,7 +165,7 @@ public class ClusterEcho {
                 throw new IllegalStateException("the cluster has stopped echoing");
             }
         }
-        return (long) (echoed * 1e9 / (nowNs - startNs));
+        return nowNs - startNs;
     }
 
     void onEcho(long session, long time, DirectBuffer buffer, int offset, int length, Header header) {
@@ -179,10 +175,11 @@ public class ClusterEcho {
         }
     }
 
-    /** Prints a rate, and the latest latencies of the last run. */
-    void report(long perSecond) {
+    /** Prints the echoes, the duration and the latest latencies of the last run. */
+    void report(long elapsedNs) {
         var latest = Arrays.copyOf(latenciesNs, (int) Math.min(samples, latenciesNs.length));
-        System.out.println("{\"messages_per_second\": " + perSecond + ", \"rtt_ns\": " + Arrays.toString(latest) + "}");
+        System.out.println(
+            "{\"echoes\": " + echoed + ", \"elapsed_ns\": " + elapsedNs + ", \"rtt_ns\": " + Arrays.toString(latest) + "}");
     }
 
     static class Echo implements ClusteredService {

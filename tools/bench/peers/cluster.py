@@ -1,18 +1,14 @@
-"""A single-node Aeron Cluster echo service, measured on the same disk in the same run.
+"""Builds and configures the Aeron Cluster echo service.
 
 It needs a JDK, and Maven to fetch Aeron into a temporary directory.
 """
 
-import json
 import shutil
 from contextlib import ExitStack
 from pathlib import Path
-from typing import Any
 
 from seriatim.schemas.sbe_tool import fetch_command, missing_tools
 from seriatim.tools.bench.peers import INSTALL_S, RUN_S, PeerUnavailableError, output
-from seriatim.tools.bench.percentiles import percentiles_us
-from seriatim.tools.runtime.scratch import scratch_folder
 from seriatim.tools.supervisor.driver import fresh_aeron_dir
 from seriatim.tools.supervisor.helpers import free_port
 
@@ -25,40 +21,12 @@ SYNC_LEVELS = {"fsync": 1, "relaxed": 0}
 ENDPOINTS = 5
 
 
-def compare(own: dict[str, Any], seconds: float, folder: Path) -> dict[str, Any]:
-    """Measure the cluster with the durability and window of our `own` result; return its results and the ratios."""
-    try:
-        result = _measure(own["durability"], own["window"], seconds, folder)
-    except PeerUnavailableError as error:
-        return {"cluster": {"not_measured": str(error)}}
-    per_second, rtt_us = result["messages_per_second"], percentiles_us(result["rtt_ns"])
-    return {
-        "cluster": {"messages_per_second": per_second, "rtt_us": rtt_us},
-        "times_cluster": round(own["orders_per_second"] / per_second, 2),
-        "rtt_over_cluster": round(own["rtt_us"]["p50"] / rtt_us["p50"], 2),
-    }
-
-
-def _measure(durability: str, window: int, seconds: float, folder: Path) -> dict[str, Any]:
-    _check_tools()
-    with ExitStack() as stack:
-        scratch = stack.enter_context(scratch_folder("cluster-", folder.resolve()))
-        program = build(scratch)
-        arguments = "single", SYNC_LEVELS[durability], scratch, driver_folder(stack), member_list(1), window, seconds
-        text = output([*JAVA, *program, *map(str, arguments)], RUN_S + 2 * seconds)
-    return json.loads(next(line for line in text.splitlines() if line.startswith("{")))
-
-
-def _check_tools() -> None:
-    if missing := missing_tools():
-        raise PeerUnavailableError(f"it needs {' and '.join(missing)}")
-
-
 def build(folder: Path) -> list[str]:
     """Fetch Aeron and compile the program into `folder`, and return Java's arguments to run it. Raises
     PeerUnavailableError.
     """
-    _check_tools()
+    if missing := missing_tools():
+        raise PeerUnavailableError(f"it needs {' and '.join(missing)}")
     output(fetch_command(AERON, folder), INSTALL_S)
     class_path = f"{next(folder.glob('*.jar'))}:{folder}"
     output(

@@ -1,12 +1,19 @@
-"""An Aeron Cluster echo service on this machine: one JVM for each member, and one for a client over UDP."""
+"""An Aeron Cluster echo service on this machine, with the same layout of processes as our venue.
+
+Each member is a JVM in its own session, and so is a UDP client's media driver. The client stays in this process's
+session. That matters because Linux's autogrouping divides CPU time between sessions first.
+"""
 
 import json
 import subprocess
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any
 
+import numpy as np
+
+from seriatim.tools.bench.load import LoadResult
 from seriatim.tools.bench.peers import PeerUnavailableError
 from seriatim.tools.bench.peers.cluster import JAVA, SYNC_LEVELS, driver_folder, member_list
 from seriatim.tools.runtime.scratch import scratch_folder
@@ -24,14 +31,20 @@ DRIVER_TIMER_NS = 10_000_000
 class EchoCluster:
     """A running cluster with a connected client. Its methods raise PeerUnavailableError."""
 
-    def __init__(self, members: Sequence[subprocess.Popen[str]], client: subprocess.Popen[str], errors: Path) -> None:
-        self._members, self._client, self._errors = members, client, errors
+    def __init__(
+        self, members: Sequence[subprocess.Popen[str]], client: subprocess.Popen[str], errors: Path, idle: str
+    ) -> None:
+        self._members, self._client, self._errors, self._idle = members, client, errors, idle
         self._response()
 
-    def load(self, window: int, seconds: float, rate: int | None = None) -> tuple[float, list[int]]:
-        """Return the echoes per second, and latencies in nanoseconds: the latest, or with a `rate` an even sample."""
+    def load(self, window: int, seconds: float, rate: int | None = None) -> LoadResult:
+        """Send for `seconds`. The latencies are the latest, or with a `rate` an even sample."""
         result = self._request("load", window, seconds, rate or 0)
-        return result["messages_per_second"], result["rtt_ns"]
+        return LoadResult(result["echoes"], 0, result["elapsed_ns"] / 1e9, np.array(result["rtt_ns"], np.int64))
+
+    def senders(self) -> Mapping[str, Callable[[int, float, int | None], LoadResult]]:
+        """The only sender: all threads keep the idle strategy with which they started."""
+        return {self._idle: self.load}
 
     def fail_over(self) -> int:
         """Kill the leader, and return the nanoseconds until the client has the echo of a later message."""
@@ -70,27 +83,47 @@ def timeout_properties(timeout_ns: int) -> dict[str, int]:
 
 @contextmanager
 def echo_cluster(
-    program: Sequence[str], folder: Path, nodes: int, idle: str, timeout_ns: int | None = None, *, flushes: bool = True
+    program: Sequence[str],
+    folder: Path,
+    nodes: int,
+    idle: str,
+    timeout_ns: int | None = None,
+    *,
+    durability: str = "fsync",
+    is_ipc: bool = False,
 ) -> Iterator[EchoCluster]:
     """Run the `program` of `cluster.build` with this idle strategy, and with Aeron's default timeouts or that one."""
+    assert nodes == 1 or not is_ipc, "an IPC client must share the leader's media driver"
     properties = {"idle": idle, **buffer_properties(), **(timeout_properties(timeout_ns) if timeout_ns else {})}
     java = [*JAVA, *(f"-D{name}={value}" for name, value in properties.items()), *program]
     with ExitStack() as stack:
         scratch, members = stack.enter_context(scratch_folder("members-", folder)), member_list(nodes)
         errors = stack.enter_context((scratch / "errors").open("a"))
 
-        def start(*arguments: object, stdout: Any = errors) -> subprocess.Popen[str]:
-            command, pipe = [*java, *map(str, arguments)], subprocess.PIPE
-            process = subprocess.Popen(command, stdin=pipe, stdout=stdout, stderr=errors, text=True, bufsize=1)
+        def start(role: str, *arguments: object) -> subprocess.Popen[str]:
+            process = subprocess.Popen(
+                [*java, role, *map(str, arguments)],
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE if role == "client" else errors,
+                stderr=errors,
+                text=True,
+                bufsize=1,
+                start_new_session=role != "client",
+            )
             stack.enter_context(process)
             stack.callback(process.kill)
             return process
 
-        sync_level = SYNC_LEVELS["fsync" if flushes else "relaxed"]
+        aeron_dirs, transport = [driver_folder(stack) for _ in range(nodes)], "ipc" if is_ipc else "udp"
         processes = [
-            start("member", sync_level, scratch / str(index), driver_folder(stack), members, index)
-            for index in range(nodes)
+            start("member", aeron_dir, SYNC_LEVELS[durability], scratch / str(index), members, index, transport)
+            for index, aeron_dir in enumerate(aeron_dirs)
         ]
-        ingress = ",".join("=".join(member.split(",")[:2]) for member in members.split("|"))
-        client = start("client", driver_folder(stack), ingress, stdout=subprocess.PIPE)
-        yield EchoCluster(processes, client, Path(errors.name))
+        if is_ipc:
+            client = start("client", aeron_dirs[0], "ipc")
+        else:
+            client_dir = driver_folder(stack)
+            start("driver", client_dir)
+            ingress = ",".join("=".join(member.split(",")[:2]) for member in members.split("|"))
+            client = start("client", client_dir, ingress)
+        yield EchoCluster(processes, client, Path(errors.name), idle)
