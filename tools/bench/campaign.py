@@ -1,7 +1,6 @@
 """`seriatim bench campaign`: orders through the HTTP gateway, against a no-op endpoint on the same server stack.
 
-The load generator is wrk. The scenarios are one connection, ten, and a sustained load on ten. The same orders are also
-sent over Aeron.
+The load generator is wrk. The same orders are also sent over the order entry WebSocket, and over Aeron.
 """
 
 import json
@@ -24,6 +23,7 @@ from seriatim.tools.bench.machine import machine
 from seriatim.tools.bench.options import benchmark
 from seriatim.tools.bench.percentiles import percentiles_us
 from seriatim.tools.bench.usage import cpu_s, resident_bytes
+from seriatim.tools.bench.websocket_load import load_websocket
 from seriatim.tools.options.param_types import Number
 from seriatim.tools.options.shared import option
 from seriatim.tools.output import progress
@@ -31,7 +31,9 @@ from seriatim.tools.supervisor.helpers import free_port, python_process
 from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
 
-CONNECTIONS = 10
+CONNECTIONS, MANY_CONNECTIONS = 10, 100
+WEBSOCKET_LOADS = {"websocket_singles": (1, 200), "websocket_lists": (500, 8)}
+"""Orders per message, and messages in flight."""
 WARM_UP_S = 1
 START_S = 20.0
 SCRIPT = """
@@ -93,6 +95,9 @@ def _over_http(
         before_bytes, before_s = resident_bytes(gateway.process.pid), cpu_s(gateway.process.pid)
         result["sustained"] = wrk(gateway.port, CONNECTIONS, seconds, script)
         after_bytes, after_s = resident_bytes(gateway.process.pid), cpu_s(gateway.process.pid)
+        result["hundred_connections"] = wrk(gateway.port, MANY_CONNECTIONS, seconds / 6, script)
+        for name, (list_size, window) in WEBSOCKET_LOADS.items():
+            result[name] = load_websocket(gateway.port, secret, seconds / 6, list_size=list_size, window=window)
         advance_to(4)
     rates = [result[name]["orders_per_second"] for name in ("ten_connections", "does_nothing")]
     result["part_of_doing_nothing"] = round(rates[0] / rates[1], 2)
@@ -151,8 +156,8 @@ def bare_server() -> Iterator[int]:
 def command(*, seconds: float, folder: Path) -> dict[str, Any]:
     """Measure orders through the HTTP gateway. Needs wrk.
 
-    Runs one connection, ten connections, and a sustained load on ten. The baselines are a no-op endpoint on the same
-    server stack, and the same orders over Aeron.
+    Runs one connection, ten, a sustained load on ten, and a hundred; then one WebSocket, with single orders and with
+    lists of 500. The baselines are a no-op endpoint on the same server stack, and the same orders over Aeron.
 
     \b
     Examples:

@@ -16,8 +16,10 @@ import click
 import numpy as np
 
 from seriatim._core.fix import load_orders
+from seriatim.client import Client
 from seriatim.tools.bench import fix_crowd
-from seriatim.tools.bench.load import LoadResult, terms, wait_prepared
+from seriatim.tools.bench.load import NEIGHBOURS_INSTRUMENT, LoadResult, terms, trading, wait_prepared
+from seriatim.tools.bench.load import load as load_bus
 from seriatim.tools.bench.machine import machine
 from seriatim.tools.bench.options import WINDOW_MAX, benchmark
 from seriatim.tools.bench.peers import PeerUnavailableError, install
@@ -30,6 +32,7 @@ from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
 
 LATENCIES = 1 << 20
+PAIRS = 5
 QUICKFIX = "quickfix-tls==1.16.0.1rc1"
 ACCEPTOR = Path(__file__).parent / "peers" / "quickfix_acceptor.py"
 
@@ -47,6 +50,7 @@ def measure(window: int, seconds: float, with_peer: bool, with_crowd: bool, fold
                 recorder.kill()
                 wait_prepared(venue.journal)
                 own = _results(gateway.port, window, seconds)
+                own |= _beside_bus(venue, gateway.port, seconds / 2)
                 crowd = fix_crowd.measure(gateway.port, seconds / 2, load) if with_crowd else {}
         advance_to(2)
         result = {
@@ -67,6 +71,17 @@ def _results(port: int, window: int, seconds: float) -> dict[str, Any]:
         "rtt_us": percentiles_us(single.latencies_ns),
         "loaded_latency_us": percentiles_us(pipelined.latencies_ns),
     }
+
+
+def _beside_bus(venue: SupervisedNode, port: int, seconds: float) -> dict[str, Any]:
+    """Round trips over Aeron, and the gateway's addition to their median, in pairs because disk latency drifts."""
+    bus_ns, added_ns, flow = [], [], trading(NEIGHBOURS_INSTRUMENT)
+    venue.administer(terms(NEIGHBOURS_INSTRUMENT))
+    with Client(venue.client_config()) as client:
+        for _ in range(PAIRS):
+            bus_ns.append(load_bus(client, 1, seconds / PAIRS / 2, flow).latencies_ns.copy())
+            added_ns.append(np.median(load(port, 1, seconds / PAIRS / 2).latencies_ns) - np.median(bus_ns[-1]))
+    return {"bus_rtt_us": percentiles_us(np.concatenate(bus_ns)), "gateway_adds_us": round(np.median(added_ns) / 1e3)}
 
 
 def load(port: int, window: int, seconds: float) -> LoadResult:

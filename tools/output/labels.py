@@ -199,6 +199,9 @@ LABELS = {
             ("ten_connections", "ten connections"),
             ("does_nothing", "ten, to a no-op endpoint"),
             ("sustained", "ten, sustained"),
+            ("hundred_connections", "a hundred connections"),
+            ("websocket_singles", "WebSocket, single orders"),
+            ("websocket_lists", "WebSocket, lists"),
         )
         for field, what, unit in (
             ("orders", "orders", ""),
@@ -222,6 +225,8 @@ LABELS = {
     "loaded_latency_us": Label("latency under load, {}", "µs"),
     "quiet_rtt_us": Label("round trip with idle clients, {}", "µs"),
     "crowded_rtt_us": Label("round trip with busy clients, {}", "µs"),
+    "bus_rtt_us": Label("baseline: round trip over Aeron, {}", "µs"),
+    "gateway_adds_us": Label("the gateway adds, p50", "µs"),
     "quickfix.orders_per_second": Label("QuickFIX: orders under load", "orders/s"),
     "quickfix.rtt_us": Label("QuickFIX: round trip, {}", "µs"),
     "quickfix.loaded_latency_us": Label("QuickFIX: latency under load, {}", "µs"),
