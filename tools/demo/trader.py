@@ -49,8 +49,10 @@ class Trader:
 
     def receive(self) -> None:
         """Poll for events, and record the latency of the commands that they acknowledge."""
-        self._count(self._client.poll())
+        events = self._client.poll()
         now, acked_through = time.perf_counter(), self._client.answered
+        if len(events):
+            self._count(events)
         while self._in_flight and self._in_flight[0][0] <= acked_through:
             _, count, sent_at = self._in_flight.popleft()
             demo_stats.add_latencies(self._stats, (now - sent_at) * 1e9, count)
