@@ -1,4 +1,4 @@
-<!-- Pins the Java Aeron of the interop tests: the release nearest to our C sources on Maven Central. -->
+<!-- Pins the Java Aeron of the interop tests. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>seriatim</groupId>
@@ -8,7 +8,7 @@
     <dependency>
       <groupId>io.aeron</groupId>
       <artifactId>aeron-all</artifactId>
-      <version>1.51.0</version>
+      <version>1.47.4</version>
     </dependency>
   </dependencies>
 </project>

@@ -12,7 +12,7 @@ from seriatim.tools.bench.peers import INSTALL_S, RUN_S, PeerUnavailableError, o
 from seriatim.tools.supervisor.driver import fresh_aeron_dir
 from seriatim.tools.supervisor.helpers import free_port
 
-AERON = "io.aeron:aeron-all:1.51.0"
+AERON = "io.aeron:aeron-all:1.47.4"
 SOURCE = Path(__file__).with_name("ClusterEcho.java")
 OPENED = ("jdk.internal.misc", "sun.nio.ch", "java.util.zip")
 JAVA = ("java", "-Xms1g", "-Xmx1g", "-XX:+UseParallelGC", *(f"--add-opens=java.base/{it}=ALL-UNNAMED" for it in OPENED))
