@@ -47,6 +47,7 @@ impl<'a> Object<'a> {
     }
 
     /// Writes a field name and returns the buffer, to which the caller appends the value.
+    #[inline(always)] // a constant name is then copied without a call
     pub fn name(&mut self, name: &str) -> &mut Vec<u8> {
         if !std::mem::replace(&mut self.is_empty, false) {
             self.text.push(b',');
@@ -211,20 +212,25 @@ fn amount(count: i64, size: Decimal, text: &mut Vec<u8>) {
 pub fn write_time(time_ns: i64, text: &mut Vec<u8>) {
     let (second, micro) = (time_ns.div_euclid(SECOND_NS), time_ns.rem_euclid(SECOND_NS) / 1_000);
     let ((year, month, day), second) = (from_epoch_day(second.div_euclid(DAY_S)), second.rem_euclid(DAY_S));
+    let mut time = *b"\"0000-00-00T00:00:00.000000Z\"";
+    let (hour, minute, second) = (second / 3_600, second / 60 % 60, second % 60);
     let parts = [
-        (b'"', year, 4),
-        (b'-', month, 2),
-        (b'-', day, 2),
-        (b'T', second / 3_600, 2),
-        (b':', second / 60 % 60, 2),
-        (b':', second % 60, 2),
-        (b'.', micro, 6),
+        (1..5, year),
+        (6..8, month),
+        (9..11, day),
+        (12..14, hour),
+        (15..17, minute),
+        (18..20, second),
+        (21..27, micro),
     ];
-    for (separator, number, digits) in parts {
-        text.push(separator);
-        append_integer(number.unsigned_abs(), digits, text);
+    for (place, number) in parts {
+        let mut number = number.unsigned_abs();
+        for digit in time[place].iter_mut().rev() {
+            *digit += (number % 10) as u8;
+            number /= 10;
+        }
     }
-    text.extend_from_slice(b"Z\"");
+    text.extend_from_slice(&time);
 }
 
 #[cfg(test)]

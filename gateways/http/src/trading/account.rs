@@ -39,24 +39,34 @@ pub enum QueryError {
 /// Returns the JSON response to a query.
 pub fn run_query(query: AccountQuery, orders: &OrderTracker, listings: &Listings) -> Result<Vec<u8>, QueryError> {
     let mut text = Vec::with_capacity(512);
+    write_query(&mut text, query, orders, listings).map(|()| text)
+}
+
+/// Appends the JSON response to a query.
+pub(super) fn write_query(
+    text: &mut Vec<u8>,
+    query: AccountQuery,
+    orders: &OrderTracker,
+    listings: &Listings,
+) -> Result<(), QueryError> {
     match query {
-        AccountQuery::Live => write_orders(&mut text, orders.live(), listings)?,
+        AccountQuery::Live => write_orders(text, orders.live(), listings)?,
         AccountQuery::Order(id) => {
             let tracked = orders.find(id).ok_or(QueryError::Gone)?;
-            write_order(&mut text, tracked, &tracked.now, terms_of(&tracked.now, listings)?);
+            write_order(text, tracked, &tracked.now, terms_of(&tracked.now, listings)?);
         }
         AccountQuery::Entered(id) => {
             let tracked = orders.find(id).ok_or(QueryError::Gone)?;
-            write_order(&mut text, tracked, &tracked.entered, terms_of(&tracked.now, listings)?);
+            write_order(text, tracked, &tracked.entered, terms_of(&tracked.now, listings)?);
         }
         AccountQuery::Executions(after) if after != ResumePoint::default() && !orders.can_resume(after) => {
             return Err(QueryError::Gone);
         }
         AccountQuery::Executions(after) => {
-            write_executions(&mut text, orders.executions(after.number, u64::MAX), listings)?;
+            write_executions(text, orders.executions(after.number, u64::MAX), listings)?;
         }
     }
-    Ok(text)
+    Ok(())
 }
 
 /// Returns the live orders, and the executions after `after` if given, as one JSON message per line. A message's

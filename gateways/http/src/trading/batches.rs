@@ -1,7 +1,7 @@
 //! A session's requests from order entry WebSockets. A batch is one client message, from its text to its response.
 
 use crate::json::{Object, list};
-use crate::trading::account::{AccountQuery, run_query};
+use crate::trading::account::{AccountQuery, write_query};
 use crate::trading::commands::NotSent;
 use crate::trading::listings::Listings;
 use crate::trading::orders::{CommandResult, OrderTracker};
@@ -10,6 +10,7 @@ use crate::trading::socket_request::{self, Operation, SocketRequest};
 use messages::outcome_kind::OutcomeKind;
 use messages::{outcome_codec, rejected_codec};
 use std::collections::{BTreeMap, VecDeque};
+use std::ops::Range;
 
 /// Identifies a batch within its session.
 pub type BatchId = u64;
@@ -18,8 +19,8 @@ pub type BatchId = u64;
 pub type Rejects = BTreeMap<u8, Problem>;
 
 enum Response {
-    /// The status, and the order as JSON.
-    Order(u16, Vec<u8>),
+    /// The status, and the order's place in [`Batch::orders_json`].
+    Order(u16, Range<usize>),
     Cancelled(u64),
     Problem(Problem),
 }
@@ -37,6 +38,8 @@ pub struct Batch {
     pub lacks_instrument: bool,
     is_list: bool,
     entries: Vec<Entry>,
+    /// The orders of all responses, which saves an allocation for each.
+    orders_json: Vec<u8>,
     /// Valid requests that the link has not taken yet, each with the index of its entry.
     unsent: VecDeque<(usize, SocketRequest)>,
     in_flight: usize,
@@ -89,11 +92,11 @@ impl Batch {
     }
 
     fn response(&self) -> Vec<u8> {
-        let mut text = Vec::with_capacity(384 * self.entries.len());
+        let mut text = Vec::with_capacity(self.orders_json.len() + 64 * self.entries.len());
         if self.is_list {
-            list(&mut text, self.entries.iter(), write_entry);
+            list(&mut text, self.entries.iter(), |entry, text| write_entry(entry, &self.orders_json, text));
         } else {
-            write_entry(&self.entries[0], &mut text);
+            write_entry(&self.entries[0], &self.orders_json, &mut text);
         }
         text
     }
@@ -182,13 +185,19 @@ impl Batches {
             outcome_codec::SBE_TEMPLATE_ID => result.outcome == OutcomeKind::Rejected as u8,
             kind => kind == rejected_codec::SBE_TEMPLATE_ID,
         };
-        let order = |status, query: fn(u64) -> AccountQuery, id| match run_query(query(id), orders, listings) {
-            Ok(text) => Response::Order(status, text),
-            Err(_) => {
-                let message = format!("this is order {id}, which ended long ago");
-                Response::Problem(Problem { status: 409, code: "done_before".into(), message })
-            }
-        };
+        let Some(Batch { orders_json: json, entries, .. }) = self.open.get_mut(&request.batch) else { return true };
+        let start = json.len();
+        if start == 0 {
+            json.reserve(448 * entries.len());
+        }
+        let mut order =
+            |status, query: fn(u64) -> AccountQuery, id| match write_query(json, query(id), orders, listings) {
+                Ok(()) => Response::Order(status, start..json.len()),
+                Err(_) => {
+                    let message = format!("this is order {id}, which ended long ago");
+                    Response::Problem(Problem { status: 409, code: "done_before".into(), message })
+                }
+            };
         let response = match request.operation {
             _ if is_rejected => Response::Problem(rejected(result.reason, rejects)),
             Operation::Place => order(201, AccountQuery::Entered, result.order_id),
@@ -226,7 +235,7 @@ fn rejected(reason: u8, rejects: &Rejects) -> Problem {
     rejects.get(&reason).cloned().unwrap_or_else(of_newer_node)
 }
 
-fn write_entry(entry: &Entry, text: &mut Vec<u8>) {
+fn write_entry(entry: &Entry, orders_json: &[u8], text: &mut Vec<u8>) {
     let mut fields = Object::new(text);
     if let Some(id) = &entry.id {
         fields.name("id").extend_from_slice(id.as_bytes());
@@ -234,7 +243,7 @@ fn write_entry(entry: &Entry, text: &mut Vec<u8>) {
     match entry.response.as_ref().expect("the batch is complete") {
         Response::Order(status, order) => {
             fields.number("status", (*status).into());
-            fields.name("order").extend_from_slice(order);
+            fields.name("order").extend_from_slice(&orders_json[order.clone()]);
         }
         Response::Cancelled(count) => {
             fields.number("status", 200);

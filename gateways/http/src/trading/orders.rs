@@ -86,8 +86,8 @@ pub struct CommandResult {
 /// Order state of one session, maintained from its events.
 #[derive(Default)]
 pub struct OrderTracker {
-    /// Live and recently ended orders, by order id.
-    known: BTreeMap<u64, TrackedOrder>,
+    /// Live and recently ended orders, by order id. Boxed, because the tree shifts its values.
+    known: BTreeMap<u64, Box<TrackedOrder>>,
     /// Ids of the live orders, oldest first.
     live: BTreeSet<u64>,
     /// Ids of the ended orders, in the order in which they ended.
@@ -172,7 +172,7 @@ impl OrderTracker {
 
     /// Returns an order that is live or has ended recently.
     pub fn find(&self, order_id: u64) -> Option<&TrackedOrder> {
-        self.known.get(&order_id)
+        self.known.get(&order_id).map(Box::as_ref)
     }
 
     /// Returns whether a client's resume point is on this history, or `None` if it is too old to check.
@@ -237,7 +237,7 @@ impl OrderTracker {
                 client_order_id,
                 seq: event.seq,
             };
-            self.known.insert(event.order_id, known);
+            self.known.insert(event.order_id, Box::new(known));
             self.live.insert(event.order_id);
         } else if let Some(order) = self.known.get_mut(&event.order_id) {
             order.apply_event(event);

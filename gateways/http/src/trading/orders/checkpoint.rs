@@ -29,7 +29,7 @@ impl OrderTracker {
                 client_order_id: from_trailer(&order.fields).map(Into::into),
                 seq: order.seq,
             };
-            orders.known.insert(order.now.order_id, tracked);
+            orders.known.insert(order.now.order_id, Box::new(tracked));
             orders.live.insert(order.now.order_id);
         }
         for position in &checkpoint.positions {
