@@ -77,7 +77,13 @@ impl Engine {
     /// Returns the prefetch hint for `body` sent by `session`, if the command addresses an order.
     #[inline]
     pub fn prefetch_hint(&self, session: u32, body: &[u8]) -> Option<PrefetchHint> {
-        decode(body, self.logic_version).ok()?.prefetch_hint(session)
+        if let Some(order) = LimitOrder::of_body(body) {
+            Command::New(order.as_new_order()).prefetch_hint(session)
+        } else if let Some(cancel) = decode_cancel(body) {
+            Command::Cancel(cancel).prefetch_hint(session)
+        } else {
+            decode(body, self.logic_version).ok()?.prefetch_hint(session)
+        }
     }
 
     /// Prefetches for an upcoming command. Call it once per executed command, [`LOOKAHEAD`] commands ahead, with `None`
@@ -186,6 +192,7 @@ impl Engine {
         if index == 0 {
             commands.iter().take(LOOKAHEAD).for_each(|row| self.prefetch(Some(row.prefetch_hint())));
         }
+        commands.get(index + 2 * LOOKAHEAD).inspect(|row| prefetch::prefetch(*row));
         self.prefetch(commands.get(index + LOOKAHEAD).map(CommandRow::prefetch_hint));
     }
 

@@ -95,7 +95,7 @@ impl Books {
         lookup.slot = self.by_cl_ord_id.candidate(lookup.hash);
         self.orders.prefetch(lookup.slot);
         if lookup.ladder != NONE {
-            self.ladders.prefetch_leaves(lookup.ladder);
+            self.ladders.prefetch_recent_leaf(lookup.ladder, lookup.key);
             self.ladders.prefetch(self.best_opposite_level(lookup));
         }
     }
@@ -113,7 +113,15 @@ impl Books {
 
     #[inline(always)]
     fn find_level(&self, lookup: &mut Lookup) {
-        self.prefetch_neighbours(lookup.maker);
+        if let Some(maker) = self.orders.get(lookup.maker) {
+            self.prefetch_neighbours(lookup.maker);
+            self.by_cl_ord_id.prefetch(self.hash_of(maker.session, maker.cl_ord_id));
+            self.ladders.prefetch_parents(maker.level);
+        } else if self.count() > 1
+            && let Some(order) = self.orders.get(lookup.slot)
+        {
+            self.ladders.prefetch_parents(order.level);
+        }
         lookup.level = self.ladders.in_leaf(lookup.leaf, lookup.key);
         self.ladders.prefetch(lookup.level);
     }
@@ -132,7 +140,7 @@ impl Books {
             .best_within(maker_ladder, convert_price_key(maker_ladder, convert_price_key(lookup.ladder, lookup.key)))
     }
 
-    /// Prefetches everything that removing an order touches.
+    /// Prefetches an order's level and the orders that link to it.
     #[inline(always)]
     fn prefetch_neighbours(&self, slot: u32) {
         if let Some(order) = self.orders.get(slot) {

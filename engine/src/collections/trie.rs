@@ -12,7 +12,7 @@ pub const STRIDE_BITS: u32 = 6;
 
 /// Covers the 2^(shift + 6) keys from `base`. A leaf has shift 0, and its links are the values.
 #[derive(Clone, Debug)]
-#[repr(align(32))]
+#[repr(C, align(32))]
 struct Node {
     base: u64,
     /// Bitmap of the links that are set.
@@ -22,6 +22,8 @@ struct Node {
     shift: u32,
     links: [u32; 64],
 }
+
+const _: () = assert!(std::mem::offset_of!(Node, links) <= 32, "prefetching a node loads its whole header");
 
 /// Like [`Node::index_of`] for a leaf, without reading the node.
 fn index_in_leaf(key: u64) -> u32 {

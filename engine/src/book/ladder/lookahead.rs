@@ -1,6 +1,6 @@
 //! Speculative ladder lookups for the prefetcher. Any level or leaf number passed in may be stale or `NONE`.
 
-use super::{Ladders, leaf_cache_index};
+use super::{Ladders, leaf_cache_index, opposite};
 use crate::collections::NONE;
 use prefetch::prefetch;
 
@@ -10,10 +10,20 @@ impl Ladders {
         self.levels.get(level as usize).inspect(|level| prefetch(*level));
     }
 
-    /// Prefetches a ladder and its opposite, which share a cache line.
+    /// Prefetches a ladder and its opposite, which may be in different cache lines.
     #[inline]
     pub fn prefetch_ladder(&self, ladder: u32) {
         prefetch(&self.ladders[ladder as usize]);
+        prefetch(&self.ladders[opposite(ladder) as usize]);
+    }
+
+    /// Prefetches the ladder and the leaf of a level, which closing it updates.
+    #[inline]
+    pub fn prefetch_parents(&self, level: u32) {
+        if let Some(level) = self.levels.get(level as usize) {
+            prefetch(&self.ladders[level.ladder() as usize]);
+            self.nodes.prefetch(level.leaf);
+        }
     }
 
     /// Returns the first order of a level, or `NONE`.
@@ -28,10 +38,10 @@ impl Ladders {
         self.levels.get(level as usize).map_or(NONE, |level| level.tail)
     }
 
-    /// Prefetches the ladder's most recently used trie leaves.
+    /// Prefetches the leaf that [`Ladders::recent_leaf`] checks.
     #[inline]
-    pub fn prefetch_leaves(&self, ladder: u32) {
-        self.ladders[ladder as usize].leaves.iter().for_each(|&leaf| self.nodes.prefetch(leaf));
+    pub fn prefetch_recent_leaf(&self, ladder: u32, key: u64) {
+        self.nodes.prefetch(self.ladders[ladder as usize].leaves[leaf_cache_index(key)]);
     }
 
     /// Returns the leaf of `key` if it was used recently, otherwise `NONE`.
