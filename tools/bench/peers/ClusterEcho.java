@@ -99,7 +99,7 @@ public class ClusterEcho {
     void serve(String aeronDir, String endpoints, BufferedReader requests) throws IOException {
         System.setProperty("aeron.driver.timeout", Long.toString(TIMEOUT_NS / 1_000_000)); // it may still be starting
         var context = new AeronCluster.Context().aeronDirectoryName(aeronDir).egressListener(this::onEcho)
-            .messageTimeoutNs(TIMEOUT_NS).newLeaderTimeoutNs(TIMEOUT_NS).idleStrategy(idleStrategy());
+            .messageTimeoutNs(TIMEOUT_NS).idleStrategy(idleStrategy());
         if (endpoints.equals("ipc")) {
             context.ingressChannel(IPC).egressChannel(IPC);
         } else {
