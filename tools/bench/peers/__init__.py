@@ -10,7 +10,6 @@ import shutil
 import statistics
 import subprocess
 import sys
-import tarfile
 import tempfile
 import time
 from collections.abc import Callable, Iterator
@@ -159,13 +158,11 @@ def install(package: str, packages: Path) -> None:
 
 def _unpack_sdist(peer: Peer, packages: Path) -> None:
     """Unpack a peer's source distribution. Only its C++ is used, so the Python version it requires is ignored."""
-    if not hasattr(tarfile, "data_filter"):
-        raise PeerUnavailableError("unpacking its source safely needs Python 3.11.4 or later")
     downloads = packages / "downloads" / peer.name
     options = ["--ignore-requires-python", "--no-binary", peer.name, "--dest", str(downloads)]
     _pip("download", *options, f"{peer.name}=={peer.version}")
-    with tarfile.open(next(downloads.iterdir())) as archive:
-        archive.extractall(packages, filter="data")
+    # `tarfile` rejects paths outside the target only from Python 3.11.4.
+    output(["tar", "-xf", str(next(downloads.iterdir())), "-C", str(packages), "--no-same-owner"], RUN_S)
 
 
 def _pip(*arguments: str) -> None:
