@@ -1,11 +1,11 @@
 """The node's conductor: recovers the log from the journal, then starts and stops the threads that continue it.
 
-    main thread          starts and stops everything, and otherwise sleeps
-    agent thread         native: receives, stamps and executes commands, and sends responses
-    journal thread       appends blocks to the write-ahead log natively; any that does not fit is an LMDB commit from
-                         Python, which releases the GIL while it waits for the disk
-    checkpoint thread    moves blocks from the write-ahead log to segments, in batches
-    watchdog thread      checks the node's environment, and logs the agent's warnings
+main thread          starts and stops everything, and otherwise sleeps
+agent thread         native: receives, stamps and executes commands, and sends responses
+journal thread       appends blocks to the write-ahead log natively; any that does not fit is an LMDB commit from
+                     Python, which releases the GIL while it waits for the disk
+checkpoint thread    moves blocks from the write-ahead log to segments, in batches
+watchdog thread      checks the node's environment, and logs the agent's warnings
 """
 
 import os
@@ -80,7 +80,9 @@ class Node(NodeLifecycle):
         is no media driver.
         """
         self._pid = os.getpid()
-        self._ended.clear()
+        if not self._is_running():  # it may have run before
+            self._ended.clear()
+            self._failure, self._stopping, self._threads, self._intake_stops = None, False, [], {}
         with avoiding_core(self.config.core):
             self._start()
 

@@ -1,5 +1,5 @@
-"""Journal retention. A child process (`seriatim.recorder.truncation.worker`) truncates the journal, because no other
-Python code should run in the node's process.
+"""Journal retention. A child process (`seriatim.recorder.truncation.worker`) truncates the journal, because that work
+would compete with the node's checkpoints for the GIL.
 """
 
 import json

@@ -74,6 +74,16 @@ def test_orders_are_committed_while_another_thread_holds_the_gil(journal: Path, 
     assert sum(1 for _ in stamped(journal)) == 6
 
 
+def test_a_node_that_is_started_again_runs_its_checkpoints(journal: Path, aeron_dir: str):
+    with embedded_node(journal, aeron_dir) as node:
+        pass
+    with node, Client(ClientConfig(aeron_dir=aeron_dir)) as client:
+        assert not node.wait(0)
+        for number in range(PAGES // 2):
+            client.call(order(number + 1))
+        wait_for(lambda: read_stored(journal, PAGES // 8, 0))
+
+
 def test_a_modified_wal_is_not_moved_to_a_segment(journal: Path, aeron_dir: str):
     node = embedded_node(journal, aeron_dir)
     node.start()

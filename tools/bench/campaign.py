@@ -54,7 +54,8 @@ function done(summary, latency)
   local errors = summary.errors
   local lost = errors.connect + errors.read + errors.write + errors.status + errors.timeout
   io.stderr:write(string.format('{"requests":%%d,"us":%%d,"mean_us":%%.0f,"p50_us":%%d,"p99_us":%%d,"errors":%%d}',
-    summary.requests, summary.duration, latency.mean, latency:percentile(50), latency:percentile(99), lost))
+    summary.requests - errors.status, summary.duration,
+    latency.mean, latency:percentile(50), latency:percentile(99), lost))
 end
 """
 """The wrk script. Each sell trades with the preceding buy, so the book stays small."""
@@ -120,7 +121,7 @@ def _over_aeron(venue: SupervisedNode, seconds: float) -> dict[str, Any]:
 
 
 def wrk(port: int, connections: int, seconds: float, script: Path) -> dict[str, Any]:
-    """Send orders for `seconds`, one at a time on each connection."""
+    """Send orders for `seconds`, one at a time on each connection. wrk's latencies correct for omitted sends."""
     options = [f"-c{connections}", "-t1", f"-d{max(round(seconds), 1)}s", f"-s{script}"]
     completed = subprocess.run(
         ["wrk", *options, f"http://127.0.0.1:{port}"], capture_output=True, text=True, check=True

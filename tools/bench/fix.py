@@ -74,7 +74,10 @@ def _results(port: int, window: int, seconds: float) -> dict[str, Any]:
 
 
 def _beside_bus(venue: SupervisedNode, port: int, seconds: float) -> dict[str, Any]:
-    """Round trips over Aeron, and the gateway's addition to their median, in pairs because disk latency drifts."""
+    """Round trips over Aeron, and the gateway's addition to their median, in pairs because disk latency drifts.
+
+    The Aeron client spins, so the addition includes the wake-up of the FIX client.
+    """
     bus_ns, added_ns, flow = [], [], trading(NEIGHBOURS_INSTRUMENT)
     venue.administer(terms(NEIGHBOURS_INSTRUMENT))
     with Client(venue.client_config()) as client:

@@ -114,7 +114,7 @@ def _http(seconds: float, folder: Path) -> Iterator[Row]:
     ten, bare = result["ten_connections"], result["does_nothing"]
     baselines = f"no-op endpoint {_rate(bare['orders_per_second'])}"
     yield Row("orders over HTTP", _rate(ten["orders_per_second"]), baselines, "campaign")
-    yield Row("orders over WebSocket", _rate(result["websocket_lists"]["orders_per_second"]), "", "campaign")
+    yield Row("lists over WebSocket", _rate(result["websocket_lists"]["orders_per_second"]), "", "campaign")
 
 
 def _peer(name: str, results: dict[str, Any] | None, key: str, format_value: Callable[[Any], str]) -> list[str]:

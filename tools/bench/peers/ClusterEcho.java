@@ -42,7 +42,7 @@ public class ClusterEcho {
     static final int MESSAGE_BYTES = 96, BATCH = 64;
     static final long TIMEOUT_NS = 60_000_000_000L, RESEND_INTERVAL_NS = 1_000_000;
 
-    final long[] latenciesNs = new long[1 << 16];
+    final long[] latenciesNs = new long[1 << 20];
     final UnsafeBuffer message = new UnsafeBuffer(new byte[MESSAGE_BYTES]);
     final IdleStrategy idle = idleStrategy();
     long echoed, lastEchoSentNs, samples, echoesPerSample = 1;

@@ -59,7 +59,7 @@ class EchoCluster:
         for line in self._client.stdout or ():
             if line.startswith("{"):
                 return json.loads(line)
-        lines = [line for line in self._errors.read_text().splitlines() if line[:1].strip()]  # skip stack frames
+        lines = [line for line in self._errors.read_text().splitlines() if line[:1].isalpha()]  # skip stack frames
         raise PeerUnavailableError(lines[-1] if lines else f"its client exited with {self._client.wait()}")
 
 
