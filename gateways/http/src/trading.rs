@@ -19,3 +19,4 @@ pub mod problem;
 mod socket_request;
 pub mod timeline;
 mod timestamp;
+mod valid_json;

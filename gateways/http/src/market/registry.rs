@@ -29,7 +29,7 @@ impl SubscriberRegistry {
             Some(symbols) => Selection::Only(symbols.iter().map(find).collect::<Result<_, _>>()?),
         };
         let after = request.after.iter().map(|(symbol, number)| Ok((find(symbol)?, *number)));
-        let after = after.collect::<Result<_, _>>()?;
+        let after = after.collect::<Result<_, &str>>()?;
         let settings = request.settings;
         self.groups.entry(settings).or_insert_with(|| ConflationGroup::new(settings)).join(&selection, view);
         // The group's last round may be older than the client's last trade, which the next delta would then repeat.

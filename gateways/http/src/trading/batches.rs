@@ -55,16 +55,16 @@ impl Batch {
         logic_version: u32,
     ) -> Self {
         let is_list = message.trim_start().starts_with('[');
-        let texts = match if is_list { socket_request::split(message) } else { Ok(vec![message]) } {
-            Ok(texts) => texts,
+        let requests = match socket_request::split(message) {
+            Ok(requests) => requests,
             Err(problem) => {
                 let entry = Entry { id: None, response: Some(Response::Problem(problem)) };
                 return Self { entries: vec![entry], ..Self::default() };
             }
         };
         let mut batch = Self { is_list, ..Self::default() };
-        for (index, text) in texts.into_iter().enumerate() {
-            let (id, request) = socket_request::parse(text, orders, listings, logic_version);
+        for (index, json) in requests.into_iter().enumerate() {
+            let (id, request) = socket_request::parse(json, orders, listings, logic_version);
             let problem = match request {
                 Ok(request) => {
                     batch.unsent.push_back((index, request));

@@ -3,16 +3,16 @@
 
 use crate::limits::{CLIENT_ORDER_ID_CHARACTERS_MAX, ORDERS_MAX};
 use crate::trading::amount::Amount;
-use crate::trading::fields::{self, Field, not_json};
+use crate::trading::fields::{self, Field};
 use crate::trading::listings::Listings;
 use crate::trading::names::{SELF_TRADE_PREVENTIONS, SIDES, TIMES_IN_FORCE, TYPES, name_of};
 use crate::trading::problem::Problem;
+use crate::trading::valid_json::{ValidJson, not_json};
 use engine::command::{
     Attributes, Decimal as Size, ExtendedOrder, ExtendedReplace, NewOrder, OrdType, OrderRef, SelfTradePrevention,
     Side, TimeInForce,
 };
 use marketdata::Terms;
-use serde_json::value::RawValue;
 use sha2::{Digest, Sha256};
 use std::borrow::Cow;
 
@@ -48,15 +48,12 @@ pub enum Body<'a> {
 impl<'a> Body<'a> {
     /// Parses and validates the body.
     pub fn parse(body: &'a [u8]) -> Result<Self, Problem> {
-        let text = text_of(body)?;
-        if !text.trim_start().starts_with('[') {
-            return OrderBody::parse(text, None).map(Self::One);
-        }
-        let items: Vec<&RawValue> = serde_json::from_str(text).map_err(not_json)?;
+        let json = json_of(body)?;
+        let Some(items) = json.items().map(Vec::from_iter) else { return OrderBody::parse(json, None).map(Self::One) };
         if !(1..=ORDERS_MAX).contains(&items.len()) {
             return Err(Problem::invalid(format!("a list must have 1 to {ORDERS_MAX} orders, not {}", items.len())));
         }
-        let orders = items.iter().enumerate().map(|(index, item)| OrderBody::parse(item.get(), Some(index)));
+        let orders = items.iter().enumerate().map(|(index, item)| OrderBody::parse(*item, Some(index)));
         orders.collect::<Result<_, _>>().map(Self::List)
     }
 }
@@ -82,7 +79,7 @@ pub struct OrderBody<'a> {
 }
 
 impl<'a> OrderBody<'a> {
-    pub(super) fn parse(text: &'a str, index: Option<usize>) -> Result<Self, Problem> {
+    pub(super) fn parse(json: ValidJson<'a>, index: Option<usize>) -> Result<Self, Problem> {
         let [
             instrument,
             side,
@@ -99,7 +96,7 @@ impl<'a> OrderBody<'a> {
             prevention,
             group,
             client_order_id,
-        ] = &fields::read(text, &ORDER_FIELDS, index)?;
+        ] = &fields::read(json, &ORDER_FIELDS, index)?;
         let order = Self {
             symbol: instrument.required(instrument.text()?)?,
             side: side.required(side.choice(SIDES)?)?,
@@ -208,7 +205,7 @@ pub struct ChangeBody<'a> {
 impl<'a> ChangeBody<'a> {
     /// Parses and validates the body.
     pub fn parse(body: &'a [u8]) -> Result<Self, Problem> {
-        let [price, stop_price, quantity] = fields::read(text_of(body)?, &CHANGE_FIELDS, None)?;
+        let [price, stop_price, quantity] = fields::read(json_of(body)?, &CHANGE_FIELDS, None)?;
         match (price.amount()?, stop_price.amount()?, quantity.amount()?) {
             (None, None, None) => Err(Problem::invalid("a change needs a price, a stop_price or a quantity")),
             (price, stop_price, quantity) => Ok(Self { price, stop_price, quantity }),
@@ -230,10 +227,10 @@ impl<'a> ChangeBody<'a> {
     }
 }
 
-/// Decodes a body and strips the byte order mark that some Windows programs write.
-fn text_of(body: &[u8]) -> Result<&str, Problem> {
+/// Validates a body, and strips the byte order mark that some Windows programs write.
+fn json_of(body: &[u8]) -> Result<ValidJson<'_>, Problem> {
     let text = str::from_utf8(body).map_err(not_json)?;
-    Ok(text.strip_prefix('\u{feff}').unwrap_or(text))
+    ValidJson::parse(text.strip_prefix('\u{feff}').unwrap_or(text))
 }
 
 fn optional_increments(amount: &Option<Amount>, name: &str, size: Size) -> Result<Option<i64>, Problem> {

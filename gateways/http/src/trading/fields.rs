@@ -4,11 +4,9 @@ use crate::trading::amount::Amount;
 use crate::trading::names::Names;
 use crate::trading::problem::{Problem, excerpt};
 use crate::trading::timestamp;
+use crate::trading::valid_json::ValidJson;
 use gateways::decimal::Size;
-use serde_core::de::{Deserializer, MapAccess, Visitor};
-use serde_json::value::RawValue;
 use std::borrow::Cow;
-use std::fmt;
 
 /// Other exchanges' names for our fields, used to suggest the right name.
 const ALIASES: [(&str, &[&str]); 11] = [
@@ -27,29 +25,22 @@ const ALIASES: [(&str, &[&str]); 11] = [
 /// Maximum number of unknown fields listed in one error.
 const UNKNOWN_LISTED_MAX: usize = 5;
 
-/// Returns the error for a body that is not JSON.
-pub fn not_json(error: impl fmt::Display) -> Problem {
-    Problem::invalid(format!("the body is not valid JSON in UTF-8: {error}"))
-}
-
-/// Returns the fields of the JSON object in `text`, in the order of `names`. `index` is the object's position in a
+/// Returns the fields of a JSON object, in the order of `names`. `index` is the object's position in a
 /// list. A field that is not among `names`, or that has two different values, is an error.
 pub fn read<'a, const N: usize>(
-    text: &'a str,
+    json: ValidJson<'a>,
     names: &[&'static str; N],
     index: Option<usize>,
 ) -> Result<[Field<'a>; N], Problem> {
     let path = || index.map_or_else(String::new, |index| format!("{index}."));
-    if !text.trim_start().starts_with('{') {
-        serde_json::from_str::<&RawValue>(text).map_err(not_json)?;
+    let Some(members) = json.members() else {
         let subject = index.map_or_else(|| "the body".into(), |index| format!("{index}: an order"));
         return Err(Problem::invalid(format!("{subject} must be a JSON object")));
-    }
+    };
     let mut fields = names.map(|name| Field { name, index, json: None });
     let mut errors = Vec::new();
-    let mut json = serde_json::Deserializer::from_str(text);
-    let on_member = |name: &'a str, value: &'a str| {
-        let name = unquoted(name).unwrap_or(Cow::Borrowed(name));
+    for (name, value) in members {
+        let name = unquoted(name.text()).unwrap_or(Cow::Borrowed(name.text()));
         let matching_field = fields.iter_mut().find(|field| field.name == name);
         let is_known = matching_field.is_some();
         let is_valid =
@@ -58,27 +49,8 @@ pub fn read<'a, const N: usize>(
             let hint = if is_known { "this field is given twice".into() } else { hint(&name, names) };
             errors.push(format!("{}{}: {hint}", path(), excerpt(&name)));
         }
-    };
-    json.deserialize_map(Members(on_member)).and_then(|()| json.end()).map_err(not_json)?;
+    }
     if errors.is_empty() { Ok(fields) } else { Err(Problem::invalid(errors.join("; "))) }
-}
-
-/// Passes the JSON texts of each member's name and value to a function.
-struct Members<F>(F);
-
-impl<'a, F: FnMut(&'a str, &'a str)> Visitor<'a> for Members<F> {
-    type Value = ();
-
-    fn expecting(&self, formatter: &mut fmt::Formatter) -> fmt::Result {
-        formatter.write_str("an object")
-    }
-
-    fn visit_map<A: MapAccess<'a>>(mut self, mut members: A) -> Result<(), A::Error> {
-        while let Some((name, value)) = members.next_entry::<&RawValue, &RawValue>()? {
-            self.0(name.get(), value.get());
-        }
-        Ok(())
-    }
 }
 
 /// Suggests a replacement for an unknown field. `timeInForce` and `time_in_force` count as the same name.
@@ -95,7 +67,7 @@ fn hint(unknown: &str, names: &[&str]) -> String {
 }
 
 /// Returns the content of a JSON string, or `None` for another value or invalid Unicode.
-fn unquoted(json: &str) -> Option<Cow<'_, str>> {
+pub fn unquoted(json: &str) -> Option<Cow<'_, str>> {
     let content = json.strip_prefix('"')?.strip_suffix('"')?;
     if content.contains('\\') {
         serde_json::from_str::<String>(json).ok().map(Cow::Owned)
@@ -109,7 +81,7 @@ fn unquoted(json: &str) -> Option<Cow<'_, str>> {
 pub struct Field<'a> {
     name: &'static str,
     index: Option<usize>,
-    json: Option<&'a str>,
+    json: Option<ValidJson<'a>>,
 }
 
 impl<'a> Field<'a> {
@@ -126,12 +98,17 @@ impl<'a> Field<'a> {
 
     /// Treats null as an absent field.
     pub fn nullable(self) -> Self {
-        Self { json: self.json.filter(|json| *json != "null"), ..self }
+        Self { json: self.json.filter(|json| json.text() != "null"), ..self }
     }
 
     /// Returns the value as the client wrote it.
     pub fn json(&self) -> Option<&'a str> {
-        self.json
+        self.json.map(ValidJson::text)
+    }
+
+    /// Returns the value of a required field, to be parsed further.
+    pub fn nested(&self) -> Result<ValidJson<'a>, Problem> {
+        self.required(self.json)
     }
 
     /// Parses an order id.
@@ -186,7 +163,7 @@ impl<'a> Field<'a> {
         parse: impl FnOnce(&'a str) -> Option<T>,
         expected: impl FnOnce() -> String,
     ) -> Result<Option<T>, Problem> {
-        match self.json {
+        match self.json() {
             None => Ok(None),
             Some("null") => Err(self.invalid(&format!("must not be null; omit it, or send {}", expected()))),
             Some(json) => parse(json).map(Some).ok_or_else(|| self.invalid(&format!("Input should be {}", expected()))),

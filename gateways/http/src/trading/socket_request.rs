@@ -3,14 +3,13 @@
 use crate::limits::{ORDERS_MAX, REQUEST_ID_BYTES_MAX};
 use crate::trading::body::OrderBody;
 use crate::trading::commands::{self, NewOrderCommand, NotSent};
-use crate::trading::fields::{self, Field, not_json};
+use crate::trading::fields::{self, Field, unquoted};
 use crate::trading::listings::Listings;
 use crate::trading::names::{Names, name_of};
 use crate::trading::orders::OrderTracker;
 use crate::trading::problem::Problem;
+use crate::trading::valid_json::ValidJson;
 use engine::command::{Command, MassCancel, OptionalSide};
-use serde_json::value::RawValue;
-use std::collections::BTreeMap;
 
 const FIELDS: [&str; 7] = ["id", "op", "order", "idempotency_key", "order_id", "change", "instrument"];
 const OPERATIONS: Names<Operation> = &[
@@ -44,31 +43,33 @@ impl From<Problem> for NotSent {
     }
 }
 
-/// Splits a message that is a list into its requests.
-pub fn split(message: &str) -> Result<Vec<&str>, Problem> {
-    let items: Vec<&RawValue> = serde_json::from_str(message).map_err(not_json)?;
+/// Splits a message, which is one request or a list, into its requests.
+pub fn split(message: &str) -> Result<Vec<ValidJson<'_>>, Problem> {
+    let json = ValidJson::parse(message)?;
+    let items = json.items().map_or_else(|| vec![json], Vec::from_iter);
     if !(1..=ORDERS_MAX).contains(&items.len()) {
         return Err(Problem::invalid(format!("a list must have 1 to {ORDERS_MAX} requests, not {}", items.len())));
     }
-    Ok(items.into_iter().map(RawValue::get).collect())
+    Ok(items)
 }
 
 /// Parses one request. Also returns its `id` as JSON, even if the rest is invalid.
 pub fn parse<'a>(
-    text: &'a str,
+    json: ValidJson<'a>,
     orders: &mut OrderTracker,
     listings: &Listings,
     logic_version: u32,
 ) -> (Option<&'a str>, Result<SocketRequest, NotSent>) {
-    match fields::read(text, &FIELDS, None) {
+    match fields::read(json, &FIELDS, None) {
         Ok([id, ..]) if id.json().is_some_and(|id| !is_valid_id(id)) => {
             let expected = format!("must be a number, or a string of up to {REQUEST_ID_BYTES_MAX} bytes");
             (None, Err(id.invalid(&expected).into()))
         }
         Ok(fields) => (fields[0].json(), prepare(&fields, orders, listings, logic_version)),
         Err(problem) => {
-            let mut members: BTreeMap<String, &RawValue> = serde_json::from_str(text).unwrap_or_default();
-            (members.remove("id").map(RawValue::get).filter(|id| is_valid_id(id)), Err(problem.into()))
+            let members = json.members().into_iter().flatten();
+            let id = members.filter(|(name, _)| unquoted(name.text()).as_deref() == Some("id")).last();
+            (id.map(|(_, id)| id.text()).filter(|id| is_valid_id(id)), Err(problem.into()))
         }
     }
 }
@@ -110,7 +111,7 @@ fn prepare(
     }
     let command = match operation {
         Operation::Place => {
-            let body = OrderBody::parse(order.required(order.json())?, None)?;
+            let body = OrderBody::parse(order.nested()?, None)?;
             NewOrderCommand::new(&body, key_bytes, 0, listings)?.encode(orders)
         }
         Operation::Change => {
