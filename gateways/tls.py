@@ -35,7 +35,7 @@ class LoadedTls:
 
 def _server_context(tls: Tls, authorities: bytes | None) -> ssl.SSLContext:
     context, files = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), f"{tls.certificate} with {tls.key}"
-    context.num_tickets = 0  # for the reason in io/src/tls.rs
+    context.num_tickets = 0  # a ticket can make a threaded OpenSSL client lose its first request
     try:
         context.load_cert_chain(tls.certificate, tls.key, password="")
         if authorities is not None:

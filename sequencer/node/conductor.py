@@ -72,17 +72,18 @@ class Node(NodeLifecycle):
         self._threads: list[threading.Thread] = []
         self._intake_lock = threading.Lock()
         self._intake_stops: dict[type[JournalError], bool] = {}
-        """By cause: whether it stops the intake of commands now."""
+        """For each cause, whether it currently stops intake."""
         super().__init__()
 
     def start(self) -> None:
         """Recover the journal and start. Raises if the journal or a channel is in use, the journal is damaged, or there
         is no media driver.
         """
+        if self._is_running():
+            raise NodeFailed("this node is already running")
         self._pid = os.getpid()
-        if not self._is_running():  # it may have run before
-            self._ended.clear()
-            self._failure, self._stopping, self._threads, self._intake_stops = None, False, [], {}
+        self._ended.clear()  # it may have run before
+        self._failure, self._stopping, self._threads, self._intake_stops = None, False, [], {}
         with avoiding_core(self.config.core):
             self._start()
 

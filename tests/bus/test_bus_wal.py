@@ -11,6 +11,7 @@ import pytest
 
 from seriatim.client import Client
 from seriatim.config import ClientConfig, NodeConfig
+from seriatim.errors import NodeFailed
 from seriatim.journal import Block, JournalFailed, JournalReader, verify
 from seriatim.journal.format.block import ENTRY_EMPTY
 from seriatim.journal.format.layout import WAL_NAME
@@ -75,8 +76,8 @@ def test_orders_are_committed_while_another_thread_holds_the_gil(journal: Path, 
 
 
 def test_a_node_that_is_started_again_runs_its_checkpoints(journal: Path, aeron_dir: str):
-    with embedded_node(journal, aeron_dir) as node:
-        pass
+    with embedded_node(journal, aeron_dir) as node, pytest.raises(NodeFailed, match="already running"):
+        node.start()
     with node, Client(ClientConfig(aeron_dir=aeron_dir)) as client:
         assert not node.wait(0)
         for number in range(PAGES // 2):

@@ -83,6 +83,7 @@ def test_the_chart_shows_the_percentiles_of_the_best_runs():
     ("options", "cause"),
     [
         ("--rate 100 --pause 1ms", "and --rate"),
+        ("--transport ipc --nodes 3 --peer", "compared over UDP"),
         ("--transport udp --report a.png", "add --rate"),
         ("--transport udp --rate 100 --report a.pdf", ".png or .svg"),
         ("--transport udp --rate 100 --report missing/a.png", "missing/a.png"),

@@ -47,7 +47,7 @@ def command(
     Without a subcommand, runs the headline benchmarks in about two minutes. Results are printed with baselines from
     the same run, such as the disk's write latency. Use a quiet machine, and compare results only within one run.
 
-    --core pins our node in the benchmarks over IPC, and no peer.
+    --core pins our node in the IPC benchmarks. Peers are never pinned.
 
     \b
     Examples:

@@ -34,10 +34,7 @@ def measure_failover(start: Callable[[], AbstractContextManager[Contender]], kil
 
 
 def beside_peer(own: dict[str, Any], rates: list[RateResult], settings: PathSettings, folder: Path) -> PathResult:
-    """Our `own` fields and `rates`, and if requested the peer's results with the ratios, or why there are none.
-
-    The peer fails over if our venue did.
-    """
+    """Add the peer's results and the ratios to ours, if requested. Its failover is measured only if ours was."""
     fields, systems = own | rate_fields(rates), {"Seriatim": rates}
     if not settings.with_peer:
         return PathResult(fields, systems)

@@ -30,7 +30,7 @@ from seriatim.tools.supervisor.node import UDP_INGRESS, SupervisedNode
 TIMEOUT_S = 30.0
 WARM_UP_S = 0.2
 JIT_PERIODS, JIT_S = 2, 3.0
-"""The minimum of load that precedes a comparison. After one second, a JVM still has only a third of its rate."""
+"""Minimum warm-up before a comparison. After one second a JVM reaches only a third of its throughput."""
 ROUND_S = 0.25
 """Round trips alternate between idle strategies at this interval, because disk latency drifts by half in seconds."""
 
@@ -170,7 +170,7 @@ def measure_closed_loop(
 ) -> ClosedLoop:
     """Measure single round trips, and then throughput. In a comparison, further periods of load come first.
 
-    `after_round` receives the duration of each round of round trips, to interleave a baseline with them.
+    `after_round(seconds)` runs after each latency round, to interleave a baseline.
     """
     window, seconds, senders = settings.window, settings.seconds, contender.senders()
     early_periods = max(JIT_PERIODS, math.ceil(JIT_S / seconds)) if settings.with_peer else 0
@@ -185,5 +185,5 @@ def measure_closed_loop(
         after_round(round_s)
     periods.append(contender.load(window, seconds))
     rtt_us = {idle: percentiles_us(np.concatenate(each)) for idle, each in trips_ns.items()}
-    quickest = min(rtt_us, key=lambda idle: rtt_us[idle]["p50"])
-    return ClosedLoop(max(periods, key=lambda period: period.per_second), rtt_us[quickest], quickest)
+    idle_for_rtt = min(rtt_us, key=lambda idle: rtt_us[idle]["p50"])
+    return ClosedLoop(max(periods, key=lambda period: period.per_second), rtt_us[idle_for_rtt], idle_for_rtt)

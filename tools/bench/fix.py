@@ -50,7 +50,7 @@ def measure(window: int, seconds: float, with_peer: bool, with_crowd: bool, fold
                 recorder.kill()
                 wait_prepared(venue.journal)
                 own = _results(gateway.port, window, seconds)
-                own |= _beside_bus(venue, gateway.port, seconds / 2)
+                own |= _gateway_overhead(venue, gateway.port, seconds / 2)
                 crowd = fix_crowd.measure(gateway.port, seconds / 2, load) if with_crowd else {}
         advance_to(2)
         result = {
@@ -73,8 +73,8 @@ def _results(port: int, window: int, seconds: float) -> dict[str, Any]:
     }
 
 
-def _beside_bus(venue: SupervisedNode, port: int, seconds: float) -> dict[str, Any]:
-    """Round trips over Aeron, and the gateway's addition to their median, in pairs because disk latency drifts.
+def _gateway_overhead(venue: SupervisedNode, port: int, seconds: float) -> dict[str, Any]:
+    """Aeron round trips, and the median latency that the gateway adds. Runs alternate because disk latency drifts.
 
     The Aeron client spins, so the addition includes the wake-up of the FIX client.
     """

@@ -178,7 +178,7 @@ def check_combinations(settings: PathSettings, *, has_durability: bool, has_paus
 @option(
     "--transport",
     type=click.Choice(["ipc", "udp", "udp-tls"]),
-    default="ipc",
+    show_default="ipc",
     help="The client's channel. udp and the encrypted udp-tls use loopback, a driver on each side, and no baselines.",
 )
 @option(
@@ -222,7 +222,7 @@ def check_combinations(settings: PathSettings, *, has_durability: bool, has_paus
 def command(
     *,
     nodes: int,
-    transport: str,
+    transport: str | None,
     rates: tuple[int, ...],
     report: Path | None,
     durability: str | None,
@@ -268,6 +268,9 @@ def command(
       seriatim bench path --nodes 3 --peer --json
     """
     check_open_loop(rates, seconds, report)
+    if transport == "ipc" and nodes > 1 and with_peer:
+        raise click.UsageError("clusters are compared over UDP; omit --transport ipc or --peer")
+    transport = transport or "ipc"
     settings = PathSettings(
         seconds=seconds,
         window=window,

@@ -192,7 +192,7 @@ impl Counters {
     }
 }
 
-/// Announces a park on behalf of the word's owner. Returns true if that is news: the owner must then poll once more, as
+/// Announces a park on behalf of the word's owner. Returns true if it is new: the owner must then poll once more, as
 /// with [`Parker::park`].
 pub fn announce_park(word: &AtomicI64) -> bool {
     word.swap(PARKED, Ordering::SeqCst) != PARKED

@@ -210,10 +210,10 @@ fn amount(count: i64, size: Decimal, text: &mut Vec<u8>) {
 
 /// Writes a UTC timestamp in RFC 3339 format, with microseconds.
 pub fn write_time(time_ns: i64, text: &mut Vec<u8>) {
-    let (second, micro) = (time_ns.div_euclid(SECOND_NS), time_ns.rem_euclid(SECOND_NS) / 1_000);
-    let ((year, month, day), second) = (from_epoch_day(second.div_euclid(DAY_S)), second.rem_euclid(DAY_S));
+    let (epoch_s, micro) = (time_ns.div_euclid(SECOND_NS), time_ns.rem_euclid(SECOND_NS) / 1_000);
+    let ((year, month, day), day_s) = (from_epoch_day(epoch_s.div_euclid(DAY_S)), epoch_s.rem_euclid(DAY_S));
     let mut time = *b"\"0000-00-00T00:00:00.000000Z\"";
-    let (hour, minute, second) = (second / 3_600, second / 60 % 60, second % 60);
+    let (hour, minute, second) = (day_s / 3_600, day_s / 60 % 60, day_s % 60);
     let parts = [
         (1..5, year),
         (6..8, month),
@@ -223,9 +223,9 @@ pub fn write_time(time_ns: i64, text: &mut Vec<u8>) {
         (18..20, second),
         (21..27, micro),
     ];
-    for (place, number) in parts {
+    for (range, number) in parts {
         let mut number = number.unsigned_abs();
-        for digit in time[place].iter_mut().rev() {
+        for digit in time[range].iter_mut().rev() {
             *digit += (number % 10) as u8;
             number /= 10;
         }

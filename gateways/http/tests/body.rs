@@ -92,6 +92,7 @@ fn an_error_names_the_order_and_the_field() {
         (order.replace('}', r#","account":1.5}"#), "account: Input should be a whole number from 0 to 4294967295"),
         (order.replace('}', r#","client_order_id":""}"#), "client_order_id: must have 1 to 255 characters"),
         (order.replace('1', "1e-9"), "quantity is 1e-9, which is not a multiple of 0.00000001"),
+        ("[1,]".into(), "the body is not valid JSON in UTF-8: trailing comma at line 1 column 4"),
         (format!("{order} x"), "the body is not valid JSON in UTF-8: trailing characters at line 1 column 48"),
         (format!("[{}]", [order; 1_001].join(",")), "a list must have 1 to 1000 orders, not 1001"),
     ] {

@@ -140,7 +140,7 @@ public class ClusterEcho {
     }
 
     /** Sends for the given time with up to window messages in flight; returns the nanoseconds taken. With a rate above
-     *  0, each message carries the time at which it was due, and a backlog gets the time once more. */
+     *  0, each message carries the time at which it was due, and a backlog may double the duration. */
     long run(AeronCluster client, int window, double seconds, long rate) {
         long term = client.leadershipTermId(), total = rate > 0 ? Math.round(rate * seconds) : Long.MAX_VALUE;
         echoesPerSample = rate > 0 ? total / latenciesNs.length + 1 : 1;

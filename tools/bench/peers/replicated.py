@@ -76,7 +76,7 @@ def timeout_properties(timeout_ns: int) -> dict[str, int]:
     return {
         **{f"aeron.cluster.{name}": timeout_ns for name in timeouts},
         **{f"aeron.cluster.{name}": timeout_ns // INTERVALS_PER_TIMEOUT for name in intervals},
-        "aeron.cluster.startup.canvass.timeout": 1_000 * timeout_ns,  # it must be a multiple
+        "aeron.cluster.startup.canvass.timeout": 1_000 * timeout_ns,  # a multiple of the heartbeat timeout
         "aeron.timer.interval": DRIVER_TIMER_NS,
     }
 
@@ -92,7 +92,7 @@ def echo_cluster(
     durability: str = "fsync",
     is_ipc: bool = False,
 ) -> Iterator[EchoCluster]:
-    """Run the `program` of `cluster.build` with this idle strategy, and with Aeron's default timeouts or that one."""
+    """Run `program` from `cluster.build`. Without `timeout_ns`, Aeron's default timeouts apply."""
     assert nodes == 1 or not is_ipc, "an IPC client must share the leader's media driver"
     properties = {"idle": idle, **buffer_properties(), **(timeout_properties(timeout_ns) if timeout_ns else {})}
     java = [*JAVA, *(f"-D{name}={value}" for name, value in properties.items()), *program]

@@ -17,7 +17,7 @@ impl Ladders {
         prefetch(&self.ladders[opposite(ladder) as usize]);
     }
 
-    /// Prefetches the ladder and the leaf of a level, which closing it updates.
+    /// Prefetches a level's ladder and leaf, which are updated when the level is removed.
     #[inline]
     pub fn prefetch_parents(&self, level: u32) {
         if let Some(level) = self.levels.get(level as usize) {

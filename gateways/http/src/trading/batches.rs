@@ -12,6 +12,9 @@ use messages::{outcome_codec, rejected_codec};
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 
+const ENTRY_OVERHEAD_BYTES: usize = 64;
+const TYPICAL_ORDER_BYTES: usize = 448;
+
 /// Identifies a batch within its session.
 pub type BatchId = u64;
 
@@ -19,7 +22,7 @@ pub type BatchId = u64;
 pub type Rejects = BTreeMap<u8, Problem>;
 
 enum Response {
-    /// The status, and the order's place in [`Batch::orders_json`].
+    /// The status, and the order's byte range in [`Batch::orders_json`].
     Order(u16, Range<usize>),
     Cancelled(u64),
     Problem(Problem),
@@ -38,7 +41,7 @@ pub struct Batch {
     pub lacks_instrument: bool,
     is_list: bool,
     entries: Vec<Entry>,
-    /// The orders of all responses, which saves an allocation for each.
+    /// The JSON of every response's order, in one buffer to avoid an allocation per order.
     orders_json: Vec<u8>,
     /// Valid requests that the link has not taken yet, each with the index of its entry.
     unsent: VecDeque<(usize, SocketRequest)>,
@@ -92,7 +95,7 @@ impl Batch {
     }
 
     fn response(&self) -> Vec<u8> {
-        let mut text = Vec::with_capacity(self.orders_json.len() + 64 * self.entries.len());
+        let mut text = Vec::with_capacity(self.orders_json.len() + ENTRY_OVERHEAD_BYTES * self.entries.len());
         if self.is_list {
             list(&mut text, self.entries.iter(), |entry, text| write_entry(entry, &self.orders_json, text));
         } else {
@@ -188,7 +191,7 @@ impl Batches {
         let Some(Batch { orders_json: json, entries, .. }) = self.open.get_mut(&request.batch) else { return true };
         let start = json.len();
         if start == 0 {
-            json.reserve(448 * entries.len());
+            json.reserve(TYPICAL_ORDER_BYTES * entries.len());
         }
         let mut order =
             |status, query: fn(u64) -> AccountQuery, id| match write_query(json, query(id), orders, listings) {

@@ -107,7 +107,7 @@ impl<'a> Field<'a> {
     }
 
     /// Returns the value of a required field, to be parsed further.
-    pub fn nested(&self) -> Result<ValidJson<'a>, Problem> {
+    pub fn required_json(&self) -> Result<ValidJson<'a>, Problem> {
         self.required(self.json)
     }
 

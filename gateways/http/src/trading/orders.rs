@@ -86,7 +86,7 @@ pub struct CommandResult {
 /// Order state of one session, maintained from its events.
 #[derive(Default)]
 pub struct OrderTracker {
-    /// Live and recently ended orders, by order id. Boxed, because the tree shifts its values.
+    /// Live and recently ended orders, by order id. Boxed, so that insertions and removals move only pointers.
     known: BTreeMap<u64, Box<TrackedOrder>>,
     /// Ids of the live orders, oldest first.
     live: BTreeSet<u64>,

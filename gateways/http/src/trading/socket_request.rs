@@ -111,7 +111,7 @@ fn prepare(
     }
     let command = match operation {
         Operation::Place => {
-            let body = OrderBody::parse(order.nested()?, None)?;
+            let body = OrderBody::parse(order.required_json()?, None)?;
             NewOrderCommand::new(&body, key_bytes, 0, listings)?.encode(orders)
         }
         Operation::Change => {

@@ -18,7 +18,9 @@ pub struct ValidJson<'a>(&'a str);
 impl<'a> ValidJson<'a> {
     /// Validates the text.
     pub fn parse(text: &'a str) -> Result<Self, Problem> {
-        serde_json::from_str::<IgnoredAny>(text).map(|_| Self(text.trim_ascii())).map_err(not_json)
+        let Err(error) = serde_json::from_str::<IgnoredAny>(text) else { return Ok(Self(text.trim_ascii())) };
+        // The full parser has clearer messages, such as "trailing comma".
+        Err(not_json(serde_json::from_str::<serde_json::Value>(text).err().unwrap_or(error)))
     }
 
     /// Returns the value as the client wrote it.
@@ -37,7 +39,7 @@ impl<'a> ValidJson<'a> {
         Some(from_fn(move || parts.next().zip(parts.next())))
     }
 
-    /// Splits an array or object at its own commas and colons.
+    /// Splits an array or object at its top-level commas and colons.
     fn parts(self) -> impl Iterator<Item = Self> {
         let mut rest = self.0[1..self.0.len() - 1].trim_ascii();
         from_fn(move || {
@@ -48,6 +50,7 @@ impl<'a> ValidJson<'a> {
     }
 }
 
+/// Returns the offset of the first top-level comma or colon, or else the length. The brackets are balanced.
 fn first_part_length(text: &[u8]) -> usize {
     let (mut bytes, mut depth) = (text.iter(), 0_usize);
     while let Some(byte) = bytes.next() {

@@ -108,8 +108,8 @@ impl JournalHandoff {
         self.agent.unpark_local();
     }
 
-    /// Journal: appends blocks to the write-ahead log until it refuses one, or returns `None` once the agent has ended.
-    /// If the cause of a refusal is an error, the journal's writer meets it again and reports it.
+    /// Journal: appends blocks to the write-ahead log and returns the first that it refuses, or `None` once the agent
+    /// has ended. An I/O error counts as a refusal, which `JournalWriter` retries and reports.
     pub fn append_blocks(&self, appender: Option<&Appender>) -> Option<RefusedBlock> {
         if self.journal.set(std::thread::current()).is_ok() {
             self.is_block_requested.store(true, Ordering::Release);

@@ -42,8 +42,11 @@ impl Warnings {
 
     /// Warns early that sessions are running out: when half are left, and again each time that number halves.
     pub fn sessions_low(&mut self, node: &Node) -> Option<Notice> {
-        let left = SESSIONS.max - node.sequencer.replica().sessions().count();
-        (left <= self.sessions_left.unwrap_or(SESSIONS.max) / 2).then(|| {
+        self.on_sessions_left(SESSIONS.max - node.sequencer.replica().sessions().count())
+    }
+
+    fn on_sessions_left(&mut self, left: u32) -> Option<Notice> {
+        (self.sessions_left != Some(0) && left <= self.sessions_left.unwrap_or(SESSIONS.max) / 2).then(|| {
             self.sessions_left = Some(left);
             Notice { is_denial: false, user: [0; 16], source: [0; 64], count: u64::from(left) }
         })
@@ -94,6 +97,12 @@ impl Notices {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn running_out_of_sessions_is_reported_once() {
+        let mut warnings = Warnings::default();
+        assert_eq!([1, 1, 0, 0].map(|left| warnings.on_sessions_left(left).is_some()), [true, false, true, false]);
+    }
 
     #[test]
     fn denied_logons_are_rate_limited_and_the_suppressed_ones_are_counted() {
