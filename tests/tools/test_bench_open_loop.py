@@ -58,7 +58,7 @@ def test_the_best_period_and_the_best_idle_strategy_count(best_median: str, best
 
     senders = {idle: partial(send, idle) for idle in ("parked", "hot")}
     contender = Mock(load=senders["parked"], senders=lambda: senders)
-    settings = PathSettings(seconds=3, window=8, rates=[100], with_peer=True)
+    settings = PathSettings(seconds=5, window=8, rates=[100], with_peer=True)
     loaded, rtt_us, idle = measure_closed_loop(contender, settings)
     assert (loaded.per_second, rtt_us["p50"], idle, periods) == (30, 1, best_median, [])
     assert [result.idle for result in measure_rates(contender, settings)] == [best_tail]

@@ -29,8 +29,8 @@ from seriatim.tools.supervisor.node import UDP_INGRESS, SupervisedNode
 
 TIMEOUT_S = 30.0
 WARM_UP_S = 0.2
-JIT_PERIODS, JIT_S = 2, 3.0
-"""Minimum warm-up before a comparison. After one second a JVM reaches only a third of its throughput."""
+JIT_PERIODS, JIT_S = 2, 10.0
+"""Minimum warm-up before a comparison. The seconds are per member, because the JVMs compile on the same cores."""
 ROUND_S = 0.25
 """Round trips alternate between idle strategies at this interval, because disk latency drifts by half in seconds."""
 
@@ -173,7 +173,7 @@ def measure_closed_loop(
     `after_round(seconds)` runs after each latency round, to interleave a baseline.
     """
     window, seconds, senders = settings.window, settings.seconds, contender.senders()
-    early_periods = max(JIT_PERIODS, math.ceil(JIT_S / seconds)) if settings.with_peer else 0
+    early_periods = max(JIT_PERIODS, math.ceil(JIT_S * settings.nodes / seconds)) if settings.with_peer else 0
     periods = [contender.load(window, seconds) for _ in range(early_periods)]
     contender.load(1, seconds / 2 if periods else WARM_UP_S)  # lets journals and followers catch up
     trips_ns: dict[str, list[np.ndarray]] = {idle: [] for idle in senders}

@@ -1,7 +1,7 @@
 """An Aeron Cluster echo service on this machine, with the same layout of processes as our venue.
 
-Each member is a JVM in its own session, and so is a UDP client's media driver. The client stays in this process's
-session. That matters because Linux's autogrouping divides CPU time between sessions first.
+Each member is a JVM, and so are the client and its media driver. Unlike our processes, all stay in one session. Linux's
+autogrouping divides CPU time between sessions first, which on two cores halves the throughput of three members.
 """
 
 import json
@@ -108,7 +108,6 @@ def echo_cluster(
                 stderr=errors,
                 text=True,
                 bufsize=1,
-                start_new_session=role != "client",
             )
             stack.enter_context(process)
             stack.callback(process.kill)
