@@ -57,8 +57,7 @@ def test_a_real_cluster_echoes_and_leaves_nothing_behind(tmp_path: Path, monkeyp
 def test_three_real_members_echo_and_fail_over_with_the_given_timeout(tmp_path: Path):
     timeout_ns = 1_000_000_000
     with echo_cluster(cluster.build(tmp_path), tmp_path, 3, "backoff", timeout_ns) as peer:
-        assert all(os.getsid(member.pid) == member.pid for member in peer._members), "as our members"
-        assert os.getsid(peer._client.pid) == os.getsid(0), "as our client"
+        assert {os.getsid(process.pid) for process in (*peer._members, peer._client)} == {os.getsid(0)}
         result = peer.load(4, 0.5)
         assert result.per_second > 0 < min(result.latencies_ns)
         result = peer.load(64, 0.5, rate=200)
