@@ -8,8 +8,9 @@ from pathlib import Path
 
 import pytest
 
-from seriatim.tools.bench import cluster_peer, contenders, headline, path, udp_path
-from seriatim.tools.bench.contenders import PathSettings
+from seriatim.tools.bench import headline, path
+from seriatim.tools.bench.path import cluster_peer, contenders, udp_path
+from seriatim.tools.bench.path.contenders import PathSettings
 from seriatim.tools.bench.peers import cluster
 from seriatim.tools.bench.peers.replicated import echo_cluster
 from seriatim.tools.output.labels import field_rows

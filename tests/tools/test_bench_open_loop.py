@@ -11,10 +11,10 @@ import numpy as np
 import pytest
 
 from seriatim import Client
-from seriatim.tools.bench.contenders import PathSettings, measure_closed_loop
-from seriatim.tools.bench.latency_chart import draw
 from seriatim.tools.bench.load import LoadResult, load, terms, trading
-from seriatim.tools.bench.open_loop import RateResult, best_at_each_rate, measure_rates
+from seriatim.tools.bench.path.contenders import PathSettings, measure_closed_loop
+from seriatim.tools.bench.path.latency_chart import draw
+from seriatim.tools.bench.path.open_loop import RateResult, best_at_each_rate, measure_rates
 from seriatim.tools.output.labels import field_rows
 from tests.bus.bus_help import popen, run_command, small_node
 from tests.command_line import error_of

@@ -13,10 +13,10 @@ from seriatim.cluster.admin.init import init_cluster
 from seriatim.config import ClientConfig
 from seriatim.errors import NoAnswer
 from seriatim.metrics.counters import node_counts
-from seriatim.tools.bench.cluster_path import stable_leader
 from seriatim.tools.bench.load import CyclicFlow, load, terms, trading
 from seriatim.tools.bench.machine import machine
 from seriatim.tools.bench.options import WINDOW_MAX, benchmark
+from seriatim.tools.bench.path.cluster_path import stable_leader
 from seriatim.tools.bench.percentiles import percentiles_us
 from seriatim.tools.options.param_types import Integer
 from seriatim.tools.options.shared import option

@@ -12,8 +12,8 @@ from typing import Any, NamedTuple
 from rich.text import Text
 
 from seriatim.tools.bench import campaign, engine, engine_flow, fix, path, peers
-from seriatim.tools.bench.contenders import PathSettings
 from seriatim.tools.bench.machine import machine
+from seriatim.tools.bench.path.contenders import PathSettings
 from seriatim.tools.output.labels import human
 from seriatim.tools.output.tables import console, plain_table
 from seriatim.tools.runtime.scratch import scratch_folder

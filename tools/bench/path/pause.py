@@ -15,9 +15,9 @@ from typing import Any
 from seriatim.client import AsyncClient, Client, administer
 from seriatim.engine import EventArray, EventKind, NewOrder, Side
 from seriatim.errors import CommandRejected
-from seriatim.tools.bench.disk import PageWriter
 from seriatim.tools.bench.load import INSTRUMENT, terms, wait_prepared
 from seriatim.tools.bench.machine import machine
+from seriatim.tools.bench.path.disk import PageWriter
 from seriatim.tools.bench.percentiles import percentiles_us
 from seriatim.tools.bench.usage import cpu_s
 from seriatim.tools.output import progress

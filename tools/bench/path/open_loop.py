@@ -5,7 +5,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 
-from seriatim.tools.bench.contenders import Contender, PathSettings
+from seriatim.tools.bench.path.contenders import Contender, PathSettings
 from seriatim.tools.bench.percentiles import NAMES, percentiles_us
 
 MESSAGES_MAX = 50_000_000

@@ -11,8 +11,8 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from seriatim.tools.bench.contenders import ClosedLoop, Contender, PathSettings, measure_closed_loop
-from seriatim.tools.bench.open_loop import PathResult, RateResult, best_at_each_rate, measure_rates, rate_fields
+from seriatim.tools.bench.path.contenders import ClosedLoop, Contender, PathSettings, measure_closed_loop
+from seriatim.tools.bench.path.open_loop import PathResult, RateResult, best_at_each_rate, measure_rates, rate_fields
 from seriatim.tools.bench.peers import PeerUnavailableError
 from seriatim.tools.bench.peers.cluster import AERON, build
 from seriatim.tools.bench.peers.replicated import IDLE_STRATEGIES, echo_cluster

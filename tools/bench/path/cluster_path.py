@@ -12,9 +12,9 @@ from seriatim.client import Client
 from seriatim.cluster.admin.init import init_cluster
 from seriatim.config import ClientConfig
 from seriatim.errors import NodeFailed, SeriatimError
-from seriatim.tools.bench.contenders import TIMEOUT_S, OwnVenue, PathSettings, measure_closed_loop
 from seriatim.tools.bench.load import wait_prepared
-from seriatim.tools.bench.open_loop import PathResult, measure_rates, rate_fields
+from seriatim.tools.bench.path.contenders import TIMEOUT_S, OwnVenue, PathSettings, measure_closed_loop
+from seriatim.tools.bench.path.open_loop import PathResult, measure_rates, rate_fields
 from seriatim.tools.output import progress
 from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.tools.supervisor.node import SupervisedNode

@@ -21,18 +21,18 @@ from seriatim.client import Client
 from seriatim.config import DURABILITIES
 from seriatim.journal.writer import SEGMENT_BYTES, SPARES
 from seriatim.tools.bench import aeron as aeron_bench
-from seriatim.tools.bench import pause
-from seriatim.tools.bench.cluster_path import measure_cluster
-from seriatim.tools.bench.cluster_peer import beside_peer
-from seriatim.tools.bench.contenders import TIMEOUT_S, ClosedLoop, OwnVenue, PathSettings, measure_closed_loop
-from seriatim.tools.bench.disk import PageWriter
 from seriatim.tools.bench.journal import measure_sustained
 from seriatim.tools.bench.load import wait_prepared
 from seriatim.tools.bench.machine import machine
-from seriatim.tools.bench.open_loop import MESSAGES_MAX, PathResult, measure_rates
 from seriatim.tools.bench.options import RESTING_MAX, WINDOW_MAX, benchmark, core_option
+from seriatim.tools.bench.path import pause
+from seriatim.tools.bench.path.cluster_path import measure_cluster
+from seriatim.tools.bench.path.cluster_peer import beside_peer
+from seriatim.tools.bench.path.contenders import TIMEOUT_S, ClosedLoop, OwnVenue, PathSettings, measure_closed_loop
+from seriatim.tools.bench.path.disk import PageWriter
+from seriatim.tools.bench.path.open_loop import MESSAGES_MAX, PathResult, measure_rates
+from seriatim.tools.bench.path.udp_path import measure_udp
 from seriatim.tools.bench.percentiles import percentiles_us
-from seriatim.tools.bench.udp_path import measure_udp
 from seriatim.tools.options.param_types import Duration, Integer, NonEmptyPath, Number
 from seriatim.tools.options.shared import durability_option, nodes_option, option
 from seriatim.tools.output import progress, replacing
@@ -60,7 +60,7 @@ def measure(settings: PathSettings, folder: Path) -> PathResult:
 def measure_and_plot(settings: PathSettings, folder: Path, report: Path) -> PathResult:
     """Run `measure`, and plot the latency at each rate in `report`."""
     with optional_extra("plot"):
-        from seriatim.tools.bench.latency_chart import render  # noqa: PLC0415 - optional
+        from seriatim.tools.bench.path.latency_chart import render  # noqa: PLC0415 - optional
 
     with replacing(report) as file:  # first, so that a wrong path wastes no run
         result = measure(settings, folder)

@@ -3,9 +3,9 @@
 from functools import partial
 from pathlib import Path
 
-from seriatim.tools.bench.cluster_peer import KILLS, beside_peer, measure_failover
-from seriatim.tools.bench.contenders import PathSettings, measure_closed_loop, udp_venue
-from seriatim.tools.bench.open_loop import PathResult, measure_rates
+from seriatim.tools.bench.path.cluster_peer import KILLS, beside_peer, measure_failover
+from seriatim.tools.bench.path.contenders import PathSettings, measure_closed_loop, udp_venue
+from seriatim.tools.bench.path.open_loop import PathResult, measure_rates
 from seriatim.tools.output import progress
 
 

@@ -8,7 +8,7 @@ from matplotlib import rc_context, ticker
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 
-from seriatim.tools.bench.open_loop import RateResult
+from seriatim.tools.bench.path.open_loop import RateResult
 
 COLOURS = "#0072b2", "#d55e00"
 """One for each system."""
