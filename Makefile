@@ -7,6 +7,8 @@ BIN := .venv/bin
 PARTS := aeron cluster dataset engine gateways journal marketdata recorder schemas sequencer simulator sinks tools
 SOURCES := pyproject.toml constraints.txt CMakeLists.txt Cargo.toml Cargo.lock \
            $(shell find aeron client cluster dataset engine gateways journal marketdata native recorder schemas sequencer simulator tools/load -name '*.rs' -o -name '*.c' -o -name '*.h' -o -name 'Cargo.*' -o -name 'build_cffi.py')
+# An editable install records the path of each module, so it is repeated when one is added, moved or removed.
+MODULES := .venv/modules-$(firstword $(shell find src $(PARTS) -name '*.py' | LC_ALL=C sort | cksum))
 
 PIP := $(BIN)/python -m pip install --disable-pip-version-check --constraint constraints.txt
 requirements = $(BIN)/python -c 'import tomllib; print(*tomllib.load(open("pyproject.toml", "rb"))["project"]$(1), sep="\n")'
@@ -75,8 +77,11 @@ setup: .venv/installed .venv/dev-installed
 $(BIN)/python:
 	$(PYTHON) -m venv .venv
 
+$(MODULES): | $(BIN)/python
+	@rm -f .venv/modules-* && touch $@
+
 # The dependencies are installed while the native code compiles. The whole output goes to build/setup.log.
-.venv/installed: $(SOURCES) | $(BIN)/python
+.venv/installed: $(SOURCES) $(MODULES) | $(BIN)/python
 	@echo "Building the native code (Rust, and Aeron's C). The first build takes about six minutes on two cores."
 	@mkdir -p build
 	@$(call requirements,["dependencies"]) | $(PIP) --quiet --requirement /dev/stdin & dependencies=$$!; \
