@@ -5,6 +5,7 @@ import select
 import shutil
 import time
 from collections.abc import Iterator
+from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
@@ -49,6 +50,25 @@ def test_a_udp_client_wakes_its_parked_driver(standalone: tuple[SupervisedProces
     ):
         client.call(instrument())
         wait_for(is_woken_by_an_order)
+
+
+@pytest.mark.parametrize("sizes", [[800, 900], [800, 900, 1_000], [800, 1_200] * 10], ids=len)
+def test_a_driver_finishes_sending_to_a_killed_receiver_and_notices_its_loss(
+    standalone: tuple[SupervisedProcess, str], sizes: list[int]
+):
+    """Datagrams of growing length cannot be offloaded as one run, and the kernel refuses every second send."""
+    (driver, folder), peer_folder = standalone, fresh_aeron_dir()
+    channel = f"aeron:udp?endpoint=127.0.0.1:{free_port()}|term-length=256k|mtu=1408"
+    with ExitStack() as stack:
+        stack.callback(shutil.rmtree, peer_folder, ignore_errors=True)
+        peer = stack.enter_context(SupervisedProcess(("driver", "--aeron-dir", peer_folder), "driver started"))
+        publication = stack.enter_context(Aeron(folder)).add_publication(channel, 1)
+        with Aeron(peer_folder) as subscriber, subscriber.add_subscription(channel, 1):
+            wait_for(lambda: publication.offer(b"connected") > 0)
+            peer.kill()
+        with suspended(driver):  # so that it finds them as one batch
+            assert all(publication.offer(bytes(size)) > 0 for size in sizes)
+        wait_for(lambda: not publication.is_connected, 30)
 
 
 def test_absent_receivers_do_not_keep_a_driver_awake(standalone: tuple[SupervisedProcess, str]):

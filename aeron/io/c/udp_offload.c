@@ -129,13 +129,22 @@ static int transport_send(
         sent += length;
         *bytes_sent += bytes;
     }
-    if (sent == count)
+    /* Aeron's function sends the rest, and handles any error that has ended the loop.
+     *
+     * A datagram to a closed local port makes the next send fail with ECONNREFUSED, and Aeron repeats a partly sent
+     * batch from its start, so it would never finish one. A failed send clears that error, so it is retried once. */
+    for (int failures = 0; sent < count && failures < 2;)
     {
-        return (int)sent;
+        int more =
+            aeron_udp_channel_transport_send(data_paths, transport, address, iov + sent, count - sent, bytes_sent);
+        if (more < 0 || (0 == more && 0 == sent))
+        {
+            return more;
+        }
+        failures = 0 == more ? failures + 1 : 0;
+        sent += (size_t)more;
     }
-    /* Aeron's function also handles any error that has ended the loop. */
-    int rest = aeron_udp_channel_transport_send(data_paths, transport, address, iov + sent, count - sent, bytes_sent);
-    return rest < 0 ? rest : (int)sent + rest;
+    return (int)sent;
 }
 
 /* Returns the length of the datagrams that the kernel has joined into a message. */
