@@ -17,6 +17,13 @@ from seriatim.tools.supervisor.process import SupervisedProcess
 from tests.bus.bus_help import external_driver
 
 CLUSTER_TESTS = "tests/cluster/"
+MANUAL_TESTS = (
+    "tests/root/test_cluster_procedures.py",
+    "tests/root/test_page_examples.py",
+    "tests/root/test_procedures.py",
+    "tests/root/test_recovery_procedures.py",
+)
+"""Tests that start servers on the ports that the manual names."""
 LONGEST = (
     CLUSTER_TESTS,
     "tests/test_cargo.py",
@@ -54,9 +61,12 @@ def pytest_sessionstart(session: pytest.Session) -> None:
 
 
 def work_unit(nodeid: str) -> str:
-    """The tests that one worker runs in a row: a file, or all cluster tests. Several clusters at once starve each
-    other on two cores.
+    """The tests that one worker runs in a row: a file, all cluster tests, or all tests of the manual.
+
+    Several clusters at once starve each other on two cores, and the manual's tests would wait for each other's ports.
     """
+    if nodeid.startswith(MANUAL_TESTS):
+        return "manual"
     return CLUSTER_TESTS if nodeid.startswith(CLUSTER_TESTS) else nodeid.partition("::")[0]
 
 
