@@ -28,7 +28,7 @@ LONGEST = (
     CLUSTER_TESTS,
     "tests/test_cargo.py",
     "tests/simulator/test_simulator_runs.py",
-    "tests/tools/test_drill.py",
+    "tests/tools/drill/test_kill_and_power.py",
     "tests/engine/test_differential_plain.py",
     "tests/engine/test_differential_steps.py",
 )

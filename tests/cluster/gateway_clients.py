@@ -27,9 +27,9 @@ from tests.cluster.cluster_help import BOUND_S
 from tests.cluster.gateway_venue import GatewayVenue, Site
 from tests.gateways.deployment import order as fix_order
 from tests.gateways.firms import QuickFixThreaded
+from tests.gateways.fix.test_market_data import entries
 from tests.gateways.http_venue import KEYS, HttpClient
 from tests.gateways.market_venue import open_socket
-from tests.gateways.test_fix_market_data import entries
 
 PAUSE_S = 0.02
 PRICE, PRICE_TICKS = "100", 10_000

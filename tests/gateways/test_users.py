@@ -25,8 +25,8 @@ from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
 from seriatim.tools.testing import NodeProcess
 from tests.bus.bus_help import SMALL_SEGMENTS, has_logged, instrument, run_command, wait_for
 from tests.gateways.deployment import log_on, order
+from tests.gateways.http.test_trade_socket import PLACE, call, live_prices, trading
 from tests.gateways.http_venue import KEYS, HttpClient
-from tests.gateways.test_http_trade_socket import PLACE, call, live_prices, trading
 
 ROLES = {
     "gateway": '["gateway", "trade", "administer"]',

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.bus.test_bus_full_disk import on_a_small_disk
+from tests.bus.faults.test_full_disk import on_a_small_disk
 from tests.recorder.recorder_help import make_journal
 
 pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")

@@ -47,7 +47,7 @@ from seriatim.tools.top import view
 from seriatim.tools.venue.plan import plan_components
 from seriatim.tools.venue.settings_files import api_key
 from tests.bus.bus_help import replayed, wait_for
-from tests.bus.test_bus_full_disk import on_a_small_disk
+from tests.bus.faults.test_full_disk import on_a_small_disk
 from tests.files import open_files
 from tests.recorder.recorder_help import (
     logged,

@@ -39,15 +39,15 @@ TESTED_ELSEWHERE = {
     "seriatim up my-cluster --nodes 3": (
         "tools/test_up.py::test_a_cluster_trades_restarts_its_killed_leader_and_continues_in_the_next_run"
     ),
-    "seriatim drill power --every-flush": "tools/test_drill.py::test_no_failed_flush_loses_an_acknowledged_command",
+    "seriatim drill power --every-flush": "tools/drill/test_kill_and_power.py::test_no_failed_flush_loses_an_acknowledged_command",
     "seriatim drill power --nodes 3": (
-        "tools/test_drill_failover.py::test_a_power_cut_of_all_members_loses_nothing_unless_they_do_not_sync"
+        "tools/drill/test_failover.py::test_a_power_cut_of_all_members_loses_nothing_unless_they_do_not_sync"
     ),
     "seriatim drill failover --nodes 3 --kills 50 --json": (
-        "tools/test_drill_failover.py::test_a_cluster_loses_nothing_in_a_drill_whose_checker_detects_each_kind_of_fault"
+        "tools/drill/test_failover.py::test_a_cluster_loses_nothing_in_a_drill_whose_checker_detects_each_kind_of_fault"
     ),
     "seriatim drill years --plot years.svg": (
-        "tools/test_drill_years.py::test_clients_and_stores_equal_the_journal_after_a_restore_and_a_lost_disk"
+        "tools/drill/test_years.py::test_clients_and_stores_equal_the_journal_after_a_restore_and_a_lost_disk"
     ),
     "seriatim bench path --nodes 3": (
         "tools/test_cluster_demo.py::test_the_path_benchmark_measures_a_cluster_beside_one_node"
@@ -59,7 +59,7 @@ TESTED_ELSEWHERE = {
         "cluster/test_routine_changes.py::test_no_change_disconnects_another_client_or_loses_an_order"
     ),
     "seriatim admin fix-session disconnect DESK": (
-        "gateways/test_fix_sessions.py::test_an_operator_lists_disconnects_and_renumbers_a_session"
+        "gateways/fix/test_sessions.py::test_an_operator_lists_disconnects_and_renumbers_a_session"
     ),
     **{
         f"seriatim admin {command}": (

@@ -52,7 +52,7 @@ BUILD_PROGRAMS = {"make", "cargo", "cd", "pip", "git", "pytest", "source", "inst
 """Programs that build, test or change the machine. They are skipped here; CI runs them."""
 
 CERTIFICATE_PROGRAMS = {"keytool", "openssl"}
-"""Programs that need certificates. They are skipped here; tests/gateways/test_fix_tls.py runs them."""
+"""Programs that need certificates. They are skipped here; tests/gateways/fix/test_tls.py runs them."""
 
 
 class Block(NamedTuple):

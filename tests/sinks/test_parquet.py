@@ -20,7 +20,7 @@ from seriatim.recorder.event_log import Events
 from seriatim.sinks import parquet_files
 from seriatim.sinks.parquet import ParquetStore
 from seriatim.sinks.store import Checkpoint, StoreUnavailable
-from tests.bus.test_bus_full_disk import on_a_small_disk
+from tests.bus.faults.test_full_disk import on_a_small_disk
 from tests.sinks.conftest import SYMBOLS
 from tests.sinks.store_readers import ParquetReader, events_of, expected_contents, write, write_batch
 

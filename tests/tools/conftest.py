@@ -1,7 +1,8 @@
 """Shared fixtures for the command tests."""
 
 import pytest
-from written_journal import Written, write_journal
+
+from tests.tools.written_journal import Written, write_journal
 
 
 @pytest.fixture(scope="session")

@@ -10,10 +10,10 @@ from pathlib import Path
 from urllib.request import urlopen
 
 import pytest
-from processes import children, driver_folders, wait_for
 
 from seriatim.tools.runtime.scratch import LOCK, scratch_folder
 from tests.command_line import SERIATIM
+from tests.tools.processes import children, driver_folders, wait_for
 
 MUTE_NODE = """
 import os, sys

@@ -6,12 +6,12 @@ import subprocess
 from pathlib import Path
 
 from click.testing import CliRunner
-from written_journal import Written
 
 from seriatim.engine import BustTrade, NewOrder, Side
 from seriatim.tools.main import cli
 from tests.command_line import SERIATIM
 from tests.marketdata.market_help import market
+from tests.tools.written_journal import Written
 
 
 def run(*arguments: str | Path, code: int = 0) -> str:

@@ -9,13 +9,13 @@ from typing import Any
 import click
 import pytest
 from click.testing import CliRunner
-from processes import wait_for
 
 from seriatim.simulator import CLUSTER_FAULTS, FAULTS
 from seriatim.tools.main import cli
 from seriatim.tools.sim import faults_of
 from tests.command_line import SERIATIM, error_of, output_of, run_process
 from tests.idling import Usage
+from tests.tools.processes import wait_for
 
 
 def sim(*arguments: object) -> dict[str, Any]:

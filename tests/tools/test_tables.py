@@ -8,7 +8,6 @@ from pathlib import Path
 import pytest
 from click.testing import CliRunner
 from rich.console import Console
-from written_journal import Written
 
 from seriatim.tools.bench import engine_curves, engine_flow
 from seriatim.tools.bench.journal import commits_table, read_sizes, reads_table
@@ -21,6 +20,7 @@ from seriatim.tools.main import cli
 from seriatim.tools.output import emit
 from seriatim.tools.output.labels import LABELS, field_rows, human, size
 from tests.command_line import run_process
+from tests.tools.written_journal import Written
 
 COLUMNS = 80
 RAW_KEY = re.compile(r"^ *[a-z]+[_.][a-z0-9_.]+\b(?!lmdb)")

@@ -1,0 +1,1 @@
+"""Tests that crash processes, or make disks, memory and clocks fail."""

@@ -1,0 +1,89 @@
+"""Shared memory exhaustion under a running node, simulated with a small tmpfs in a private mount namespace."""
+
+import os
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from tests.bus.faults.test_full_disk import on_a_small_disk
+
+pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")
+
+CLIENTS_UNTIL_FULL = """
+import sys
+from contextlib import ExitStack
+from pathlib import Path
+from seriatim.client import Client
+from seriatim.errors import Disconnected
+from seriatim.tools.supervisor.node import SupervisedNode
+from tests.bus.bus_help import flow, instrument, send_all, wait_for
+
+memory = Path(sys.argv[1])
+venue = SupervisedNode(memory.parent / "journal", durability="relaxed", options=("--segment-mib", "2"))
+venue.command[venue.command.index("--aeron-dir") + 1] = venue.aeron_dir = str(memory / "driver")
+with venue, ExitStack() as stack:
+    clients, refusals = [], []
+    while not refusals:
+        try:
+            clients.append(stack.enter_context(Client(venue.client_config())))
+        except Disconnected as refusal:
+            refusals.append(str(refusal))
+    assert "has no space" in refusals[0] and "--shm-size" in refusals[0], refusals
+    assert len(clients) >= 6, len(clients)
+    with (memory / "filler").open("wb", buffering=0) as filler:
+        try:
+            while True: filler.write(bytes(4096))
+        except OSError: pass
+    # Write to every page of every stream while no free page is left.
+    clients[0].call(instrument())
+    for number, client in enumerate(clients):
+        send_all(client, flow(number, 40_000, first_id=1 + 40_000 * number))
+    (memory / "filler").unlink()
+    clients.pop().close()
+    def can_connect():
+        try:
+            with Client(venue.client_config()) as client:
+                return len(client.call(instrument(2, "ELM")))
+        except Disconnected:
+            return False
+    wait_for(can_connect)
+    venue.stop()
+"""
+
+
+def test_full_shared_memory_refuses_new_clients_and_existing_ones_continue(tmp_path: Path):
+    result = in_small_memory(tmp_path, 64, "-c", CLIENTS_UNTIL_FULL)
+    assert result.returncode == 0, result.stdout + result.stderr
+
+
+TOO_SMALL = """
+import subprocess, sys
+from pathlib import Path
+from seriatim.aeron import MediaDriver, StorageSpaceError
+
+memory = Path(sys.argv[1])
+journal = memory.parent / "journal"
+node = (sys.executable, "-m", "seriatim", "node", journal, "--aeron-dir", memory / "driver")
+done = subprocess.run(node, capture_output=True, text=True, timeout=60)
+assert done.returncode == 1 and "a media driver needs 17 MiB in" in done.stderr, done
+assert "and 6 MiB more for each client" in done.stderr and "10 MiB are free" in done.stderr, done.stderr
+try:
+    MediaDriver(memory / "driver")
+except StorageSpaceError as error:
+    assert "needs 47 MiB" in str(error), error
+assert not journal.exists()
+assert not list(memory.iterdir())
+"""
+
+
+def test_a_node_without_enough_shared_memory_reports_how_much_it_needs_and_leaves_no_files(tmp_path: Path):
+    result = in_small_memory(tmp_path, 10, "-c", TOO_SMALL)
+    assert result.returncode == 0, result.stdout + result.stderr
+
+
+def in_small_memory(directory: Path, size_mib: int, *arguments: str) -> subprocess.CompletedProcess[str]:
+    """Run Python with a private tmpfs mounted under `directory`, passing the mount point as the last argument."""
+    memory = directory / "memory"
+    memory.mkdir()
+    return on_a_small_disk(memory, *arguments, str(memory), size_mib=size_mib)

@@ -1,0 +1,1 @@
+"""Tests of the node process and its media driver."""

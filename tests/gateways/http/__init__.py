@@ -1,0 +1,1 @@
+"""Tests of the HTTP and WebSocket gateway, and of its page."""

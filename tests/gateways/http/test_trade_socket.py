@@ -1,0 +1,226 @@
+"""Order entry over the WebSocket, cancel-on-disconnect, and the example bot, which uses both."""
+
+import json
+import os
+import signal
+import subprocess
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+
+import pytest
+from websockets.exceptions import ConnectionClosed
+from websockets.sync.client import ClientConnection
+
+from seriatim.client import Client
+from seriatim.config import ClientConfig
+from seriatim.engine import CancelOrder
+from tests.bus.bus_help import run_command, wait_for
+from tests.gateways.deployment import Deployment
+from tests.gateways.http_venue import KEYS, HttpClient
+from tests.gateways.market_venue import open_socket
+
+BOT = Path(__file__).parents[3] / "examples" / "http_bot.py"
+ORDER = {"instrument": "OAK", "side": "buy", "quantity": 5, "price": "50.00"}
+PLACE = {"op": "place", "order": ORDER}
+
+
+@contextmanager
+def trading(web: HttpClient, grace_s: int | None = None, who: str = "alice") -> Iterator[ClientConnection]:
+    with open_socket(
+        web.port, "/trade" if grace_s is None else f"/trade?cancel_on_disconnect={grace_s}", who
+    ) as client:
+        assert json.loads(client.recv(60)) == {"ready": True}
+        yield client
+
+
+def call(client: ClientConnection, message: Any) -> Any:
+    client.send(message if isinstance(message, str) else json.dumps(message))
+    return json.loads(client.recv(60))
+
+
+def live_prices(web: HttpClient, who: str = "alice") -> list[str]:
+    response = wait_for(lambda: (each := web.request("GET", "/orders", who=who)).status == 200 and each, 60)
+    return [order["price"] for order in response.body]
+
+
+def test_each_response_shows_the_order_as_its_request_left_it(http: Deployment, web: HttpClient):
+    with trading(web) as client:
+        http.define(2, "ELM")
+        order = call(client, {"op": "place", "order": {**ORDER, "instrument": "ELM"}})["order"]
+        assert web.request("GET", "/orders").body == [order]
+        cancel = {"op": "cancel", "order_id": order["id"]}
+        change = {**cancel, "id": 'a"é', "op": "change", "change": {"quantity": 4}}
+        in_elm = {"op": "cancel_all", "instrument": "ELM"}
+        changed, cancelled, again, _, *rest = call(
+            client, [change, cancel, cancel, PLACE, in_elm, {"op": "cancel_all"}]
+        )
+    assert changed == {"id": 'a"é', "status": 200, "order": {**order, "quantity": "4", "left": "4"}}
+    assert cancelled["order"] == web.request("GET", f"/orders/{order['id']}").body
+    assert again == {"status": 404, "problem": web.request("DELETE", f"/orders/{order['id']}").body}
+    assert rest == [{"status": 200, "orders": 0}, {"status": 200, "orders": 1}]
+
+
+def test_an_invalid_request_affects_no_other(web: HttpClient):
+    invalid = [
+        {"op": "buy"},
+        {"op": "place"},
+        {"op": "cancel_all", "symbol": "ELM"},
+        {"op": "cancel_all", "order_id": 1},
+        {"op": "cancel_all", "instrument": None},
+        {"op": "cancel", "order_id": -1},
+        {**PLACE, "idempotency_key": "\0"},
+        {"op": "place", "order": {**ORDER, "price": None}},
+    ]
+    with trading(web) as client:
+        responses = call(client, [{"id": index, **each} for index, each in enumerate([PLACE, *invalid])])
+        assert [(each["id"], each["status"]) for each in responses] == list(enumerate([201] + [422] * len(invalid)))
+        for message in ("", "{", "7", "[" * 10_000, [], [PLACE] * 1_001, {**PLACE, "id": "x" * 256}):
+            assert call(client, message)["status"] == 422
+        client.send(b"{}")
+        with pytest.raises(ConnectionClosed, match="invalid_request"):
+            client.recv(60)
+    assert live_prices(web) == ["50.00"]
+
+
+def test_an_order_can_be_retried_on_either_route(web: HttpClient):
+    with trading(web) as client:
+        first, second = call(client, [{**PLACE, "idempotency_key": "é"}] * 2)
+    retried = web.request("POST", "/orders", ORDER, headers={"Idempotency-Key": "é".encode().decode("latin-1")})
+    assert first["order"] == second["order"] == retried.body
+
+
+def test_pipelined_lists_are_executed_and_answered_in_order(web: HttpClient):
+    request = {"op": "place", "order": {**ORDER, "time_in_force": "ioc"}}
+    with trading(web, who="slow") as client:
+        for start in range(0, 4_000, 1_000):
+            client.send(json.dumps([{"id": start + index, **request} for index in range(1_000)]))
+        responses = [each for _ in range(4) for each in json.loads(client.recv(60))]
+    first = responses[0]["order"]["id"]
+    assert [(each["id"], each["order"]["id"] - first) for each in responses] == list(enumerate(range(4_000)))
+
+
+def test_a_rate_limit_spares_cancels(web: HttpClient):
+    with trading(web, who="few") as client:
+        assert call(client, PLACE)["status"] == 201
+        *refused, cancelled = call(client, [*[PLACE] * 6, {"op": "cancel_all"}])
+    assert ({each["problem"]["error"] for each in refused}, cancelled["orders"]) == ({"too_many_orders"}, 1)
+
+
+@pytest.mark.parametrize(
+    ("path", "who", "reason"),
+    [
+        ("/trade", "viewer", "not_allowed"),
+        ("/stream?cancel_on_disconnect=0", "viewer", "not_allowed"),
+        ("/trade?cancel_on_disconnect=true", "alice", "0 to 3600 seconds"),
+        ("/trade?cursor=0-0", "alice", "unknown parameter"),
+    ],
+)
+def test_a_connection_is_refused_with_its_reason(web: HttpClient, path: str, who: str, reason: str):
+    with open_socket(web.port, path, who) as client, pytest.raises(ConnectionClosed, match=f"1008.*{reason}"):
+        client.recv(60)
+
+
+def test_orders_are_cancelled_when_no_protecting_socket_is_back_in_time(web: HttpClient):
+    web.order("buy", 1, "49.00", who="bob")
+    with trading(web, 3_600) as client:
+        call(client, PLACE)
+    with open_socket(web.port, "/stream?cancel_on_disconnect=0", "alice") as stream:
+        assert len(json.loads(stream.recv(60))["orders"]) == 1
+        with trading(web, 0) as client:
+            call(client, PLACE)
+        with trading(web, 1):
+            assert live_prices(web) == ["50.00"] * 2
+    wait_for(lambda: not live_prices(web), 60)
+    assert live_prices(web, "bob") == ["49.00"]
+
+
+def test_protection_outlives_the_gateway_but_not_its_own_end(http: Deployment, web: HttpClient):
+    with trading(web, 0, "bob") as client:
+        call(client, PLACE)
+    wait_for(lambda: not live_prices(web, "bob"), 60)
+    web.order("buy", 1, "49.00", who="bob")
+    with trading(web, 0) as prompt, trading(web, 3_600, "few") as patient:
+        order_id = call(prompt, PLACE)["order"]["id"]
+        call(patient, PLACE)
+        http.crash_gateway()
+    assert [live_prices(web, who) for who in ("alice", "bob", "few")] == [[], ["49.00"], ["50.00"]]
+    assert web.request("GET", f"/orders/{order_id}").body["reason"] == "disconnected"
+    web.order("buy", 1, "48.00")
+    assert http.gateway.terminate(60)
+    http.gateway.start()
+    assert [live_prices(web, who) for who in ("alice", "bob", "few")] == [["48.00"], ["49.00"], ["50.00"]]
+    web.request("DELETE", "/orders", who="few")
+
+
+def test_a_gateway_that_takes_the_session_over_continues_the_protection(http: Deployment, web: HttpClient):
+    config = "--config", str(http.node.folder / "http.toml")
+    with http.another_gateway(*config, protocol="http") as other, trading(web, 1) as client:
+        call(client, PLACE)
+        wait_for(lambda: not live_prices(HttpClient(other.gateway.port)), 60)
+        with pytest.raises(ConnectionClosed, match="1013"):
+            client.recv(60)
+
+
+def test_the_example_bot_requotes_loses_its_orders_while_it_hangs_and_comes_back(web: HttpClient):
+    command = [sys.executable, BOT, f"http://127.0.0.1:{web.port}", "OAK", "100.00"]
+    environment = {**os.environ, "SERIATIM_API_KEY": KEYS["alice"], "no_proxy": "*"}
+    with subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, text=True) as bot:
+        try:
+            wait_for(lambda: live_prices(web) == ["99.95", "100.05"], 60)
+            web.order("sell", 10, "99.95", who="bob")
+            wait_for(lambda: live_prices(web) == ["99.94", "100.04"], 60)
+            bot.send_signal(signal.SIGSTOP)
+            web.order("buy", 10, "100.04", who="bob")
+            wait_for(lambda: not live_prices(web), 60)
+            bot.send_signal(signal.SIGCONT)
+            wait_for(lambda: live_prices(web) == ["99.95", "100.05"], 60)
+        finally:
+            bot.kill()
+        assert bot.communicate()[0].splitlines()[-1] == "position 0 realized 0.90"
+    wait_for(lambda: not live_prices(web), 60)
+
+
+def test_a_request_is_answered_without_a_node_and_its_retry_is_executed_once(http: Deployment, web: HttpClient):
+    request = {**PLACE, "idempotency_key": "outage"}
+    with trading(web) as client:
+        http.node.kill()
+        assert call(client, request)["problem"]["error"] in ("outcome_unknown", "venue_away")
+        http.node.start()
+        wait_for(lambda: call(client, request)["status"] == 201, 60)
+    assert live_prices(web) == ["50.00"]
+
+
+def test_a_refused_connection_cancels_nothing(http: Deployment, web: HttpClient):
+    web.order("buy", 1, "49.00")
+    http.node.stop()
+    wait_for(lambda: web.request("GET", "/ready").status == 503, 60)
+    with pytest.raises(ConnectionClosed, match="1013"), trading(web, 0):
+        pass
+    http.node.start()
+    wait_for(lambda: web.request("GET", "/ready").status == 200, 60)
+    with trading(web, 0):
+        assert live_prices(web) == ["49.00"]
+    wait_for(lambda: not live_prices(web), 60)
+
+
+def test_only_a_gateway_that_serves_the_session_stops_the_venues_grace_period(http: Deployment, web: HttpClient):
+    def is_counting_down() -> bool:
+        settings = json.loads(run_command("admin", "show", http.node.journal, "--json"))
+        return any(each.get("grace_until_ns") for each in settings["limits"])
+
+    with trading(web, 3_600) as client:
+        call(client, PLACE)
+        http.node.stop(), http.node.start()
+        wait_for(lambda: call(client, PLACE)["status"] == 201, 60)
+        wait_for(lambda: not is_counting_down(), 60)
+        assert http.gateway.terminate(60)
+    http.gateway.start()
+    wait_for(is_counting_down, 60)
+    with Client(ClientConfig(aeron_dir=http.aeron_dir), name="http alice", tenant="http alice") as unconfirmed:
+        unconfirmed.call(CancelOrder(2**40))
+        assert is_counting_down()
+    assert live_prices(web)
+    wait_for(lambda: not is_counting_down(), 60)

@@ -1,0 +1,65 @@
+"""`venue_settings` skips the parts of a snapshot's session state that are not settings."""
+
+from collections.abc import Iterator
+
+import pytest
+
+from seriatim.engine.state.snapshot.packing import crc32c, pack
+from seriatim.schemas import OutcomeKind, Roles
+from seriatim.sequencer.replica import Replica
+from seriatim.sequencer.settings import NUMBERS, OUTCOME_BYTES, SESSION, SINCE, SessionSettings, venue_settings
+from seriatim.tools.journal.state import replayed_journal
+from tests.engine.differential import sections_of
+from tests.tools.written_journal import Written
+
+CLUSTER, NO_REASON = bytes(16), 255
+OUTCOME = pack("QqQQIIBB", 1, 1, 0, 0, 0, 0, OutcomeKind.NOT_EXECUTED, NO_REASON)
+"""The outcome of a closed command number."""
+
+
+@pytest.fixture
+def saved(written: Written) -> Iterator[bytes]:
+    """A replica's snapshot."""
+    with replayed_journal(written.folder) as (replica, _):
+        yield replica.save(CLUSTER)
+
+
+def with_sessions(saved: bytes, sessions: bytes, copies: bytes) -> bytes:
+    """The snapshot with its sessions replaced."""
+    sections = {**sections_of(saved), "SESS": pack("I", 1) + sessions, "COPY": copies}
+    packed = b"".join(
+        pack("4sIQ", name.encode(), crc32c(payload), len(payload)) + payload for name, payload in sections.items()
+    )
+    return saved[:16] + pack("Q", 24 + len(packed)) + packed
+
+
+def session(
+    number: int, user: bytes, roles: int, state: str, *, kept: int = 0, closed: int = 0, name: bytes = b""
+) -> bytes:
+    """Encode a session with `kept` stored outcomes and `closed` command numbers that were closed before their use.
+    `state` is "on" (logged on), "off" (not logged on) or "over" (expired).
+    """
+    last_event = 0 if state == "over" else number
+    head = pack(SESSION, number, user, roles, 1, 9, state == "on", state == "over", kept + 2)
+    head += pack(NUMBERS + "B", last_event, 1, 1, len(name)) + name
+    head += pack("B16sQ", 0, b"", 0) + pack(SINCE, 5 * (state == "off"))  # no tenant, tag or position
+    ahead = b"".join(pack("Q", kept + 4 + index) + OUTCOME for index in range(closed))
+    return head + pack("I", kept) + OUTCOME * kept + pack("I", closed) + ahead
+
+
+def test_sessions_are_read_past_their_outcomes_and_closed_numbers(saved: bytes):
+    assert len(OUTCOME) == OUTCOME_BYTES
+    sessions = (
+        session(3, b"", 1, "on", kept=2, closed=3),
+        session(5, b"", 255, "off", kept=1, name="Zürich".encode()),
+        session(8, b"control", 6, "over"),
+        session(9, b"", 1, "off", closed=1),
+    )
+    forged = with_sessions(saved, b"".join(sessions), pack("IIII", 5, 3, 5, 9))
+    with Replica.load(forged, CLUSTER) as replica:  # loading validates the forged snapshot
+        assert venue_settings(replica).sessions == (
+            SessionSettings(3, "", Roles.TRADE, logged_on=True, over=False, copies_of=(), last_event=3),
+            SessionSettings(5, "", Roles(255), False, False, (3, 9), last_event=5, name="Zürich"),
+            SessionSettings(8, "", Roles(0), logged_on=False, over=True, copies_of=()),
+            SessionSettings(9, "", Roles.TRADE, logged_on=False, over=False, copies_of=(), last_event=9),
+        )

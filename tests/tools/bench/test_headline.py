@@ -1,0 +1,89 @@
+"""A short run of `seriatim bench`, and its Aeron Cluster peer."""
+
+import os
+import re
+import shutil
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from seriatim.tools.bench import headline, path
+from seriatim.tools.bench.path import cluster_peer, contenders, udp_path
+from seriatim.tools.bench.path.contenders import PathSettings
+from seriatim.tools.bench.peers import cluster
+from seriatim.tools.bench.peers.replicated import echo_cluster
+from seriatim.tools.output.labels import field_rows
+
+PAGE = Path(__file__).parents[3] / "docs/reference/performance.md"
+SETTINGS = PathSettings(seconds=0.2, window=64, with_peer=True)
+OWN = {"orders_per_second": 1_000_000, "rtt_us": {"p50": 1_000.0, "p99": 2_000.0}}
+"""A result of Seriatim's own benchmark, to compare the cluster with."""
+
+
+@pytest.mark.timeout(300)
+@pytest.mark.proof
+def test_it_prints_the_rows_of_the_table_in_the_manual(tmp_path: Path, capsys):
+    table = PAGE.read_text().split("## Headline figures")[1].split("\n## ")[0]
+    rows = re.findall(r"^\| ([^|]+) \|.*`seriatim bench (\w+)[^|]*\|$", table, re.MULTILINE)
+    expected = [row for row in rows if row[1] != "campaign" or shutil.which("wrk")]
+    result = headline.measure(0.5, tmp_path)
+    assert [(row["what"], row["command"]) for row in result["figures"]] == expected
+    headline.show(result, as_json=False)
+    printed = capsys.readouterr().out
+    assert all(row["figure"] in printed for row in result["figures"])
+
+
+@pytest.mark.timeout(300)
+@pytest.mark.skipif(not (shutil.which("javac") and shutil.which("mvn")), reason="needs a JDK and Maven")
+def test_a_real_cluster_echoes_and_leaves_nothing_behind(tmp_path: Path, monkeypatch):
+    monkeypatch.setattr(cluster_peer, "IDLE_STRATEGIES", ["sleep"])
+    monkeypatch.setattr(contenders, "JIT_S", 0)
+    result, systems = cluster_peer.beside_peer(OWN, [], replace(SETTINGS, rates=[100], core=0), tmp_path)
+    assert result["cluster"].get("messages_per_second", 0) > 0, result
+    assert result["times_cluster"] == round(1_000_000 / result["cluster"]["messages_per_second"], 3)
+    assert result["cluster"]["open_loop"]["idle"] == {"100": "sleep"}
+    assert list(systems) == ["Seriatim", "Aeron Cluster, unpinned"]
+    assert [label for label, *_ in field_rows(result) if "_" in label] == [], "fields without a label"
+    rows = list(headline._path_rows("orders", result, {}))
+    assert [row.figure for row in rows] == ["1.00 M/s", "1,000 µs", "2,000 µs"]
+    assert all(re.fullmatch(r"Aeron Cluster \d.*\n\(only Seriatim is pinned\)", row.beside) for row in rows)
+    assert 0 < result["cluster"]["rtt_us"]["p50"] <= result["cluster"]["rtt_us"]["p99"]
+    assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.serial
+@pytest.mark.timeout(300)
+@pytest.mark.skipif(not (shutil.which("javac") and shutil.which("mvn")), reason="needs a JDK and Maven")
+def test_three_real_members_echo_and_fail_over_with_the_given_timeout(tmp_path: Path):
+    timeout_ns = 1_000_000_000
+    with echo_cluster(cluster.build(tmp_path), tmp_path, 3, "backoff", timeout_ns) as peer:
+        assert {os.getsid(process.pid) for process in (*peer._members, peer._client)} == {os.getsid(0)}
+        result = peer.load(4, 0.5)
+        assert result.per_second > 0 < min(result.latencies_ns)
+        result = peer.load(64, 0.5, rate=200)
+        assert len(result.latencies_ns) == 100
+        assert result.per_second < 203
+        assert timeout_ns / 2 < peer.fail_over() < 15 * timeout_ns, "its default timeouts take 20 s"
+    assert not list(tmp_path.glob("members-*"))
+
+
+@pytest.mark.serial
+@pytest.mark.timeout(300)
+def test_our_cluster_is_measured_over_udp_even_without_its_peer(tmp_path: Path, monkeypatch):
+    monkeypatch.setattr(cluster, "missing_tools", lambda: ["java"])
+    monkeypatch.setattr(udp_path, "KILLS", 1)
+    monkeypatch.setattr(contenders, "JIT_S", 0)
+    result = path.measure(replace(SETTINGS, nodes=3), tmp_path).fields
+    assert (result["client_transport"], result["cluster"]) == ("udp", {"not_measured": "it needs java"})
+    assert result["orders_per_second"] > 64
+    assert result["failover_ms"]["p50"] > result["rtt_us"]["p50"] / 1_000
+    assert [label for label, *_ in field_rows(result) if "_" in label] == [], "fields without a label"
+    assert not list(tmp_path.iterdir())
+
+
+def test_without_java_the_missing_tools_are_reported(tmp_path: Path, monkeypatch):
+    (tmp_path / "sh").symlink_to("/bin/sh")  # for the scratch directory
+    monkeypatch.setenv("PATH", str(tmp_path))
+    result = cluster_peer.beside_peer(OWN, [], SETTINGS, tmp_path)
+    assert result.fields == OWN | {"cluster": {"not_measured": "it needs java and mvn"}}
