@@ -53,7 +53,6 @@ def quick_engine(monkeypatch: pytest.MonkeyPatch) -> None:
     "command_line",
     [
         "flow synthetic --operations 1000",
-        "bench --seconds 0.5 --folder {folder}",
         "bench engine --operations 20000 --seconds 2",
         "bench path --seconds 0.5 --durability relaxed --folder {folder}",
         "bench path --seconds 0.5 --resting 2000 --folder {folder}",

@@ -5,6 +5,7 @@ import re
 import shutil
 from dataclasses import replace
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
@@ -14,6 +15,8 @@ from seriatim.tools.bench.path.contenders import PathSettings
 from seriatim.tools.bench.peers import cluster
 from seriatim.tools.bench.peers.replicated import echo_cluster
 from seriatim.tools.output.labels import field_rows
+from tests.command_line import run_main
+from tests.tools.test_tables import COLUMNS, assert_readable
 
 PAGE = Path(__file__).parents[3] / "docs/reference/performance.md"
 SETTINGS = PathSettings(seconds=0.2, window=64, with_peer=True)
@@ -23,15 +26,18 @@ OWN = {"orders_per_second": 1_000_000, "rtt_us": {"p50": 1_000.0, "p99": 2_000.0
 
 @pytest.mark.timeout(300)
 @pytest.mark.proof
-def test_it_prints_the_rows_of_the_table_in_the_manual(tmp_path: Path, capsys):
+def test_it_prints_the_rows_of_the_table_in_the_manual(tmp_path: Path, monkeypatch):
+    monkeypatch.setenv("COLUMNS", str(COLUMNS))
     table = PAGE.read_text().split("## Headline figures")[1].split("\n## ")[0]
     rows = re.findall(r"^\| ([^|]+) \|.*`seriatim bench (\w+)[^|]*\|$", table, re.MULTILINE)
     expected = [row for row in rows if row[1] != "campaign" or shutil.which("wrk")]
-    result = headline.measure(0.5, tmp_path)
+    with patch.object(headline, "show", wraps=headline.show) as show:
+        run = run_main("bench", "--seconds", 0.5, "--folder", tmp_path)
+    assert run.returncode == 0, run.stderr
+    result = show.call_args.args[0]
     assert [(row["what"], row["command"]) for row in result["figures"]] == expected
-    headline.show(result, as_json=False)
-    printed = capsys.readouterr().out
-    assert all(row["figure"] in printed for row in result["figures"])
+    assert all(row["figure"] in run.stdout for row in result["figures"])
+    assert_readable(run.stdout)
 
 
 @pytest.mark.timeout(300)
