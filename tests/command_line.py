@@ -23,7 +23,8 @@ def run_process(*arguments: object, **options: Any) -> subprocess.CompletedProce
 def run_main(*arguments: object) -> subprocess.CompletedProcess[str]:
     """Run the command in this process, which saves a child's imports."""
     command, stdout, stderr, code = ["seriatim", *map(str, arguments)], StringIO(), StringIO(), 0
-    handler = patch.object(Log, "handler", staticmethod(_own_thread_handler()))  # also undoes a command's own
+    # Leaving the patch also removes any handler that the command installs.
+    handler = patch.object(Log, "handler", staticmethod(_own_thread_handler()))
     with patch("sys.argv", command), handler, redirect_stdout(stdout), redirect_stderr(stderr):
         try:
             main()
@@ -33,7 +34,7 @@ def run_main(*arguments: object) -> subprocess.CompletedProcess[str]:
 
 
 def _own_thread_handler() -> Handler:
-    """The log's handler, except that the test's other threads, such as a client's, stay out of the command's output."""
+    """Wrap the log handler so that lines from other threads, such as a client's, stay out of the command's output."""
     handler, thread, stream = Log.handler, threading.get_ident(), sys.stderr
 
     def emit(name: str, level: str, event: str, details: dict[str, Any]) -> None:

@@ -24,7 +24,7 @@ MANUAL_TESTS = (
     "tests/root/test_recovery_procedures.py",
 )
 """Tests that start servers on the ports that the manual names."""
-LONGEST = (
+SLOWEST_WORK_UNITS = (
     CLUSTER_TESTS,
     "tests/test_cargo.py",
     "tests/simulator/test_simulator_runs.py",
@@ -38,8 +38,8 @@ def pytest_configure() -> None:
     """Set up the environment that child processes inherit.
 
     They must receive SIGHUP and SIGINT even if the tests run under nohup: exec keeps an ignored signal, but resets a
-    handler. Thousands of them are started, so their bytecode is cached (under `build` if it must not be written beside
-    the source), and NumPy starts no BLAS threads, which spin for 0.1 s in each. No JVM runs long enough to repay its
+    handler. Thousands of children are started, so startup is kept cheap: bytecode is cached (under `build` if it must
+    not be written beside the source), NumPy starts no BLAS threads, which would spin for 0.1 s, and JVMs skip their
     optimizing compiler.
     """
     os.environ.setdefault("OPENBLAS_NUM_THREADS", "1")
@@ -81,8 +81,8 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log) -> WorkUnitSchedulin
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
     if hasattr(config, "workerinput"):  # set by pytest-xdist in a worker
-        ranks = {path: rank for rank, path in enumerate(LONGEST)}
-        items.sort(key=lambda item: ranks.get(work_unit(item.nodeid), len(LONGEST)))
+        ranks = {path: rank for rank, path in enumerate(SLOWEST_WORK_UNITS)}
+        items.sort(key=lambda item: ranks.get(work_unit(item.nodeid), len(SLOWEST_WORK_UNITS)))
 
 
 def pytest_collection_finish() -> None:
@@ -102,7 +102,7 @@ def pytest_runtest_makereport() -> Generator[None, pytest.TestReport, pytest.Tes
 
 @pytest.fixture(autouse=True)
 def default_log_handler() -> Iterator[None]:
-    """A command that runs in the test's process replaces the handler, which would hide the next tests' logs."""
+    """Restore the log handler after each test: an in-process command replaces it, which would hide later logs."""
     with patch.object(Log, "handler", staticmethod(emit_to_structlog)):
         yield
 

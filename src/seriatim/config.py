@@ -100,7 +100,7 @@ class RetentionPolicy:
         return self.keep_bytes is None and self.keep_ns is None
 
     def check(self, *folders: Path) -> None:
-        """Raise ConfigError if the archive would stay empty, or lies in one of `folders`."""
+        """Raise ConfigError if an archive is set without a limit, or lies in one of `folders`."""
         if self.archive is None:
             return
         if self.keeps_all:
@@ -315,7 +315,7 @@ class ClientConfig:
 
 
 FIX_HOLD_NS = 7 * 24 * 3_600 * 1_000_000_000
-"""Long enough for a firm that is away over a holiday."""
+"""Default of `RecorderConfig.fix_hold_ns`: a week, long enough for a firm that is away over a holiday."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

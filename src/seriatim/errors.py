@@ -25,7 +25,7 @@ class PoisonMessage(SeriatimError):
 
 
 class OverrideRefused(SeriatimError):
-    """An override is forged, is in the wrong journal, or would undo a command that was executed."""
+    """A skip override is forged, is in the wrong journal, or would undo a command that was executed."""
 
 
 class UnknownLogic(SeriatimError):

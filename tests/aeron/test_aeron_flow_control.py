@@ -28,8 +28,8 @@ def test_the_fastest_receiver_sets_the_pace_unless_flow_control_is_min(
         last_progress_s = time.monotonic()
 
         def is_past_window_or_stalled() -> bool:
-            """True once the publication is beyond the idle receiver's window, or has stalled although the other one
-            reads. The stall must last longer where progress is expected.
+            """True once the publication is beyond the idle receiver's window, or has stalled although the active
+            receiver reads. If progress is expected, only a longer pause counts as a stall.
             """
             nonlocal last_progress_s
             if publication.offer(MESSAGE) > 0 or active.poll(lambda *_: None, 100):

@@ -15,7 +15,8 @@ from tests.aeron.aeron_help import offer_until_sent, receive
 from tests.bus.bus_help import wait_for
 
 BATCHING = {"sender_io_vector_capacity": 32, "max_messages_per_send": 32, "term_length_bytes": 1 << 20}
-GRO_OPTION, SEGMENT_OPTION = 104, 103
+GRO_OPTION, SEGMENT_OPTION = 104, 103  # Linux's UDP_GRO and UDP_SEGMENT
+FRAGMENT_PAYLOAD_BYTES = 1_376
 
 
 def has_offloads() -> bool:
@@ -45,7 +46,7 @@ def transfer(sender_offloads: bool, receiver_offloads: bool) -> dict[str, int]:
             messages = [rng.randbytes(rng.randint(1, rng.choice((1_400, 100_000)))) for _ in range(4)]
             for message in messages:
                 offer_until_sent(lambda message=message: publication.offer(message))
-            count = sum(-(-len(message) // 1_376) for message in messages)
+            count = sum(-(-len(message) // FRAGMENT_PAYLOAD_BYTES) for message in messages)
             assert b"".join(receive(subscription, count)) == b"".join(messages)
             fragments += count
     [loopback] = (line for line in Path("/proc/net/dev").read_text().splitlines() if "lo:" in line)

@@ -35,7 +35,7 @@ def test_a_header_locates_its_fragment(publication: ExclusivePublication, subscr
     assert (first.position, second.position) == (64, 128)
     assert (first.term_offset, second.term_offset) == (0, 64)
     assert (first.frame_length, second.frame_length) == (37, 38)
-    assert first.flags == 0xC0
+    assert first.flags == 0xC0  # BEGIN | END: not fragmented
     assert first.term_id == first.initial_term_id == publication.initial_term_id
     assert first.reserved_value == 0
 

@@ -45,7 +45,7 @@ def test_messages_flow_while_the_driver_allocates_a_log_buffer() -> None:
         wait_for(lambda: publication.is_connected)
 
         def send_during_allocation() -> bool:
-            """Returns True if a message was sent after the buffer's file appeared, and arrived before it was full."""
+            """Return True if a message was sent and received while the buffer's file was only partly allocated."""
             folder = Path(driver.dir, "publications")
             before = set(folder.iterdir())
             with ThreadPoolExecutor(1) as pool:

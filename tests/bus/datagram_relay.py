@@ -60,8 +60,9 @@ class Direction:
 
 
 class DatagramRelay:
-    """A client sends to `requests.channel` and receives on `egress`. The relay replaces that response channel with its
-    own, which is possible because even an encrypted client names it in the clear.
+    """A two-way UDP relay. A client sends to `requests.channel` and receives on `egress`.
+
+    The relay substitutes its own response channel for `egress`, which even an encrypted client sends in the clear.
     """
 
     def __init__(self, server_port: int) -> None:

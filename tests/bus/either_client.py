@@ -13,7 +13,7 @@ from tests.bus.bus_help import instrument, small_node
 
 
 class Awaiting:
-    """An `AsyncClient` whose coroutines are each run to their end on an event loop of its own."""
+    """A blocking adapter for `AsyncClient`: runs each coroutine to completion on a private event loop."""
 
     def __init__(self, *arguments: Any, **named: Any) -> None:
         self._client = AsyncClient(*arguments, **named)

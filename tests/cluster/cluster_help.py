@@ -29,7 +29,7 @@ from tests.command_line import output_of, run_main, run_process
 T = TypeVar("T")
 
 WAL_BYTES = 20 << 20
-"""A small size at which one record, an eighth of the log, still holds two blocks of the largest size."""
+"""A small WAL size. A record may take an eighth of the WAL, which still holds two blocks of the largest size."""
 BOUND_S = 60.0
 STABLE_TIMEOUT_MS = 4_000
 """The election timeout of a test that needs its leader to stay, even if a member stalls for seconds."""
@@ -58,7 +58,7 @@ def client_of(cluster: SupervisedCluster, member: SupervisedMember, **settings: 
 
 
 def cluster_client(cluster: SupervisedCluster) -> Client:
-    """A client that follows any change of leader. It uses the media driver of the current one."""
+    """A client that follows any change of leader. It uses the current leader's media driver."""
     members = tuple(member.ingress[0] for member in cluster.members)
     return client_of(cluster, cluster.leader(), members=members, reconnect_s=BOUND_S)
 
@@ -95,7 +95,7 @@ def wait_shown(cluster: SupervisedCluster, text: str) -> None:
 
 
 def catch_up_with_a_full_disk(cluster: SupervisedCluster, member: SupervisedMember, limit_bytes: int = 4_096) -> None:
-    """Start a member that is far behind. A file size limit stops its copy, and is lifted once the status shows that."""
+    """Start a lagging member, and block its catch-up with a file size limit until the status reports a full disk."""
     pids = [popen(other).pid for other in cluster.members if other is not member]
     peer_services = [int(Path(f"/proc/{pid}/task/{pid}/children").read_text()) for pid in pids]
     own = cluster.config.member(member.id)
@@ -151,7 +151,7 @@ def header_hashes(journal: Path) -> list[bytes]:
 
 
 def check_journals_agree(cluster: SupervisedCluster, seq: int) -> None:
-    """Stop the cluster once all members have executed `seq`. Their journals must be prefixes of one log that has it."""
+    """Stop the cluster once all members have executed `seq`, and assert that their journals are prefixes of one log."""
     for member in cluster.members:
         wait_executed(member, seq)
     final_states = cluster.stop()

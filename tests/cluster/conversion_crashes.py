@@ -34,22 +34,22 @@ from seriatim.journal.member import MEMBER_WAL_BYTES_MIN
 from seriatim.journal.storage.bounds import journal_end
 
 PLAN = AddressPlan(hosts=["127.0.0.1"])
-CRASHED = 77
-CHANGES = {"os.rename", "os.link", "os.remove", "os.mkdir", "os.rmdir"}
+CRASH_EXIT_CODE = 77
+DISK_AUDIT_EVENTS = {"os.rename", "os.link", "os.remove", "os.mkdir", "os.rmdir"}
 
 
 def crash_before(step: int) -> None:
-    """Make this process exit without any cleanup before its change with this number."""
+    """Make this process exit without any cleanup just before its `step`-th change to the disk."""
     steps = itertools.count(1)
 
     def count() -> None:
         if next(steps) == step:
-            os._exit(CRASHED)
+            os._exit(CRASH_EXIT_CODE)
 
     def counting(function: Callable[..., Any]) -> Callable[..., Any]:
         return lambda *arguments, **options: count() or function(*arguments, **options)
 
-    sys.addaudithook(lambda event, _: count() if event in CHANGES else None)
+    sys.addaudithook(lambda event, _: count() if event in DISK_AUDIT_EVENTS else None)
     os.fsync, Meta._put_all = counting(os.fsync), counting(Meta._put_all)
 
 
@@ -88,7 +88,7 @@ class Case:
         self._check(load_cluster(self.file))
 
     def _check_old_member(self) -> None:
-        """If it can still start, its journal must not have committed anything on its own."""
+        """If the survivor can still start in the old cluster, assert that its log and commit point are unchanged."""
         if self.old is not None:
             own = next(member for member in self.old.members if member.journal == self.journal)
             with suppress(ConfigError, MemberUnfit):
@@ -120,7 +120,7 @@ def main() -> None:
         with tempfile.TemporaryDirectory(dir=options.folder.parent) as scratch:
             case = Case(shutil.copytree(options.folder, Path(scratch, "copy")), is_recovery=options.command != "init")
             code = in_child(lambda: crash_before(step) or case.run())  # noqa: B023 - called at once
-            assert code in (0, CRASHED), f"step {step}: exit code {code}"
+            assert code in (0, CRASH_EXIT_CODE), f"step {step}: exit code {code}"
             assert in_child(case.finish) == 0, f"after a crash before step {step}"
         if not code:
             print(f"{crashes} crashes")

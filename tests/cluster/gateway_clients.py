@@ -67,7 +67,7 @@ class FixBuyer:
         return sum(report[150] == "0" for report in reports)
 
     def logons(self) -> int:
-        """The number of `Logon` messages that it has sent."""
+        """The number of `Logon` messages that this buyer has sent."""
         return sum(message.kind == "A" for message in list(self.firm.outbound))
 
     def trade(self, stopped: Event) -> None:
@@ -97,7 +97,7 @@ class HttpBuyer:
         self.sent: list[int] = []
         self.ids: dict[int, int] = {}
         self.failures: Counter[int | str] = Counter()
-        """By HTTP status, or by the name of the exception."""
+        """Failed requests, by HTTP status or exception name."""
         self.fills: list[Fill] = []
         self.streams = 0
         self.has_snapshot = False

@@ -51,7 +51,7 @@ class GatewayVenue:
     publishers: dict[int, SupervisedProcess]
     sites: tuple[Site, Site]
     config: ClientConfig
-    """For a client on the second site, which no test disturbs."""
+    """Settings of a client on the second site, which no test disturbs."""
 
     def start(self) -> None:
         """Start the processes that are not running, and wait until both sites reach the venue."""

@@ -165,7 +165,7 @@ def test_packed_blocks_and_signed_skips_are_copied_from_a_follower(members: Memb
     members.store(1, 5)
     for member in (2, 3):
         members.store(member, BLOCKS)
-    corrupt(members, 2, 7)  # it would be reported if the leader were asked
+    corrupt(members, 2, 7)  # a copy from the leader would log an error
     skips = {seq: seal(KEY, members.cluster.cluster_id, seq, 7) for seq in (50, 1 << 40)}
     with Meta(members.journal(3)) as meta:
         for seq, override in skips.items():
@@ -352,20 +352,20 @@ def test_blocks_that_no_member_has_are_replaced_by_a_snapshot(
 def test_claims_follow_the_peers_and_are_alive_only_while_they_are_connected(members: Members):
     service = members.serve(1)
 
-    def reaches(peers: list[tuple[int, bool, int]], claims: list[tuple[int, bool]]) -> bool:
+    def results_in_claims(peers: list[tuple[int, bool, int]], claims: list[tuple[int, bool]]) -> bool:
         fields = ("id", "connected", "checkpointed")
         service.set_status({"peers": [dict(zip(fields, peer, strict=True)) for peer in peers]})
         found = {claim.name: (claim.claimed.index, claim.is_alive) for claim in readers(members.own)}
         return found == dict(zip(["member-2", "member-3"], claims, strict=False))
 
-    wait_for(lambda: reaches([(2, True, 7), (3, False, 0)], [(7, True), (0, False)]))
-    wait_for(lambda: reaches([(2, False, 0), (3, True, 9)], [(7, False), (9, True)]))
-    wait_for(lambda: reaches([(2, True, 0), (3, False, 9)], [(7, True), (9, False)]))
+    wait_for(lambda: results_in_claims([(2, True, 7), (3, False, 0)], [(7, True), (0, False)]))
+    wait_for(lambda: results_in_claims([(2, False, 0), (3, True, 9)], [(7, False), (9, True)]))
+    wait_for(lambda: results_in_claims([(2, True, 0), (3, False, 9)], [(7, True), (9, False)]))
     (members.own / "member-3.claim").unlink()
-    wait_for(lambda: reaches([(2, True, 8), (3, False, 9)], [(8, True)]))
+    wait_for(lambda: results_in_claims([(2, True, 8), (3, False, 9)], [(8, True)]))
     service.close()
     service = members.serve(1)  # a released claim stays released after a restart
-    wait_for(lambda: reaches([(2, True, 9), (3, False, 0)], [(9, True)]))
+    wait_for(lambda: results_in_claims([(2, True, 9), (3, False, 0)], [(9, True)]))
 
 
 def test_only_members_are_served_and_strangers_do_no_harm(members: Members, tmp_path: Path, events: list[str]):
@@ -468,8 +468,8 @@ def test_a_catch_up_waits_for_a_restarting_source_before_it_uses_a_snapshot(
     members.assert_recovers()
 
 
-def test_an_address_that_an_outdated_file_lacks_is_kept_while_its_member_belongs(members: Members):
-    """The member's runs, its failure detector, its catch-up and its repair all take their addresses from here."""
+def test_a_current_members_address_is_kept_if_an_outdated_file_lacks_it(members: Members):
+    """`service.cluster` supplies the addresses for replication, failure detection, catch-up and repair."""
     service, original = members.serve(1), members.file.read_text()
 
     def ids_after(text: str, **status: Any) -> list[int]:

@@ -45,7 +45,7 @@ from tests.gateways.http_venue import HttpClient, write_http_config
 from tests.recorder.recorder_help import take_until
 
 FAILOVER_BOUND_S = 20.0
-"""Far above a failover on an idle machine, for the sake of a loaded one."""
+"""Time limit for a failover; generous, to allow for a loaded machine."""
 
 
 @dataclass
@@ -181,7 +181,7 @@ def test_an_idle_client_and_a_follower_reach_a_member_that_is_added_to_their_clu
 
 
 def test_a_leader_that_steps_down_challenges_its_clients_again(venue: ClusterVenue):
-    """They take that for the end of their logon, and need not wait for silence."""
+    """Clients treat a new challenge as the end of their logon, so they need not wait for a timeout."""
     leader, paused = venue.cluster.leader(), followers(venue.cluster)
     egress, term = f"aeron:udp?endpoint=127.0.0.1:{free_port()}", leader.counters()["term"]
     with Aeron(venue.config.aeron_dir) as aeron:
@@ -261,7 +261,7 @@ def test_a_client_asks_the_next_recorder_if_one_is_gone_or_lags(venue: ClusterVe
         assert number in instruments(config)["id"]
 
 
-def test_consumers_beside_a_paused_member_do_not_take_its_journal_for_current(venue: ClusterVenue):
+def test_consumers_beside_a_paused_member_detect_that_its_journal_is_stale(venue: ClusterVenue):
     """Its recorder and publisher use the clients' media driver, so they stay reachable and see none of its counters."""
     member, config, folder = followers(venue.cluster)[0], venue.config, venue.cluster.file.parent
     channel, key = f"aeron:udp?endpoint=127.0.0.1:{free_port()}", ("--key-file", str(venue.cluster.key_file))

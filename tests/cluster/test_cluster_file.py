@@ -30,7 +30,9 @@ TEXT = f'id = "{"ab" * 16}"\nca = "ca.pem"\n' + "".join(
 
 
 @pytest.mark.parametrize("data", [TEXT.encode(), codecs.BOM_UTF8 + TEXT.replace("\n", "\r\n").encode()], ids=len)
-def test_paths_start_at_the_file_and_members_are_sorted(tmp_path: Path, data: bytes, monkeypatch: pytest.MonkeyPatch):
+def test_paths_are_relative_to_the_file_and_members_are_sorted(
+    tmp_path: Path, data: bytes, monkeypatch: pytest.MonkeyPatch
+):
     (tmp_path / "cluster.toml").write_bytes(data + b'aeron-dir = "drivers/two"')
     monkeypatch.chdir(tmp_path)
     cluster = load_cluster("cluster.toml")

@@ -18,7 +18,7 @@ from tests.cluster.cluster_help import BOUND_S, followers, new_cluster
 pytestmark = pytest.mark.serial
 
 STALL_S = 2.5
-"""Five of the default election timeouts, and more than twice the stall timeout."""
+"""Duration of a stall: five default election timeouts, and more than twice the stall timeout."""
 ORDER_IDS = itertools.count(1)
 
 Venue = tuple[SupervisedCluster, Client]
@@ -68,7 +68,7 @@ def test_the_leader_stays_while_a_majority_of_disks_hangs(venue: Venue, includes
         with hanging(*[cluster.leader()] * includes_leader):
             number = client.submit(order(next(ORDER_IDS)))
             time.sleep(STALL_S)
-        time.sleep(0.3)  # a leader whose disk is the last to recover rightly hands over
+        time.sleep(0.3)  # the leader's disk must recover first, or the leader would hand over
         client.poll()
         assert client.answered < number
     client.wait_all()

@@ -1,4 +1,4 @@
-"""When a cluster of real processes changes its leader, and what its clients notice."""
+"""Leader changes in a cluster of real processes: their timing, and their effect on clients."""
 
 import signal
 import subprocess
@@ -43,7 +43,7 @@ from tests.cluster.traders import ClientTrader
 from tests.files import open_files
 
 ELECTION_TIMEOUT_S = 4.0
-"""So long that a test can tell an early election from an ordinary one on a loaded machine."""
+"""Long enough to distinguish an early election from an ordinary one on a loaded machine."""
 
 DOOMED_CLIENT = """
 import sys, time
@@ -102,7 +102,7 @@ def test_a_killed_leader_is_replaced_before_the_election_timeout(venue: Venue):
 
 @pytest.mark.serial
 def test_a_leader_that_is_only_slow_is_not_replaced(venue: Venue):
-    """The pause is longer than the silence after which a dead machine is given up, 0.3 election timeouts."""
+    """The pause exceeds 0.3 election timeouts, the time after which an unreachable machine counts as dead."""
     cluster, config = venue
     leader = cluster.leader()
     term = leader.counters()["term"]
@@ -187,7 +187,7 @@ def test_a_leader_that_resumes_is_not_in_sync_while_it_lacks_blocks(venue: Venue
             member.resume()
 
 
-def test_a_member_is_marked_again_once_it_has_settled(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+def test_a_member_is_marked_in_sync_again_after_the_settling_time(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr(sync_marker, "_uptime_s", iter([0, 10, 11, 12]).__next__)
     marker = sync_marker.SyncMarker(tmp_path, settle_s=1.5)
     for is_marked in (False, False, True):

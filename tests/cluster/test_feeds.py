@@ -66,7 +66,7 @@ class Venue:
         return sink
 
     def stores_at(self, seq: int) -> set[str]:
-        """The stores that a sink reports to have `seq`."""
+        """The names of the stores whose sinks have reached `seq`."""
         folders = self.aeron_dir, *(member.aeron_dir for member in self.cluster.members)
         seqs = (count for folder in folders for count in counts(folder) if (count.who, count.name) == ("sink", "seq"))
         return {count.labels["name"] for count in seqs if count.value >= seq}
@@ -116,7 +116,7 @@ class Consumers:
         """Wait for a condition, and raise the error of any consumer meanwhile."""
         wait_for(lambda: [run.result() for run in self._runs if run.done()] or condition(), BOUND_S)
 
-    def have(self, seq: int) -> bool:
+    def have_reached(self, seq: int) -> bool:
         return all(rows and rows[-1]["seq"][-1] >= seq for rows in self.rows.values())
 
     def _add(self, name: str, rows: np.ndarray) -> None:
@@ -172,8 +172,8 @@ def check_rows(rows: dict[str, list[np.ndarray]], journal: Path, seq: int) -> No
 @pytest.mark.timeout(900)
 @pytest.mark.proof
 def test_every_consumer_has_everything_once_although_each_machine_fails_in_turn(tmp_path: Path):
-    """Followers and sinks begin at member 1's recorder, so each fault hits the one that they have failed over to. They
-    must catch up while it lasts.
+    """Followers and sinks begin at member 1's recorder, and each fault hits the recorder that they are using. They
+    must catch up while the fault lasts.
     """
     with ExitStack() as stack:
         postgres, redis = stack.enter_context(PostgresServer()), stack.enter_context(RedisServer())
@@ -198,7 +198,7 @@ def test_every_consumer_has_everything_once_although_each_machine_fails_in_turn(
             trade(10)
             with fault():
                 seq = trade(10)
-                consumers.wait(lambda seq=seq: consumers.have(seq) and len(venue.stores_at(seq)) == len(stores))
+                consumers.wait(lambda seq=seq: consumers.have_reached(seq) and len(venue.stores_at(seq)) == len(stores))
             if fault != venue.paused:
                 consumers.wait(lambda: consumers.live_publishers == 3)
         once = PostgresReader(postgres, "once")

@@ -1,4 +1,4 @@
-"""One node grows to a cluster with its journal."""
+"""Converting a single node and its journal to a cluster: `seriatim cluster init --from`."""
 
 import json
 import subprocess
@@ -41,7 +41,7 @@ def run_node(journal: Path, first_id: int = 1) -> None:
         send_all(client, flow(first_id, 200, first_id))
 
 
-def grown(folder: Path, journal: Path, key_file: Path | None = None) -> SupervisedCluster:
+def cluster_from_journal(folder: Path, journal: Path, key_file: Path | None = None) -> SupervisedCluster:
     settings = {"key_file": key_file, "timeouts_ms": (1_000, 5_000), "wal_bytes": WAL_BYTES}
     return SupervisedCluster(init_from_journal(folder, journal, AddressPlan(), **settings), SMALL_SEGMENTS)
 
@@ -60,8 +60,8 @@ def wait_all_vote(cluster: SupervisedCluster) -> None:
 
 def crash_at_each_step(command: str, folder: Path, every: int) -> int:
     """Return the number of crashes that `conversion_crashes` has survived."""
-    words = [sys.executable, "-m", "tests.cluster.conversion_crashes", command, folder, f"--every={every}"]
-    done = subprocess.run(words, cwd=ROOT, capture_output=True, text=True, check=False, timeout=240)
+    arguments = [sys.executable, "-m", "tests.cluster.conversion_crashes", command, folder, f"--every={every}"]
+    done = subprocess.run(arguments, cwd=ROOT, capture_output=True, text=True, check=False, timeout=240)
     assert done.returncode == 0, done.stderr
     return int(done.stdout.split()[0])
 
@@ -77,7 +77,7 @@ def test_a_truncated_journal_trades_on_alone_and_then_survives_the_loss_of_its_m
     with Meta(journal) as meta:
         identity = meta.cluster_id, meta.created_ns
 
-    cluster = grown(tmp_path / "cluster", journal)
+    cluster = cluster_from_journal(tmp_path / "cluster", journal)
     first, *learners = cluster.members
     try:
         assert "is the journal of a cluster member" in error_of("node", journal, "--aeron-dir", tmp_path / "aeron")
@@ -105,7 +105,7 @@ def test_a_journal_of_an_earlier_release_is_copied_whole_and_keeps_its_rules(nam
     journal, key_file = golden.unpacked(name, tmp_path), tmp_path / "venue.key"
     key_file.write_bytes(golden.KEY)
     before, dump = journal_state(journal, key=golden.KEY), output_of("journal", "dump", journal)
-    with grown(tmp_path / "cluster", journal, key_file) as cluster:
+    with cluster_from_journal(tmp_path / "cluster", journal, key_file) as cluster:
         assert cluster.key == golden.KEY
         wait_all_vote(cluster)
         cluster.await_caught_up()
@@ -142,7 +142,7 @@ def test_a_backup_opens_a_generation(tmp_path: Path):
     assert journal_state(copy)["generation"] > 1
 
 
-def test_a_refusal_leaves_the_journal_to_its_node_and_no_files(tmp_path: Path):
+def test_a_refused_conversion_leaves_the_journal_usable_and_creates_no_files(tmp_path: Path):
     run_node(journal := tmp_path / "journal")
     folder, key_file = tmp_path / "new/cluster", tmp_path / "venue.key"
     key_file.write_text("another key")

@@ -248,7 +248,7 @@ def test_gateways_that_were_paused_disturb_nobody_when_they_continue(venue: Gate
         wait_for(lambda: has_logged(first.fix, "client is gone", "PAUSED"), BOUND_S)
 
 
-def test_a_request_that_its_client_gave_up_does_not_take_the_session_back(venue: GatewayVenue):
+def test_an_abandoned_request_does_not_take_the_session_back(venue: GatewayVenue):
     first, second = venue.sites
     web, request = HttpClient(second.http.port), {"who": "bob", "headers": {"Idempotency-Key": "moved"}}
     with ExitStack() as stack:
@@ -258,7 +258,7 @@ def test_a_request_that_its_client_gave_up_does_not_take_the_session_back(venue:
             assert web.order("buy", 1, "1", **request).status == 201
             stream = stack.enter_context(open_socket(second.http.port, "/stream", "bob"))
             stream.recv(BOUND_S)
-        # Logons take turns, so that of the stale request would precede this one.
+        # Logons are serialized, so a logon for the stale request would precede this request's logon.
         assert HttpClient(first.http.port).request("GET", "/orders", who="viewer").status == 200
         assert web.request("DELETE", "/orders", who="bob").body == {"orders": 1}
         assert json.loads(stream.recv(BOUND_S))["orders"][0]["status"] == "cancelled"

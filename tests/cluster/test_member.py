@@ -57,7 +57,7 @@ def test_acknowledged_orders_survive_a_killed_leader_and_a_crash_of_all_members(
 
 
 def test_a_member_can_report_before_its_agent_has_run(tmp_path: Path):
-    """This happens on a busy machine, and when it is stopped at once."""
+    """This happens on a busy machine, and when a member is stopped right after its start."""
     cluster = new_cluster(tmp_path)
     member = cluster.members[0]
     config = NodeConfig(journal=member.journal, aeron_dir=member.aeron_dir, segment_bytes=2 << 20)
@@ -81,7 +81,9 @@ def test_a_member_waits_for_its_peer_socket_while_the_driver_closes_it(tmp_path:
         assert run._reports.publish(run._native)["state"] == "running"
 
 
-def test_a_stop_waits_for_the_agent_after_an_interrupted_one(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+def test_a_second_stop_waits_for_the_agent_if_the_first_was_interrupted(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+):
     """Otherwise Aeron is closed under the running agent: at the exit after Ctrl-C, for example."""
     cluster = new_cluster(tmp_path)
     files, final_state, interrupted = cluster.members[0], MemberRun.state, threading.Event()

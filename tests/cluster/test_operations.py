@@ -89,7 +89,7 @@ def discard(cluster: SupervisedCluster, member: SupervisedMember) -> None:
 
 @contextmanager
 def under_load(cluster: SupervisedCluster) -> Iterator[None]:
-    """Keep orders in flight. Afterwards each must have been accepted once, and be in the book of equal journals."""
+    """Keep orders in flight. Then assert that each was accepted once and is live, and that the journals agree."""
     with supervised_driver(liveness_s=NODE_SILENCE_S) as aeron_dir, ThreadPoolExecutor(1) as pool:
         settings = {"aeron_dir": aeron_dir, "key": cluster.key, "timeout_s": BOUND_S, "reconnect_s": BOUND_S}
         config = client_config(cluster.config, **settings)

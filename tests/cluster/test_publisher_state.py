@@ -1,4 +1,4 @@
-"""Publishers beside different members give the same numbers, however late their journals begin."""
+"""Publishers beside different members number their messages identically, however late their journals begin."""
 
 from dataclasses import replace
 
@@ -16,7 +16,7 @@ __all__ = ["log", "members"]  # fixtures
 
 @pytest.fixture(autouse=True)
 def name_publishers(members: Members) -> None:
-    """The channels are never opened."""
+    """Add publisher channels to the cluster file. The tests never open them."""
     text = members.file.read_text()
     for member in (1, 2, 3):
         keys = "".join(f'{key} = "{value}"\n' for key, value in publisher_settings("127.0.0.1", 2 * member).items())

@@ -74,7 +74,7 @@ def test_a_log_that_is_ahead_of_the_journal_waits_for_it_and_keeps_its_records(
     assert not list(log.glob("set-aside*"))
 
 
-def test_a_position_before_a_change_of_leader_is_not_taken_for_rewound(journals: tuple[Path, Path], tmp_path: Path):
+def test_a_change_of_leader_is_not_mistaken_for_a_rewind(journals: tuple[Path, Path], tmp_path: Path):
     journal, log = journals[1], tmp_path / "log"
     settings = RecorderConfig(journal=journal, log=log, aeron_dir=str(tmp_path / "no-driver"), segment_bytes=1 << 20)
     with Recorder(settings) as recorder:

@@ -185,7 +185,7 @@ def test_a_standby_is_promoted_past_a_newer_survivor_only_by_force(remains: Rema
     assert "Created standby 102" in output_of("cluster", "standby", "add", elsewhere / "cluster.toml", "127.0.0.2:9401")
 
 
-def test_a_member_that_runs_but_refuses_the_query_does_not_pass_for_lost(remains: Remains):
+def test_a_member_that_runs_but_refuses_the_query_does_not_count_as_lost(remains: Remains):
     cluster = load_cluster(remains.file)
     without_standby = remains.file.with_name("earlier.toml")
     without_standby.write_text(remains.file.read_text().partition("[standby.")[0])
@@ -194,7 +194,7 @@ def test_a_member_that_runs_but_refuses_the_query_does_not_pass_for_lost(remains
     assert load_cluster(remains.file) == cluster
 
 
-def test_a_leader_that_a_survivor_only_remembers_is_no_objection(remains: Remains):
+def test_a_survivors_last_known_leader_blocks_recovery_only_while_connected(remains: Remains):
     learner = {"role": "learner", "state": "running", "leader": 1, "voters": [1], "learners": [2, 3], "last_id": 3}
     with PeerService(load_cluster(remains.file), 3) as service:
         for is_connected in (True, False):
@@ -207,7 +207,10 @@ def test_a_leader_that_a_survivor_only_remembers_is_no_objection(remains: Remain
 
 
 def stop_in_an_auction(journal: Path, remaining_ns: int) -> int | None:
-    """Leave a crossed book whose auction ends after this time. Return that end, or None if the node has reached it."""
+    """Stop a node with a crossed book, in an auction that ends in `remaining_ns`.
+
+    Return the auction's end time, or None if the auction ended before the node stopped.
+    """
     node = Node(NodeConfig(journal=journal, aeron_dir=f"{journal}-aeron", segment_bytes=2 << 20))
     node.start()
     try:

@@ -1,4 +1,4 @@
-"""A standby: beside a real cluster, and beside peer services whose journals a test arranges."""
+"""A standby that copies from a real cluster, or from peer services with prepared journals."""
 
 import re
 import threading
@@ -100,7 +100,7 @@ def test_a_standby_and_its_recorder_follow_through_failures_and_report_the_lag(t
 
 @pytest.fixture
 def members(tmp_path: Path, log: list[bytes], monkeypatch: pytest.MonkeyPatch) -> Iterator[Members]:  # noqa: F811
-    """Journals of three members, and that of standby 101 as the one that copies."""
+    """The journals of three members and of standby 101. `own` is the standby's journal."""
     monkeypatch.setattr(sources, "SNAPSHOT_DELAY_S", 0.0)
     monkeypatch.setattr(sources, "STALL_S", BOUND_S)  # a slow source would be passed over for another
     with ExitStack() as stack:
@@ -237,7 +237,7 @@ def test_a_standby_that_cannot_be_added_leaves_nothing_behind(file: Path, tmp_pa
         assert (sorted(file.parent.iterdir()), file.read_text()) == before
 
 
-def test_a_standby_s_journal_serves_no_node_and_no_other_journal_a_standby(file: Path, tmp_path: Path):
+def test_the_journals_of_a_standby_and_a_node_are_not_interchangeable(file: Path, tmp_path: Path):
     assert "has no standby" in error_of("cluster", "standby", "run", file, code=2)
     standby = add_standby(file, f"127.0.0.1:{free_port()}", file.with_name("ca.key"))
     driver = "--aeron-dir", tmp_path / "aeron"

@@ -15,6 +15,7 @@ from tests.bus.bus_help import wait_for
 from tests.cluster.cluster_help import BOUND_S, STABLE_TIMEOUT_MS, new_cluster, trade, wait_logged
 
 STREAMS = (106, 107)
+"""The Aeron stream ids on which a member receives from its peers."""
 
 
 def copied_member(

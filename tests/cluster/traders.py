@@ -82,7 +82,10 @@ class ClientTrader(Trader):
 
 
 class LinkTrader(Trader):
-    """With `polls_first`, the first session's `poll` meets the failover, and `ready` must log the others on again."""
+    """Trades on three sessions of one link.
+
+    With `polls_first`, the first session's `poll` detects the failover, and `ready` must log the others on again.
+    """
 
     def __init__(self, config: ClientConfig, *, polls_first: bool = False) -> None:
         super().__init__()

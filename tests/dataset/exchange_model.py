@@ -16,7 +16,7 @@ BUY, SELL = 1, 2
 
 
 class Message(NamedTuple):
-    """`kind` is add, reduce, delete, replace, execute or hidden. Prices are in cents."""
+    """A feed message. `kind` is add, reduce, delete, replace, execute or hidden. Prices are in cents."""
 
     time_ns: int
     kind: str
@@ -32,7 +32,7 @@ class Message(NamedTuple):
 
 @dataclass
 class Day:
-    """The messages, and the true outcome."""
+    """A day's messages, and the orders and trades that result from them."""
 
     messages: list[Message] = field(default_factory=list)
     orders: dict[int, Message] = field(default_factory=dict)
@@ -52,7 +52,7 @@ class Day:
 
 
 def random_day(seed: int, steps: int, symbols: tuple[str, ...] = ("OAK",), *, is_fifo: bool = True) -> Day:
-    """Unless `is_fifo`, executions pick any order at the best price."""
+    """Generate a day of `steps` messages. Unless `is_fifo`, executions pick any order at the best price."""
     rng, day, time_ns = random.Random(seed), Day(), OPEN_NS
     for number in range(1, steps + 1):
         time_ns += rng.randrange(1, 10**6)
@@ -159,7 +159,7 @@ def mbo(action: str, side: str, order: int, cents: int | None, size: int, **fiel
 
 
 def dbn_metadata(ids: dict[str, list[int]], version: int = 3, schema: dbn.Schema | None = dbn.Schema.MBO) -> bytes:
-    """`ids` has each symbol's instrument id on 2012-06-21 and the following days."""
+    """Encode a DBN header. `ids` has each symbol's instrument id on 2012-06-21 and the following days."""
     mappings = [
         SimpleNamespace(
             raw_symbol=symbol,

@@ -31,7 +31,7 @@ def import_file(file: Path, journal: Path, *options: object) -> dict[str, Any]:
 
 
 def refusal(folder: Path, content: bytes | str, *options: object, name: str = "OAK_2012-06-21.dat") -> str:
-    """The message of an import that fails, and leaves nothing."""
+    """Assert that an import fails and leaves no files, and return its error message."""
     file = save(folder, content, name)
     before = set(folder.iterdir())
     message = error_of("journal", "import", file, folder / "refused", *options)

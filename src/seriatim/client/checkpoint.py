@@ -48,10 +48,11 @@ class CheckpointQuery:
             if 0 < self._query.schema_version < SCHEMA_VERSION_MIN:
                 self._query.close()
                 self._result = Checkpoint(0, b"")
-        return None if self._query.is_in_flight else self._result  # a pooled connection is free only after the end
+        # A pooled connection can be reused only once the whole response has been read.
+        return None if self._query.is_in_flight else self._result
 
     def _request(self, correlation_id: int, proof: bytes) -> CheckpointRequest:
-        self._chunks.clear()  # a new connection delivers all of them again
+        self._chunks.clear()  # a new connection delivers all chunks again
         return CheckpointRequest(
             correlation_id=correlation_id,
             last_event=self._event,

@@ -41,7 +41,7 @@ class Activity:
 
     def sample(self, node_dir: str | None = None) -> dict[str, Any]:
         """Rates and latencies since the previous sample, and the current positions and gauges. `node_dir` is the
-        directory of a second media driver. For each kind of process that it has, only its counters are used.
+        directory of a second media driver. If both drivers have the same kind of process, the second takes precedence.
         """
         counters, now = counts(self._aeron_dir), time.monotonic()
         if node_dir is not None:

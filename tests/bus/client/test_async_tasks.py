@@ -102,7 +102,7 @@ def test_all_tasks_learn_of_a_lost_log_and_the_client_connects_again(node: Super
     asyncio.run(run())
 
 
-def test_a_connect_that_was_closed_leaves_the_next_one_alone(node: SupervisedNode):
+def test_a_connect_interrupted_by_close_does_not_affect_the_next_connect(node: SupervisedNode):
     async def run() -> None:
         client = AsyncClient(node.client_config())
         with suspended(node):

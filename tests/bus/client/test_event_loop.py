@@ -84,7 +84,7 @@ def test_no_call_blocks_while_the_node_is_down_and_all_sessions_reconnect(journa
 def test_a_call_ends_when_its_node_is_lost(journal: Path, aeron_dir: str):
     with small_node(journal, aeron_dir) as venue, Link(venue.client_config(timeout_s=30.0), waits=False) as link:
         [session] = open_sessions(link, 1)
-        with suspended(venue):  # until the link gives the silent node up
+        with suspended(venue):  # until the link times out the silent node
             with pytest.raises(OutcomeUnknown, match=r"commands 1 to 1 .* does not wait"):
                 session.call(instrument())
             for call in (session.wait_all, lambda: session.outcome(1), lambda: next(session.events()), link.session):

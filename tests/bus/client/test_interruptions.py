@@ -42,14 +42,14 @@ def config(node: SupervisedNode) -> ClientConfig:
 
 @pytest.fixture
 def book(config: ClientConfig) -> int:
-    """An instrument that no other test trades."""
+    """The id of an instrument that no other test trades."""
     with Client(config) as operator:
         operator.call(instrument(number := next(INSTRUMENTS)))
     return number
 
 
 def crossing(book: int, cl_ord_id: int) -> NewOrder:
-    """Every second order fills the one before it, so that a call causes events that are not its own."""
+    """Build a buy for an odd id and a matching sell for an even id, so that calls also cause passive fills."""
     return NewOrder(cl_ord_id, book, Side.BUY if cl_ord_id % 2 else Side.SELL, 1, 100)
 
 
@@ -58,10 +58,10 @@ def keys(batches: list[EventArray]) -> list[tuple[int, int, int]]:
 
 
 def check_stream(config: ClientConfig, session: int, polled: list[EventArray], called: list[EventArray]) -> None:
-    """The recorder is the oracle: polls gave its events in order, except exactly those that calls gave."""
-    with Client(config, session=session, last_event=0) as again:
-        last = again.orders().last_event.number
-        recorded = keys(list(again.events(until=lambda _: again.last_event.number == last)))
+    """Assert that each recorded event was returned once, by a call or a poll, and that polls kept the order."""
+    with Client(config, session=session, last_event=0) as replayer:
+        last = replayer.orders().last_event.number
+        recorded = keys(list(replayer.events(until=lambda _: replayer.last_event.number == last)))
     from_calls = keys(called)
     assert sorted(from_calls + keys(polled)) == sorted(recorded)
     taken = set(from_calls)
@@ -90,7 +90,7 @@ def signalled(handler: Callable[..., None]) -> Iterator[None]:
 
 
 def test_interrupts_forks_and_closes_lose_no_event(config: ClientConfig, book: int):
-    draw, ids = random.Random(1), count(1)
+    rng, ids = random.Random(1), count(1)
     polled, called, interruptions, is_armed = [], [], 0, False
 
     def interrupt(*_: object) -> None:
@@ -101,7 +101,7 @@ def test_interrupts_forks_and_closes_lose_no_event(config: ClientConfig, book: i
 
     with Client(config) as client, signalled(interrupt):
         while interruptions < INTERRUPTIONS:
-            order, action, own, others = crossing(book, next(ids)), draw.random(), None, None
+            order, action, own, others = crossing(book, next(ids)), rng.random(), None, None
             try:
                 is_armed = True
                 if action < 0.6:
@@ -154,7 +154,7 @@ def test_a_forked_child_of_a_link_exits_cleanly(config: ClientConfig):
 
 
 def test_cancellations_lose_no_event(config: ClientConfig, book: int):
-    draw, ids = random.Random(2), count(1)
+    rng, ids = random.Random(2), count(1)
     polled, called, cancellations = [], [], 0
 
     async def call(client: AsyncClient) -> None:
@@ -172,8 +172,8 @@ def test_cancellations_lose_no_event(config: ClientConfig, book: int):
         async with AsyncClient(config) as client:
             while cancellations < INTERRUPTIONS or not called:
                 tasks = [asyncio.create_task(work(client)) for work in (read, *[call] * 8)]
-                for task in draw.sample(tasks, len(tasks)):
-                    for _ in range(draw.randrange(3)):
+                for task in rng.sample(tasks, len(tasks)):
+                    for _ in range(rng.randrange(3)):
                         await asyncio.sleep(0)
                     task.cancel()
                 results = await asyncio.gather(*tasks, return_exceptions=True)
@@ -253,12 +253,12 @@ def sells(book: int, number: int) -> np.ndarray:
 def test_a_call_after_an_absence_keeps_the_missed_fills_for_poll(config: ClientConfig, book: int):
     fills = 40_000
     with Client(config) as taker:
-        with Client(config) as desk:
-            send_all(desk, sells(book, fills))
+        with Client(config) as maker:
+            send_all(maker, sells(book, fills))
         taker.call(NewOrder(1, book, Side.BUY, fills, 100))
-    desk.connect()
-    with closing(desk):
-        assert desk.call(NewOrder(1, book, Side.BUY, 1, 1))["kind"].tolist() == [EventKind.ACCEPTED]
-        assert desk.last_event.number == fills
-        assert desk.poll(2 * fills)["cl_ord_id"].tolist() == list(range(1, fills + 1))
-        assert desk.last_event.number == 2 * fills + 1
+    maker.connect()
+    with closing(maker):
+        assert maker.call(NewOrder(1, book, Side.BUY, 1, 1))["kind"].tolist() == [EventKind.ACCEPTED]
+        assert maker.last_event.number == fills
+        assert maker.poll(2 * fills)["cl_ord_id"].tolist() == list(range(1, fills + 1))
+        assert maker.last_event.number == 2 * fills + 1

@@ -1,4 +1,4 @@
-"""The native encoder of a `NewOrder` agrees with Python's, and leaves to it whatever that would refuse."""
+"""The native encoder of a `NewOrder` matches the Python encoder, and falls back to Python for invalid input."""
 
 import numpy as np
 from hypothesis import given
@@ -8,7 +8,9 @@ from seriatim._core.client import encode_order
 from seriatim.client._origin import KEY_LIFE_S, encode
 from seriatim.engine import NewOrder, Side
 
-ODD = st.sampled_from([None, True, False, 1.5, "1", np.int64(3), -1, 255, 2**32, 2**63 - 1, -(2**63), 2**63, 2**64])
+EDGE_VALUES = st.sampled_from(
+    [None, True, False, 1.5, "1", np.int64(3), -1, 255, 2**32, 2**63 - 1, -(2**63), 2**63, 2**64]
+)
 SMALL = st.integers(0, 4)
 FIELDS = ("price", "ord_type", "time_in_force", "account", "stop_price", "display_quantity", "minimum_quantity")
 FIELDS += ("expire_time_ns", "self_trade_group", "self_trade_prevention")
@@ -16,10 +18,12 @@ FIELDS += ("expire_time_ns", "self_trade_group", "self_trade_prevention")
 
 @given(
     valid=st.dictionaries(st.sampled_from(FIELDS), SMALL) | st.just({"post_only": True}),
-    odd=st.dictionaries(st.sampled_from((*FIELDS, "post_only", "cl_ord_id", "side", "quantity")), ODD, max_size=1),
+    odd=st.dictionaries(
+        st.sampled_from((*FIELDS, "post_only", "cl_ord_id", "side", "quantity")), EDGE_VALUES, max_size=1
+    ),
     key=st.none() | st.text(max_size=20) | st.binary(max_size=17) | st.binary(min_size=16, max_size=16),
     key_life_s=st.just(KEY_LIFE_S) | st.floats() | SMALL,
-    next_in=st.none() | SMALL | ODD,
+    next_in=st.none() | SMALL | EDGE_VALUES,
 )
 def test_both_encoders_give_the_same_bytes(valid, odd, key, key_life_s, next_in):
     order = NewOrder(**{"cl_ord_id": 7, "instrument": 1, "side": Side.BUY, "quantity": 3} | valid | odd)

@@ -1,4 +1,4 @@
-"""While its node is away a client blocks only where it was asked to, and it never drops a command silently."""
+"""During a node outage a client blocks only in calls that are meant to wait, and never drops a command silently."""
 
 import gc
 import threading
@@ -58,7 +58,7 @@ def test_an_outage_is_reported_after_reconnect_s_and_the_next_call_tries_again(n
         wait_for(is_served)
 
 
-def test_commands_leave_without_another_call_and_close_waits_for_the_rest(node: SupervisedNode):
+def test_queued_commands_are_sent_in_the_background_and_close_flushes_the_rest(node: SupervisedNode):
     with Client(node.client_config(timeout_s=60.0)) as client:
         client.call(instrument())
         assert client.send(flow(1, 30_000)) == 30_000
@@ -85,7 +85,7 @@ def test_the_commands_of_a_client_that_is_dropped_without_close_are_delivered(no
 def test_close_reports_unconfirmed_commands_once_and_hides_no_other_exception(node: SupervisedNode):
     clients = silent, warned, failing = [Client(node.client_config(timeout_s=1.0)) for _ in range(3)]
     for client in clients:
-        wait_for(lambda client=client: connects(client))
+        wait_for(lambda client=client: try_connect(client))
     with suspended(node):
         # All three send before the driver times the suspended node out.
         silent.submit(order(1))
@@ -105,8 +105,8 @@ def test_close_reports_unconfirmed_commands_once_and_hides_no_other_exception(no
         assert "may have been executed or not" in error.__notes__[0]
 
 
-def connects(client: Client) -> bool:
-    """A loaded machine may need several attempts within the short timeout."""
+def try_connect(client: Client) -> bool:
+    """Try to connect, and return False on a timeout, which can happen on a loaded machine."""
     try:
         client.connect()
     except TimeoutError:

@@ -53,10 +53,10 @@ def trade(client: Client) -> set[tuple[str, int]]:
 
 def test_no_id_is_issued_twice_after_any_restore_of_one_backup(journal: Path, copy: Path, config: ClientConfig):
     issued, generations = set(), []
-    for way in ("continue", "command", "continue", "cp"):
-        if way == "command":
+    for restore_method in ("continue", "command", "continue", "cp"):
+        if restore_method == "command":
             run_command("journal", "restore", copy, journal)
-        elif way == "cp":
+        elif restore_method == "cp":
             shutil.rmtree(journal)
             shutil.copytree(copy, journal)
         with Node(small_config(journal, config.aeron_dir)), Client(config) as client:
@@ -72,7 +72,7 @@ def test_no_id_is_issued_twice_after_any_restore_of_one_backup(journal: Path, co
     assert reference.engine.outcome_hash == replayed(journal).outcome_hash
 
 
-def test_a_node_that_dies_before_its_first_block_leaves_a_backup(copy: Path, config: ClientConfig):
+def test_a_backup_stays_a_backup_if_a_node_dies_before_appending_to_it(copy: Path, config: ClientConfig):
     with Meta(copy) as meta:
         meta.end_backup(replayed(copy).index)
     with Node(small_config(copy, config.aeron_dir)), Client(config) as client:
@@ -104,8 +104,10 @@ def test_a_client_that_is_ahead_is_refused_until_it_continues_from_the_backup(jo
             assert resumed.call(order(1))["kind"][0] == EventKind.ACCEPTED
 
 
-def test_an_instance_proves_a_saved_position(journal: Path, copy: Path, config: ClientConfig, tmp_path: Path):
-    """Both other histories have the position's session and event number."""
+def test_the_instance_id_ties_a_saved_position_to_its_history(
+    journal: Path, copy: Path, config: ClientConfig, tmp_path: Path
+):
+    """The saved session and event number also exist in the other two journals, so they alone prove nothing."""
 
     def trade_on(folder: Path, trades: int, **position: Any) -> dict[str, Any]:
         with Node(small_config(folder, config.aeron_dir)), Client(config, **position) as client:

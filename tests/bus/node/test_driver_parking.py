@@ -66,13 +66,13 @@ def test_a_driver_finishes_sending_to_a_killed_receiver_and_notices_its_loss(
         with Aeron(peer_folder) as subscriber, subscriber.add_subscription(channel, 1):
             wait_for(lambda: publication.offer(b"connected") > 0)
             peer.kill()
-        with suspended(driver):  # so that it finds them as one batch
+        with suspended(driver):  # so that the driver finds all messages in one batch
             assert all(publication.offer(bytes(size)) > 0 for size in sizes)
         wait_for(lambda: not publication.is_connected, 30)
 
 
 def test_absent_receivers_do_not_keep_a_driver_awake(standalone: tuple[SupervisedProcess, str]):
-    """Each leaves an error pending on a socket. With only one socket, Aeron would clear it by reading."""
+    """Each absent receiver leaves a socket error pending. Two are needed: with one socket, Aeron's read clears it."""
     driver, folder = standalone
     with (
         Aeron(folder) as aeron,

@@ -146,7 +146,7 @@ def test_a_node_preallocates_order_capacity_at_startup(journal: Path, aeron_dir:
 def test_a_node_without_memory_for_its_order_capacity_reports_it_and_exits(
     journal: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):
-    monkeypatch.setenv("MALLOC_ARENA_MAX", "1")  # or glibc maps 64 MiB per thread, which it forgoes under a limit
+    monkeypatch.setenv("MALLOC_ARENA_MAX", "1")  # glibc's 64 MiB per thread would inflate the measured limit
     with small_node(journal) as venue:
         limit = memory_bytes(venue)[0]  # enough for the default capacity
         venue.stop()

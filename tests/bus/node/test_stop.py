@@ -1,4 +1,4 @@
-"""Stopping a node of this process never uses or exposes freed memory."""
+"""Stopping an in-process node never uses or exposes freed memory."""
 
 import threading
 import traceback

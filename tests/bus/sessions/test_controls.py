@@ -59,7 +59,7 @@ def rest_orders(client: Client, count: int) -> None:
     rows = np.zeros(count, COMMAND)
     rows["kind"], rows["cl_ord_id"], rows["instrument"] = CommandKind.NEW_ORDER, np.arange(1, count + 1), 1
     rows["side"], rows["price"], rows["quantity"] = Side.BUY, MID_TICKS - 5_000, 1
-    rows["ord_type"], rows["time_in_force"] = 2, TimeInForce.GOOD_TILL_CANCEL
+    rows["ord_type"], rows["time_in_force"] = 2, TimeInForce.GOOD_TILL_CANCEL  # 2: OrdType.LIMIT
     send_all(client, rows)
 
 

@@ -50,8 +50,8 @@ from tests.gateways import deployment
 from tests.gateways.http_venue import HttpClient, write_http_config
 
 TIMEOUT_S = 60.0
-QUIET = 2
-"""An instrument with only bids."""
+BIDS_ONLY = 2
+"""The id of an instrument that never trades."""
 ORDER_IDS = count(0x1122334455660000)
 
 
@@ -64,7 +64,7 @@ class Venue:
         self.node = node = stack.enter_context(
             small_node(folder / "journal", None, "--ingress", udp(self.port), *options)
         )
-        node.administer(instrument(1), instrument(QUIET))
+        node.administer(instrument(1), instrument(BIDS_ONLY))
         options = (*options, "--key-file", str(node.key_file), "--serve", udp(self.recorder_port))
         self.recorder = RecorderProcess(node.journal, folder / "log", aeron_dir=node.aeron_dir, options=options)
         stack.enter_context(self.recorder)
@@ -92,8 +92,8 @@ def strict(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Venue]:
 
 def bid(client: Client, **fields: Any) -> Any:
     """Send an order that rests, and return its ack."""
-    events = client.call(order(next(ORDER_IDS), instrument=QUIET, **fields))
-    (ack,) = events[events["kind"] != EventKind.OUTCOME]  # the response to a resend
+    events = client.call(order(next(ORDER_IDS), instrument=BIDS_ONLY, **fields))
+    (ack,) = events[events["kind"] != EventKind.OUTCOME]  # a resend may add an Outcome
     assert ack["kind"] == EventKind.ACCEPTED
     return ack
 
@@ -115,8 +115,8 @@ def flip_a_bit(payload: bytes) -> bytes:
     return payload[:middle] + bytes([payload[middle] ^ 1]) + payload[middle + 1 :]
 
 
-def repeat_an_earlier_one() -> Alteration:
-    """Aeron discards a plain copy of a datagram, so the copy takes the position of a later one."""
+def replay_earlier_payload() -> Alteration:
+    """Replace a payload with an earlier one of the same length. Aeron would discard a simple duplicate datagram."""
     by_length: dict[int, bytes] = {}
     return lambda payload: None if (earlier := by_length.setdefault(len(payload), payload)) is payload else earlier
 
@@ -147,11 +147,11 @@ def test_an_altered_datagram_ends_the_connection_and_each_order_is_executed_once
         Link(strict.config(ingress=relay.requests.channel, egress=relay.egress)) as link,
     ):
         direction, client = getattr(relay, direction_name), link.session()
-        direction.alter = flip_a_bit if fault == "changed" else repeat_an_earlier_one()
+        direction.alter = flip_a_bit if fault == "changed" else replay_earlier_payload()
         ids = [int(bid(client)["cl_ord_id"]) for _ in range(10)]
         assert (direction.alter, link.connections > 1) == (None, True)
         bodies = [command.body for command in stamped(strict.node.journal) if command.session == client.session]
-    assert bodies == [order(each, instrument=QUIET).encode() for each in ids]
+    assert bodies == [order(each, instrument=BIDS_ONLY).encode() for each in ids]
     if direction_name == "requests":
         wait_for(lambda: counters(strict.node.aeron_dir)["tls failures"] > failures)
 
@@ -180,7 +180,7 @@ def test_a_burst_is_executed_caught_up_and_followed_despite_a_changed_datagram(s
 def test_every_kind_of_client_can_encrypt(strict: Venue):
     async def call() -> list[int]:
         async with AsyncClient(strict.config()) as client:
-            return (await client.call(order(1, instrument=QUIET)))["kind"].tolist()
+            return (await client.call(order(1, instrument=BIDS_ONLY)))["kind"].tolist()
 
     assert asyncio.run(call()) == [EventKind.ACCEPTED]
     with Link(strict.config()) as link:
@@ -212,11 +212,11 @@ def test_the_grpc_gateway_encrypts_without_a_settings_file(strict: Venue, tmp_pa
     ):
         route = {"ingress": udp(free_port()), "fallback": f"127.0.0.1:{gateway.port}"}
         with Client(strict.config(key=cluster.key, tls_ca_file=None, recorder="", **route)) as client:
-            client.call(instrument(QUIET))
+            client.call(instrument(BIDS_ONLY))
             bid(client)
 
 
-def test_a_plain_client_is_told_that_encryption_is_required(strict: Venue):
+def test_a_plain_client_is_refused_if_encryption_is_required(strict: Venue):
     with pytest.raises(Disconnected, match="requires encryption"):
         Client(strict.config(tls_ca_file=None)).connect()
     with pytest.raises(Disconnected, match="requires encryption"):
@@ -255,7 +255,7 @@ def test_sighup_replaces_the_certificate_for_new_connections_and_refuses_a_bad_o
         reload("the key is that of another certificate")
         shutil.copytree(tmp_path, lenient.tls.ca.parent, dirs_exist_ok=True)
         reload("settings reloaded")
-        bid(connected)  # it could not have reconnected
+        bid(connected)  # still the old connection: a reconnect with the old CA would fail
     with pytest.raises(Disconnected, match="invalid peer certificate"):
         Client(old).connect()
     with Client(replace(old, tls_ca=(old.tls_ca or b"") + new.ca.read_bytes())) as client:
@@ -324,7 +324,7 @@ def test_gateways_adopt_a_new_authority_without_a_restart(tmp_path: Path):
             server.stop()
             server.start()
 
-        web, symbol = HttpClient(http.port), instrument(QUIET).symbol
+        web, symbol = HttpClient(http.port), instrument(BIDS_ONLY).symbol
         wait_for(lambda: web.order("buy", 1, "100", instrument=symbol).status == 201, TIMEOUT_S)
         firm = FixClient("127.0.0.1", fix.port, sender="FIRM", target="SERIATIM", timeout_s=TIMEOUT_S)
         stack.push(firm)
@@ -400,7 +400,7 @@ def test_a_venue_file_is_refused_if_its_cluster_would_refuse_its_own_gateways_an
         settings_files(tmp_path, venue, None, "driver")
 
     write_tls_files(tmp_path / "tls")
-    read("")  # a single node's use IPC
+    read("")  # with a single node, gateways and sinks use IPC
     init_cluster(tmp_path, with_recorders=True, segment_bytes=2 << 20)
     with pytest.raises(ConfigError, match=r"add tls-ca-file to \[fix.venue], \[http.venue], \[sink.parquet]"):
         read("")
