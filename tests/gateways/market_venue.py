@@ -76,7 +76,7 @@ class MarketVenue:
         self.deployment, self.web, self.publisher, self.port = deployment, web, publisher, port
 
     def query(self, path: str, who: str = "alice") -> Response:
-        """Request `/instruments/PATH` once the feed is current. It is not while the publisher is two seconds late."""
+        """Request `/instruments/PATH`, retrying while the feed is stale (the publisher is two seconds late)."""
 
         def response_if_current() -> Response | None:
             response = self.web.request("GET", f"/instruments/{path}", who=who)

@@ -41,7 +41,7 @@ def test_a_fill_while_logged_out_is_delivered_once_after_a_reset(deployment: Dep
 
 
 def test_unconfirmed_reports_are_resent_in_order_from_the_recorder(deployment: Deployment):
-    ids = [str(number) for number in range(3_000)]  # more than a gateway keeps in memory, and than one batch
+    ids = [str(number) for number in range(3_000)]  # exceeds both the gateway's in-memory reports and one batch
     client = deployment.client("CRASHES", heartbeat_s=600)  # so that no TestRequest confirms the reports
     client.log_on()
     for cl_ord_id in ids:
@@ -54,7 +54,7 @@ def test_unconfirmed_reports_are_resent_in_order_from_the_recorder(deployment: D
     assert [(report[17], report[97]) for report in resent] == [(exec_id, "Y") for exec_id in exec_ids]
 
 
-def test_the_logout_of_a_gateway_that_stops_confirms_the_reports(deployment: Deployment):
+def test_the_logout_at_gateway_shutdown_confirms_the_reports(deployment: Deployment):
     client = deployment.client("ORDERLY")
     client.log_on()
     client.send("D", order("1", 1, 1, "1"))

@@ -26,11 +26,11 @@ class Restored:
 
     deployment: Deployment
     desk: FixClient
-    """Was connected at the restore."""
+    """A client that was connected during the restore."""
     reports: list[Message]
     """The desk's reports. The first two are confirmed, and the first four are in the backup."""
     late: FixClient
-    """First logged on after the backup."""
+    """A client that first logged on after the backup."""
     folder: Path
 
 
@@ -84,7 +84,7 @@ def restored(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Restored]:
         yield Restored(deployment, desk, reports, late, folder)
 
 
-def test_a_firm_learns_which_reports_hold_and_continues_after_a_reset(restored: Restored):
+def test_a_firm_learns_which_reports_are_still_valid_and_continues_after_a_reset(restored: Restored):
     deployment, earlier = restored.deployment, restored.reports
     deployment.buy("50")
     for _ in range(2):

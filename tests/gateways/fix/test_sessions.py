@@ -68,7 +68,7 @@ def stack() -> Iterator[ExitStack]:
         yield stack
 
 
-def hang_up(deployment: Deployment, *expected: str) -> None:
+def send_sighup(deployment: Deployment, *expected: str) -> None:
     deployment.gateway.log.clear()
     popen(deployment.gateway).send_signal(signal.SIGHUP)
     wait_for(lambda: has_logged(deployment.gateway, *expected or ["settings reloaded"]), BOUND_S)
@@ -76,7 +76,7 @@ def hang_up(deployment: Deployment, *expected: str) -> None:
 
 def reload(deployment: Deployment, text: str, *expected: str) -> None:
     (deployment.node.folder / "fix.toml").write_text(text)
-    hang_up(deployment, *expected)
+    send_sighup(deployment, *expected)
 
 
 def status(client: FixClient, cl_ord_id: str = "unknown") -> str:
@@ -231,7 +231,7 @@ def test_a_gateway_may_get_its_new_key_before_the_node(deployment: Deployment, s
     request(client, "D", order("rests", BUY, 1, "1"))
     old_key_file = key_file.rename(f"{key_file}.retiring")
     write_key(key_file)
-    hang_up(deployment)
+    send_sighup(deployment)
     assert status(client, "rests") == "0"
     reload_servers()
     old_key_file.unlink()

@@ -93,7 +93,7 @@ def test_a_half_closed_call_gets_the_response_of_a_recorder(address: str):
         assert [type(decode(message)) for message in client.messages][-2:] == [Instruments, FollowEnded]
 
 
-def test_a_half_closed_call_does_not_wait_for_logons_that_have_ended(address: str):
+def test_a_half_closed_call_does_not_wait_for_closed_sessions(address: str):
     with raw_call(address) as client, raw_call(address) as successor:
         client.send(*commands(client.log_on(), Logoff()))
         client.receive(SessionClosed)

@@ -23,7 +23,7 @@ def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[MarketVenue]:
         yield venue
 
 
-def test_only_market_data_is_public_and_its_limit_spares_keys(venue: MarketVenue):
+def test_only_market_data_is_public_and_keys_are_exempt_from_the_public_rate_limit(venue: MarketVenue):
     web = venue.web
     for path in ("/instruments", "/market", "/tickers", "/instruments/OAK/book", "/instruments/OAK/bars"):
         wait_for(lambda path=path: web.request("GET", path, who="").status == 200, 60)

@@ -99,7 +99,7 @@ def test_an_upgrade_offer_is_ignored(web: HttpClient, offer: str, size: int):
 
 
 def left_open(port: int, cases: dict[str, tuple[bytes, bytes]], timeout_s: float) -> list[str]:
-    """Return the connections that stay open. Each sends its first bytes once and its second bytes repeatedly."""
+    """Return the names of the cases whose connection stays open. A case is (bytes sent once, bytes sent repeatedly)."""
     with ExitStack() as stack:
         clients = {stack.enter_context(socket.create_connection(("127.0.0.1", port))): name for name in cases}
         for client, name in clients.items():

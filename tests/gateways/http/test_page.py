@@ -239,7 +239,7 @@ def test_the_page_shows_markets_profit_and_history(browser: Browser, venue: Mark
 def test_the_page_reports_that_its_instrument_was_renamed_or_delisted(browser: Browser, venue: MarketVenue):
     def select_and_quote(symbol: str, price: str) -> None:
         venue.wait_until_published()  # the stream refuses a symbol that it does not have yet
-        await_text(browser, "#phase", "continuous")  # the notice of another phase moves the panels when it ends
+        await_text(browser, "#phase", "continuous")  # the panels move when the phase notice disappears
         browser.click(f"#markets [title={symbol}] button")
         wait_for(lambda: venue.web.order("buy", 1, price, instrument=symbol, who="bob").status == 201, 60)
         await_text(browser, "#book", price)

@@ -123,7 +123,7 @@ def test_a_connection_is_refused_with_its_reason(web: HttpClient, path: str, who
         client.recv(60)
 
 
-def test_orders_are_cancelled_when_no_protecting_socket_is_back_in_time(web: HttpClient):
+def test_orders_are_cancelled_unless_a_cancel_on_disconnect_socket_reconnects_in_time(web: HttpClient):
     web.order("buy", 1, "49.00", who="bob")
     with trading(web, 3_600) as client:
         call(client, PLACE)
@@ -142,9 +142,9 @@ def test_protection_outlives_the_gateway_but_not_its_own_end(http: Deployment, w
         call(client, PLACE)
     wait_for(lambda: not live_prices(web, "bob"), 60)
     web.order("buy", 1, "49.00", who="bob")
-    with trading(web, 0) as prompt, trading(web, 3_600, "few") as patient:
-        order_id = call(prompt, PLACE)["order"]["id"]
-        call(patient, PLACE)
+    with trading(web, 0) as no_grace, trading(web, 3_600, "few") as long_grace:
+        order_id = call(no_grace, PLACE)["order"]["id"]
+        call(long_grace, PLACE)
         http.crash_gateway()
     assert [live_prices(web, who) for who in ("alice", "bob", "few")] == [[], ["49.00"], ["50.00"]]
     assert web.request("GET", f"/orders/{order_id}").body["reason"] == "disconnected"

@@ -34,9 +34,9 @@ FEATURES = {
     "duplicate-symbols": "a second instrument for a symbol, in an old journal and as a new command",
 }
 MID_PRICE = Decimal(100)
-"""All prices are within a few ticks of it, so that about every third order trades."""
+"""Random prices are within a few ticks of this one, so that about every third order trades."""
 RECENT = 12
-"""Requests are about a trader's live orders and this many of its latest."""
+"""A request targets one of a trader's live orders, or one of its last `RECENT` orders."""
 
 
 class Choices(random.Random):

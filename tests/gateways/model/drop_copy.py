@@ -1,4 +1,4 @@
-"""A drop copy of all FIX traders. Its oracle is the reports that they have received, which the model has checked."""
+"""A drop copy of all FIX traders. The copies are compared with the traders' reports, which the model has checked."""
 
 import time
 from collections.abc import Sequence
@@ -16,7 +16,7 @@ COMMON_TAGS = 1, 6, 11, 14, 17, 31, 32, 37, 38, 41, 44, 54, 55, 60, 151
 
 
 class DropCopy:
-    """A FIX 4.4 session that is often absent."""
+    """A FIX 4.4 session that is often disconnected."""
 
     def __init__(self, port: int, traders: Sequence[FixTrader], choices: Choices, history: History) -> None:
         self._port, self._traders, self._choices, self._history = port, traders, choices, history
@@ -25,7 +25,7 @@ class DropCopy:
         log_on(self._client)
 
     def act(self) -> None:
-        """Catch up, and then stay, disconnect, or also lose the sequence numbers."""
+        """Catch up. Then sometimes disconnect, with or without a sequence reset at the next logon."""
         self._catch_up()
         if self._choices.uses("absences", 0.5):
             self._client.disconnect()

@@ -2,6 +2,7 @@
 docs/reference/fix-messages.md.
 
 A session's requests take effect in the order in which they were sent, whether or not the client waits for responses.
+Labels such as F.1.a refer to the order state matrices.
 """
 
 from collections import deque

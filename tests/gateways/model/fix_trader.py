@@ -292,7 +292,7 @@ class FixTrader:
         return PipeliningClient("127.0.0.1", self._port, sender="DESK", target="SERIATIM", **settings)
 
     def _log_on(self) -> None:
-        """A logon is refused until the venue has noticed that the previous connection or gateway is gone."""
+        """Log on, retrying until the venue has noticed that the previous connection or gateway is gone."""
         deadline = time.monotonic() + TIMEOUT_S
         while True:
             try:
@@ -304,5 +304,5 @@ class FixTrader:
 
 
 def format_message(message: Message) -> str:
-    """A message without the fields that no check reads."""
+    """Format a message for the history, without the fields in `NOT_SHOWN`."""
     return "|".join(f"{tag}={value}" for tag, value in message.fields if tag not in NOT_SHOWN)

@@ -38,9 +38,7 @@ class History:
         self._lines.append((f"{self.step:6} {text}", orders, True))
 
     def of(self, orders: Collection[object]) -> list[str]:
-        """The last lines about any of these orders, with the context lines between them; without orders, the last
-        lines.
-        """
+        """Return the last lines about these orders, with their context lines. If `orders` is empty, all lines match."""
         selected, lines = set(orders) - {None}, []
         for text, line_orders, is_context in self._lines:
             is_relevant = line_orders is None or not selected.isdisjoint(line_orders)

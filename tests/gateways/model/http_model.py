@@ -15,7 +15,7 @@ from tests.gateways.model.book import Book, Order, Terms
 @dataclass(frozen=True)
 class Request:
     """An HTTP request. POST has `terms`, and optionally an idempotency `key` and a `client_order_id`. The other methods
-    apply to `order`, which may be another trader's, or without it to all orders. PATCH has `changes`.
+    apply to `order`, which may be another trader's, or to all orders if `order` is None. PATCH has `changes`.
     """
 
     method: str

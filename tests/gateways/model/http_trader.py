@@ -72,7 +72,7 @@ class HttpTrader:
             time.sleep(RETRY_S)
         self._run([Request("GET")])
 
-    def look_back(self) -> None:
+    def check_history(self) -> None:
         """Check the closed orders and the executions under random filters, and the positions."""
         self._catch_up()
         model, choices = self._model, self._choices
@@ -141,7 +141,7 @@ class HttpTrader:
             self._run([Request("DELETE")])
 
     def start_over(self) -> None:
-        """Quote many prices after a restart, then cancel or change the first and last orders from before it."""
+        """After a restart, quote many prices, then cancel or change the oldest and newest pre-restart orders."""
         old = self._model.orders[:RECENT] + self._model.orders[-RECENT:]
         terms = replace(self._choices.new_terms(), side="sell", time_in_force="gtc")
         self._run([Request("POST", terms=replace(terms, price=MID_PRICE + 10 + level)) for level in range(QUOTES)])
@@ -184,7 +184,7 @@ class HttpTrader:
         """Check the live orders, the executions and the history."""
         self._run([Request("GET")])
         if self._choices.uses("history"):
-            self.look_back()
+            self.check_history()
 
     def _new_order(self) -> Request:
         choices, terms = self._choices, self._choices.new_terms()
@@ -312,7 +312,7 @@ class HttpTrader:
 
 
 def parts(request: Request) -> tuple[str, str]:
-    """The method with the path, and the body."""
+    """Return "METHOD /path" and the JSON body."""
     fields = asdict(request.terms) if request.terms else request.changes
     fields = fields | ({"client_order_id": request.client_order_id} if request.client_order_id else {})
     path = f"/orders/{request.order.order_id}" if request.order else "/orders"
@@ -320,7 +320,7 @@ def parts(request: Request) -> tuple[str, str]:
 
 
 def socket_request(index: int, request: Request) -> dict[str, Any]:
-    """The same request for the WebSocket."""
+    """Convert a request to its WebSocket form."""
     if request.terms:
         key = {"idempotency_key": request.key} if request.key else {}
         return {"id": index, "op": "place", "order": json.loads(parts(request)[1]), **key}
@@ -331,7 +331,7 @@ def socket_request(index: int, request: Request) -> dict[str, Any]:
 
 
 def responses_of(connection: socket.socket) -> Iterator[Response]:
-    """The responses on a connection. Raises ConnectionError at its end."""
+    """Yield the responses on a connection. Raises ConnectionError when the gateway closes it."""
     with connection.makefile("rb") as stream:
         while line := stream.readline():
             yield int(line.split()[1]), json.loads(stream.read(int(parse_headers(stream)["Content-Length"])))

@@ -109,7 +109,7 @@ class Run:
         elif self._choices.uses("websocket", 0.25):
             trader.trade_on_socket()
         elif self._choices.uses("history", 0.08):
-            trader.look_back()
+            trader.check_history()
         else:
             trader.trade()
 
