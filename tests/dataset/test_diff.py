@@ -41,7 +41,7 @@ from tests.golden.test_golden import KEY, NAMES, unpacked
 from tests.recorder.recorder_help import record_once
 
 ENTRIES = timed.random_entries(3, 300)
-CANCEL_BY_ID, REPLACE_BY_ID, BUST = 110, 111, 65
+CANCEL_BY_ID, REPLACE_BY_ID, BUST = 110, 111, 65  # template ids
 NO_SUCH_ID = 2**62
 
 
@@ -54,7 +54,10 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 def history_without(entries: list[Entry], omitted: set[int]) -> tuple[list[Entry], list[list[Event]], ReferenceEngine]:
-    """The commands, events and final engine of a history in which some seqs are skipped. Ids are looked up in dicts."""
+    """The commands, events and final engine of a history in which some seqs are skipped.
+
+    Order and trade ids in later commands are translated to those of the new history.
+    """
     reference, orders, trades, altered, events = ReferenceReplica(omitted), {}, {}, [], []
     for entry, original in zip(entries, timed.reference_events(entries), strict=True):
         template, named = int.from_bytes(entry.body[2:4], "little"), int.from_bytes(entry.body[8:16], "little")
@@ -105,7 +108,7 @@ def counted(trades: Iterable[DifferingTrade]) -> Counter[tuple]:
     return Counter((it.seq, it.symbol, it.price, it.quantity, *parties(it), it.is_bust) for it in trades)
 
 
-def test_a_journal_without_a_command_is_what_the_reference_engine_makes_of_it(folder: Path):
+def test_a_journal_with_omitted_commands_matches_the_reference_engine(folder: Path):
     journal, before, rng, changes = (
         open_journal(folder),
         trades_in(timed.reference_events(ENTRIES)),
@@ -264,7 +267,7 @@ def test_an_event_log_of_another_build_is_caught_at_its_first_differing_command(
     def record_with_a_fault(replica: RecordingReplica, block: bytes) -> Recorded:
         recorded = record(replica, block)
         rows = recorded.events.rows
-        rows["price"][(rows["seq"] == seq) & (rows["kind"] == 42)] += 1
+        rows["price"][(rows["seq"] == seq) & (rows["kind"] == 42)] += 1  # 42: Filled
         return recorded
 
     with monkeypatch.context() as patched:
@@ -294,7 +297,7 @@ def test_a_range_is_compared_with_the_same_range_of_a_copy(folder: Path, tmp_pat
     assert (diff.first, diff.b.first_seq, diff.b.last_seq) == (None, 100, 200)
 
 
-def test_of_equal_trades_the_latest_are_gone_and_a_diff_can_be_pickled(tmp_path: Path):
+def test_a_diff_reports_the_latest_of_identical_trades_as_gone_and_can_be_pickled(tmp_path: Path):
     trade = (2, NewOrder(1, OAK.id, Side.SELL, 5, 100)), (4, NewOrder(1, OAK.id, Side.BUY, 5, 100))
     a = write(tmp_path / "a", [each._replace(time_ns=each.time_ns + 1) for each in scripted(*trade * 4)])
     b = write(tmp_path / "b", scripted((3, NewOrder(1, OAK.id, Side.BUY, 1, 1)), *trade * 2))

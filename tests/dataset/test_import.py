@@ -1,4 +1,4 @@
-"""`seriatim journal import` gives the exchange's book and trades in every format, and a whole journal or none."""
+"""`seriatim journal import` reproduces the exchange's book and trades from every format, and is atomic."""
 
 import gzip
 import json
@@ -109,7 +109,7 @@ def test_symbols_can_be_selected(tmp_path: Path, form: str):
     assert "has no symbol elm" in refusal(tmp_path, ENCODERS[form](day), "--symbol", "elm")
 
 
-def test_lobster_orders_that_left_beyond_its_levels_do_not_trade(tmp_path: Path):
+def test_stale_lobster_orders_do_not_trade(tmp_path: Path):
     lines = "1,1,1,5,1000000,1", "2,1,2,5,1010000,1", "3,1,3,5,1020000,1", "4,1,4,5,1020000,-1", "5,4,1,2,1000000,1"
     imported = Imported(tmp_path, "\n".join([*lines, "6,7,0,0,-1,-1", "7,7,0,0,0,-1", "8,1,5,1,1,1", "9,7,0,0,1,-1"]))
     assert (imported.makers, imported.findings) == ([1], {"stale_order": 2})
@@ -232,7 +232,7 @@ def test_the_snapshots_of_an_import_equal_those_of_a_replay(tmp_path: Path, monk
     assert not indices
 
 
-def test_lobsters_download_has_the_symbol_of_the_file_in_it(tmp_path: Path):
+def test_a_lobster_zip_takes_its_symbol_from_the_message_file(tmp_path: Path):
     with zipfile.ZipFile(file := tmp_path / "LOBSTER_SampleFile_AMZN_10.zip", "w") as archive:
         archive.writestr("AMZN_2012-06-21_34200000_57600000_orderbook_10.csv", "100,5,99,5")
         archive.writestr("AMZN_2012-06-21_34200000_57600000_message_10.csv", "34200,1,1,5,100,1")

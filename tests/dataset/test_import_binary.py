@@ -98,7 +98,7 @@ def event(number: int, *records: tuple[str, str, int, int, int]) -> bytes:
 
 
 def test_dbn_self_match_cancels_are_applied_before_the_rest_of_their_event(tmp_path: Path):
-    """CME reports their cancels last. A record of another channel may come between those of an event."""
+    """CME reports self-match cancels last. Another channel's record may be interleaved with an event's records."""
     book = event(0, ("A", "A", 1, 100, 1), ("A", "A", 2, 101, 1), ("A", "A", 3, 101, 1), ("A", "A", 4, 102, 1))
     sweep = event(1, ("T", "B", 9, 101, 1), ("F", "A", 3, 101, 1), *(("C", "A", each, 101, 1) for each in (1, 2, 3)))
     entry = event(2, ("A", "B", 5, 102, 2), ("C", "A", 4, 102, 1))

@@ -34,7 +34,7 @@ def trade(time_ns: int, instrument: int, lots: int, ticks: int) -> list[Entry]:
 
 @pytest.fixture(scope="module")
 def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """In New York, 1 November 2026 has 25 hours."""
+    """A journal around 1 November 2026, which has 25 hours in New York. OAK is amended at noon."""
     start, noon, end = map(ns, ("2026-11-01T04:00Z", "2026-11-01T17:00Z", "2026-11-02T05:00Z"))
     entries = [
         *opening(start - 10**9),
@@ -58,7 +58,7 @@ def report(folder: Path, *options: str) -> list[str]:
     return CliRunner().invoke(report_command, [str(folder), *options], catch_exceptions=False).stdout.splitlines()
 
 
-def test_the_day_is_the_calendars_spans_an_amendment_and_omits_a_trade_that_is_busted_later(folder: Path):
+def test_a_report_covers_the_calendar_day_across_an_amendment_and_omits_a_trade_busted_later(folder: Path):
     assert report(folder, "--day", "2026-11-01", "--csv") == [
         "day,zone,instrument,symbol,open,high,low,close,volume,trades",
         "2026-11-01,America/New_York,3,'=OAK,10,11.005,9,10.505,310,4",

@@ -191,7 +191,7 @@ def test_a_range_yields_exactly_its_commands(folder: Path):
         assert seqs == list(range(first, min(last, 400) + 1))
 
 
-def test_a_journal_of_several_days_needs_the_day_once(tmp_path: Path):
+def test_a_time_of_day_in_a_multi_day_journal_needs_a_date_or_a_one_day_range(tmp_path: Path):
     times = [ns(f"2026-03-0{day}T{hour}:00Z") for day in (7, 8, 9) for hour in (14, 15, 16)]  # clocks change on the 8th
     write(tmp_path / "days", timed.opening(times[0]) + [timed.entry(each, 0, Tick()) for each in times])
     journal = open_journal(tmp_path / "days")
@@ -271,7 +271,7 @@ def test_a_journal_that_was_replaced_is_not_read_as_the_one_that_was_opened(copy
         journal.at(50)
 
 
-def test_a_journal_that_is_replaced_during_a_read_does_not_continue_it(copy: Path, tmp_path: Path):
+def test_a_read_fails_if_its_journal_is_replaced_meanwhile(copy: Path, tmp_path: Path):
     restored = shutil.copytree(copy, tmp_path / "restored")
     for folder, time_ns in ((copy, 1), (restored, 2)):
         write(folder, [*ENTRIES, timed.entry(ENTRIES[-1].time_ns + time_ns, 0, Tick())])
@@ -330,7 +330,7 @@ def test_a_snapshot_of_a_lost_tail_is_not_kept_as_history(tmp_path: Path, monkey
     assert not stale.exists()
 
 
-def test_a_truncated_journal_gives_what_it_has_and_names_the_rest(folder: Path, copy: Path):
+def test_a_truncated_journal_serves_retained_moments_and_reports_earlier_ones_as_gone(folder: Path, copy: Path):
     opened_before, whole = open_journal(copy), open_journal(folder)
     output_of("journal", "truncate", copy, "--archive", copy.with_name("archive"))
     assert open_journal(copy.with_name("archive")).at(150).state_hash == whole.at(150).state_hash
@@ -482,14 +482,14 @@ def test_commands_show_at_a_moment_what_they_show_on_a_journal_that_ends_there(s
     assert f"volume {books[0]['volume']}," in output_of("book", folder, "--at", seq)
 
 
-def test_at_starts_from_a_named_snapshot_unless_that_is_later(folder: Path, tmp_path: Path):
+def test_the_at_option_starts_from_a_given_snapshot_and_refuses_a_later_one(folder: Path, tmp_path: Path):
     write_snapshot(folder, tmp_path / "snapshot", at_seq=100)
     command = "journal", "state", folder, "--from", tmp_path / "snapshot", "--at"
     assert json_lines(*command, 150) == json_lines("journal", "state", folder, "--at", 150)
     assert "was made after seq 100" in error_of(*command, 50)
 
 
-def test_trades_prints_those_of_a_period(folder: Path):
+def test_the_trades_command_filters_by_period(folder: Path):
     trades = json_lines("trades", folder, "--once")
     first, last = trades[len(trades) // 2], trades[-3]
     within = [trade for trade in trades if first["seq"] <= trade["seq"] <= last["seq"]]

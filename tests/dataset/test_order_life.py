@@ -131,7 +131,7 @@ def test_a_request_that_came_too_late_is_part_of_the_order_s_life(tmp_path: Path
     script = Script()
     bob, eve = script.log_on("bob", "DESKB"), script.log_on("eve")
     for session, command, fix in (
-        (eve, CancelOrder(0, order_id=1), None),  # a guess, before and after the order
+        (eve, CancelOrder(0, order_id=1), None),  # eve guesses bob's order id, here and again below
         (bob, NewOrder(11, 1, Side.BUY, 10, 100), {11: "A"}),
         (bob, ReplaceOrder(12, 11, 100, 9), {11: "B", 41: "A"}),
         (eve, NewOrder(12, 1, Side.SELL, 9, 100), None),
@@ -169,5 +169,5 @@ def test_the_commands_show_a_changed_stop_price_and_the_finest_ticks(tmp_path: P
     assert json.loads(output_of("journal", "plot", folder, tmp_path / "p.png", "--json"))["trades"] == 1
 
 
-def test_an_id_cannot_drive_the_terminal(folder: Path):
+def test_control_characters_in_an_id_are_escaped(folder: Path):
     assert r"ClOrdID \x1b[31m[red]" in output_of("journal", "order", folder, 7)

@@ -34,7 +34,7 @@ HEADER = "time,symbol,id,action,side,price,quantity\n"
 
 @pytest.fixture(scope="module")
 def node() -> Iterator[SupervisedNode]:
-    """A venue without a recorder, whose id 1 is taken. Each test has its own symbols or session."""
+    """A venue without a recorder, in which instrument id 1 is taken. Each test has its own symbols or session."""
     with SupervisedNode(options=("--segment-mib", "2")) as node:
         node.administer(Instrument(1, "TAKEN", Decimal(1), Decimal(1)))
         yield node
@@ -42,7 +42,7 @@ def node() -> Iterator[SupervisedNode]:
 
 @pytest.fixture(autouse=True)
 def short_discovery(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Outside `recorder_of` there is no recorder to wait for."""
+    """Shorten the recorder discovery timeout: outside `recorder_of` there is no recorder to wait for."""
     monkeypatch.setattr(recorder_query, "DISCOVERY_TIMEOUT_S", 0.05)
 
 
@@ -99,7 +99,7 @@ def wait_for_levels(node: SupervisedNode, symbol: str, levels: list) -> None:
 
 
 def trades(journal: Path, first_seq: int, id_field: str) -> list[tuple[int, ...]]:
-    """Price, quantity, taker and maker."""
+    """Return the price, quantity, taker id and maker id of each trade from `first_seq` on."""
     fills = []
     with JournalRange(journal).replay(kind=RecordingReplica) as (replica, runs):
         for run in runs:

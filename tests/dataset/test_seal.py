@@ -203,7 +203,7 @@ def test_the_history_before_a_sealed_snapshot_must_lead_to_it():
     assert problems(folder=longer, seal=late) == ["the earlier blocks and snapshots do not lead to the sealed snapshot"]
 
 
-def test_all_that_an_archive_has_of_the_sealed_history_is_checked():
+def test_an_archive_is_checked_even_where_it_overlaps_the_journal():
     archive = Path(shutil.copytree(JOURNAL, "archive"))
     truncate(JOURNAL)
     change_an_order(archive, 60)
@@ -269,7 +269,7 @@ def test_the_wrong_file_is_named_and_nothing_is_overwritten():
 
 
 def tree_hash(leaves: list[bytes]) -> bytes:
-    """The definition in RFC 9162, section 2.1.1."""
+    """The Merkle tree hash as defined in RFC 9162, section 2.1.1."""
     if len(leaves) == 1:
         return hashlib.sha256(b"\0" + leaves[0]).digest()
     split = 1 << (len(leaves) - 1).bit_length() - 1
@@ -277,7 +277,7 @@ def tree_hash(leaves: list[bytes]) -> bytes:
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_the_root_of_each_released_journal_is_that_of_the_rfc(name: str, tmp_path: Path):
+def test_the_merkle_root_of_each_released_journal_follows_rfc_9162(name: str, tmp_path: Path):
     journal = unpacked(name, tmp_path)
     statement = describe_journal(journal, RFC_8032_KEY.public_key, datetime.now(UTC), GOLDEN_KEY)
     assert statement.root == tree_hash(blocks_of(journal)).hex()

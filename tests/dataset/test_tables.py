@@ -156,7 +156,7 @@ def test_a_range_has_the_rows_of_the_whole_table(snapshots: str, venues: list[Pa
             assert_same(rows_of(getattr(part, table)), between(rows, seq + 77, seq + 400))
 
 
-def test_a_journal_without_a_command_has_tables_too(venues: list[Path]):
+def test_a_journal_with_an_omitted_command_has_tables_too(venues: list[Path]):
     journal = open_journal(venues[2])
     altered = journal.without(rows_of(journal.trades)[3]["seq"])
     whole, since = altered.order_events.to_arrow(), journal.last_seq // 2
@@ -197,7 +197,7 @@ def test_a_truncated_journal_has_the_terms_and_ids_of_older_orders(tmp_path: Pat
         venue.send(1, *as_fix(NewOrder(1, 1, Side.SELL, 10, 500, account=7), 1))
         venue.send(1, *as_fix(ReplaceOrder(2, 1, 501, 10), 2))
         venue.send(1, NewOrder(3, 1, Side.SELL, 1, 502), b"oid=web")
-        venue.send(1, ReplaceOrder(33, 3, 502, 1))  # HTTP's id outlasts a new number
+        venue.send(1, ReplaceOrder(33, 3, 502, 1))  # the HTTP client's id survives a new cl_ord_id
         venue.send(1, NewOrder(4, 1, Side.BUY, 1, 501), b"oid=ended")
     path = Path(write_snapshot(venue.folder)["snapshot"])
     with venue.epoch():

@@ -43,7 +43,7 @@ OWNERS = {
 }
 """User and name of each session."""
 SEQUENCER_TEMPLATES = [bytes([kind.TEMPLATE_ID]) for kind in (schemas.Logoff, schemas.DropCopy, schemas.SetNumbers)]
-"""Corrupted commands must not become these, which the reference engine does not check."""
+"""Template ids that a corrupted command must not have, because the reference engine does not check those commands."""
 INSTRUMENTS = Instrument(1, "OAK", Decimal("0.01"), Decimal(1)), Instrument(2, "=1+1", Decimal(25), Decimal("1e-8"))
 
 
@@ -57,7 +57,7 @@ class WrittenVenue:
 
     @contextmanager
     def epoch(self, *, skip_to: int = 0) -> Iterator[None]:
-        """Start like a node; with `skip_to`, like one on a backup."""
+        """Open an epoch, as a starting node does. With `skip_to`, epoch and session ids jump, as after a restore."""
         settings = {"randomness": os.urandom, "schema_ir": bundled_ir(), "schema_version": schemas.SCHEMA.version}
         with JournalWriter(self.folder, segment_bytes=64 << 20, spares=0, **settings) as self._writer:
             self._epoch = skip_to or self._epoch + 1
@@ -125,7 +125,7 @@ def write_random_venue(folder: Path, seed: int, steps: int = 900) -> Path:
                 venue.send(OPERATOR, instrument)
             for count in range(steps):
                 _random_step(venue, rng)
-                if count % 100 == 0:  # or trading would soon end for good
+                if count % 100 == 0:  # undo random halts and kill switches, so that trading continues
                     venue.send(OPERATOR, SetHalt(on=False))
                     venue.send(OPERATOR, SetPhase(TradingPhase.CONTINUOUS))
                     for session in OWNERS:
@@ -155,5 +155,5 @@ def _random_step(venue: WrittenVenue, rng: random.Random) -> None:
                 command, trailer = as_fix(command, venue.seq)
             elif session == HTTP and isinstance(command, NewOrder) and rng.random() < 0.8:
                 trailer = f"oid=注文-{venue.seq}".encode()
-            with suppress(ValueError):  # it has no encoding
+            with suppress(ValueError):  # the command cannot be encoded
                 venue.send(session, command, trailer)

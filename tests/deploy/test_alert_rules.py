@@ -112,7 +112,7 @@ FAULTS: list[tuple[str, Series, Series]] = [
     ("StandbyBehind", STANDBY, {'s standby_members_reached name="9"': 0}),
     ("StandbyDown", STANDBY, gone(STANDBY, "s standby")),
 ]
-"""The alerts, a healthy venue, and what changes at FAULT_S. Each is a job in the same Prometheus."""
+"""Cases of (expected alerts, healthy series, changes at FAULT_S). Each case is a job in the same Prometheus."""
 
 
 def input_series(job: str, name: str, healthy: Series, fault: Series, interval_s: int) -> dict[str, str]:
@@ -142,7 +142,7 @@ def test_every_alert_has_a_fault_that_raises_it():
 @needs_promtool
 @pytest.mark.parametrize(("scrape_s", "evaluation_s"), [(5, 30), (60, 15), (60, 59)])
 def test_no_alert_fires_before_a_fault_and_only_its_own_after_it(scrape_s: int, evaluation_s: int, tmp_path: Path):
-    """Evaluations every 59 s pass through the offsets from the scrapes that Prometheus's defaults may have."""
+    """Evaluating every 59 s against a 60 s scrape varies the offset between them, which is arbitrary in practice."""
     series, expected = [], []
     for job, (alerts, healthy, fault) in enumerate(FAULTS):
         series += [input_series(str(job), name, healthy, fault, scrape_s) for name in healthy | fault]

@@ -55,7 +55,7 @@ def trading(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[str, Cal
         ):
             stack.enter_context(process)
         client = stack.enter_context(node.client())
-        # It sends no heartbeats between trades.
+        # The interval is long because this client sends no heartbeats between trades.
         desk = stack.enter_context(FixClient("127.0.0.1", fix.port, sender="DESK", target="SERIATIM", heartbeat_s=600))
 
         def trade() -> None:

@@ -87,8 +87,8 @@ def test_the_compose_cluster_keeps_trading_after_the_leader_is_killed(tmp_path: 
     environment = {"AERON_DIR": f"compose{os.getpid()}-gateways", "PATH": path}
     options = {"cwd": tmp_path, "env": os.environ | environment}
     create = ["sh", "-c", on_this_machine((DEPLOY / "cluster/create.sh").read_text())]
-    key, again = (subprocess.check_output(create, text=True, timeout=300, **options).split()[-1] for _ in range(2))
-    assert key == again
+    key, second_key = (subprocess.check_output(create, text=True, timeout=300, **options).split()[-1] for _ in range(2))
+    assert key == second_key
     commands = {
         name: shlex.split(on_this_machine(service["command"]))
         for name, service in CLUSTER_SERVICES.items()
@@ -97,8 +97,8 @@ def test_the_compose_cluster_keeps_trading_after_the_leader_is_killed(tmp_path: 
     define = commands.pop("instrument")
     ready = {"marketdata": "publisher"}
     containers = {
-        name: SupervisedProcess(words, f"{ready.get(words[0], words[0])} started", environment)
-        for name, words in commands.items()
+        name: SupervisedProcess(arguments, f"{ready.get(arguments[0], arguments[0])} started", environment)
+        for name, arguments in commands.items()
     }
     with ExitStack() as stack:
         stack.callback(lambda: [shutil.rmtree(each) for each in glob(f"{memory_folder()}-compose{os.getpid()}-*")])

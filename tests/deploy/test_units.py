@@ -13,7 +13,7 @@ UNITS = Path(__file__).parents[2] / "deploy/systemd"
 NAMES = sorted(path.name.replace("@.", "@postgres.") for path in UNITS.glob("*.service"))
 needs_systemd = pytest.mark.skipif(shutil.which("systemd-analyze") is None, reason="systemd is not installed")
 EXPOSURE_MAX = "20"
-"""On systemd's scale of 0 to 100, where most services of a distribution score above 90."""
+"""Highest allowed exposure score, on systemd's scale of 0 to 100. Most services of a distribution score above 90."""
 
 
 @pytest.fixture(scope="module")
@@ -57,7 +57,7 @@ def test_a_unit_runs_a_valid_command(name: str):
 
 
 def test_with_the_cluster_s_options_the_units_run_the_commands_of_the_manual():
-    """The tests of the manual run those commands. With systemd, `journal` is a link to the member's or standby's."""
+    """Other tests run the manual's commands. With systemd, `journal` links to the member's or standby's journal."""
     lines = (UNITS.parent / "cluster/options").read_text().splitlines()
     options = dict(line.split("=", 1) for line in lines if not line.startswith("#"))
 

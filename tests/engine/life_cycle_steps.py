@@ -12,7 +12,7 @@ EXTREME_SIZES = ["1E-18", "9E+18", "1E-11", "1E+7", "0"]
 
 
 def life_cycle_steps(c: Chooser, admin_ratio: int, state: Callable[[], EngineState]) -> Iterator[Step]:
-    """Draw steps without end. Commands for instruments 1 and 2 mostly go to the newest two that `state` lists."""
+    """Draw steps without end. Instrument ids 1 and 2 are mostly remapped to the two newest listed instruments."""
     while True:
         books, listed = state().books, sorted(state().listed(), reverse=True)
         if len(listed) < 2 or c.number(0, 59) == 59:

@@ -34,7 +34,7 @@ def accepted(order_id, order, session=ME):
 
 
 def filled(own, contra, price, quantity, side, *, trade_id=1):
-    """`own` and `contra` are (order_id, cl_ord_id, leaves, session)."""
+    """Build a `Filled` event. `own` and `contra` are (order_id, cl_ord_id, leaves, session)."""
     return Filled(Party(*own), Party(*contra), price, quantity, 1, side, Liquidity.REMOVED, trade_id)
 
 

@@ -1,6 +1,7 @@
 """Random step generators. They use few prices, accounts, instruments and ids, so that orders interact.
 
-Both Hypothesis, which shrinks its failures, and the soak test, which runs millions of steps, draw from them.
+Both Hypothesis, which shrinks its failures, and the soak test, which runs millions of steps, draw from them. Enum
+fields are drawn as raw wire values, so that invalid values occur too.
 """
 
 from collections.abc import Callable, Sequence

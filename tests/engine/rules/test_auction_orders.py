@@ -63,7 +63,7 @@ def test_orders_that_await_their_cancel_do_not_trade_even_after_a_snapshot(
         assert events == ["900 accepted", "256 cancelled 1: AUCTION_ENDED", "257 cancelled 1: AUCTION_ENDED"]
 
 
-def test_logic_version_6_has_neither(venue: EngineHarness):
+def test_logic_version_6_rejects_auction_orders(venue: EngineHarness):
     old = EngineHarness(type(venue.engine)(logic_version=6))
     old.define(1)
     for kind, phase in AUCTIONS:

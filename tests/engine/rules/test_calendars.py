@@ -53,7 +53,7 @@ def utc(text: str) -> int:
     return int(datetime.fromisoformat(f"2030-{text}Z").timestamp()) * SECOND
 
 
-def follow(harness: EngineHarness, calendar: Calendar, at: str) -> list[str]:
+def assign_calendar(harness: EngineHarness, calendar: Calendar, at: str) -> list[str]:
     """Set the calendar and assign it to instrument 1. Return the events of the next tick."""
     for command in (*calendar.commands(), AssignCalendar(1, calendar.name)):
         assert harness.do(command, at=utc(at))[0].startswith("done")
@@ -61,7 +61,7 @@ def follow(harness: EngineHarness, calendar: Calendar, at: str) -> list[str]:
 
 
 def test_a_half_day_a_holiday_a_weekend_and_summer_time_with_a_restart_before_each_change(harness):
-    assert follow(harness, LONDON, "03-27T20:00") == ["instrument 1: CLOSED"]
+    assert assign_calendar(harness, LONDON, "03-27T20:00") == ["instrument 1: CLOSED"]
     changes = {"03-28T08:00": OPEN, "03-28T12:30": CLOSED, "03-29T00:00": CLOSED, "04-01T06:50": AUCTION}
     for at, phase in (changes | {"04-01T07:00": OPEN, "04-01T15:30": CLOSED}).items():
         harness.engine = harness.engine.load(harness.engine.snapshot())
@@ -74,7 +74,7 @@ def test_for_a_year_each_change_comes_when_the_local_clock_first_reaches_its_tim
     hours = {time(0): AUCTION, time(1, 30): OPEN, time(2, 15): TradingPhase.HALT, time(23, 30): CLOSED}
     harness, step = EngineHarness(Engine()), timedelta(minutes=15)
     harness.define(1)
-    follow(harness, Calendar("all", zone, dict.fromkeys(range(1, 8), hours)), "01-01T00:00")
+    assign_calendar(harness, Calendar("all", zone, dict.fromkeys(range(1, 8), hours)), "01-01T00:00")
     now = datetime(2030, 1, 1, tzinfo=UTC)
     reached = now.astimezone(ZoneInfo(zone)).replace(tzinfo=None)
     while (now := now + step).year == 2030:
@@ -86,7 +86,7 @@ def test_for_a_year_each_change_comes_when_the_local_clock_first_reaches_its_tim
 
 
 def test_a_close_that_was_missed_in_an_outage_still_ends_the_day(harness):
-    follow(harness, LONDON, "03-27T10:00")
+    assign_calendar(harness, LONDON, "03-27T10:00")
     harness.buy(1, 1, 10, time_in_force=DAY)
     harness.buy(2, 1, 10, time_in_force=GTC)
     events = harness.tick(utc("04-02T10:00"))
@@ -94,15 +94,15 @@ def test_a_close_that_was_missed_in_an_outage_still_ends_the_day(harness):
 
 
 def test_a_replaced_calendar_overrides_an_operators_phase_only_if_it_changes_the_present(harness):
-    follow(harness, LONDON, "03-26T10:00")
+    assign_calendar(harness, LONDON, "03-26T10:00")
     harness.phase(AUCTION)
-    assert follow(harness, replace(LONDON, dates={date(2030, 3, 27): HOLIDAY}), "03-26T11:00") == []
+    assert assign_calendar(harness, replace(LONDON, dates={date(2030, 3, 27): HOLIDAY}), "03-26T11:00") == []
     today = replace(LONDON, dates={date(2030, 3, 26): HOLIDAY})
-    assert follow(harness, today, "03-26T12:00") == ["instrument 1: CLOSED"]
+    assert assign_calendar(harness, today, "03-26T12:00") == ["instrument 1: CLOSED"]
 
 
 def test_a_calendar_follows_an_amendment_and_ends_with_a_delisting(harness):
-    follow(harness, LONDON, "03-26T10:00")
+    assign_calendar(harness, LONDON, "03-26T10:00")
     harness.do(AmendInstrument(1, Instrument(3, "OAK", Decimal("0.05"), Decimal(1))))
     assert harness.tick(utc("03-26T16:30")) == ["instrument 3: CLOSED"]
     harness.do(DelistInstrument(3))
@@ -113,7 +113,7 @@ def test_a_calendar_follows_an_amendment_and_ends_with_a_delisting(harness):
 def test_a_large_group_changes_over_several_ticks():
     harness = EngineHarness(Engine())
     harness.define(1)
-    follow(harness, LONDON, "03-26T10:00")
+    assign_calendar(harness, LONDON, "03-26T10:00")
     for instrument in range(2, 601):
         harness.define(instrument)
         harness.do(AssignCalendar(instrument, "equities"))
@@ -182,7 +182,7 @@ def test_both_engines_refuse_the_same_forged_sections():
 
 
 def random_commands(rng: random.Random, hour: int) -> list[Command]:
-    """All times are whole hours, so that they often coincide."""
+    """Draw the commands of a new calendar, or one other command. Times are whole hours, so they often coincide."""
     name, instrument, phases = rng.choice("ab"), rng.randint(1, 3), list(TradingPhase)
     times = [0, *sorted(rng.sample(range(hour + 1, hour + 99), 4))]
     days = [(0, weekday) for weekday in range(1, 8)] + [(hour // 24 + day, 0) for day in range(1, 4)]

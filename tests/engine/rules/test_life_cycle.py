@@ -89,7 +89,7 @@ def test_limits_allow_the_same_quantity_and_value_as_before(harness):
 
 
 @pytest.mark.parametrize("flatten", [BustTrade(1), SetPosition(RiskScope.SESSION, ME, 4, 0)])
-def test_a_position_that_is_no_whole_number_of_new_lots_counts_exactly(harness, flatten):
+def test_a_position_that_is_not_a_whole_number_of_new_lots_counts_exactly(harness, flatten):
     harness.do(SetLimits(RiskScope.SESSION, ME, position_max=40))
     harness.sell(1, 15, 100)
     harness.buy(2, 15, 100)

@@ -28,12 +28,11 @@ def phase_of(harness: EngineHarness) -> TradingPhase:
 
 
 @pytest.mark.parametrize("days", [0, 5], ids=["daily", "weekdays"])
-@pytest.mark.parametrize("left", [16, 20], ids=["from Friday afternoon", "from Friday evening"])
-def test_a_node_that_was_down_over_the_weekend_enters_the_current_phase(new_harness, days, left):
-    """`left` is the hour on Friday at which the node stops."""
+@pytest.mark.parametrize("stop_hour", [16, 20], ids=["from Friday afternoon", "from Friday evening"])
+def test_a_node_that_was_down_over_the_weekend_enters_the_current_phase(new_harness, days, stop_hour):
     for hour, phase in [(7, CLOSED), *DAILY_PHASES]:
         harness = scheduled(new_harness(), days=days)
-        harness.tick(4 * DAILY + left * HOUR)
+        harness.tick(4 * DAILY + stop_hour * HOUR)
         harness.tick(WEEKLY + hour * HOUR + HOUR // 2)
         assert phase_of(harness) == phase
 

@@ -26,15 +26,14 @@ def shared(harness: EngineHarness) -> EngineHarness:
     return harness
 
 
-@pytest.mark.parametrize("naming", [{"account": 7}, {"self_trade_group": 7}, {"account": 7, "self_trade_group": 7}])
+@pytest.mark.parametrize("owner_ids", [{"account": 7}, {"self_trade_group": 7}, {"account": 7, "self_trade_group": 7}])
 @pytest.mark.parametrize("mode", [Stp.CANCEL_NEWEST, Stp.CANCEL_OLDEST, Stp.CANCEL_BOTH, Stp.DECREMENT])
-def test_using_another_users_account_or_group_number_does_not_affect_its_orders(shared, naming, mode):
-    """`naming` holds the fields that identify an order's owner for self-trade prevention."""
+def test_using_another_users_account_or_group_number_does_not_affect_its_orders(shared, owner_ids, mode):
     for cl_ord_id in range(1, 4):
-        shared.buy(cl_ord_id, 5, 100, ME, **naming)
-    emitted = shared.sell(10, 1, 1, OTHER, time_in_force=IOC, self_trade_prevention=mode, **naming)
+        shared.buy(cl_ord_id, 5, 100, ME, **owner_ids)
+    emitted = shared.sell(10, 1, 1, OTHER, time_in_force=IOC, self_trade_prevention=mode, **owner_ids)
     assert emitted == ["10 accepted", "10 sells 1 @ 100 with 1"]
-    emitted = shared.sell(11, 1, 1, COLLEAGUE, time_in_force=IOC, self_trade_prevention=mode, **naming)
+    emitted = shared.sell(11, 1, 1, COLLEAGUE, time_in_force=IOC, self_trade_prevention=mode, **owner_ids)
     assert any("SELF_TRADE" in event for event in emitted)
 
 

@@ -168,26 +168,25 @@ def test_a_market_order_is_valued_only_up_to_the_collar(harness):
 
 
 @pytest.mark.parametrize(
-    ("version", "most", "last"),
+    ("version", "value_max", "last_event"),
     [
         (5, 1_500, "7 buys 1 @ 300 with 2"),
         (5, 1_499, "7 cancelled 5: VALUE_ABOVE_MAXIMUM"),
         (4, 1_499, "7 buys 1 @ 300 with 2"),
     ],
 )
-def test_a_stop_is_checked_again_when_it_becomes_a_market_order(new_harness, version, most, last):
-    """`most` is the maximum order value, and `last` the stop order's last event."""
+def test_a_stop_is_checked_again_when_it_becomes_a_market_order(new_harness, version, value_max, last_event):
     for by_rules in (True, False):
         harness = new_harness(logic_version=version)
         enter_offers(harness)
         if by_rules:
-            harness.rules(order_value_max=most)
+            harness.rules(order_value_max=value_max)
         else:
-            harness.do(SetLimits(RiskScope.ACCOUNT, 3, order_value_max=most))
+            harness.do(SetLimits(RiskScope.ACCOUNT, 3, order_value_max=value_max))
         assert harness.buy(7, 5, stop_price=110, account=3) == ["7 accepted"]
         events = harness.buy(9, 1, 200, OTHER)
         assert "7 triggered" in events
-        assert [event for event in events if event.startswith("7 ")][-1] == last
+        assert [event for event in events if event.startswith("7 ")][-1] == last_event
 
 
 def test_before_version_5_a_market_order_is_valued_at_the_last_price(new_harness):

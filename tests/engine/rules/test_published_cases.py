@@ -50,7 +50,7 @@ def test_auctions(harness: EngineHarness, example: Example):
 @dataclass
 class SelfTrade:
     """A scenario in one session: resting buys as (quantity, price), then a sell with a prevention mode. `emitted` lists
-    the expected events after its acceptance; `left` and `rests` are the remaining bids and asks, as (price, quantity).
+    the expected events after its acceptance; `bids_after` and `asks_after` are the levels, as (price, quantity).
     """
 
     scenario: str
@@ -58,8 +58,8 @@ class SelfTrade:
     taker: tuple[int, int | None]
     mode: Stp
     emitted: list[str]
-    left: list[tuple[int, int]] = field(default_factory=list)
-    rests: list[tuple[int, int]] = field(default_factory=list)
+    bids_after: list[tuple[int, int]] = field(default_factory=list)
+    asks_after: list[tuple[int, int]] = field(default_factory=list)
     makers_mode: Stp = Stp.NONE
 
 
@@ -72,7 +72,7 @@ SELF_TRADES = [
         (30, 10),
         Stp.CANCEL_OLDEST,
         ["1 cancelled 12: SELF_TRADE", "2 cancelled 13: SELF_TRADE", "3 cancelled 81: SELF_TRADE"],
-        rests=[(10, 30)],
+        asks_after=[(10, 30)],
     ),
     SelfTrade(
         "C: the taker expires, the makers stay",
@@ -80,7 +80,7 @@ SELF_TRADES = [
         (30, 10),
         Stp.CANCEL_NEWEST,
         ["9 cancelled 30: SELF_TRADE"],
-        left=[(12, 12), (11, 13), (10, 81)],
+        bids_after=[(12, 12), (11, 13), (10, 81)],
     ),
     SelfTrade(
         "D: both expire",
@@ -95,7 +95,7 @@ SELF_TRADES = [
         (1, 1),
         Stp.CANCEL_NEWEST,
         ["9 cancelled 1: SELF_TRADE"],
-        left=[(1, 1)],
+        bids_after=[(1, 1)],
         makers_mode=Stp.CANCEL_OLDEST,
     ),
     SelfTrade(
@@ -111,7 +111,7 @@ SELF_TRADES = [
         (2, 2),
         Stp.DECREMENT,
         ["1 reduced by 2 to 4: SELF_TRADE", "9 cancelled 2: SELF_TRADE"],
-        left=[(2, 4)],
+        bids_after=[(2, 4)],
     ),
 ]
 
@@ -125,8 +125,8 @@ def test_binance_self_trade_prevention_faq(harness: EngineHarness, case: SelfTra
         harness.buy(cl_ord_id, quantity, price, ME, self_trade_prevention=case.makers_mode)
     quantity, price = case.taker
     assert harness.sell(9, quantity, price, ME, self_trade_prevention=case.mode) == ["9 accepted", *case.emitted]
-    assert harness.book(Side.BUY) == case.left
-    assert harness.book(Side.SELL) == case.rests
+    assert harness.book(Side.BUY) == case.bids_after
+    assert harness.book(Side.SELL) == case.asks_after
 
 
 def test_tmx_decrements_the_largest_and_cancels_the_smallest(harness: EngineHarness):
