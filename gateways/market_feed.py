@@ -17,7 +17,7 @@ from seriatim.marketdata.rows import UPDATE
 log = Log("seriatim.gateway")
 
 EAGER_S = 0.005
-"""Period after a packet during which more are likely, and polling is faster."""
+"""Period after a packet during which the feed is polled more often, because further packets are likely."""
 EAGER_PAUSE_S, PAUSE_S, IDLE_PAUSE_S = 1e-4, 1e-3, 1e-2
 """Pause after an empty poll: within `EAGER_S` of a packet, later, and while there are no subscribers."""
 RETRY_S = 1.0
@@ -120,7 +120,7 @@ class MarketFeed:
             self._history_check_at = time.monotonic() + HISTORY_CHECK_S
             self._needs_history = bars.needs_history()
         if self._needs_history and (history := receiver.poll_history()) is not None:
-            self._needs_history = False  # if this copy is too old, the next check finds that
+            self._needs_history = False  # if this copy is too old, the next check requests another
             receiver.end_history()
             try:
                 bars.load_history(history)

@@ -139,7 +139,7 @@ def read_publishers(path: Path, settings: Mapping[str, Any]) -> tuple[PublisherC
 
 
 def check_market_source(channel: str, publishers: tuple[PublisherChannels, ...]) -> None:
-    """Raise ConfigError unless exactly one of the two settings names valid channels."""
+    """Raise ConfigError if both `channel` and `publishers` are set, or if a channel is invalid."""
     if publishers and channel != IPC:
         raise ConfigError("both market_channel and publishers are set; name all publishers in publishers")
     for each in publishers or (PublisherChannels(channel),):

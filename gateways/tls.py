@@ -13,7 +13,7 @@ CERTIFICATE = re.compile(rb"-----BEGIN CERTIFICATE-----([^-]+)")
 
 
 class LoadedTls:
-    """The checked contents of the files in [tls], which replace `previous`. Raises ConfigError."""
+    """The checked contents of the files in [tls]. On a reload, `previous` is the old contents. Raises ConfigError."""
 
     def __init__(self, tls: Tls, previous: "LoadedTls | None" = None) -> None:
         self.pems = self.chain, self.key, self.authorities = tls_pems(tls)
@@ -42,7 +42,7 @@ def _server_context(tls: Tls, authorities: bytes | None) -> ssl.SSLContext:
             files = str(tls.authorities)
             context.load_verify_locations(cadata=authorities.decode())
             context.verify_mode = ssl.CERT_REQUIRED
-            context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # as on the native ports, it need not be a root
+            context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # as on the native ports, the CA need not be a root
             context.options |= ssl.OP_NO_TICKET  # a ticket omits the intermediates, which a reload needs
     except (OSError, ValueError) as error:
         raise ConfigError(f"{files} cannot be used for TLS: {error}") from None
@@ -50,7 +50,7 @@ def _server_context(tls: Tls, authorities: bytes | None) -> ssl.SSLContext:
 
 
 class SwitchingContext(ssl.SSLContext):
-    """The context of an asyncio server, which cannot be replaced. Each connection uses the `current` settings."""
+    """Gives each new connection the `current` settings, because an asyncio server's context cannot be replaced."""
 
     current: LoadedTls
 

@@ -58,7 +58,7 @@ class JournalReader(Closeable):
             raise
         self._salvage = salvage
         self._error: JournalDamaged | None = None
-        """The error that follows the intact blocks of that segment."""
+        """The error to raise after the intact blocks of the damaged segment being read."""
         self._scanned: tuple[object, DamageMap] | None = None
         self._beyond_commit = beyond_commit
         self._segment: Segment | None = None
@@ -73,8 +73,8 @@ class JournalReader(Closeable):
         self._published_index = 0
         self._committed_index = 0
         self._is_writer_gone = False
-        """True if the writer is gone and a second attempt found nothing. Until a new writer starts, one attempt
-        suffices.
+        """True if the writer is gone and a repeated read found no new block. Until a new writer starts, a read need not
+        be repeated.
         """
         self.has_read_all = False
         """True if the last read returned the newest block of the write-ahead log."""
@@ -92,7 +92,7 @@ class JournalReader(Closeable):
         with preventing_truncation(self.folder):
             attempts = 0
             while True:
-                # First: its segments and commit position must predate the scan.
+                # Read `meta` first: its segments and commit position must predate the scan.
                 was_live, meta = is_locked(self.folder), MetaReport.of(self.meta)
                 damage = DamageMap(self.folder, meta, check_segments(self.folder, scan(self.folder).segments))
                 is_settled = was_live == is_locked(self.folder) and meta == MetaReport.of(self.meta)
@@ -386,8 +386,8 @@ class JournalReader(Closeable):
                 return False
             if self._buffer_recent(data):
                 return True
-            # Either its space was reused, perhaps during the read, and the block is in a segment by now, or it is
-            # corrupt.
+            # Either the block is corrupt, or it has moved to a segment and its space in the write-ahead log was
+            # reused, perhaps during the read.
             if data is not None and data == previous_data:
                 if self._next_index - self._inventory.first_recoverable in range(len(self._inventory.recoverable)):
                     return False  # only its slot in `wal-index` is corrupt

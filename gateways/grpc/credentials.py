@@ -32,12 +32,12 @@ class ServerCredentials:
         return grpc.dynamic_ssl_server_credentials(_configuration(self._loaded), self._fetch, needs_certificate)
 
     def _fetch(self) -> Any:
-        """Called by one of gRPC's threads before each handshake. None means no change."""
+        """Return the new certificates, or None if they are unchanged. A gRPC thread calls it before each handshake."""
         previous, self._in_use = self._in_use, self._loaded
         return None if previous is self._in_use else _configuration(self._in_use)
 
     def reload(self, tls: Tls) -> None:
-        """Read the files again, in the event loop. Raises ConfigError, and then changes nothing."""
+        """Read the files again, in the event loop. Nothing changes if it raises ConfigError."""
         self._loaded = LoadedTls(tls, self._loaded)
         for timeout, chain in self._chains.items():
             if not timeout.expired() and self._loaded.is_revoked(chain):

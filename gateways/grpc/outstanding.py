@@ -12,7 +12,7 @@ LOGON_TEMPLATES = {kind.TEMPLATE_ID for kind in LOGON_FRAMES}
 LOGON_HEADER = re.compile(
     b"|".join(re.escape(struct.pack("<HH", kind.TEMPLATE_ID, kind.SCHEMA.id)) for kind in LOGON_FRAMES)
 )
-"""Matches in every response that begins or ends a logon, and rarely in another, so that few need decoding."""
+"""A prefilter that avoids decoding most responses. It matches all that begin or end a logon, and few others."""
 
 
 def template_of(message: bytes | memoryview, offset: int = 0) -> int:

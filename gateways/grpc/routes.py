@@ -36,7 +36,7 @@ class VenueRoutes:
             return None
         leader = self.venue.members[index]
         if leader != self.last_leader and len(self._recorders) == len(self.venue.members):
-            self._recorder_index = index  # it lags least, and the old leader's may be stuck
+            self._recorder_index = index  # the leader's recorder lags least, and the old leader's may be stuck
         self.last_leader = leader
         return leader
 

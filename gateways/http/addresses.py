@@ -1,4 +1,4 @@
-"""The gateway's address as a client sees it, which behind a reverse proxy differs from the one that it listens on.
+"""The gateway's address as a client sees it. Behind a reverse proxy, that is not the listen address.
 
 The proxy headers are trusted because they affect only the response to the request that carries them.
 """

@@ -54,7 +54,7 @@ class Batches:
         batch.attempted.set()
 
     def refuse(self, batch: Batch, error: HttpError, *, spares_cancels: bool = False) -> None:
-        """Respond to the unsent requests with an error."""
+        """Respond to the unsent requests with an error; with `spares_cancels`, to all but the cancels."""
         self._orders.refuse_unsent(batch.id, error.fields(), spares_cancels)
         batch.has_unsent = spares_cancels
         batch.attempted.set()

@@ -59,7 +59,7 @@ class CancelOnDisconnect:
     @asynccontextmanager
     async def protecting(self, grace_s: int) -> AsyncIterator[None]:
         """Protect the orders while a WebSocket is served. Raises HttpError, and changes nothing, unless the venue
-        confirms that.
+        confirms the setting.
         """
         async with self._lock:
             try:

@@ -124,5 +124,5 @@ def _key_in_list(key: str, index: int) -> str:
 
 
 def _is_reused(result: Result) -> bool:
-    reason = reject_reason(result)  # None first: the enum is slow to look up
+    reason = reject_reason(result)  # test for None first: the enum is slow to look up
     return reason is not None and reason is RejectReason.KEY_REUSED

@@ -36,7 +36,7 @@ def assign_sessions(
 ) -> tuple[dict[str, KeySession], list[NamedSession]]:
     """Return the session of each key without a user, by `default_name`, and the sessions that no key claims.
 
-    A match by hash takes precedence: a new key with the former name of another must not get that key's orders.
+    A match by hash takes precedence: a new key that reuses a renamed key's old name must not get its orders.
     """
     unclaimed = {session.name: session for session in sessions if session.name.startswith(PREFIX)}
     used_names, userless_keys = set(unclaimed), [key for key in keys if not key.user]

@@ -87,7 +87,7 @@ class MarketDataServer:
         self._gateway.close()
 
     def reload(self, config: HttpConfig, tls: LoadedTls | None) -> None:
-        """Replace the keys and the certificates. Raises ConfigError, and then changes nothing."""
+        """Replace the keys and the certificates. Nothing changes if it raises ConfigError."""
         if tls is not None:
             self._gateway.replace_tls(tls.pems)
         self._gateway.replace_keys(_reader_key_hashes(config))

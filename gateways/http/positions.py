@@ -17,7 +17,7 @@ AVERAGE_DIGITS = 6
 
 @dataclass
 class _Position:
-    """The sum over an instrument's ids. An amendment gives it a new id, perhaps with other tick and lot sizes."""
+    """A position, summed over an instrument's ids. Each amendment adds an id, perhaps with new tick and lot sizes."""
 
     symbol: str
     tick: Decimal

@@ -10,7 +10,9 @@ from seriatim.gateways.http.settings import PublicAccess
 from seriatim.gateways.http.throttle import Throttle
 
 ADDRESSES_MAX = 20_000
-"""Maximum number of tracked addresses. A bucket refills in a second, and the gateway serves fewer in that time."""
+"""Maximum number of tracked addresses. Evicting the oldest is harmless: its token bucket refills in a second, and the
+gateway serves fewer requests than this in that time.
+"""
 
 
 class PublicRequests:

@@ -13,7 +13,7 @@ from seriatim.gateways.tls import LoadedTls, SwitchingContext
 
 
 class GatewayReload:
-    """Gives a server that has not started a replaceable TLS context, and applies later settings. Raises ConfigError."""
+    """Applies reloaded settings. Create it before the server starts, to set its TLS context. Raises ConfigError."""
 
     def __init__(
         self,
@@ -28,11 +28,11 @@ class GatewayReload:
         self._context = SwitchingContext(ssl.PROTOCOL_TLS_SERVER)
         if config.tls is not None:
             self._context.switch_to(LoadedTls(config.tls))
-            server.config.load()  # now, because loading it at the start would overwrite `ssl`
+            server.config.load()  # otherwise uvicorn loads it at startup, which overwrites `ssl`
             server.config.ssl = self._context
 
     def apply(self, config: HttpConfig) -> None:
-        """Apply these settings, in the event loop. Raises ConfigError, and then changes nothing."""
+        """Apply these settings, in the event loop. Nothing changes if it raises ConfigError."""
         check_gateway_reload(self._config, config, RELOADABLE)
         tls = None if config.tls is None else LoadedTls(config.tls, self._context.current)
         self._market_data.reload(config, tls)  # first, because no later step can fail

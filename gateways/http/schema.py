@@ -156,14 +156,14 @@ class Position(BaseModel):
     realized_profit: str | None = Field(None, description="from the quantity that was closed, since the first trade")
 
 
-def _with_plus(text: str) -> str:
-    """Accept only RFC 3339, and restore the sign of an offset that the URL has not escaped."""
+def _normalize_query_time(text: str) -> str:
+    """Accept only RFC 3339, and restore the `+` of a UTC offset, which URL decoding turns into a space."""
     if not re.match(r"\d{4}-\d\d-\d\d[Tt ]", text):
         raise ValueError("write a time such as 2026-12-24T10:00:00Z")
     return re.sub(r"(:[\d.]+) (\d\d:\d\d)$", r"\1+\2", text)
 
 
-QueryTime = Annotated[AwareDatetime, BeforeValidator(_with_plus)]
+QueryTime = Annotated[AwareDatetime, BeforeValidator(_normalize_query_time)]
 PageToken = Annotated[str, Field(pattern=r"^[0-9]{1,18}(\.[0-9]{1,18}){3}$")]
 
 

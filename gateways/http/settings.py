@@ -26,7 +26,7 @@ LISTEN, MARKET_LISTEN = "127.0.0.1:8080", "127.0.0.1:8081"
 PER_SECOND, PER_SECOND_MAX = 10, 50
 RELOADABLE = {"keys", "tls"}
 SILENCE_S = 75
-"""Longer than proxies keep an idle connection by default: if the gateway closes it first, a request may be lost."""
+"""Default idle timeout. It exceeds that of proxies, because a request may be lost if the gateway closes first."""
 ORIGIN = re.compile(r"[a-z][a-z0-9+.-]*://([a-z0-9_.-]+|\[[0-9a-f:]+\])(:[1-9][0-9]{0,4})?")
 WEBSOCKET_URL = re.compile(r"wss?://([A-Za-z0-9_.-]+|\[[0-9A-Fa-f:]+\])(:[1-9][0-9]{0,4})?(/[A-Za-z0-9._~%/-]*)?")
 DEFAULT_PORT = re.compile(r"http://.*:80|https://.*:443")
@@ -127,7 +127,7 @@ def _check_unique(keys: tuple[ApiKey, ...]) -> None:
 
 
 def _check_origin(origin: str) -> None:
-    """Origins are compared as text with the header that browsers send, so any other spelling would never match."""
+    """Raise ConfigError unless the origin is spelled as browsers send it, because origins are compared as text."""
     if origin not in ("*", "null") and (not ORIGIN.fullmatch(origin) or DEFAULT_PORT.fullmatch(origin)):
         raise ConfigError(
             f'origins has {origin!r}, which no browser sends; write each as "https://desk.example" or '

@@ -186,7 +186,7 @@ class VenueLink:
             await self._reconnecting  # a thread is using the link and cannot be cancelled
         async with self._link_lock:
             self._watch(False)
-            with contextlib.suppress(OutcomeUnknown):  # their requests have ended without a response
+            with contextlib.suppress(OutcomeUnknown):  # the commands in flight get no response
                 self._link.close()
         self.recorder_pool.close()
 
@@ -261,7 +261,7 @@ class VenueLink:
         self._add_instruments(await asyncio.to_thread(instruments, self._config))
 
     def _add_instruments(self, terms: np.ndarray) -> None:
-        """Merge a recorder's response, which may be older than another recorder's before it."""
+        """Merge a recorder's instruments into the table. That recorder may lag behind the one queried last."""
         self._instrument_table = table = self._instrument_table.with_listings(terms)
         self.instruments.clear()
         self.instruments.update({each.symbol: each for each in sorted(table, key=lambda each: -each.id)})
@@ -337,7 +337,7 @@ class VenueLink:
         return self._open_key_session(key_session, yields=False)
 
     def _open_key_session(self, key_session: KeySession, *, yields: bool) -> LinkSession:
-        """Log on. With `yields`, that is refused while another client holds the session."""
+        """Log on. With `yields`, the logon is refused while another client holds the session."""
         return self._link.session(
             name=key_session.name, tenant=key_session.name, client_tag=key_session.tag, yields=yields
         )

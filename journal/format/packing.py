@@ -54,7 +54,7 @@ def stored_value(block: Block, format_version: int, packed: Any = None) -> memor
 
 
 def restored(value: Any) -> Any:
-    """The unchecked block for a stored value. A corrupt value is returned unchanged."""
+    """Unpack a stored value if it is packed, without checking the block. A corrupt value is returned unchanged."""
     if len(value) <= HEADER_BYTES or len(value) >= block_bytes(value):
         return value
     block, consumed_bytes = unpacked(value)

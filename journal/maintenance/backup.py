@@ -52,8 +52,8 @@ BATCH_BYTES = 32 << 20
 NO_END = 1 << 62
 """Greater than every block index."""
 SNAPSHOTS_PINNED = 3
-"""Number of the newest snapshots that are opened before a copy begins. By its end a recorder may have replaced them all
-with ones that lie beyond the copy, and a truncated journal cannot be replayed without one.
+"""Number of the newest snapshots that are opened before a copy begins. During the copy a recorder may replace them all
+with snapshots beyond the last copied block, and a truncated journal cannot be replayed without a snapshot.
 """
 
 

@@ -18,7 +18,7 @@ class Comparison(NamedTuple):
 
 
 def compare(folder: Path, replaced: Path) -> Comparison:
-    """Compare the two. A failure to read `replaced` is not an error."""
+    """Compare the restored journal in `folder` with `replaced`. A failure to read `replaced` is not an error."""
     with suppress(JournalError, OSError):
         return _compare(folder, replaced)
     return Comparison()

@@ -92,7 +92,7 @@ class Inventory:
     recoverable: StoredBlocks = field(default_factory=StoredBlocks)
     """Committed blocks on disk after the end of the segments, which the next recovery will write to a segment."""
     first_recoverable: int = 0
-    """Index of the first of them."""
+    """Index of the first recoverable block."""
 
 
 def take_inventory(folder: Path, meta: Meta) -> Inventory:

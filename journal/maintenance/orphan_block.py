@@ -33,7 +33,7 @@ from seriatim.journal.system.permissions import open_new
 _PAGE_HEADER = struct.Struct("<12xH2x")
 """LMDB's page header, of which only the end of the node offsets is decoded."""
 _VALUE_OFFSET = 16
-"""A node's header and key precede its value."""
+"""Offset of the value in an LMDB node, after the node's header and key."""
 
 
 def restore_orphan(folder: Path, segments: list[int], position: Position, format_version: int) -> Position:

@@ -35,7 +35,7 @@ class SegmentReport:
     last_term: int = 0
     last_time_ns: int = 0
     later_problems: tuple[str, ...] = ()
-    """One for each further damaged block."""
+    """The problem of each damaged block after the first."""
     stretches: tuple[Stretch, ...] = ()
     """The valid blocks that the tree leads to."""
 

@@ -32,8 +32,9 @@ class Stretch:
     start: Position
     """The position before the first block."""
     after_first: Position
+    """The position after the first block; it becomes `start` if that block is removed."""
     before_last: Position
-    """These two replace `start` or `end` if the first or the last block is removed."""
+    """The position before the last block; it becomes `end` if that block is removed."""
     end: Position
     """The position after the last block."""
 

@@ -73,7 +73,7 @@ def verify(folder: Path, *, on_segment: Callable[[SegmentReport], None] = lambda
 
 def _verify(folder: Path, on_segment: Callable[[SegmentReport], None]) -> Report:
     is_live = is_locked(folder)
-    meta = _check_meta(folder)  # first: its segments and commit position must predate the scan
+    meta = _check_meta(folder)  # read first: its segments and commit position must predate the scan
     contents = scan(folder)
     if not contents.has_meta and not contents.segments:
         raise NotAJournal(f"there is no journal in {folder}: it has no {META_NAME}")

@@ -94,7 +94,7 @@ pub struct Membership {
 }
 
 impl Membership {
-    /// Returns a cluster's first membership; without voters, the unknown one of a member that was added later.
+    /// Returns a cluster's first membership. Empty sets give the unknown membership, with which an added member starts.
     pub fn first(voters: MemberSet, learners: MemberSet) -> Self {
         let version = MembershipVersion { term: 0, number: u32::from(voters.count() > 0) };
         let last_id = voters.0.into_iter().chain(learners.0).max().unwrap_or(0);
@@ -116,7 +116,7 @@ impl Membership {
         self.voters.count() / 2 + 1
     }
 
-    /// Returns true if a leader could have created it, or if it is the unknown membership.
+    /// Returns true if a leader could have created this membership, or if it is the unknown membership.
     pub fn is_valid(&self) -> bool {
         let has_distinct_roles = !self.voters.iter().any(|id| self.learners.contains(id));
         let is_known = self.voters.count() > 0 && has_distinct_roles && self.members().count() <= MEMBERS_MAX;

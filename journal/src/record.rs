@@ -49,7 +49,7 @@ impl RecordHeader {
         self.first_index + u64::from(self.count) - 1
     }
 
-    /// Returns the size of the record in whole pages.
+    /// Returns the size of the record in bytes, rounded up to whole pages.
     pub fn padded_bytes(&self) -> usize {
         padded_bytes(self.body_bytes as usize)
     }

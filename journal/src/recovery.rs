@@ -124,7 +124,7 @@ pub fn recover(file: &[u8], checkpointed: u64) -> Result<Recovered, Damage> {
     Ok(Recovered { ring, state: newest.state, blocks })
 }
 
-/// Returns the consecutive blocks after `checkpointed` among those of [`committed_in_records`].
+/// Returns the blocks that [`committed_in_records`] finds after `checkpointed`, up to the first missing one.
 pub fn salvage(file: &[u8], checkpointed: u64) -> Vec<Location> {
     let mut committed = committed_in_records(file);
     let consecutive = (checkpointed + 1..).map_while(|index| Some((index, committed.remove(&index)?)));

@@ -4,7 +4,7 @@ use crate::record::{HEADER_BYTES, HardState, PAGE_BYTES, PREFIX_BYTES, RecordHea
 use std::collections::VecDeque;
 use std::ops::Range;
 
-/// Minimum size of a file: its header, and a ring of which an eighth is a page.
+/// Minimum size of a file: the header page and a ring of eight pages, because a record takes at most an eighth.
 pub const SIZE_BYTES_MIN: usize = 9 * PAGE_BYTES;
 
 /// Maximum blocks that are published to readers and not yet checkpointed: the number of slots in the index file.

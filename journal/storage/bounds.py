@@ -23,7 +23,9 @@ def journal_start(folder: Path) -> int:
     is the last lost seq, so that a read from there reports the damage. Raises `NotAJournal`.
     """
     segments = _scan_journal(folder).segments
-    for first in segments if segments[:1] != [1] else ():
+    if segments[:1] == [1]:  # never truncated
+        return 1
+    for first in segments:
         try:
             block = _block_at(folder, first)
         except JournalDamaged:
@@ -81,7 +83,7 @@ def last_block(folder: Path) -> Block | None:
 
 def _block_at(folder: Path, index: int) -> Block | None:
     """The block with this index; None if it was truncated or does not exist yet."""
-    if (block := recent_block(folder, index)) is not None:  # read first, as above
+    if (block := recent_block(folder, index)) is not None:  # read first: a checkpoint may move it into a segment
         return block
     first = max((first for first in scan(folder).segments if first <= index), default=None)
     if first is None:

@@ -208,7 +208,9 @@ def open_environment(path: Path, *, one_flush: bool = False) -> Environment:
 
 
 def _open(path: Path, one_flush: bool) -> Environment | None:
-    """None if the file was replaced or removed meanwhile, so that LMDB and `pages` might have opened different ones."""
+    """Make one attempt to open the file. Return None if it was replaced or removed meanwhile, because LMDB and `pages`
+    might then have opened different files.
+    """
     with _guard, ExitStack() as cleanup:
         status = path.stat()
         key = file_key(status)
@@ -243,7 +245,7 @@ def _open(path: Path, one_flush: bool) -> Environment | None:
             return None
         try:
             pid_lock = PidLock(lock_path(path)) if has_lock else None
-        except FileNotFoundError:  # the writer removes it before it replaces the file
+        except FileNotFoundError:  # the writer removes the lock file before it replaces the data file
             handle.close()
             return None
         cleanup.pop_all()

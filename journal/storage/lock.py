@@ -131,7 +131,7 @@ def _locked_error(fd: int, folder: Path) -> JournalLocked:
 
 
 def is_marked_running(folder: Path) -> bool:
-    """True if a writer is open, or was when it died."""
+    """True if a writer is open, or died without closing."""
     return (folder / RUNNING_NAME).exists()
 
 

@@ -16,8 +16,8 @@
     wal_bytes           u64: the size of the write-ahead log, which must exist; 0 or absent if none is expected
     tail                u64: equal to `newest` while an older release's writer has a tail, which must exist; else 0
     tail_bytes          u64: the size of that tail; 0 or absent if unknown
-    created             u64: time of creation in ns since 1970; absent if a cluster or an older release began it
-    backup              u64: a start opens a generation if the log ends at or before this index; only in copies
+    created             u64: time of creation in ns since 1970; absent if made by a cluster or an older release
+    backup              u64, only in copies: a node opens a new generation if the log ends at or before this index
     conversion          JSON: the progress of the last `cluster init --from` or `cluster recover`; usually absent
     unfit               UTF-8: the reason why this member must never rejoin; usually absent
     schema/NNNNN        the IR of that schema version, as written by sbe-tool
@@ -222,7 +222,7 @@ class Meta:
         return last_index <= limit
 
     def end_backup(self, last_index: int) -> None:
-        """Record that the journal stops being a backup with the block after `last_index`, and not before."""
+        """Record that the journal remains a backup until the block after `last_index` is appended."""
         self._put(b"backup", _U64.pack(last_index))
 
     def committed(self) -> Committed:

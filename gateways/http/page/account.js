@@ -7,7 +7,7 @@ import { Stream } from "./gateway.js";
 import { conditions, IN_FORCE } from "./terms.js";
 
 const EXECUTIONS_MAX = 200;
-const START = "0-0";
+const START = "0-0"; // the cursor before the first event
 const GONE = 410;
 const ROWS_MAX = 200;
 const POSITIONS_THROTTLE_MS = 500;

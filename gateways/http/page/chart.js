@@ -60,7 +60,7 @@ export class Chart {
   }
 
   /** Called with new trades, oldest first. The stream omitted `skipped` others.
-   * `mustLoad` is true after a snapshot, which omits an unknown number, and after a bust. */
+   * `mustLoad` is true after a snapshot, which omits an unknown number of trades, and after a bust. */
   trade(trades, skipped, mustLoad) {
     this.bars.addTrades(trades, 1 + skipped / trades.length);
     if (skipped || mustLoad) this.bars.load();

@@ -1,6 +1,6 @@
 // Formatting of numbers, times and names. Prices and quantities are decimal strings, and stay exact.
 
-/** 1234567.50 as 1,234,567.50 */
+/** Adds thousands separators: 1234567.50 becomes 1,234,567.50. */
 export const grouped = (text) => {
   const [whole, part] = String(text).split(".");
   const digits = whole.replace(/\B(?=(\d{3})+$)/g, ",").replace("-", "−");

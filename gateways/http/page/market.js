@@ -99,7 +99,7 @@ export class Market {
     this.#redraw();
   }
 
-  /** A new feed follows a restore, which may have undone trades. */
+  /** Starts over if the feed id has changed: the venue was restored, which may have undone trades. */
   #setFeed(feed) {
     if (this.feed && this.feed !== feed) {
       this.#clear(this.instrument);

@@ -8,7 +8,7 @@ const POLL_MS = 2_000;
 const POLL_MS_PER_INSTRUMENT = 2;
 const ROWS_MAX = 200;
 
-/** Polls the tickers, and redraws `views`. There are none while market data is unavailable. */
+/** Polls the tickers, and redraws `views`. There are no tickers while market data is unavailable. */
 export class Tickers {
   constructor(gateway) {
     this.views = [];
@@ -26,7 +26,7 @@ export class Tickers {
   }
 }
 
-/** The panel with the instruments of `selector`. A click selects one there. */
+/** The panel that lists the instruments. Clicking a row selects its instrument in `selector`. */
 export class Markets {
   constructor(tickers, selector) {
     this.tickers = tickers;

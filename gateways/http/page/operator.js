@@ -76,7 +76,7 @@ export class OperatorView {
     this.#watchCluster();
   }
 
-  /** Polls apart from the activity, because an unreachable member delays the response. Ends for a single node. */
+  /** Polls the cluster in its own loop, because an unreachable member delays the response. Ends for a single node. */
   async #watchCluster() {
     for (;;) {
       const cluster = await this.gateway.get("cluster").catch((problem) => ({ nodes: [], error: problem.message }));

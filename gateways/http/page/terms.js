@@ -20,7 +20,7 @@ const SELF_TRADE = {
 };
 const DATE_TIME = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeStyle: "medium" });
 
-/** Such as "Buy 3 OAK at 50.25". `price` is undefined for a market order, and "" while it is not typed. */
+/** Describes an order, such as "Buy 3 OAK at 50.25". `price` is undefined for a market order, and "" until typed. */
 export function summary({ side, quantity, instrument, price }) {
   const at = price === undefined ? "at market" : price && `at ${grouped(price)}`;
   return [side === "buy" ? "Buy" : "Sell", grouped(quantity), instrument, at].filter(Boolean).join(" ");

@@ -9,7 +9,7 @@ const OPTIONAL_AMOUNTS = ["stop_price", "display_quantity", "minimum_quantity"];
 const REJECTED = 409;
 const UNKNOWN = "The outcome is unknown. Send the order again unchanged: it is executed only once.";
 
-/** Unlike crypto.randomUUID, this also works behind a proxy without TLS. */
+/** Returns a random idempotency key. Unlike crypto.randomUUID, this also works behind a proxy without TLS. */
 const newKey = () => Array.from(crypto.getRandomValues(new Uint32Array(4)), (part) => part.toString(36)).join("-");
 
 /** Describes the result of a new order. */

@@ -74,7 +74,7 @@ class _OrderEntry:
         await self._unanswered.join()
 
     async def _parse(self, text: str) -> Batch | None:
-        """Return None once the logon has ended."""
+        """Parse a message into a batch. Return None once the logon has ended."""
         trader = self._trader
         if trader.is_logged_off:
             return None

@@ -24,6 +24,7 @@ POLICY_VIOLATION, TRY_AGAIN_LATER = 1008, 1013
 """WebSocket close codes."""
 REASON_BYTES_MAX = 123
 GRACE = "cancel_on_disconnect"
+"""The query parameter that enables cancel-on-disconnect. Its value is the grace period, in seconds."""
 
 
 @asynccontextmanager

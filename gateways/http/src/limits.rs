@@ -9,8 +9,8 @@ pub const CLIENT_ORDER_ID_CHARACTERS_MAX: usize = 255;
 /// Bytes in the id of a WebSocket request, and in its idempotency key: as many as in an Idempotency-Key.
 pub const REQUEST_ID_BYTES_MAX: usize = 255;
 
-/// A session's last events at which a client can resume, and which a logon replays. They include the 50,000 ended
-/// orders that are kept for retries, if each has two events. Their cursors take 1.6 MB.
+/// Number of recent session events from which a client can resume, and which a logon replays. They cover the 50,000
+/// ended orders that are kept for retries, if each has two events. Their cursors take 1.6 MB.
 pub const RESUMABLE_EVENTS: usize = 100_000;
 
 /// Default number of price levels per side: enough to fill a screen.

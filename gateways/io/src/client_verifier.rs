@@ -19,7 +19,7 @@ use sequencer_io::error::Error;
 use std::sync::Arc;
 use webpki::{EndEntityCert, KeyUsage};
 
-/// The authorities, one of which must have signed a client's certificate.
+/// Verifies that one of the configured authorities has signed a client's certificate.
 #[derive(Debug)]
 pub struct ClientVerifier {
     roots: RootCertStore,

@@ -4,6 +4,7 @@ use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use yasna::{Tag, construct_der, parse_der};
 
+/// The encoded version field of a version 3 certificate.
 const VERSION_3: [u8; 5] = [0xA0, 3, 2, 1, 2];
 /// The first byte of the extensions.
 const EXTENSIONS_TAG: u8 = 0xA3;

@@ -16,7 +16,7 @@ const CHECKPOINT_PERCENT: u64 = 25;
 /// Appends blocks in one thread, while another may checkpoint them.
 pub struct Appender {
     files: WalFiles,
-    /// Only the appending thread takes this lock while blocks flow, so it is not contended.
+    /// Uncontended: while blocks are being appended, only the appending thread takes this lock.
     state: Mutex<State>,
     checkpointed: AtomicU64,
     appended_bytes: AtomicU64,

@@ -13,6 +13,7 @@ use std::os::unix::fs::FileExt;
 pub(crate) const PAGE_HEADER_BYTES: usize = 16;
 /// Length of a node's header: the size of its value or the number of its child, flags, and the size of its key.
 pub(crate) const NODE_HEADER_BYTES: usize = 8;
+/// Page flags.
 const BRANCH: usize = 1;
 const LEAF: usize = 2;
 const OVERFLOW: usize = 4;
@@ -49,8 +50,9 @@ type Bounds<'a> = (&'a [u8], Option<&'a [u8]>);
 pub type Visitor<'a> = dyn FnMut(&[u8], Value<'_>) -> io::Result<ControlFlow<()>> + 'a;
 
 impl<'a> Tree<'a> {
-    /// Returns the tree of the last commit. That of the caller's transaction may be overwritten by now, and the id in
-    /// LMDB's lock file trails the meta pages, so following it could return an older tree than the previous call.
+    /// Returns the tree of the last commit, from the newer meta page. The meta page of the caller's transaction may be
+    /// overwritten by now. The transaction id in LMDB's lock file is not used: it trails the meta pages, and could
+    /// select an older tree than the previous call did.
     pub fn open(file: &'a File, page_bytes: usize) -> io::Result<Self> {
         let read_page = |start: usize| {
             let mut fields = [[0; 8]; 4];
@@ -58,7 +60,7 @@ impl<'a> Tree<'a> {
             io::Result::Ok(fields.map(u64::from_le_bytes))
         };
         let read = || io::Result::Ok([read_page(0)?, read_page(page_bytes)?]);
-        // A read that overlaps a commit is torn. A commit overwrites the older page, and its id last.
+        // A read that overlaps a commit is torn. A commit overwrites the older page, and writes the id last.
         let mut pages = read()?;
         while std::mem::replace(&mut pages, read()?) != pages {}
         let [entries, root, last_page, _] = pages[usize::from(pages[0][3] < pages[1][3])];

@@ -101,7 +101,7 @@ pub fn logged_blocks(folder: &Path, mut end: LogEnd, mut take: impl FnMut(&[u8])
     };
     for location in locations {
         let stored = &file[location.offset as usize..][..location.length as usize];
-        // A block that does not continue the segments was replaced while the member copied them from another.
+        // A block that does not continue the segments was replaced while the member copied segments from a peer.
         let Some(next) = end.after(stored) else { break };
         end = next;
         take(stored);

@@ -104,7 +104,7 @@ fn committed_by_later_records(bytes: &[u8], found: &[FoundBlock]) -> BTreeSet<He
     record_commits(bytes).into_iter().filter_map(committed).collect()
 }
 
-/// Chooses at most one block for each index in `found`: the one with the hash in its successor, or else the only
+/// Chooses at most one block for each index in `found`: the one whose hash its successor records, or else the only
 /// confirmed one. `expected` is the index and hash of the last block, if the next segment records them.
 fn select(found: &[FoundBlock], mut expected: Option<(u64, HeaderHash)>) -> Vec<Option<&FoundBlock>> {
     let choices = found.chunk_by(|a, b| a.index == b.index).rev().map(|candidates| {

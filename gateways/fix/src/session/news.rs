@@ -8,7 +8,7 @@ use crate::wire::write::Body;
 const RESTORED: &str = "Venue restored";
 
 /// Writes the notice that follows a session's first logon after a restore. Every report up to `receipt_ns` is in the
-/// restored log, and every later one that is in it is carried over the reset.
+/// restored log, and any later report in that log is resent after the sequence reset.
 pub fn write_restored(receipt_ns: i64, body: &mut Body) {
     let text = "The venue was restored from a backup. Discard any reports with a TransactTime (60) after OrigTime \
                 (42): those that still hold follow with PossResend (97). Then request the status of your orders";

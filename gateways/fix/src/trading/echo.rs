@@ -1,5 +1,5 @@
-//! The fields of an order that the engine does not keep and that its reports return. They end the order's command in
-//! the log, and are stored with the order, so every gateway returns the same ones.
+//! Echo: the order fields that reports return to the client although the engine does not keep them. They are appended
+//! to the order's logged command and stored with the order, so every gateway returns the same values.
 
 use crate::trading::order_fields::is_account_text;
 use crate::trading::order_tags::*;
@@ -38,7 +38,7 @@ fn component_of(tag: Tag) -> Option<Tag> {
     }
 }
 
-/// Replaces the content of `out` with a request's echo. One above `BYTES_MAX` is abridged: it has no parties
+/// Replaces the content of `out` with a request's echo. An echo above `BYTES_MAX` is abridged: it has no parties
 /// and no long values. The request stays valid, because these fields do not affect its execution.
 pub fn encode(message: &Message, version: Version, out: &mut Vec<u8>) {
     out.clear();
@@ -47,7 +47,7 @@ pub fn encode(message: &Message, version: Version, out: &mut Vec<u8>) {
     let is_echoed = |&(tag, value): &(Tag, &[u8])| match tag {
         SECONDARY_CL_ORD_ID => true,
         ACCOUNT => kind == NEW_ORDER && is_account_text(value),
-        SIDE => has_terms && matches!(value, b"5" | b"6"),
+        SIDE => has_terms && matches!(value, b"5" | b"6"), // short sales
         _ => has_terms && component_of(tag).is_some(),
     };
     let echoed = || message.fields().filter(is_echoed);
@@ -59,7 +59,7 @@ pub fn encode(message: &Message, version: Version, out: &mut Vec<u8>) {
     body.number(START, version as u64);
     if length > BYTES_MAX {
         if has_terms && message.get(NO_PARTY_IDS).is_some() {
-            body.number(NO_PARTY_IDS, 0); // or a replace would keep the order's previous parties
+            body.number(NO_PARTY_IDS, 0); // otherwise a replace would keep the order's previous parties
         }
         echoed()
             .filter(|(tag, value)| component_of(*tag) != Some(NO_PARTY_IDS) && value.len() <= ABRIDGED_VALUE_BYTES_MAX)

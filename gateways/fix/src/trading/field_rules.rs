@@ -65,7 +65,7 @@ pub enum Rule {
 pub struct Condition {
     /// Takes the message and the field's value.
     holds: fn(&Message, &[u8]) -> bool,
-    /// Follows the field's name in the reject.
+    /// The reject's text after the field's name.
     requirement: &'static str,
 }
 

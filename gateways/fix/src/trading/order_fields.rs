@@ -27,7 +27,7 @@ pub enum RequestError {
     Unsupported(Unsupported),
 }
 
-/// The `OrdType` (40) with which FIX 4.2, which has no such `TimeInForce` (59), requests the closing auction.
+/// `OrdType` (40) Limit On Close. FIX 4.2 has no `TimeInForce` (59) for the closing auction and uses this instead.
 pub const LIMIT_ON_CLOSE: &[u8] = b"B";
 
 const DAY_NS: i64 = 86_400_000_000_000;

@@ -60,7 +60,7 @@ impl Responder {
         echo::encode(message, self.version, &mut self.echo);
     }
 
-    /// Returns those fields, encoded.
+    /// Returns the current request's encoded echo.
     pub fn echo(&self) -> &[u8] {
         &self.echo
     }

@@ -23,7 +23,7 @@ fn varied_orders() -> Firm {
     firm
 }
 
-/// Checks that the firm's checkpoint is the one in a golden file, which is in hex. Never record one again.
+/// Checks that the firm's checkpoint equals a golden file, which is in hex. Never regenerate these files.
 fn check_golden(firm: &Firm, file: &str) -> SessionState {
     let golden = std::fs::read_to_string(format!("{}/tests/client/{file}", env!("CARGO_MANIFEST_DIR"))).expect(file);
     let stored = firm.node.checkpoint(firm.node.last_event());
@@ -74,7 +74,7 @@ fn a_logon_and_a_resend_read_no_more_than_the_events_after_a_checkpoint() {
 }
 
 #[test]
-fn orders_outlive_their_events() {
+fn orders_stay_known_after_their_events_are_deleted() {
     let mut firm = varied_orders();
     firm.request("5", "");
     firm.node.truncate();
@@ -126,7 +126,7 @@ fn a_notice_replaces_deleted_reports_after_each_reset_until_it_is_confirmed() {
 }
 
 #[test]
-fn deleted_session_messages_are_no_loss() {
+fn deleted_session_messages_cause_no_notice() {
     let mut firm = Firm::logged_on();
     firm.buy("rests");
     firm.request("5", "");

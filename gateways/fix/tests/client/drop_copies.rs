@@ -8,11 +8,12 @@ use fix::wire::tags::Tag;
 use recorder::gateway_state::GatewayState;
 
 const SOURCE: u32 = 7;
+/// The fields that may differ between a report and its copy.
 const ENVELOPE: [Tag; 9] = [9, 10, 34, 43, 52, 97, 115, 122, 797];
 
 /// A trader, and a drop copy that reads its events.
 struct Pair {
-    desk: Firm,
+    trader: Firm,
     copy: Firm,
     /// The recorder has deleted the trader's events up to here.
     deleted: u64,
@@ -23,7 +24,7 @@ impl Pair {
         let mut copy = Firm::new(0);
         copy.profile.options.is_drop_copy = true;
         copy.replace_connection(Gateway::Restarted);
-        Self { desk: Firm::logged_on(), copy, deleted: 0 }
+        Self { trader: Firm::logged_on(), copy, deleted: 0 }
     }
 
     fn request(&mut self, kind: &str, fields: &str) -> Vec<Received> {
@@ -33,7 +34,7 @@ impl Pair {
 
     /// Serves the drop copy's queries, and returns its application messages.
     fn read(&mut self) -> Vec<Received> {
-        let (node, route) = (&self.desk.node, vec![(115, b"DESK".to_vec())]);
+        let (node, route) = (&self.trader.node, vec![(115, b"DESK".to_vec())]);
         let source = Source { name: "DESK".into(), version: Version::Fix44, route, last_event: node.last_event() };
         let list = SourceList { sources: [(SOURCE, source)].into(), newest_session: SOURCE };
         self.copy.client.copier().expect("a drop copy").on_sources(list);
@@ -68,15 +69,15 @@ fn each_report_is_copied_once_wherever_the_gateway_fails() {
     for (gateway, logged) in GATEWAYS.into_iter().flat_map(|gateway| (0..7).map(move |logged| (gateway, logged))) {
         for logon in [RESUME, RESET] {
             let mut pair = Pair::new();
-            pair.desk.buy("before the first logon");
+            pair.trader.buy("before the first logon");
             assert_eq!(kinds(&pair.request("A", RESUME)), "");
-            pair.desk.send_order("trades", 2);
-            pair.desk.send_order("rests", 1);
-            pair.desk.send_order("rests", 1);
-            let originals = pair.desk.read();
+            pair.trader.send_order("trades", 2);
+            pair.trader.send_order("rests", 1);
+            pair.trader.send_order("rests", 1);
+            let originals = pair.trader.read();
             assert_eq!(values(&originals, 150), "0 F F 0 8");
-            pair.desk.request("H", "11=rests|54=1|55=OAK");
-            assert!(values(&pair.desk.request("A", RESET), 97).contains('Y'), "the trader gets its reports again");
+            pair.trader.request("H", "11=rests|54=1|55=OAK");
+            assert!(values(&pair.trader.request("A", RESET), 97).contains('Y'), "the trader gets its reports again");
             pair.copy.commands_left = logged;
             pair.read();
             pair.copy.replace_connection(gateway);
@@ -93,7 +94,7 @@ fn a_session_that_is_created_during_an_absence_is_copied_from_its_start() {
     pair.copy.client.copier().expect("a drop copy").on_sources(list);
     pair.copy.send("A", RESUME);
     pair.copy.request("5", "");
-    pair.desk.buy("first");
+    pair.trader.buy("first");
     pair.copy.reconnect(Gateway::FromCheckpoint);
     assert_eq!(values(&pair.request("A", RESUME), 11), "first");
 }
@@ -102,10 +103,10 @@ fn a_session_that_is_created_during_an_absence_is_copied_from_its_start() {
 fn a_long_backlog_is_copied_and_its_orders_are_known_after_a_restart() {
     let mut pair = Pair::new();
     pair.request("A", RESUME);
-    (0..4_250).for_each(|id| pair.desk.send_order(&format!("order {id}"), 1));
-    assert_eq!(bodies(pair.desk.read()), bodies(pair.read()));
+    (0..4_250).for_each(|id| pair.trader.send_order(&format!("order {id}"), 1));
+    assert_eq!(bodies(pair.trader.read()), bodies(pair.read()));
     pair.copy.reconnect(Gateway::Restarted);
-    pair.desk.node.sell_as_operator();
+    pair.trader.node.sell_as_operator();
     assert_eq!(values(&pair.request("A", RESUME), 11), "order 0");
 }
 
@@ -114,16 +115,16 @@ fn deleted_events_cause_one_notice_if_a_report_among_them_was_not_copied() {
     for (misses_report, expected) in [(true, "B 8"), (false, "8")] {
         let mut pair = Pair::new();
         pair.request("A", RESUME);
-        pair.desk.buy("copied");
-        pair.desk.request("H", "11=copied|54=1|55=OAK");
+        pair.trader.buy("copied");
+        pair.trader.request("H", "11=copied|54=1|55=OAK");
         pair.read();
         pair.copy.reconnect(Gateway::Restarted);
         if misses_report {
-            pair.desk.buy("deleted");
+            pair.trader.buy("deleted");
         }
-        pair.desk.request("1", "112=only a heartbeat");
-        pair.deleted = pair.desk.node.last_event();
-        pair.desk.node.sell_as_operator();
+        pair.trader.request("1", "112=only a heartbeat");
+        pair.deleted = pair.trader.node.last_event();
+        pair.trader.node.sell_as_operator();
         let messages = pair.request("A", RESUME);
         assert_eq!([kinds(&messages), values(&messages, 11)], [expected, "copied"]);
         pair.copy.reconnect(Gateway::Restarted);

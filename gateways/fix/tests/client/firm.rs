@@ -13,6 +13,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 pub const SECOND_NS: i64 = 1_000_000_000;
+/// Logon fields, with and without `ResetSeqNumFlag` (141).
 pub const RESET: &str = "98=0|108=30|141=Y";
 pub const RESUME: &str = "98=0|108=30";
 const TICK_NS: i64 = 50_000_000;

@@ -4,7 +4,7 @@ use crate::firm::{Firm, Gateway, RESUME, kinds};
 use fix::client::SessionState;
 use recorder::gateway_state::GatewayState;
 
-fn keeping_firm() -> Firm {
+fn firm_that_keeps_orders_on_logout() -> Firm {
     let mut firm = Firm::new(0);
     (firm.profile.cancel_after_ns, firm.profile.options.keeps_on_logout) = (1, true);
     firm.replace_connection(Gateway::Restarted);
@@ -18,7 +18,7 @@ fn cancels_on_disconnect(firm: &Firm) -> bool {
 
 #[test]
 fn a_response_to_the_gateways_logout_keeps_the_orders_until_the_next_logon() {
-    let mut firm = keeping_firm();
+    let mut firm = firm_that_keeps_orders_on_logout();
     firm.client.log_out("The trading day has ended", &firm.node.instruments, firm.node.now_ns);
     assert_eq!(kinds(&firm.read()), "5");
     assert!(cancels_on_disconnect(&firm));
@@ -30,8 +30,8 @@ fn a_response_to_the_gateways_logout_keeps_the_orders_until_the_next_logon() {
 }
 
 #[test]
-fn a_logout_after_an_error_or_a_refused_logon_keeps_nothing() {
-    let mut firm = keeping_firm();
+fn a_logout_after_an_error_or_a_refused_logon_leaves_cancel_on_disconnect_on() {
+    let mut firm = firm_that_keeps_orders_on_logout();
     for (kind, fields) in [("0", ""), ("A", RESUME)] {
         firm.next_out = 1;
         assert_eq!(kinds(&firm.request(kind, fields)), "5");

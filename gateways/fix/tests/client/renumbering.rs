@@ -46,7 +46,7 @@ fn a_fill_before_the_next_logon_takes_the_new_number() {
 }
 
 #[test]
-fn a_firm_still_learns_of_a_restore() {
+fn the_restore_notice_is_still_sent_after_a_renumbering() {
     let mut firm = Firm::logged_on();
     renumber(&mut firm, Some(9), Some(9), true);
     firm.replace_connection(Gateway::Restarted);

@@ -189,7 +189,7 @@ fn in_a_journal_without_receipts_a_logout_confirms_what_precedes_it() {
 }
 
 #[test]
-fn the_logout_of_a_firm_that_gives_up_confirms_nothing() {
+fn a_logout_with_an_error_text_or_after_an_unanswered_test_request_confirms_nothing() {
     let failures: [&dyn Fn(&mut Firm); 3] = [
         &|firm| assert_eq!(kinds(&firm.request("5", "58=heartbeat timeout")), "5"),
         &|firm| {

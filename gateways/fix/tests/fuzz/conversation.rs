@@ -12,7 +12,7 @@ const CYCLES_MAX: usize = 1_000_000;
 /// Bytes that the client reads at a time.
 const READ_BYTES: usize = 1_000;
 const SECOND_NS: i64 = 1_000_000_000;
-/// After twenty such pauses, sending times are still within tolerance.
+/// Pause between chunks. After twenty pauses, sending times are still within tolerance.
 const PAUSE_NS: i64 = 5 * SECOND_NS;
 
 thread_local! {

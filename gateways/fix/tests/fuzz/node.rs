@@ -94,7 +94,7 @@ pub struct Node {
 }
 
 impl Node {
-    /// The gateway knows all instruments but the last.
+    /// Creates a node from the initial log. The gateway knows all instruments but the last.
     pub fn new() -> Self {
         let (mut replica, mut defined, mut instruments) =
             (Replica::default(), Instruments::default(), Instruments::default());
@@ -240,7 +240,7 @@ impl Node {
     }
 
     /// The recorder deletes all events so far.
-    #[allow(dead_code)] // the fuzz test keeps them
+    #[allow(dead_code)] // unused in the fuzz test
     pub fn truncate(&mut self) {
         self.deleted = self.events.len();
     }

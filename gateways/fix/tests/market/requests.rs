@@ -197,7 +197,8 @@ fn a_deep_book_is_updated_less_often() {
         let mut client = Client::new(Version::Fix44, &mut fixture);
         client.send(&mut fixture, &format!("35=V 262=book 263=1 {BOOK}"));
         assert_eq!(client.cycle(&mut fixture, usize::MAX).len(), 1);
-        let (sent_ns, _) = (fixture.now_ns, fixture.order(Side::Buy, 1, 5_000));
+        let sent_ns = fixture.now_ns;
+        fixture.order(Side::Buy, 1, 5_000);
         fixture.publish();
         assert_eq!(client.poll(&mut fixture, &mut Vec::new()), Some(sent_ns + pause_ns));
         assert!(client.subscriber.output().is_empty());

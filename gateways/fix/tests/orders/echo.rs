@@ -28,7 +28,7 @@ fn a_replace_changes_the_fields_that_it_states_and_a_rejected_one_changes_nothin
 }
 
 #[test]
-fn parties_return_in_the_standards_order_and_only_in_a_version_that_has_their_values() {
+fn parties_are_echoed_in_standard_field_order_and_only_if_the_version_defines_their_values() {
     let mut fixture = OrderFixture::new(&[Fix50]);
     let parties = "453=2 448=X 802=1 523=S 803=2 452=3 447=D 448=Y 452=83";
     fixture.send(1, &[&format!("35=D 11=A 54=1 {TERMS} {parties} 528=A")]);
@@ -46,7 +46,7 @@ fn parties_return_in_the_standards_order_and_only_in_a_version_that_has_their_va
 }
 
 #[test]
-fn a_request_with_too_much_to_return_is_executed() {
+fn a_request_with_an_oversized_echo_is_executed() {
     let mut fixture = OrderFixture::new(&[Fix44]);
     let (parties, long_id) = (format!("453=400{}", " 448=X".repeat(400)), "x".repeat(20_000));
     for (request, expected) in [
@@ -61,7 +61,7 @@ fn a_request_with_too_much_to_return_is_executed() {
 
 /// F25155 and F35683 have the same account number.
 #[test]
-fn a_mass_request_selects_no_order_of_another_name() {
+fn a_mass_request_selects_no_order_of_another_account_name() {
     let mut fixture = OrderFixture::new(&[Fix44]);
     for name in ["FUND", "F25155", "F35683"] {
         fixture.send(1, &[&format!("35=D 11={name} 1={name} 54=1 {TERMS}")]);

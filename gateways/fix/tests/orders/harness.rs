@@ -163,7 +163,7 @@ impl OrderFixture {
         self.engine.set_time(START_NS + self.seq as i64 * 1_000_000);
     }
 
-    /// Delivers to each party of an event its own side.
+    /// Delivers the pending events. Each party to a trade gets its own side.
     fn deliver(&mut self, sender: u32, command: &[u8]) {
         let events = std::mem::take(&mut self.events);
         each_recipient(&events, sender, |session, index, recipient| {

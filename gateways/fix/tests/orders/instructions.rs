@@ -90,7 +90,7 @@ fn an_unsupported_value_is_rejected() {
 }
 
 #[test]
-fn the_currency_of_a_pair_must_be_its_first() {
+fn the_currency_field_must_be_the_base_currency_of_a_pair() {
     let is_accepted = |pair: &str| {
         let order = ORDER.replace("OAK", &pair.replace(' ', " 15="));
         !OrderFixture::new(&[Fix44]).exchange(&[&order], &[58])[0].contains("Currency (15)")

@@ -16,7 +16,7 @@ fn respond(fixture: &mut OrderFixture, message: &str) -> Vec<String> {
 
 /// A `SecurityList` has either all instruments or the one requested by symbol, each with its tick and lot size.
 #[test]
-fn a_list_has_all_instruments_or_that_of_one_symbol_with_tick_and_lot() {
+fn a_security_list_has_the_requested_instruments() {
     for (version, oak, elm) in [
         (Fix44, "55=OAK|48=OAK|22=8|561=1|", "55=ELM|48=ELM|22=8|561=10|"),
         (Fix50, "55=OAK|48=OAK|22=8|969=0.01|561=1|", "55=ELM|48=ELM|22=8|969=0.25|561=10|"),

@@ -43,7 +43,7 @@ fn a_message_with_another_appl_ver_id_is_rejected() {
 }
 
 #[test]
-fn a_4_4_begin_string_ends_the_session() {
+fn a_fix_4_4_begin_string_ends_the_session() {
     let mut client = Client::over_fixt();
     client.send(LOGON);
     client.expect(LOGON);

@@ -36,7 +36,7 @@ impl MarketSource {
         cache.load_history(snapshot, receiver);
     }
 
-    /// Calls `read` with the current view and the books' generation. This blocks their writer.
+    /// Calls `read` with the current view and the books' generation. The feed's thread is blocked meanwhile.
     pub fn read<T>(&self, read: impl FnOnce(MarketView, u64) -> T) -> T {
         let mut source = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let Source { books, cache, generation } = &mut *source;

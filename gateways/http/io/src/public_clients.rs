@@ -8,7 +8,7 @@ use std::net::{IpAddr, Ipv6Addr};
 #[derive(Default)]
 pub struct PublicClients(BTreeMap<ClientId, IpAddr>);
 
-/// The maximum number of such subscribers.
+/// The maximum number of subscribers without a key.
 #[derive(Clone, Copy)]
 pub struct PublicLimits {
     /// From all addresses together.

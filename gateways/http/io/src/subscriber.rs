@@ -29,6 +29,7 @@ const COALESCE_BYTES: usize = 64 * 1024;
 /// The socket's send buffer size, which the kernel doubles.
 const SEND_BUFFER_BYTES: i32 = 64 * 1024;
 
+/// A WebSocket ping frame without a payload.
 const PING: [u8; 2] = [0x89, 0];
 /// Characters of an unknown symbol that are echoed. A close reason has at most 123 bytes.
 const SYMBOL_ECHO_MAX: usize = 16;

@@ -9,7 +9,7 @@ use marketdata::{HistorySnapshot, PriceHistory};
 #[derive(Debug, Default)]
 pub struct BarCache {
     history: Option<PriceHistory>,
-    /// `history` has all trades before this message number. If it is `None`, the next one to be loaded must have them.
+    /// `history` has all trades before this message number. A history that is loaded later must have them too.
     from_number: u64,
     /// Trades and busts with their instruments, while there is no history.
     pending: Vec<(u32, Trade)>,

@@ -63,7 +63,7 @@ impl MarketCache {
         }
     }
 
-    /// Returns true if the publisher's price history is missing, and could be continued now.
+    /// Returns true if the publisher's price history is missing, and the feed is current and so can extend it.
     pub fn needs_history(&self) -> bool {
         self.bars.needs_history() && self.is_current()
     }

@@ -31,7 +31,7 @@ pub struct Subscription {
     pub after: BTreeMap<u32, u64>,
     /// The group's last round that was delivered; 0 before the first.
     pub round: u64,
-    /// Number of the last public message that this round covered. Before the first round: the number that the group
+    /// Number of the last public message that `round` covered. Before the first round: the number that the group
     /// must reach before delivery begins.
     pub number: u64,
 }

@@ -12,6 +12,7 @@ use messages::{outcome_codec, rejected_codec};
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 
+/// Estimates of JSON sizes, for preallocating buffers.
 const ENTRY_OVERHEAD_BYTES: usize = 64;
 const TYPICAL_ORDER_BYTES: usize = 448;
 
@@ -149,7 +150,7 @@ impl Batches {
         }
     }
 
-    /// Refuses the unsent requests of a batch.
+    /// Refuses the unsent requests of a batch, except its cancels if `spares_cancels` is set.
     pub fn refuse(&mut self, id: BatchId, problem: &Problem, spares_cancels: bool) {
         self.update(id, |batch| {
             batch.unsent.retain(|(index, request)| {

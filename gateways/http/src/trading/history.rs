@@ -34,7 +34,7 @@ impl Filter {
     }
 }
 
-/// The newest or the oldest matching entries of all replays, which may come in any order.
+/// A page of the newest or the oldest matching entries. It may be filled by several replays, in any order.
 pub struct HistoryPage {
     /// The state of the current replay. Replace it to start another.
     pub tracker: OrderTracker,

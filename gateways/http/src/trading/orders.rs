@@ -99,7 +99,7 @@ pub struct OrderTracker {
     pub costs: BTreeMap<u32, CostBasis>,
     /// True if the venue has lost the session's first events, so that `positions` may lack trades.
     pub is_partial: bool,
-    /// The last events.
+    /// The cursors of the recent events.
     pub timeline: Timeline,
     /// The order that each recent event affected; 0 for none.
     changed: VecDeque<u64>,
@@ -113,7 +113,7 @@ pub struct OrderTracker {
     pending_client_order_ids: BTreeMap<u64, Rc<str>>,
     /// The highest `cl_ord_id` without [`KEYED`] that was seen or handed out.
     last_cl_ord_id: u64,
-    /// The last execution that is not retained.
+    /// The newest execution that was evicted from `executions`.
     evicted: Cursor,
 }
 

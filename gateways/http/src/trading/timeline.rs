@@ -1,12 +1,12 @@
 //! The numbers by which clients know a session's events, and the resume points that they send back.
 //!
 //! A restore makes the venue use event numbers again. So from the first restore on, clients see an event's number plus
-//! its time in microseconds. That still rises and stays below 2^53, and it skips the numbers of the lost events.
+//! its time in microseconds. The sum still rises, stays below 2^53, and skips the numbers of the lost events.
 
 use crate::limits::RESUMABLE_EVENTS;
 use std::collections::VecDeque;
 
-/// Every number with a time in it is above this, and no plain event number is: the microseconds up to the year 2001.
+/// A time in 2001, in Unix microseconds. Plain event numbers are below it; numbers that include a time are above it.
 const TIMED_NUMBER_MIN: u64 = 1_000_000_000_000_000;
 
 /// One event as clients know it. The default precedes a session's first event, on every history.

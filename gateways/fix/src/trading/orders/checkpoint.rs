@@ -10,7 +10,7 @@ use recorder::encoding::{Decoder, Encoder};
 use recorder::order_encoding::{read_order, write_order};
 use std::collections::VecDeque;
 
-/// Precedes a [`ReportFormat`] other than the default. It is not a trade id, which would otherwise come first.
+/// Marker before a non-default [`ReportFormat`]. Otherwise the first value is a trade id, which is never this high.
 const FORMAT_FOLLOWS: u64 = u64::MAX;
 
 impl Orders {

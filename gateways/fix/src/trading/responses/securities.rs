@@ -24,8 +24,9 @@ struct Fragment {
     result: u8,
     /// Number of instruments in all fragments.
     total: usize,
-    /// Number of instruments in this fragment; `end` is their length in bytes.
+    /// Number of instruments in this fragment.
     count: usize,
+    /// Length of their entries in bytes.
     end: usize,
     is_last: bool,
 }
@@ -37,6 +38,7 @@ impl Responder {
         let is_snapshot_request = message.get(SUBSCRIPTION_REQUEST_TYPE).is_none_or(|kind| kind == b"0");
         self.text.clear(); // the buffer is reused for the instrument entries
         match message.get(SECURITY_LIST_REQUEST_TYPE) {
+            // Type 0 is Symbol, and type 4 is All Securities.
             Some(b"0") if is_snapshot_request => self.send_fragments(message, next_in, requested.into_iter(), send),
             Some(b"4") if is_snapshot_request && symbol_of(message).is_some() => {
                 self.send_fragments(message, next_in, requested.into_iter(), send);
