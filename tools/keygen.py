@@ -57,7 +57,7 @@ def _issue(files: TlsFiles) -> tuple[str, str]:
 
 
 def _write_identity(certificate_file: Path, key_file: Path, pems: tuple[str, str]) -> None:
-    """Replace the files only once both are written."""
+    """Write a certificate and its key. Existing files are replaced only once both new ones are complete."""
     with tempfile.TemporaryDirectory(dir=key_file.parent) as staging:
         for file, pem, mode in zip((certificate_file, key_file), pems, (0o644, 0o600), strict=True):
             Path(staging, file.name).touch(mode)

@@ -89,7 +89,7 @@ def main(*, on_loaded: Callable[[], None] | None = None) -> None:
     except (click.Abort, KeyboardInterrupt):
         sys.exit(INTERRUPTED)
     except BrokenPipeError:
-        sys.exit(141)
+        sys.exit(141)  # 128 + SIGPIPE
     except Exception as error:
         if not is_expected(error):
             raise

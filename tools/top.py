@@ -89,7 +89,7 @@ def rates(sample: dict[str, Any]) -> Table:
 
 
 def latencies(stages: dict[str, dict[str, float | None]]) -> Table:
-    """Table of latency percentiles per stage, in the order of the order path."""
+    """Table of latency percentiles per stage, in the sequence in which an order passes them."""
     table = plain_table("µs", *(LEAF_LABELS.get(name, name) for name in PERCENTILES))
     for stage in [*STAGES, *sorted(stages.keys() - STAGES.keys())]:
         if stage in stages:

@@ -10,9 +10,7 @@ USERS = (
 
 
 def with_known_users(folder: Path) -> tuple[str, ...]:
-    """Write the keys (`control.key` and so on) and the users file into `folder`; return the node options that use
-    them.
-    """
+    """Write the key files and the users file into `folder`, and return the node options that use them."""
     for name in ("venue", "control", "desk"):
         write_key(folder / f"{name}.key")
     (folder / "users.toml").write_text(USERS)

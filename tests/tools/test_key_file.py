@@ -1,4 +1,4 @@
-"""Key files. One without a key must never be treated as the empty key, which is public."""
+"""Key files. A file without a key must never be treated as the empty key, which is public."""
 
 import re
 from collections.abc import Callable

@@ -1,4 +1,4 @@
-"""The venue file: its reader, the commands for its instruments, and a venue that it changes while it runs."""
+"""The venue file: its reader, the commands for its instruments, and reloads in a running venue."""
 
 import json
 import os
@@ -49,7 +49,7 @@ def read(folder: Path, text: str, encoding: str = "utf-8") -> tuple[VenueFile, S
 
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
-def test_the_file_is_read_alike_as_windows_saves_it_and_with_quoted_values(folder: Path, encoding: str):
+def test_windows_encodings_and_quoted_values_give_the_same_settings(folder: Path, encoding: str):
     quoted = re.sub(r"2030-12-2\d|0\.0+1\b(?!:)", r'"\g<0>"', EXAMPLE)
     assert read(folder, quoted.replace("\n", "\r\n"), encoding) == read(folder, EXAMPLE)
 

@@ -42,7 +42,7 @@ def _subcommand(group: click.Group, example: str, *parameters: Any) -> Callable[
 
 
 def _secret(file: Path) -> str:
-    """Read or create a secret. Because it is in a file, a command that did not reach a member can be repeated."""
+    """Read the secret in `file`, or create it there, so that a repeated command sends the same secret."""
     if not file.exists():
         write_key(file)
     secret = read_key(file).decode("latin-1")

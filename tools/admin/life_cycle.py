@@ -161,7 +161,7 @@ def delist_command(instrument: int, yes: bool) -> Action:
 
 def _delist(instrument: int, config: ClientConfig, as_json: bool) -> None:
     if not isinstance(instrument, BySymbol):
-        with suppress(NoRecorder):  # an ID works without one
+        with suppress(NoRecorder):  # delisting by ID needs no recorder
             _check_unambiguous(instrument, fetch_instruments(config))
     execute(config, DelistInstrument(instrument), as_json)
 

@@ -1,4 +1,4 @@
-"""`seriatim admin reload`, and the delivery of a change of settings to a node or to all members of a cluster."""
+"""`seriatim admin reload`, and the delivery of a settings change to a node or to all members of a cluster."""
 
 import json
 import threading

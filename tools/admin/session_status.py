@@ -1,5 +1,6 @@
-"""Looks up the session that a command names. Limits may be set before a first logon, so a mistyped ID is not
-rejected.
+"""Looks up the session that a command names, to warn of a mistyped ID.
+
+The node accepts an unknown ID, because limits may be set before a session's first logon.
 """
 
 import secrets

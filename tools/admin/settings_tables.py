@@ -210,9 +210,7 @@ def _cancel_triggers(owner: OwnerSettings) -> str:
 
 
 def _table(*headers: str, left: int = 0, unwrapped: Iterable[int] = ()) -> Table:
-    """Create a table. After the first column, `left` text columns are left-aligned; the `unwrapped` columns never
-    wrap.
-    """
+    """Create a table. The first `1 + left` columns are left-aligned, and the `unwrapped` columns never wrap."""
     table = plain_table(*headers)
     table.columns[0].overflow = "fold"
     for column in table.columns[1 : 1 + left]:

@@ -121,7 +121,7 @@ def _over_aeron(venue: SupervisedNode, seconds: float) -> dict[str, Any]:
 
 
 def wrk(port: int, connections: int, seconds: float, script: Path) -> dict[str, Any]:
-    """Send orders for `seconds`, one at a time on each connection. wrk's latencies correct for omitted sends."""
+    """Send orders for `seconds`, one at a time on each connection. wrk corrects for coordinated omission."""
     options = [f"-c{connections}", "-t1", f"-d{max(round(seconds), 1)}s", f"-s{script}"]
     completed = subprocess.run(
         ["wrk", *options, f"http://127.0.0.1:{port}"], capture_output=True, text=True, check=True

@@ -33,7 +33,7 @@ Progress = Callable[[int], None]
 
 
 class MinimalBook:
-    """A minimal book that tracks which orders are live. The order of `drawable` determines the generated cancels."""
+    """Tracks the live orders in `drawable`. Cancels pick from that list by index, so its ordering shapes the flow."""
 
     def __init__(self) -> None:
         self.drawable: list[int] = []

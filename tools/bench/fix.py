@@ -76,7 +76,7 @@ def _results(port: int, window: int, seconds: float) -> dict[str, Any]:
 def _gateway_overhead(venue: SupervisedNode, port: int, seconds: float) -> dict[str, Any]:
     """Aeron round trips, and the median latency that the gateway adds. Runs alternate because disk latency drifts.
 
-    The Aeron client spins, so the addition includes the wake-up of the FIX client.
+    The Aeron client spins, so the added latency includes the wake-up of the FIX client.
     """
     bus_ns, added_ns, flow = [], [], trading(NEIGHBOURS_INSTRUMENT)
     venue.administer(terms(NEIGHBOURS_INSTRUMENT))

@@ -71,7 +71,7 @@ class CyclicFlow:
 
 
 def orders(count: int, instrument: int = INSTRUMENT) -> np.ndarray:
-    """Orders of which every second one trades with its predecessor, so that the book stays small."""
+    """Alternating buys and sells. Each sell trades with the preceding buy, so the book stays small."""
     rows, index = limit_orders(count, instrument=instrument), np.arange(count)
     rows["side"] = np.where(index % 2, Side.SELL, Side.BUY)
     rows["price"] = MID_TICKS + index // 2 % PRICES
@@ -114,7 +114,7 @@ def load(
     """Send the flow for `seconds`, with up to `window` commands in flight.
 
     With a `rate` per second the loop is open, and latency counts from the time at which a command was due. A hot client
-    spins when idle; by default that is one with a single command in flight.
+    spins when idle; `is_hot` defaults to true if `window` is 1.
     """
     rows, is_hot = flow.next_cycle(), window == 1 if is_hot is None else is_hot
     samples = LATENCIES_MAX if rate is None else round(rate * seconds) + 1
@@ -139,7 +139,7 @@ def fill_book(client: Client, count: int) -> np.ndarray:
 
 
 def prepare_flow(client: Client, resting: int) -> CyclicFlow:
-    """Fill the book with `resting` orders and return their turnover; with 0, return orders that trade."""
+    """Fill the book with `resting` orders and return their `turnover` flow; with 0, the `trading` flow."""
     return turnover(fill_book(client, resting)) if resting else trading()
 
 

@@ -10,7 +10,7 @@ def machine() -> dict[str, Any]:
     """Cores, processor, memory, kernel, Python and load of this machine."""
     return {
         "cores": os.cpu_count(),
-        "processor": _first("/proc/cpuinfo", "model name") or platform.machine(),
+        "processor": _proc_field("/proc/cpuinfo", "model name") or platform.machine(),
         "memory_gib": round(os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES") / 2**30, 1),
         "kernel": platform.release(),
         "python": platform.python_version(),
@@ -18,7 +18,7 @@ def machine() -> dict[str, Any]:
     }
 
 
-def _first(path: str, name: str) -> str | None:
+def _proc_field(path: str, name: str) -> str | None:
     if not Path(path).exists():
         return None
     lines = (line.partition(":") for line in Path(path).read_text().splitlines())

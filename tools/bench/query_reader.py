@@ -33,7 +33,7 @@ def timed(work: Callable[[], object]) -> float:
 
 
 def scan(folder: Path, last_seq: int) -> Metrics:
-    """A bare replay, and a scan of all columns of `trades`, alternately. Each time is the best of its passes."""
+    """Time a bare replay and a scan of all columns of `trades`, alternately, and keep the best of each."""
     journal, rows = open_journal(folder, until=last_seq), []
 
     def replay() -> None:
@@ -49,12 +49,12 @@ def scan(folder: Path, last_seq: int) -> Metrics:
 
 
 def sql(folder: Path, last_seq: int) -> Metrics:
-    """One-minute bars."""
+    """Time the SQL query for one-minute bars."""
     return command("sql", folder, BARS, "--json", "--until", last_seq)
 
 
 def moments(folder: Path, last_seq: int) -> Metrics:
-    """Opening the journal and reading a book: first at the end, then at random times."""
+    """Time opening the journal and reading a book: first at the end, then at random times."""
     source = open_journal(folder).source
     first_ns, last_ns = source.time_of(EARLIEST_SEQ), source.time_of(last_seq)
     times_ns = [random.Random(seed).randint(first_ns, last_ns) for seed in range(MOMENTS)]
@@ -67,12 +67,12 @@ def moments(folder: Path, last_seq: int) -> Metrics:
 
 
 def dump(folder: Path, last_seq: int, *options: str) -> Metrics:
-    """`journal dump --json`."""
+    """Time `journal dump --json`."""
     return command("dump", folder, "--json", "--until", last_seq, *options)
 
 
 def command(*arguments: object) -> Metrics:
-    """A subcommand of `seriatim journal`, with its imports. Its output is written to the null device."""
+    """Time a subcommand of `seriatim journal`, with its imports. Its output is written to the null device."""
 
     def run() -> None:
         from seriatim.tools.journal import command  # noqa: PLC0415 - part of the measurement

@@ -15,6 +15,9 @@ from seriatim.gateways.sockets import raise_open_file_limit
 
 INTERVAL_S = 0.5
 FIELDS = ("messages", "bytes", "told", "cut_off", "lost")
+"""The counters. `told`: subscribers that have received a message. `cut_off`: slow consumers that were disconnected.
+`lost`: other subscribers that were disconnected.
+"""
 
 
 def periodic_counters(port: int, key: str, clients: int, slow_consumers: int) -> Iterator[dict[str, int]]:

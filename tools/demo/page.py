@@ -11,7 +11,7 @@ from seriatim.tools.venue.plan import plan_components
 from seriatim.tools.venue.settings_files import api_key
 
 PAGE_COMPONENTS = {"recorder", "market data", "http"}
-"""A cluster's recorders have other names; they are already running."""
+"""The components to start. A cluster's recorders are already running, and their names do not match these."""
 ANY_PORTS = "127.0.0.1:0", "127.0.0.1:0"
 """Ephemeral ports, because another venue may be running."""
 

@@ -27,7 +27,7 @@ class NodeVenue:
         self.node = SupervisedNode(journal, durability=durability, options=options)
         self.journal, self.aeron_dir = journal, self.node.aeron_dir
         self.connection: dict[str, Any] = {"aeron_dir": self.aeron_dir}
-        """The traders' arguments of `venue_config`."""
+        """The arguments that the traders pass to `venue_config`."""
 
     def start(self, stack: ExitStack, definitions: list[Any]) -> None:
         """Run the node until `stack` closes, and list the instruments."""

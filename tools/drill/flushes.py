@@ -52,8 +52,8 @@ FAILURES = {"EIO": errno.EIO, "ENOSPC": errno.ENOSPC, "killed": 0}
 """The errno of a failed flush. With 0 the process is killed before it sees the failure."""
 SEGMENT_FILES = "[0-9]*.lmdb"
 BLOCKS = (0, 0, 0, 1, 1, 1, 1, 0, 0, 3, 0, 0)
-"""The steps of one run of the node: 0 sends an order, N sends N long commands. Single ones fill enough of the
-write-ahead log for a checkpoint; several in one block go directly to a segment.
+"""The load of one run of the node: 0 sends an order, N sends N long commands. Long commands sent singly fill the
+write-ahead log enough for a checkpoint; several in one block go directly to a segment.
 """
 SEGMENT_FILLING = (48, 48, 48, 0, 0)
 CLIENT_TIMEOUT_S = 5.0
@@ -233,8 +233,10 @@ def _count_flushes(run: FlushRun) -> tuple[list[FlushRun], list[Flush]]:
 
 
 def _ordered_cases(flushes: list[Flush], rng: random.Random) -> Iterator[tuple[Flush, str]]:
-    """Every flush once, then again with the other failures. Flushes of segments, which hold most of the acknowledged
-    data, alternate with the others, so that a short run has both."""
+    """Yield every flush with one kind of failure, then again with each other kind.
+
+    Flushes of segments, which hold most of the acknowledged data, alternate with the others, so a short run has both.
+    """
     shuffled = sorted(rng.sample(flushes, len(flushes)), key=lambda flush: flush != CHECKPOINT_FLUSH)
     failures = rng.sample(list(FAILURES), len(FAILURES))
     segment_flushes = [flush for flush in shuffled if flush.files == SEGMENT_FILES]

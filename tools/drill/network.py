@@ -37,7 +37,7 @@ class Impairment(NamedTuple):
 
 class Network:
     """The namespaces of `CLIENTS` and `member_ids`, which last as long as `stack`. Raises ConfigError if they cannot be
-    made, as without CAP_SYS_ADMIN.
+    made, for example without CAP_SYS_ADMIN.
     """
 
     def __init__(self, stack: ExitStack, member_ids: Iterable[int], impairment: Impairment | None = None) -> None:
@@ -130,6 +130,6 @@ def _hold_namespace(stack: ExitStack) -> int:
     stack.enter_context(holder)
     assert holder.stdout is not None
     assert holder.stderr is not None
-    if not holder.stdout.readline():  # only after this line is the PID's namespace the new one
+    if not holder.stdout.readline():  # the holder prints a line once it is in the new namespace
         raise ConfigError(holder.stderr.read().strip())
     return holder.pid

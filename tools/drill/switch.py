@@ -3,7 +3,7 @@
 python -m seriatim.tools.drill.switch DELAY_MS LOSS SEED HOST...
 
 It creates the device `portHOST` for each host and prints an empty line. A frame goes to the host that the last byte of
-its destination names. For each line of standard input it prints its counts as JSON, and it exits when that closes.
+its destination names. For each line of standard input it prints its counts as JSON, and it exits at end of input.
 """
 
 import fcntl
@@ -26,7 +26,7 @@ NICENESS = -10
 
 
 class Switch:
-    """Forwards frames between the descriptors in `ports`, which are by host."""
+    """Forwards frames between TAP devices. `ports` maps each host to its descriptor."""
 
     def __init__(self, ports: dict[int, int], delay_s: float, loss: float, seed: int) -> None:
         self._ports = {MAC_PREFIX + bytes([host]): port for host, port in ports.items()}
@@ -48,7 +48,7 @@ class Switch:
             self._deliver()
 
     def counts(self) -> dict[str, float]:
-        """The frames so far, and the delay that they really had."""
+        """The numbers of forwarded and dropped frames, and the measured mean delay."""
         mean_delay_ms = round(1e3 * self._delays_s / max(self._forwarded, 1), 2)
         return {"forwarded": self._forwarded, "dropped": self._dropped, "mean_delay_ms": mean_delay_ms}
 

@@ -47,9 +47,7 @@ class Traders:
             time.sleep(POLL_S)
 
     def finish(self) -> list[TraderRecord]:
-        """Stop the traders once all their commands are acknowledged, and return each one's record. Raises
-        NodeFailed.
-        """
+        """Stop the traders once all their commands are acknowledged, and return their records. Raises NodeFailed."""
         for process in self._processes.values():
             process.send_signal(signal.SIGTERM)
         for process in self._processes.values():

@@ -12,7 +12,7 @@ from seriatim.schemas.schema import Message
 
 SBE_TEMPLATE, SBE_VERSION = slice(2, 4), slice(6, 8)
 _load = lru_cache(maxsize=8)(load)
-"""Loading a schema takes longer than a short dump."""
+"""A cached `load`, because loading a schema takes longer than a short dump."""
 
 
 class CommandDecoder:

@@ -1,4 +1,4 @@
-"""The lines of `seriatim journal dump`: JSON, which is written natively, and the text form of that."""
+"""The output of `seriatim journal dump`: JSON lines from the native writer, and their conversion to text."""
 
 import json
 from collections.abc import Iterable, Iterator
@@ -20,7 +20,7 @@ BARE_KEYS = ("message", "fields")
 MESSAGE_KEYS = (*BARE_KEYS, "origin", "client_order_id", "orig_client_order_id", "error", "bytes")
 """Keys of a decoded command that describe the message. The others describe the frame and are printed last."""
 LAYOUTS_MAX = 1024
-"""A client can send any number of distinct SBE headers. Messages with further ones are decoded in Python."""
+"""Limit on native layouts, one per distinct SBE header. Beyond it, messages with new headers are decoded in Python."""
 UNLIMITED = 2**64 - 1
 
 

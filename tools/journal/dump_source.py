@@ -77,4 +77,4 @@ def seq_after_damage(folder: Path, seq: int) -> int | None:
                 pass
         except JournalDamaged:
             return None if (position := reader.after_damage()) is None else position.next_seq
-    return seq  # a replay has stopped before it
+    return seq  # the damage that stopped the replay lies before `seq`

@@ -32,8 +32,9 @@ class Layout(NamedTuple):
 
 
 def layout_of(message: Message) -> Layout | None:
-    """The layout of messages with the header of this one. None if they have groups, var-data, floats or arrays of
-    numbers; no command has those.
+    """The layout shared by all messages with the same SBE header as `message`.
+
+    Returns None for groups, var-data, floats or arrays of numbers, which no command has.
     """
     fields, text = [], ""
     for piece in _pieces(type(message), message.acting_version, 0):

@@ -97,7 +97,7 @@ def title(events: list[Row]) -> str:
 
 def print_history(events: list[Row], queue: list[Row]) -> None:
     """Print events and moves in the queue in order. A command's last event shows the position after it."""
-    from seriatim.tools.output.rows import print_table  # noqa: PLC0415 - as above
+    from seriatim.tools.output.rows import print_table  # noqa: PLC0415 - needs pyarrow
 
     last_of_seq = {event["seq"]: event for event in events}
     rows = list(events)

@@ -78,7 +78,7 @@ def restore(
 ) -> RestoreResult:
     """Copy the backup beside `folder`, replay the copy as a node would, and only then put it in place.
 
-    Raises `ConfigError`, `JournalError`, and what a node's recovery raises; `folder` is unchanged then.
+    Raises `ConfigError`, `JournalError`, or any error of a node's recovery, and then leaves `folder` unchanged.
     """
     from seriatim.sequencer.recovery.replay import remaining_blocks, replay  # noqa: PLC0415 - loads the engine
     from seriatim.sequencer.recovery.snapshot_store import restore_replica  # noqa: PLC0415

@@ -66,7 +66,7 @@ def journal_state(
 
 
 def replica_at(folder: Path, key_file: Path | None, at: Moment, snapshot: Path | None) -> Replica:
-    """A replica after the last command at or before a moment, from `snapshot` or else from the nearest one."""
+    """A replica after the last command at or before `at`, replayed from `snapshot` or else the nearest snapshot."""
     with journal_range(folder, key_file, allow_gaps=snapshot is not None) as source:
         seq = source.seq_at(at)
         return source.replica_at(seq) if snapshot is None else source.replica_from(snapshot, seq)

@@ -45,9 +45,7 @@ market_source_options = stacked(
 
 @dataclass(frozen=True, slots=True)
 class MarketView:
-    """Order books and their source. `poll` does not block; it applies new updates and returns them as an UPDATE
-    array.
-    """
+    """Order books and their source. `poll` applies new updates without blocking, and returns an UPDATE array."""
 
     books: Books
     poll: Callable[[], Any]
@@ -64,7 +62,7 @@ def market_view(
     cluster: Path | None = None,
     stopped: Event | None = None,
 ) -> Iterator[MarketView]:
-    """Yield a view whose books are up to date, unless `stopped` is set before. `on_updates` receives a journal's past
+    """Yield a view whose books are up to date, unless `stopped` is set first. `on_updates` receives a journal's past
     updates; a feed has none.
 
     Raises ConfigError or NoAnswer if there is no market data, and any journal error.

@@ -15,7 +15,7 @@ GIB, DAY_NS = 1 << 30, 24 * 3_600 * 1_000_000_000
 KEEP_GIB_MAX, KEEP_DAYS_MAX = 1 << 30, 100_000
 """Upper limits of the options, so that bytes and nanoseconds fit into 64 bits."""
 SEGMENTS_PER_LIMIT = 8
-"""Whole segments are removed, so a log keeps close to its size limit only if that spans several."""
+"""Number of segments that a size limit should span, because truncation removes only whole segments."""
 
 
 def retention_options(log_name: str, default: str = "everything") -> Callable[[Any], Any]:

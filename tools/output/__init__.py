@@ -51,7 +51,7 @@ def progress(description: str, total: float | None) -> Iterator[Any]:
     if not sys.stderr.isatty():
         yield lambda _: None
         return
-    from rich.progress import BarColumn, Progress, TextColumn, TimeRemainingColumn  # noqa: PLC0415 - as above
+    from rich.progress import BarColumn, Progress, TextColumn, TimeRemainingColumn  # noqa: PLC0415 - slow to import
 
     from seriatim.tools.output.tables import stderr_console  # noqa: PLC0415
 
@@ -61,7 +61,7 @@ def progress(description: str, total: float | None) -> Iterator[Any]:
         TextColumn("{task.percentage:>3.0f} %"),
         TimeRemainingColumn(),
     )
-    # A redirected line is printed above the bar, on stderr, so it would never reach a file or a pipe.
+    # rich prints captured stdout above the bar, on stderr, so stdout must not be captured if it is a file or a pipe.
     with Progress(*columns, console=stderr_console, transient=True, redirect_stdout=sys.stdout.isatty()) as bar:
         task = bar.add_task(description, total=total)
         yield lambda done: bar.update(task, completed=done)

@@ -19,7 +19,7 @@ from seriatim.tools.output import replacing
 from seriatim.tools.output.labels import printable
 
 pc: Any = pyarrow.compute
-"""Its functions are generated at import, so a type checker does not know them."""
+"""`pyarrow.compute`, typed as Any because its functions are generated at import."""
 
 ROW_GROUP_BYTES = 24 << 20
 """The size of a Parquet row group in memory. The writer keeps about 2 KB for each column of each group written."""
@@ -28,7 +28,9 @@ ENCODING_SAMPLE_ROWS = 32_768
 SPREADSHEET_DIGITS = 15
 """A spreadsheet keeps this many digits of a number, and replaces the others with zeros."""
 SAFE_DIGITS = rf"^(0|[1-9][0-9]{{0,{SPREADSHEET_DIGITS - 1}}})?$"
-"""No spreadsheet changes this text, nor any that starts with a letter and does not match `CONVERTED_WORDS`."""
+"""Digit strings that a spreadsheet leaves unchanged. Text that starts with a letter is safe too, unless it matches
+`CONVERTED_WORDS`.
+"""
 CONVERTED_WORDS = (
     r"(?i)^((true|false)\s*$|(jan(uary)?|feb(ruary)?|mar(ch)?|apr(il)?|may|june?|july?|aug(ust)?|sep(t|tember)?"
     r"|oct(ober)?|nov(ember)?|dec(ember)?)[-/., ]*[0-9][-0-9/.,: ]*$)"
@@ -202,7 +204,7 @@ def _spreadsheet_cells(column: pa.Array) -> pa.Array:
 
 
 def _csv_lines(columns: list[pa.Array]) -> bytes:
-    """Arrow's own writer would quote every cell, and a quoted number is text to some readers."""
+    """Format CSV rows. Arrow's own writer would quote every cell, and some readers take a quoted number for text."""
     cells = []
     for text in columns:
         needs_quotes = pc.match_substring_regex(text, '[",;\t\r\n]')
@@ -220,7 +222,7 @@ def _join(*parts: pa.Array | str) -> pa.Array:
 
 
 def _text_array(text: str) -> pa.Array:
-    """An array of one text. To convert a Python value, PyArrow would import pandas, which takes 65 MB."""
+    """A one-string array, built from buffers: converting a Python value would import pandas, which takes 65 MB."""
     data = text.encode()
     return pa.Array.from_buffers(pa.string(), 1, [None, *map(pa.py_buffer, (struct.pack("=2i", 0, len(data)), data))])
 

@@ -23,7 +23,7 @@ def serve_reloading(
     file: Path | None,
     parent_exited: Callable[[], bool],
 ) -> None:
-    """Call the gateway's `serve` until a stop signal. A reload that is requested during its start waits for it."""
+    """Run the gateway's `serve` until a stop signal. Reloads are deferred until the gateway has started."""
     appliers: list[Callable[[C], None]] = []
 
     def reload() -> None:

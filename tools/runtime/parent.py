@@ -19,5 +19,5 @@ def die_with_parent(parent_pid: int) -> None:
 
 
 def continue_without_parent() -> None:
-    """Have the kernel resume this process when its parent exits, so that it notices that even if it was paused."""
+    """Have the kernel send SIGCONT when the parent exits, so that even a paused process notices the exit."""
     ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGCONT)

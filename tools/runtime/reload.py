@@ -20,7 +20,7 @@ log = Log("seriatim.reload")
 
 POLL_INTERVAL_S = 0.04
 EXPIRY_WARNING = timedelta(days=14)
-"""Shorter than the 30 days at which ACME clients renew, so that a working renewal causes no warning."""
+"""Warning period before a certificate expires. ACME clients renew 30 days ahead, so they cause no warning."""
 WARNING_INTERVAL_S = 24 * 3_600
 
 
@@ -98,7 +98,7 @@ class Reloader:
     def _reload(self) -> None:
         try:
             self._apply()
-        except Exception as error:  # no content of a file may stop a running venue
+        except Exception as error:  # a bad file must never stop a running venue
             reason = str(error) if isinstance(error, SeriatimError | OSError) else repr(error)
             self._counts["reloads refused"] += 1
             self._counts["last reload refused"] = 1
@@ -110,7 +110,7 @@ class Reloader:
         log.info("settings reloaded")
 
     def _read_expiries(self) -> None:
-        """Called only when the files are loaded, because a renewed file is not in use until then."""
+        """Read the certificates' expiry times. Call it only on a load, because a renewed file is unused until then."""
         for file in self._expiries:
             del self._counts[_expiry_counter(file)]
         self._expiries, self._warn_at = {}, 0.0

@@ -47,7 +47,7 @@ def raise_on_terminate() -> Iterator[None]:
 def stop_signals() -> Iterator[threading.Event]:
     """Yield an event that SIGINT and SIGTERM set instead of ending the process.
 
-    SIGHUP sets it only if the process has lost its terminal, and not under nohup. Otherwise it goes to `on_hangup`.
+    SIGHUP sets it only if the process has lost its terminal, and not under nohup. Other SIGHUPs go to `on_hangup`.
     """
     stopped = threading.Event()
     is_nohup = signal.getsignal(signal.SIGHUP) is signal.SIG_IGN

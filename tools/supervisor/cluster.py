@@ -46,9 +46,7 @@ class SupervisedMember(SupervisedProcess):
         super().__init__((*arguments, *options), "node started", environment, program=program)
 
     def counters(self) -> dict[str, int]:
-        """The member's unlabelled counters; empty unless it is ready, because those of a killed process would be
-        stale.
-        """
+        """The member's unlabelled counters; empty unless it is ready, because a killed process leaves stale ones."""
         return node_counts(self.aeron_dir) if self.is_ready else {}
 
     def pause(self) -> None:
@@ -64,7 +62,7 @@ class SupervisedMember(SupervisedProcess):
     def close(self) -> None:
         """Kill the member if it is running, and remove the directory that its media driver leaves behind."""
         super().close()
-        # A driver that still runs there belongs to another process, which is why this one did not start.
+        # A driver that still runs there belongs to another process, and has kept this member from starting.
         if self.process is not None and not is_taken(self.aeron_dir, DRIVER_TIMEOUT_MS):
             shutil.rmtree(self.aeron_dir, ignore_errors=True)
 

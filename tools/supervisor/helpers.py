@@ -33,7 +33,7 @@ def trader_process(
 
 
 def freeze(process: subprocess.Popen[Any]) -> None:
-    """Send SIGSTOP to a child and wait until it has stopped, because on a busy machine its threads keep running."""
+    """Send SIGSTOP to a child and wait until it has stopped, which can take a while on a busy machine."""
     process.send_signal(signal.SIGSTOP)
     if process.returncode is None:
         with suppress(ChildProcessError):  # another thread has seen it exit

@@ -21,7 +21,7 @@ from seriatim.errors import NodeFailed, SeriatimError
 LOOPBACK = "127.0.0.1"
 DATAGRAM_BYTES_MAX = 1 << 16
 RECEIVE_BUFFER_BYTES = 1 << 21
-"""More than Aeron's receiver windows, so that a relay loses nothing by itself. The kernel may grant less."""
+"""Socket buffer size: above Aeron's receiver windows, so that a relay drops nothing. The kernel may grant less."""
 BIND_ATTEMPTS = 100
 STOP_TIMEOUT_S = 30.0
 

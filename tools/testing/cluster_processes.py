@@ -190,7 +190,7 @@ class ClusterProcesses(FailoverVenue):
         self._stack.callback(self.running.remove, self)
 
     def _write_member_cluster_file(self, member_id: int) -> Path:
-        """Write a cluster file in which this member's peers have the addresses of its relays to them."""
+        """Write a cluster file for this member, in which each peer's address is that of the relay to that peer."""
         text, file = self.cluster_file.read_text(), self.folder / f"cluster-of-member-{member_id}.toml"
         peers = {f'peer = "{peer.peer}"': peer.id for peer in self._cluster.config.members if peer.id != member_id}
         relays = {line: f'peer = "{LOOPBACK}:{self._relay_ports[member_id, peer]}"' for line, peer in peers.items()}
@@ -334,7 +334,7 @@ def _is_free(address: tuple[str, int]) -> bool:
 
 
 def _limit_file_size(member: SupervisedMember, size_bytes: int) -> None:
-    """A write beyond the limit fails with EFBIG, which a member treats as a full disk."""
+    """Set a member's file size limit. A write beyond it fails with EFBIG, which the member treats as a full disk."""
     if member.process is not None and member.is_running:
         _, hard_limit = resource.getrlimit(resource.RLIMIT_FSIZE)
         soft_limit = hard_limit if size_bytes == resource.RLIM_INFINITY else size_bytes

@@ -54,7 +54,7 @@ class Failure:
 VENUE: "pytest.StashKey[SimulatedVenue]" = pytest.StashKey()
 FAILURE = pytest.StashKey[Failure]()
 ONLY_FAULTS = pytest.StashKey[Sequence[int]]()
-"""The faults of a repeated run."""
+"""The faults to inject when a test is rerun for shrinking."""
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -159,7 +159,7 @@ def shrink(item: pytest.Item, nextitem: pytest.Item | None, shrink_s: float) -> 
 
 
 def timeline_text(failure: Failure) -> str:
-    """The end of the timeline, after the last faults and actions of the test that precede it."""
+    """The last lines of the timeline, preceded by the most recent earlier faults and test actions."""
     earlier, last = failure.timeline[:-TIMELINE_LINES], failure.timeline[-TIMELINE_LINES:]
     faults = [line for line in earlier if " ms  fault " in line][-TIMELINE_LINES // 4 :]
     actions = [line for line in earlier if " ms  the test " in line][-TIMELINE_LINES // 4 :]

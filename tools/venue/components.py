@@ -94,7 +94,7 @@ def supervise(
     *,
     live_view: bool,
 ) -> None:
-    """Keep the components running until `stopped`."""
+    """Keep the components running until `stopped(seconds)`, which waits up to that long, returns True."""
     with ExitStack() as stack:
         live = stack.enter_context(Live(console=console, auto_refresh=False)) if live_view else None
         while not stopped(POLL_S):

@@ -102,7 +102,7 @@ def _calendar_steps(listing: Listing, previous: Listing | None) -> Iterator[Step
 def _instrument_steps(listing: Listing, previous: Listing | None, table: InstrumentTable) -> Iterator[Step]:
     """Yield the commands for the instrument tables.
 
-    Tick and lot sizes that the venue has retired are applied again only if their table is edited while it runs.
+    Tick and lot sizes that the venue has retired are applied again only if their table is edited while the venue runs.
     Otherwise an outdated file would undo an operator's amendment or delisting at the next start, and cancel orders.
     """
     before = {entry.symbol: entry for entry in (previous or listing).instruments}

@@ -131,7 +131,7 @@ class RunningVenue:
                 raise ConfigError(f"{source}: in [{name}]: {error}") from None
 
     def _reload_components(self, components: list[Component]) -> list[str]:
-        """Reload them in start order, so that nodes know a key before a gateway uses it. Return the refusals."""
+        """Reload components in start order, so that nodes know a key before a gateway uses it. Return any refusals."""
         by_pid = {process.pid: process for process in local_processes()}
         refusals, self._pending_reload = [], []
         for component in components:

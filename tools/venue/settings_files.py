@@ -37,9 +37,9 @@ class SettingsFiles:
 
     paths: dict[str, Path]
     generated: dict[str, str] = field(default_factory=dict)
-    """The content of those that are generated."""
+    """The text of each generated file."""
     configs: dict[str, Any] = field(default_factory=dict)
-    """That content as the processes will read it."""
+    """The parsed settings of each generated file."""
 
     def write(self) -> None:
         """Replace the generated files."""
@@ -156,7 +156,7 @@ def _check_encryption(source: Path, venue: VenueFile, files: SettingsFiles, aero
 
 
 def _warn_of_unlisted_users(venue: VenueFile) -> None:
-    """A gateway may act for a user who is not listed, but a misspelt one would escape that user's limits."""
+    """Warn of gateway users without a table. They are allowed, but a misspelt name would escape a user's limits."""
     users = venue.embedded.get("user")
     for gateway, kind in (("http", "key"), ("fix", "client")):
         for name, table in venue.embedded.get(gateway, {}).get(kind, {}).items():

@@ -50,7 +50,7 @@ def test_the_benchmark_measures_and_plots_each_rate(transport: str, nodes: int, 
 
 
 @pytest.mark.parametrize(("best_median", "best_tail"), [("hot", "parked"), ("parked", "hot")])
-def test_the_best_period_and_the_best_idle_strategy_count(best_median: str, best_tail: str):
+def test_the_best_period_and_the_best_idle_strategy_are_reported(best_median: str, best_tail: str):
     latencies_ns, periods = {best_median: [1_000, 1_000, 9_000], best_tail: [2_000] * 3}, [10, 30, 20]
 
     def send(idle: str, window: int, _seconds: float, rate: int | None = None) -> LoadResult:

@@ -1,4 +1,4 @@
-"""`seriatim drill damage`, in a short form, and that its checker can fail."""
+"""A short run of `seriatim drill damage`, and tests that its checker detects faults."""
 
 import json
 import os
@@ -32,7 +32,7 @@ def test_every_field_of_the_result_has_a_label():
     assert set(damage_drill(range(0))) <= set(LABELS)
 
 
-def name_seed_or_die(seed: int) -> Result:
+def report_seed_or_crash(seed: int) -> Result:
     if seed == 2:
         os._exit(1)
     return Result(failures=[str(seed)])
@@ -40,7 +40,7 @@ def name_seed_or_die(seed: int) -> Result:
 
 def test_the_results_of_several_workers_keep_their_seeds_even_if_one_dies(monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr("seriatim.tools.drill.damage.SEEDS_PER_WORKER_MIN", 3)
-    monkeypatch.setattr("seriatim.tools.drill.damage.checker.check_seed", name_seed_or_die)
+    monkeypatch.setattr("seriatim.tools.drill.damage.checker.check_seed", report_seed_or_crash)
     texts = [0, 1, "crash: the process was killed", 3, 4, 5, 6]
     assert damage_drill(range(7))["problems"] == [f"seed {seed} (): {text}" for seed, text in enumerate(texts)]
 
@@ -86,7 +86,7 @@ def spoil(files: Files, name: str, start: int, fault: str) -> None:
     ],
 )
 @pytest.mark.parametrize(("version", "name", "index_name"), [(3, "tail", "tail-end"), (4, "wal", "wal-index")])
-def test_a_loss_of_the_last_records_is_accepted_only_if_nothing_shows_it(
+def test_a_loss_of_the_last_records_is_accepted_only_if_it_looks_like_a_torn_write(
     *, version: int, name: str, index_name: str, faults: tuple[str, str], may_be_torn: bool, index_fault: str
 ):
     model = model_of(layout := f"format {version}, crashed")
@@ -94,7 +94,7 @@ def test_a_loss_of_the_last_records_is_accepted_only_if_nothing_shows_it(
     for record, fault in zip(list(recent_records(model).values())[-2:], faults, strict=True):
         spoil(files, name, record.start, fault)
     files.pop(index_name) if index_fault == "missing" else spoil(files, index_name, 0, index_fault)
-    is_published = index_fault == "intact" or (index_fault, name) == ("zeroed", "wal")  # which leaves the slots
+    is_published = index_fault == "intact" or (index_fault, name) == ("zeroed", "wal")  # the last slots survive
     result, is_accepted = check_files(layout, files), may_be_torn and not is_published
     assert (result.failures, result.is_like_torn_write, result.is_found) == ([], is_accepted, not is_accepted)
 

@@ -29,7 +29,7 @@ STEPS = {
     "late_cancel": {**CANCEL, "session": 0, **UNKNOWN},
     "cancel": {**CANCEL, "session": 1, "order_id": 4, "cancelled_quantity": 3},
 }
-"""Two offers, an order that takes one and a part of the other, and a cancel of each."""
+"""Two offers, a buy order that fills the first and part of the second, and a cancel of each offer."""
 FILLS = [(1, 100, 5), (4, 100, 2)]
 
 

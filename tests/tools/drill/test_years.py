@@ -1,6 +1,6 @@
 """A short run of `seriatim drill years`, and tests of its plan, its growth limit and its id check.
 
-tests/root/test_procedures.py uses its running venue to show that the checks of clients and stores can fail.
+tests/root/test_procedures.py uses the drill's venue to show that the checks of clients and stores can fail.
 """
 
 import json
@@ -68,7 +68,7 @@ def test_the_growth_of_one_small_part_is_detected_and_a_peak_is_not(measure: str
     assert growing(run(lambda day: 1_000.0 if day == CHECKED_DAYS_MIN - 1 else 100.0)) == []
 
 
-def test_the_ids_that_a_journal_copied_back_by_hand_issues_again_are_detected(tmp_path: Path, aeron_dir: str):
+def test_ids_reissued_after_a_manual_journal_restore_are_detected(tmp_path: Path, aeron_dir: str):
     journal, copy, checker = tmp_path / "journal", tmp_path / "copy", YearsChecker()
     config = ClientConfig(aeron_dir=aeron_dir, timeout_s=60)
     with Node(small_config(journal, aeron_dir)), Client(config) as client:

@@ -99,7 +99,7 @@ def test_any_bytes_in_any_message_of_any_version_are_dumped_as_python_decodes_th
     assert 500 < sum('"error"' in line for line in lines) < len(lines) - 1500
 
 
-def test_python_decodes_no_valid_command(tmp_path: Path):
+def test_valid_commands_never_fall_back_to_the_python_decoder(tmp_path: Path):
     folder = trading_day(200).write(tmp_path)
     decoder, native = CommandDecoder(folder), Dump(first_seq=1, last_seq=999, count=999, has_ticks=True, is_raw=False)
     with JournalReader(folder) as reader:
@@ -111,7 +111,7 @@ def test_python_decodes_no_valid_command(tmp_path: Path):
 
 
 def test_the_names_of_enum_values_have_no_digits_or_acronyms():
-    """The native writer derives each from Rust's name, and starts a word at every capital."""
+    """The native writer derives these names from the Rust variants, and starts a word at every capital."""
     names = re.findall(r'validValue name="(\w+)"', (Path(sbe.__file__).parent / "types.xml").read_text())
     assert len(names) > 100
     assert [name for name in names if not re.fullmatch("([A-Z][a-z]+)+", name)] == []

@@ -135,7 +135,7 @@ def test_the_first_rows_decide_on_a_byte_order_mark(day: tuple[Path, list[Filled
     assert text == "\N{BYTE ORDER MARK}v\n" + "e\n" * 32767 + "é\n" + "e\n" * 17232
 
 
-def test_a_table_for_people_says_when_it_is_cut_off(day: tuple[Path, list[Filled]]):
+def test_a_text_table_reports_that_it_is_truncated(day: tuple[Path, list[Filled]]):
     long, empty = run_main("journal", "sql", day[0], "FROM range(1001)"), sql(day[0], "SELECT seq FROM trades LIMIT 0")
     assert (len(long.stdout.splitlines()), empty) == (1002, "seq\n---\n")
     assert "stopped after 1,000 rows" in long.stderr
@@ -209,7 +209,7 @@ def test_ctrl_c_stops_a_query(day: tuple[Path, list[Filled]]):
     ],
 )
 def test_leaving_out_unnamed_columns_changes_no_result(day: tuple[Path, list[Filled]], query: str):
-    assert sql(day[0], query, "--json") == sql(day[0], f"SELECT 1; {query}", "--json")  # two statements get all
+    assert sql(day[0], query, "--json") == sql(day[0], f"SELECT 1; {query}", "--json")  # two statements: no pruning
 
 
 def test_a_query_computes_only_the_columns_that_it_names():

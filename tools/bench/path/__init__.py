@@ -109,7 +109,7 @@ def measure_node(settings: PathSettings, folder: Path) -> PathResult:
 
 
 def measure_beside_writes(own: OwnVenue, settings: PathSettings, folder: Path) -> tuple[ClosedLoop, dict[str, float]]:
-    """The closed loop, and the latency of a write and flush, interleaved with its round trips.
+    """Measure the closed loop, and time a disk write and flush between its latency rounds.
 
     Next to a spinning node, a write takes up to 3 % longer than alone.
     """

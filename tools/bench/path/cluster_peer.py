@@ -24,7 +24,7 @@ BEFORE_KILL_S = 1.0
 
 
 def measure_failover(start: Callable[[], AbstractContextManager[Contender]], kills: int) -> dict[str, int]:
-    """The median and the range of the failover times of this many clusters."""
+    """Kill the leader of a new cluster `kills` times, and return the median and range of the failover times."""
     times_ms = []
     for _ in range(kills):
         with start() as contender:
@@ -50,7 +50,10 @@ def beside_peer(own: dict[str, Any], rates: list[RateResult], settings: PathSett
 def _measure_peer(
     settings: PathSettings, folder: Path, election_timeout_ms: int | None
 ) -> tuple[dict[str, Any], list[RateResult]]:
-    """Under load the peer has its default timeouts, so that it loses no time to elections."""
+    """Measure the peer with each idle strategy, and its failover if `election_timeout_ms` is given.
+
+    The load runs use its default timeouts, so that it loses no time to elections.
+    """
     is_ipc = settings.transport == "ipc"
     start = partial(echo_cluster, build(folder), folder, settings.nodes, durability=settings.durability, is_ipc=is_ipc)
     runs: dict[str, ClosedLoop] = {}
@@ -59,21 +62,21 @@ def _measure_peer(
         with start(idle) as peer:
             runs[idle] = measure_closed_loop(peer, settings)
             open_loops.append(measure_rates(peer, settings))
-    fastest = max(runs, key=lambda idle: runs[idle].loaded.per_second)
-    quickest = min(runs, key=lambda idle: runs[idle].rtt_us["p50"])
+    throughput_idle = max(runs, key=lambda idle: runs[idle].loaded.per_second)
+    rtt_idle = min(runs, key=lambda idle: runs[idle].rtt_us["p50"])
     rates = best_at_each_rate(open_loops)
     fields: dict[str, Any] = {
         "version": AERON.rpartition(":")[2],
         "same_pinning": settings.core is None,
-        "messages_per_second": round(runs[fastest].loaded.per_second),
-        "idle_under_load": fastest,
-        "rtt_us": runs[quickest].rtt_us,
-        "idle_for_rtt": quickest,
+        "messages_per_second": round(runs[throughput_idle].loaded.per_second),
+        "idle_under_load": throughput_idle,
+        "rtt_us": runs[rtt_idle].rtt_us,
+        "idle_for_rtt": rtt_idle,
         **rate_fields(rates),
     }
     if election_timeout_ms is not None:
-        fields["failover_ms"] = measure_failover(partial(start, quickest, election_timeout_ms * 1_000_000), KILLS)
-        fields["default_failover_ms"] = measure_failover(partial(start, quickest), 1)["p50"]
+        fields["failover_ms"] = measure_failover(partial(start, rtt_idle, election_timeout_ms * 1_000_000), KILLS)
+        fields["default_failover_ms"] = measure_failover(partial(start, rtt_idle), 1)["p50"]
     return fields, rates
 
 

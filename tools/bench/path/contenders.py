@@ -1,4 +1,4 @@
-"""The two sides of `seriatim bench path`, and the closed-loop measurement that both get."""
+"""The interface of the systems that `seriatim bench path` compares, and their closed-loop measurement."""
 
 import math
 import time
@@ -35,7 +35,7 @@ ROUND_S = 0.25
 """Round trips alternate between idle strategies at this interval, because disk latency drifts by half in seconds."""
 
 Sender = Callable[[int, float, int | None], LoadResult]
-"""Sends with a window for some seconds, as fast as possible or at a rate per second."""
+"""A load function `(window, seconds, rate)`. Without a rate per second, it sends as fast as possible."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -70,7 +70,7 @@ class PathSettings:
 
 
 class ClosedLoop(NamedTuple):
-    """The best period with a full window, and the single round trips of the idle strategy with the lowest median."""
+    """A closed-loop result: the best throughput period, and the round trips of the best idle strategy by median."""
 
     loaded: LoadResult
     rtt_us: dict[str, float]

@@ -11,7 +11,7 @@ from matplotlib.figure import Figure
 from seriatim.tools.bench.path.open_loop import RateResult
 
 COLOURS = "#0072b2", "#d55e00"
-"""One for each system."""
+"""The line colour of each system."""
 STYLES = "-", "--", ":", "-."
 PERCENTILES = 50, 99, 99.9
 AXIS_PERCENTILES = np.array([50, 90, 99, 99.9, 99.99])
@@ -46,7 +46,7 @@ def draw(systems: Mapping[str, Sequence[RateResult]], title: str) -> Figure:
 
 
 def _draw_by_percentile(axes: Axes, name: str, results: Sequence[RateResult], colour: str) -> None:
-    """The x axis is the N of "one message in N is slower", so a curve ends with its number of samples."""
+    """Draw a curve per rate. At x = N, one message in N is slower, so x cannot exceed the number of samples."""
     ticks = 100 / (100 - AXIS_PERCENTILES)
     axes.set_xticks(ticks, [f"{percentile:g}" for percentile in AXIS_PERCENTILES])
     for index, result in enumerate(results):

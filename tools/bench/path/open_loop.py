@@ -11,9 +11,9 @@ from seriatim.tools.bench.percentiles import NAMES, percentiles_us
 MESSAGES_MAX = 50_000_000
 """Limit on the messages at one rate, because each one's latency is kept."""
 LATENCY_MAX_NS = 2**32 - 1
-"""The load generator's limit, which is applied to the peer too."""
+"""The highest latency that our load generator can record. The peer's latencies are capped at it too."""
 SUSTAINED_SHARE = 0.98
-"""The share of a rate that counts as keeping up. The time includes the wait for the last response."""
+"""The fraction of an offered rate that must be achieved, timed until the last response, to count as sustained."""
 
 
 class RateResult(NamedTuple):

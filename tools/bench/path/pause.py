@@ -59,10 +59,9 @@ def measure_node(durability: str, idle_mode: str, pause_s: float, seconds: float
 
 
 async def alternate(client: Client, writer: PageWriter, pause_s: float, seconds: float) -> dict[str, list[int]]:
-    """Time each kind of call and a write in turn, each after the pause. Raises CommandRejected if an order is not
-    accepted.
+    """Time each kind of call and a disk write in turn, each after the pause.
 
-    Of each kind but `post_only`, every second order trades with its predecessor.
+    Orders alternate sides and trade, except the `post_only` ones. Raises CommandRejected if an order is rejected.
     """
     samples_ns: dict[str, list[int]] = {kind: [] for kind in ("call", "post_only", "keyed", "async", "write")}
     ids, deadline = count(1), time.monotonic() + seconds

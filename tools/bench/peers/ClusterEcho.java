@@ -82,7 +82,7 @@ public class ClusterEcho {
         }
     }
 
-    /** None spins, because that costs milliseconds if the threads share fewer cores. */
+    /** The selected idle strategy. Busy-spinning is not offered: it costs milliseconds if threads outnumber cores. */
     static IdleStrategy idleStrategy() {
         return switch (System.getProperty("idle", "yield")) {
             case "backoff" -> new BackoffIdleStrategy();
@@ -119,8 +119,8 @@ public class ClusterEcho {
         }
     }
 
-    /** Kills the leader, and returns the time until the first echo from another. The cluster resends nothing, so this
-     *  sends a message every millisecond once it knows the new leader. */
+    /** Kills the leader, and returns the time until the first echo from the new one. The cluster resends nothing,
+     *  so this sends a message every millisecond once it knows the new leader. */
     long failOver(AeronCluster client, ProcessHandle leader) {
         long term = client.leadershipTermId(), startNs = System.nanoTime(), sendNs = startNs;
         leader.destroyForcibly();

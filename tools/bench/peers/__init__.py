@@ -62,7 +62,7 @@ class PeerUnavailableError(SeriatimError):
 
 @dataclass(slots=True)
 class InstalledPeers:
-    """The command lines of the runnable peers, the reasons for the others, and the results."""
+    """The command line of each runnable peer, the reason why each other peer cannot run, and the results."""
 
     commands: dict[str, list[str]] = field(default_factory=dict)
     reasons: dict[str, str] = field(default_factory=dict)

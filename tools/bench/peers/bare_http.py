@@ -1,4 +1,4 @@
-"""A no-op endpoint on the HTTP gateway's fast path, which orders take. Run it with `python -m` and a port."""
+"""A no-op endpoint on the HTTP gateway's fast path for orders. Run it with `python -m` and a port."""
 
 import sys
 from collections.abc import Callable

@@ -15,15 +15,18 @@ from seriatim.tools.supervisor.helpers import free_port
 AERON = "io.aeron:aeron-all:1.47.4"
 SOURCE = Path(__file__).with_name("ClusterEcho.java")
 OPENED = ("jdk.internal.misc", "sun.nio.ch", "java.util.zip")
+"""The JDK packages that Aeron needs opened."""
 JAVA = ("java", "-Xms1g", "-Xmx1g", "-XX:+UseParallelGC", *(f"--add-opens=java.base/{it}=ALL-UNNAMED" for it in OPENED))
 SYNC_LEVELS = {"fsync": 1, "relaxed": 0}
 """At level 1 the archive flushes data but not metadata, as our journal does."""
 ENDPOINTS = 5
+"""Endpoints per member: ingress, consensus, log, catch-up and archive."""
 
 
 def build(folder: Path) -> list[str]:
-    """Fetch Aeron and compile the program into `folder`, and return Java's arguments to run it. Raises
-    PeerUnavailableError.
+    """Fetch Aeron, compile the echo service into `folder`, and return the Java arguments that run it.
+
+    Raises PeerUnavailableError.
     """
     if missing := missing_tools():
         raise PeerUnavailableError(f"it needs {' and '.join(missing)}")

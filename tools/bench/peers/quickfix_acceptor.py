@@ -36,17 +36,18 @@ class Acceptor(quickfix.Application):
 
     def fromApp(self, order: Any, session: Any) -> None:  # noqa: N802
         self.orders += 1
+        # ClOrdID, OrderQty, Price, Side, Symbol
         echoed_fields = {tag: order.getField(tag) for tag in (11, 38, 44, 54, 55)}
         report = quickfix.Message()
         report.getHeader().setField(35, "8")
         report_fields = {
-            6: "0",
-            14: "0",
-            17: str(self.orders),
-            37: str(self.orders),
-            39: "0",
-            150: "0",
-            151: echoed_fields[38],
+            6: "0",  # AvgPx
+            14: "0",  # CumQty
+            17: str(self.orders),  # ExecID
+            37: str(self.orders),  # OrderID
+            39: "0",  # OrdStatus: new
+            150: "0",  # ExecType: new
+            151: echoed_fields[38],  # LeavesQty
         }
         for tag, value in {**echoed_fields, **report_fields}.items():
             report.setField(tag, value)

@@ -1,7 +1,8 @@
 """An Aeron Cluster echo service on this machine, with the same layout of processes as our venue.
 
-Each member is a JVM, and so are the client and its media driver. Unlike our processes, all stay in one session. Linux's
-autogrouping divides CPU time between sessions first, which on two cores halves the throughput of three members.
+Each member is a JVM, and so are the client and its media driver. Unlike our processes, they share one Unix session:
+Linux's autogrouping divides CPU time between sessions first, so on two cores separate sessions would halve the
+throughput of three members.
 """
 
 import json
@@ -23,7 +24,7 @@ IDLE_STRATEGIES = "backoff", "yield", "sleep"
 INTERVALS_PER_TIMEOUT = 10
 BUFFER_PROPERTIES = "aeron.socket.so_rcvbuf", "aeron.socket.so_sndbuf", "aeron.rcv.initial.window.length"
 BUFFER_BYTES_MAX = 2 << 20
-"""With Aeron's default of 128 KiB, a follower would flush no more than that at a time."""
+"""Size limit of socket buffers and windows. Aeron's default would limit a follower's flushes to 128 KiB each."""
 DRIVER_TIMER_NS = 10_000_000
 """The media driver's timer, whose default of a second would delay an election's new streams."""
 
@@ -38,7 +39,7 @@ class EchoCluster:
         self._response()
 
     def load(self, window: int, seconds: float, rate: int | None = None) -> LoadResult:
-        """Send for `seconds`. The latencies are the latest, or with a `rate` an even sample."""
+        """Send for `seconds`. Returns the most recent latencies or, with a `rate`, a uniform sample of all."""
         result = self._request("load", window, seconds, rate or 0)
         return LoadResult(result["echoes"], 0, result["elapsed_ns"] / 1e9, np.array(result["rtt_ns"], np.int64))
 

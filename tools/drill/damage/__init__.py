@@ -26,9 +26,9 @@ MEMORY = Path("/dev/shm")
 """Scratch space. Flushes to a disk would take most of the time, and no check depends on them."""
 FAILURES_SHOWN = 10
 SEEDS_PER_WORKER_MIN = 100
-"""Each worker first writes its own originals and reads them with every command."""
+"""Fewer seeds do not justify a worker, which must first write the undamaged journals and run every command."""
 WORKERS_MAX = 8
-"""Each takes a few hundred megabytes of memory."""
+"""Each worker takes a few hundred megabytes of memory."""
 
 
 @click.command("damage", short_help="Damage journals, and check verify, salvage and all readers.")

@@ -161,7 +161,7 @@ class _Check:
             yield f"a reader stops before the damage, after block {prefix[-1:]}"
 
     def _may_stop_after(self, prefix: list[int]) -> bool:
-        """A reader raises at the end of a damaged file, even if no block of it is lost."""
+        """True if `prefix` ends at a segment boundary. A reader raises after a damaged file, even with no loss."""
         return f"{(prefix[-1] + 1 if prefix else min(self._blocks)):020d}.lmdb" in self._model.original.files
 
     def _check_command(self, line: str, expected: Outcome, is_exact: bool) -> Iterator[str]:
@@ -209,8 +209,9 @@ class _Check:
 
 
 def _read_with_restarts(reader: JournalReader, read: dict[int, bytes]) -> tuple[list[int], bool]:
-    """Read all that a reader can, continuing where each error says. Return the blocks before the first error, and True
-    if there was one.
+    """Add all readable blocks to `read`, resuming after each damaged range.
+
+    Returns the block indices before the first error, and whether there was an error.
     """
     prefix, seq = None, 0
     while seq is not None:

@@ -12,7 +12,7 @@ from seriatim.tools.drill.damage.originals import File, Original
 PAGE_BYTES, SECTOR_BYTES, WAL_HEADER_BYTES = 4096, 512, 128
 NEXT_RECORD_BYTES = 3 * PAGE_BYTES
 STRUCTURE_BYTES = 160
-"""The start of a page has its header, and LMDB's meta data or the offsets of its first nodes."""
+"""Bytes at the start of a page that hold its header, and LMDB's metadata or the offsets of its first nodes."""
 Files = dict[str, File]
 
 
@@ -67,7 +67,7 @@ class Model:
         return intact
 
     def _is_unconfirmed(self, files: Files, index: int) -> bool:
-        """True if nothing after this last block of a file without meta pages shows that it was committed."""
+        """True if the block's successor is lost. Without meta pages, only a successor proves a block committed."""
         return index + 1 in self.copies and index + 1 not in self.surviving(files)
 
     def _has_intact_header(self, files: Files, copy: Copy) -> bool:

@@ -168,7 +168,7 @@ def _follow_leaders(folder: Path, blocks: list[Block]) -> None:
 
 
 def _leave_failed_commit(folder: Path, blocks: list[Block], format_version: int) -> None:
-    """Write a valid successor of a segment's last block to its pages, but not the meta page that would commit it."""
+    """Simulate an interrupted commit: append a valid block to a segment, then restore the old meta pages."""
     path, end = segment_path(folder, blocks[0].index), Position.after(blocks[-1])
     meta_pages = path.read_bytes()[: 2 * check_file(path)[1]]
     os.truncate(path, SEGMENT_BYTES)

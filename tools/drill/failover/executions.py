@@ -59,7 +59,7 @@ def tally(found: Iterable[tuple[int, ...]], expected: Iterable[tuple[int, ...]])
 
 
 def tally_traders(traders: Iterable[TraderRecord], executions: np.ndarray) -> dict[str, int]:
-    """Tally each client's executions before its last event, since others may trade with its orders after its exit."""
+    """Tally each client's executions before its last event. Its orders may still trade after it has exited."""
     found, expected = [], []
     for trader in traders:
         events, last_seq = trader.events, trader.events["seq"].max()

@@ -20,7 +20,7 @@ from seriatim.tools.drill.event_record import TraderRecord, command_keys, look_u
 SOURCE = Path(__file__).with_name("porcupine")
 PART_OPERATIONS = 500
 PLANTED_PART_OPERATIONS = 8
-"""The search for a linearization that does not exist is exponential in the number of concurrent sessions."""
+"""Size of the part with the planted fault. It is small, because a failing search takes exponential time."""
 RESULTS = {"Ok": "yes", "Illegal": "no", "Unknown": "undecided"}
 
 _COMMAND_COLUMNS = "kind", "cl_ord_id", "side", "time_in_force", "price", "quantity"
@@ -109,8 +109,9 @@ def check_parts(program: Path, history: ClientHistory, ends: Iterable[int] | Non
 
 
 def finds_forgotten_order(program: Path, history: ClientHistory, after_ns: int) -> bool:
-    """Plant a fault, and return whether the checker finds it there: the venue has forgotten an acknowledged order, and
-    rejects the first successful cancel after `after_ns`.
+    """Plant a fault in a copy of the history, and return whether the checker rejects exactly that part.
+
+    The first successful cancel after `after_ns` becomes a reject, as if the venue had forgotten the order.
     """
     operations = history.operations.copy()
     is_cancel = (operations["kind"] == CommandKind.CANCEL_ORDER) & (operations["cancelled_quantity"] > 0)

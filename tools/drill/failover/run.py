@@ -26,7 +26,7 @@ STEADY_S_MAX = 0.3
 TIMED_FAULTS = Fault.LEADER_KILL, Fault.MACHINE_LOSS, Fault.TRANSFER
 """Faults whose duration is measured. They always wait until restarted members have caught up."""
 OVERLAP_SHARE = 0.5
-"""Fraction of the other faults that are injected without that wait."""
+"""Fraction of the untimed faults that are injected without waiting for members to catch up."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

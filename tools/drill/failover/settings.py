@@ -21,7 +21,7 @@ class Fault(StrEnum):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FailoverSettings:
-    """The options of the command, which describes them."""
+    """The options of `seriatim drill failover`; its `--help` describes each."""
 
     seed: int
     nodes: int = 3

@@ -53,7 +53,7 @@ class Term(NamedTuple):
 
     number: int
     leader: int | None
-    """None if it was killed before it had logged its election."""
+    """The leader's id; None if the leader was killed before it had logged its election."""
     start_ns: int
     cause: Outage | None
     """The fault that explains the election."""
@@ -104,7 +104,7 @@ class Timeline:
         return due_ns[is_within], latencies_ns[is_within]
 
     def steady_latencies_ns(self) -> np.ndarray:
-        """The latencies of the commands that were outstanding only between outages, as while members restart."""
+        """The latencies of the commands that overlapped no outage. Member restarts are included."""
         due_ns, latencies_ns = self.latencies()
         started = np.searchsorted([outage.start_ns for outage in self.outages], due_ns + latencies_ns)
         return latencies_ns[started == np.searchsorted([outage.end_ns for outage in self.outages], due_ns)]

@@ -81,7 +81,7 @@ def command(
                 raise NodeFailed(f"{failure}\n{venue.log_tails()}") from error
             advance(day)
             if run.checker.examples:
-                break  # it would recur every day
+                break  # the violation would recur every day
         result = run.result()
     if plot_file:
         plot_file.write_text(plot(run.days))

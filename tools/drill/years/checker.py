@@ -49,7 +49,7 @@ class YearsChecker:
     _ids: dict[str, IdTable] = field(default_factory=lambda: defaultdict(dict))
 
     def check_id(self, kind: str, issued: Hashable, meaning: Hashable) -> None:
-        """Record what an id stands for. Another meaning, on any history, is a violation."""
+        """Record what an id identifies. Reusing the id for anything else, even after a restore, is a violation."""
         known = self._ids[kind]
         self.compared["ids"] += issued not in known
         if known.setdefault(issued, meaning) != meaning:

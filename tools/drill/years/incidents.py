@@ -26,7 +26,7 @@ DECK = (*Incident, Incident.BACKUP, *[Incident.NONE] * 4)
 
 
 def draw_incidents(days: int, seed: int, *, has_failures: bool = True) -> list[Incident]:
-    """An incident per day, from shuffled decks. A restore before the first backup is swapped with it."""
+    """An incident per day, from shuffled decks. The first backup always precedes the first restore."""
     rng, incidents = random.Random(seed), []
     while len(incidents) < days:
         incidents += rng.sample(DECK, len(DECK))

@@ -91,7 +91,7 @@ class History:
 
 
 class JournalOracle(Closeable):
-    """Follows a journal from its present end, at which the venue had `history`. Its claim holds back truncation."""
+    """Follows a journal from its current end, where the state is `history`. Unread blocks are not truncated."""
 
     def __init__(self, journal: Path, history: History, checker: YearsChecker, key: bytes = b"") -> None:
         self.history, self._checker = history, checker

@@ -42,7 +42,7 @@ WARM_UP_TIMEOUT_S = 600.0
 
 
 class YearsDrill:
-    """A started, empty venue with two clients per protocol, which together send up to `orders` orders a day."""
+    """Drives a started, empty venue with two clients per protocol, which send up to `orders` orders a day in all."""
 
     def __init__(self, venue: DrillVenue, *, orders: int, seed: int) -> None:
         venue.administer(definition(INSTRUMENT, SYMBOL, tick_exponent=-2))
@@ -180,7 +180,7 @@ class YearsDrill:
         venue.start(take_back=incident in RESTORES)
 
     def _back_up(self) -> None:
-        """Each backup has a new directory, so that it begins where the truncated journal does."""
+        """Back up into a new directory, so that the backup begins where the truncated journal does."""
         copy = self.venue.journal.with_name(f"backup-{self.checker.day}")
         run_command("journal", "backup", self.venue.journal, copy)
         self._backups.append((copy, self.oracle.catch_up().copy()))
@@ -193,7 +193,7 @@ class YearsDrill:
             shutil.rmtree(self._backups.pop()[0])
         copy, history = self._backups[-1]
         self.expect_notice("restore")
-        self.expect_notice("gap")  # reports that the backup has as unconfirmed may be deleted by now
+        self.expect_notice("gap")  # reports that are unconfirmed in the backup may since have been deleted
         with self.replacing_journal(history):
             if is_disk_lost:
                 shutil.rmtree(self.venue.journal)
@@ -237,7 +237,7 @@ class YearsDrill:
         self.checker.check_holdings("stores", name, found, expected)
 
     def _await(self, condition: Callable[[], bool], timeout_s: float = TIMEOUT_S) -> bool:
-        """Return False on timeout. Raises NodeFailed if a process exits."""
+        """Wait for `condition`; return False on timeout. Raises NodeFailed if a process exits."""
         deadline = time.monotonic() + timeout_s
         while not (is_met := condition()) and time.monotonic() < deadline:
             self.venue.check_running()

@@ -62,7 +62,7 @@ def read_redis(address: str) -> Holdings:
 
 
 def read_parquet(folder: Path) -> Holdings:
-    """The files have no table of live orders."""
+    """Read the trades and positions. The Parquet sink has no table of live orders."""
     trades: Counter[int] = Counter()
     positions: Counter[int] = Counter()
     for trade_id, lots in _parquet_sums(folder / "trades", "trade_id"):

@@ -47,7 +47,7 @@ struct Initiator<'a> {
     writer: Writer,
     written: usize,
     number: u64,
-    /// `ClOrdID` (11) of the next order. It starts at the time, because orders of an earlier run may still rest.
+    /// `ClOrdID` (11) of the next order. Seeded from the clock, because an earlier run's orders may still rest.
     next_id: u64,
     sent_at: VecDeque<Instant>,
     input: Vec<u8>,
@@ -120,7 +120,7 @@ impl Initiator<'_> {
         Ok(())
     }
 
-    /// Logs out. That confirms the reports, which the gateway would otherwise carry over the reset of the next load.
+    /// Logs out. That confirms the reports; otherwise the gateway would resend them after the next load's logon.
     fn log_out(&mut self, latencies_ns: &mut [u32]) {
         self.send(LOGOUT, |_| {});
         let deadline = Instant::now() + TIMEOUT;

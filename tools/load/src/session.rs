@@ -51,12 +51,12 @@ pub struct LoadResult {
 
 /// Commands written between two polls, so that neither side waits for the other.
 const BATCH: usize = 512;
-/// Capacity for the events of one or two long messages, which are then still in the cache when they are counted.
+/// Maximum events per poll: one or two long messages' worth, so that they are still in the CPU cache when counted.
 const EVENTS_MAX: usize = 3072;
 const PARK_MAX: Duration = Duration::from_micros(50);
 
 /// Runs `load` on the session. The latency of command n is written to `latencies_ns[n % len]`. An open loop that has
-/// fallen behind gets its duration once more to send the rest.
+/// fallen behind may take up to twice its duration.
 pub fn run(
     link: &SharedLink,
     slot: Slot,
@@ -118,7 +118,7 @@ impl<'a, 'b> Generator<'a, 'b> {
         Ok(Self { link, slot, start_ns, load, start, index, shift, sent, acked, sent_ns, batch, result })
     }
 
-    /// Sends a batch of the first `due` commands. With `interval_ns`, command n counts as sent after n intervals.
+    /// Sends the next batch, up to `due` commands in total. With `interval_ns`, latency counts from the due times.
     #[inline]
     fn send(&mut self, due: u64, interval_ns: Option<f64>) -> usize {
         let capacity = (self.load.window - (self.sent - self.acked)).min(due - self.sent);

@@ -1,4 +1,4 @@
-"""The readers that `--attach` and `--postgres` add to the drill. Each must end with every execution once."""
+"""The readers that `--attach` and `--postgres` add to the drill. Each must receive every execution exactly once."""
 
 import time
 from collections.abc import Callable
@@ -26,7 +26,7 @@ from seriatim.tools.synthetic import definition
 INSTRUMENT = 2
 ACCOUNTS = {"quickfix": 1, "http": 2}
 KNOWN_COLUMNS = {"quickfix": ["order_id", "quantity", "leaves"], "http": IDENTITY}
-"""A FIX report has no trade id, but the remaining quantity distinguishes an order's executions."""
+"""The execution columns that each client can report. FIX has no trade id, so `leaves` distinguishes executions."""
 CATCH_UP_S = 60.0
 POLL_S = 0.2
 

@@ -21,7 +21,7 @@ from seriatim.tools.runtime.signals import stop_signals
 from seriatim.tools.supervisor.helpers import trader_process
 
 SYMBOL = "ELM"
-"""The gateways' clients have an instrument of their own, so that the native clients see the whole history of theirs."""
+"""The instrument of the gateways' clients. It is separate, so that only native clients trade in the other book."""
 ORDER_INTERVAL_S = 0.02
 RESTING_SHARE = 0.4
 """Fraction of orders that are good till cancel. The others are immediate, so that the book stays small."""
@@ -36,7 +36,7 @@ class Line(StrEnum):
     SENT = "sent"
     """Followed by the order's number, from 1, and the monotonic time in nanoseconds."""
     ACCEPTED = "accepted"
-    """Followed by the same, and the order id."""
+    """Followed by the order's number, the monotonic time and the order id."""
     EXECUTION = "execution"
     """Followed by the columns of an EXECUTION row that this reader knows."""
     REFUSED = "refused"
@@ -77,7 +77,7 @@ def run_child(main: Callable[..., None]) -> None:
 
 
 class Child:
-    """The module of this package with that `name`, in a process that lasts as long as `stack`."""
+    """A child process that runs this package's module `name` until `stack` closes."""
 
     def __init__(self, stack: ExitStack, name: str, folder: Path, launcher: Sequence[str], **settings: Any) -> None:
         self._name, record = name, folder / f"{name}.record"

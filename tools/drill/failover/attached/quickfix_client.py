@@ -54,15 +54,15 @@ class Initiator(quickfix.Application):
 
     def toAdmin(self, message: Any, _session: Any) -> None:  # noqa: N802
         if message.getHeader().getField(35) == "A":
-            message.setField(554, self._password)
+            message.setField(554, self._password)  # Password (554), on a Logon
 
     def fromApp(self, message: Any, _session: Any) -> None:  # noqa: N802
         exec_type = message.getField(150) if message.isSetField(150) else None
-        if exec_type == "0":
+        if exec_type == "0":  # new: record ClOrdID (11) and OrderID (37)
             self._write_line(Line.ACCEPTED, message.getField(11), time.monotonic_ns(), message.getField(37))
-        elif exec_type == "F":
+        elif exec_type == "F":  # trade: record OrderID (37), LastQty (32) and LeavesQty (151)
             self._write_line(Line.EXECUTION, *(message.getField(tag) for tag in (37, 32, 151)))
-        elif exec_type != "4":
+        elif exec_type != "4":  # cancels of immediate orders are expected
             self._write_line(Line.REFUSED, message.toString().replace("\x01", "|"))
 
     def ignore(self, *_: object) -> None:

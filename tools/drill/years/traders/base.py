@@ -34,7 +34,7 @@ class Fill(NamedTuple):
     """A change of a client's position."""
 
     mark: int
-    """Its position in the client's history, in the unit in which the protocol reports the end of a restored backup."""
+    """The fill's time or event number, depending on the protocol. A restore undoes the fills after some mark."""
     lots: int
     is_correction: bool = False
     """True for the sum of fills that the venue reported as unavailable."""
@@ -51,7 +51,7 @@ class Trader(ABC):
         self.notices: Counter[str] = Counter()
         """Number of times that the venue has reported a `restore` or a `gap`."""
         self.expected_notices: set[str] = set()
-        """The notices for which there has been a cause since the last check. Any other is a violation."""
+        """The kinds of notice that are allowed until the next check. Any other is a violation."""
         self._last_mark = 0
         """The mark of the last event received."""
         self._has_gap = False

@@ -23,7 +23,7 @@ from seriatim.tools.drill.years.traders.base import (
 
 VENUE = "SERIATIM"
 HEARTBEAT_S = 600
-"""The client has no thread, so it is silent while the drill waits for others."""
+"""The heartbeat interval. It is long, because the client has no thread to send heartbeats while the drill waits."""
 NEW, CANCELLED, TRADE, BUST, STATUS, REJECTED = "0", "4", "F", "H", "I", "8"
 """Values of ExecType (150)."""
 RESTORED_LOGOUT = "The venue was restored"
@@ -73,7 +73,7 @@ class FixTrader(Trader):
             pass
 
     def live_orders(self) -> dict[int, int]:
-        self._client.send("AF", {584: self._next_id(), 585: 7})
+        self._client.send("AF", {584: self._next_id(), 585: 7})  # OrderMassStatusRequest for all orders
         reports = [self._receive()]
         while reports[-1].get(912) != "Y":  # LastRptRequested
             reports.append(self._receive())
@@ -115,7 +115,7 @@ class FixTrader(Trader):
             self._on_execution(message)
 
     def _on_execution(self, report: Message) -> None:
-        """A report whose ExecID (17) is known is discarded."""
+        """Record a fill or a bust, unless its ExecID (17) is a duplicate."""
         mark = _mark(report[60])
         self._last_mark = max(self._last_mark, mark)
         self._checker.check_id("ExecID", report[17], f"{report[150]} of order {report[37]} at {report[60]}")

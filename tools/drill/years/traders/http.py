@@ -26,7 +26,7 @@ from seriatim.tools.drill.years.traders.base import (
 
 TIMES_IN_FORCE = {TimeInForce.DAY: "day", TimeInForce.GOOD_TILL_CANCEL: "gtc", TimeInForce.IMMEDIATE_OR_CANCEL: "ioc"}
 NOTICES = {"history_changed": "restore", "too_long_ago": "gap"}
-"""The errors after which a client starts again from the gateway's position."""
+"""The kind of notice for each error code. After these errors, a client reloads its position from the gateway."""
 
 
 class HttpTrader(Trader):
