@@ -200,7 +200,7 @@ class JournalWriter(Closeable):
         self._request_wal()
 
     def _request_wal(self) -> None:
-        """Give a single node a WAL if its format has one: at once, or else when there is space for a segment."""
+        """Create a single node's WAL if the format has one. On a full disk this is deferred until a segment exists."""
         self._wants_wal = self._format_version >= WAL_FORMAT and self._wal is None
         if self._wants_wal and self._segment is not None:
             self._create_wal()
@@ -230,7 +230,7 @@ class JournalWriter(Closeable):
             remove_tail(folder)
 
     def _close_wal(self) -> None:
-        self._segments_end, self._counters.bytes = self.position, self._appended_bytes()  # both remain readable
+        self._segments_end, self._counters.bytes = self.position, self._appended_bytes()  # still queried after close
         for files in filter(None, (self.appender, self._wal)):
             files.close()
         self.appender = self._wal = None

@@ -78,7 +78,7 @@ class BaseReceiver:
         return " or ".join(each.channel for each in self._channels)
 
     def _maintain_lines(self) -> None:
-        """Follow changes of the cluster file, and open the lines that the driver has refused. That may block."""
+        """Follow changes of the cluster file, and retry the lines that could not be opened. May block."""
         if time.monotonic() >= self._check_publishers_at:
             self._check_publishers_at = time.monotonic() + PUBLISHERS_CHECK_S
             if (channels := self._channels_of(self._publishers)) != self._channels:
@@ -157,7 +157,7 @@ class BaseReceiver:
         return self.books.instruments
 
     def find(self, symbol: str) -> int | None:
-        """Return the id that has this symbol now, or None. An amendment changes it."""
+        """Return the current instrument id of a symbol, or None. Amending an instrument changes its id."""
         return self.books.find(symbol)
 
     def terms(self, instrument: int) -> Instrument | None:

@@ -99,7 +99,7 @@ class Books:
         return np.frombuffer(self._native.updates(), UPDATE)
 
     def gaps(self, most: int) -> list[Gap]:
-        """Return the first `most` gaps."""
+        """Return the earliest gaps, up to a count of `most`."""
         return [Gap(*gap) for gap in self._native.gaps(most)]
 
     def skip_gap(self) -> None:
@@ -134,7 +134,7 @@ class Books:
         return self._native.received
 
     def ended(self, correlation_id: int) -> MarketRequestEnd | None:
-        """Return the reason why a request ended, or None unless it is the last request whose end was received."""
+        """Return the reason why a request ended, or None. Only the most recently ended request is remembered."""
         ended_id, reason = self._native.ended_request
         has_ended = correlation_id and ended_id == correlation_id and reason in list(MarketRequestEnd)
         return MarketRequestEnd(reason) if has_ended else None
@@ -165,7 +165,7 @@ class Books:
         return Statistics(**{**day, "phase": TradingPhase(day["phase"]), "indication": indication})
 
     def find(self, symbol: str) -> int | None:
-        """Return the id that has this symbol now, or None. An amendment changes it."""
+        """Return the current instrument id of a symbol, or None. Amending an instrument changes its id."""
         return self._native.find(symbol)
 
     def terms(self, instrument: int) -> Instrument | None:

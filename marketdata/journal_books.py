@@ -66,7 +66,7 @@ class JournalBooks(Closeable):
 
 
 def books_of(market: MarketReplica) -> Books:
-    """New books in a replica's state, which its later packets continue."""
+    """Build books from a replica's current state. The replica's later packets can be applied to them."""
     books = Books()
     if market.listed:
         take(books, market.heartbeat())

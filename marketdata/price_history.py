@@ -26,7 +26,7 @@ TERM_BYTES = 1 << 20
 TIME_SLICE_S = 0.001
 """Time spent on sending per duty cycle, before incremental messages are served again."""
 PAUSE_S, PAUSE_FACTOR = 0.25, 20
-"""The pause between two copies: a minimum, and a multiple of the time for which serializing held up the feed."""
+"""The pause between two copies is `PAUSE_FACTOR` times the serialization time, but at least `PAUSE_S`."""
 
 
 class HistorySender:
@@ -81,7 +81,7 @@ class HistorySubscriber:
         self._subscription.poll_batch(self._batch)
         for chunk in (chunk for chunk in self._batch if len(chunk) > CHUNK_HEADER.size):
             offset, total_bytes = CHUNK_HEADER.unpack_from(chunk)
-            if offset != len(self._received):  # it joined in the middle of a copy, or a new one has begun
+            if offset != len(self._received):  # subscribed in the middle of a copy, or a new copy has begun
                 self._received.clear()
             if offset == len(self._received) < total_bytes <= HISTORY_BYTES_MAX:
                 self._received += chunk[CHUNK_HEADER.size :]

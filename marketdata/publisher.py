@@ -7,9 +7,10 @@
 It publishes only what is on the node's disk, whatever the durability, so no public message is ever retracted and
 numbers are the same after any restart. It is off the order path, and waits for no subscriber.
 
-A restore does retract messages, and the journal's snapshots hold no message numbers. In both cases it begins a new
-feed, with another id and higher numbers. A snapshot records the new feed durably before the log changes. Beside
-a cluster member it first asks the other members for the numbers, so that all publishers stay on one feed.
+A restore does retract messages, and the journal's snapshots hold no message numbers. So after a restore, or
+when it must start from such a snapshot, the publisher begins a new feed, with another id and higher numbers. Its own
+snapshot records the new feed durably before the public log changes. A cluster member's publisher first asks the other
+members for the numbers, so that all publishers stay on one feed.
 """
 
 import time
@@ -112,7 +113,7 @@ class Publisher(LogBuilder):
         return super()._restore_for_new_log()
 
     def _copy_peer_state(self) -> bool:
-        """Continue the feed of another member's publisher. Return False if this one is to begin a feed."""
+        """Continue the feed of another member's publisher. Return False if a new feed must begin instead."""
         if self.config.cluster is None:
             return False
         market = StateTransfer(
@@ -159,7 +160,7 @@ class Publisher(LogBuilder):
             self._claim.advance(min(self._claim.index, state.index))
 
     def _logged_number(self) -> int:
-        """The number after the log's last message; 0 if there is none, or if that part awaits its repair."""
+        """The number after the log's last message; 0 if there is none, or if the end of the log is damaged."""
         with suppress(EventLogDamaged), PublicLog(self.config.log) as public_log:
             return public_log.next_number
         return 0

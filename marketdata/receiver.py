@@ -24,8 +24,8 @@ class Receiver(BaseReceiver, Closeable):
     snapshots. Responses arrive on `response_channel`, by default at the local address that routes to the publisher.
     `books` can be a subclass of `Books` that observes the packets.
 
-    In place of `channel` and `requests`, `cluster` is a cluster file that names publishers, or `publishers` lists those
-    of one venue. The receiver subscribes to all, and applies each message from whichever delivers it first. It is
+    For redundant publishers, pass `cluster` (a cluster file) or `publishers` (a list) in place of `channel` and
+    `requests`. The receiver subscribes to all, and applies each message from whichever delivers it first. It is
     current while one of them is, and any of them serves its gaps and snapshots.
 
     Raises ConfigError, also if no media driver is running.

@@ -91,7 +91,7 @@ class RequestService:
         return self._requesters[session_id]
 
     def _ensure_capacity(self) -> bool:
-        """Return True if another requester fits, evicting an idle one if necessary. That one may connect again."""
+        """Return True if another requester fits, evicting an idle requester if necessary."""
         if len(self._requesters) < self._config.requesters_max:
             return True
         idle_id = next((session_id for session_id, requester in self._requesters.items() if requester.is_idle), None)

@@ -1,7 +1,7 @@
 """Takes over the numbering of a cluster's feed from another member, for a publisher whose own journal begins too late.
 
-Message numbers follow from the whole log, and only a publisher's snapshots hold them. The other member's publisher
-claims the blocks after its oldest snapshot, so its peer service also has those between that and this journal.
+Message numbers depend on the whole log, and only a publisher's snapshots store them. The other member retains all
+blocks after its publisher's oldest snapshot, so it can also supply the blocks from there to the start of this journal.
 """
 
 import threading
@@ -39,8 +39,8 @@ class StateTransfer:
         self._log = ThrottledLog("seriatim.publisher")
 
     def run(self) -> MarketReplica | None:
-        """Return the state after a block from which this journal continues. Return None if no member has any, and this
-        publisher is the first in the file: it then begins the feed, while the others wait for it.
+        """Return a state from which this journal can be replayed. Return None if no member has such a state, and this
+        publisher has the lowest member id: it then begins the feed, while the others wait for it.
 
         Raises RecorderFailed if it is stopped while it waits, and ConfigError.
         """
@@ -79,7 +79,7 @@ class StateTransfer:
         return market
 
     def _load(self, source: Source) -> MarketReplica | None:
-        """The source's newest state that its blocks continue, and that is not ahead of this journal."""
+        """Load the source's newest snapshot that is not ahead of this journal and whose later blocks it retains."""
         first_index, cluster_id = source.inventory().first_index, self._reader.meta.cluster_id
         indices = [index for index in source.publisher_snapshots() if index + 1 >= first_index]
         for index in reversed(indices):

@@ -15,8 +15,8 @@ from seriatim.marketdata.settings import ReceiverChannels
 log = Log("seriatim.receiver")
 
 REOPEN_S, REOPEN_FACTOR = 5.0, 20
-"""The pause before a line that the driver refused is tried again: a minimum, and a multiple of the time for which the
-last attempt held up the other lines, as a name lookup can.
+"""A line that the driver refused is retried after `REOPEN_S`, or `REOPEN_FACTOR` times the duration of the last attempt
+if that is longer. An attempt blocks the other lines, and a name lookup can be slow.
 """
 
 

@@ -29,7 +29,7 @@ AWAITING_SNAPSHOT = Hold(
 
 class Checkpointer:
     """The checkpoints of a replica that is at the end of the event log in `folder`. Rebuilds the ledger if the replica
-    has none, and then calls `on_progress` with each seq reached. Raises `EventLogDamaged`.
+    has none, calling `on_progress` with each seq reached. Raises `EventLogDamaged`.
     """
 
     def __init__(
@@ -61,7 +61,7 @@ class Checkpointer:
         return initial + session_entries(seq, self._ledger.take_checkpoints(of_all=False))
 
     def do_work(self) -> None:
-        """Request a snapshot as soon as one can hold the ledger, unless an earlier one does."""
+        """If no snapshot contains the ledger yet, request one as soon as the logic version allows it."""
         state = self._replica.state
         if 0 < state.logic_version < SNAPSHOT_LOGIC_VERSION_MIN:
             self._needs_snapshot = True

@@ -22,7 +22,7 @@ from seriatim.sequencer.replica import NativeReplica, Skip, native_name
 
 
 class LedgerReplica(RecordingReplica):
-    """A replica that advances a ledger beside it, and saves it in its snapshots. All blocks passed in one call must
+    """A replica that also maintains a ledger, which its snapshots include. All blocks passed in one call must
     belong to the same epoch.
     """
 

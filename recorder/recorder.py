@@ -106,9 +106,9 @@ class Recorder(LogBuilder):
             rows,
             terms,
             recorded.sessions,
-            told=recorded.first_events,
-            answered=recorded.eventless,
-            kept=recorded.gateway_commands,
+            first_events=recorded.first_events,
+            eventless=recorded.eventless,
+            gateway_commands=recorded.gateway_commands,
             attribution=recorded.attribution,
             checkpoints=self._checkpointer.take_due(self._seq),
         )

@@ -36,16 +36,16 @@ class VenueState:
     epoch: int
     """The epoch of that command."""
     time_ns: int
-    """The timestamp of that command. If it caused no event, it may be that of an earlier one."""
+    """The timestamp of that command. If the command caused no event, this may be an earlier command's timestamp."""
     terms: np.ndarray
-    """The instruments as a LISTING array, by ascending first id and without phases."""
+    """The instruments as a LISTING array, by ascending original id and without phases."""
     orders: np.ndarray
     """The live orders as a VENUE_ORDER array, by ascending id."""
     positions: dict[tuple[int, int, int], int]
     """Net lots by session, account and instrument. Flat positions of expired sessions may be missing."""
     is_partial: bool
-    """True if the recorder lacked the beginning of the history. The positions then lack its trades, and its orders have
-    no seq or time.
+    """True if the recorder lacked the beginning of the history. Trades from that period are then missing from the
+    positions, and orders from that period have no seq or time.
     """
 
 

@@ -169,7 +169,7 @@ class Replica(Closeable):
         return np.sort(self.listings(), order="id").view(TERMS)
 
     def listings(self) -> "np.ndarray":
-        """All instruments with their phases and statuses, as a LISTING array by ascending first id."""
+        """All instruments with their phases and statuses, as a LISTING array by ascending original id."""
         from seriatim.engine import LISTING  # noqa: PLC0415 - as in `levels`
 
         return np.frombuffer(self._native.instruments(), LISTING)

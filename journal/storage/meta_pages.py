@@ -18,7 +18,7 @@ _META = struct.Struct("<10xH4x II 16x I44x 4xH26xQ8x QQ")
 _META_FLAG, _MAGIC, _DATA_VERSION = 0x08, 0xBEEFC0DE, 1
 _PAGE_SIZES = [1 << bits for bits in range(9, 17)]
 _READS_MAX = 3
-"""A read that overlaps a commit may be torn, so the pages contradict each other only if they do so repeatedly."""
+"""A read that overlaps a commit may be torn, so inconsistent pages count as damage only after this many reads."""
 
 
 class MetaPage(NamedTuple):

@@ -73,15 +73,15 @@ def _pages(folder: Path) -> list[bytes]:
 
 
 def _has_later_block(page: bytes, end: Position) -> bool:
-    """True if a page, even a corrupt one, holds a block beyond the one that follows `end`. That one was then written
-    completely, so its loss is not a torn write.
+    """True if a page, even a corrupt one, holds a block after `end.index + 1`. Block `end.index + 1` must then have
+    been written completely, so its loss is not a torn write.
     """
     index, first_seq = _NUMBERS.unpack_from(page)
     has_later_index = 1 < index - end.index <= PAGES_RECOVERED_MAX
     has_later_seq = 0 < first_seq - end.next_seq <= PAGES_RECOVERED_MAX * PAGE_BYTES
     if has_later_index == has_later_seq:
         return has_later_index
-    for bit in range(8 * _NUMBERS.size):  # one of them is corrupt, and the checksum identifies a flipped bit
+    for bit in range(8 * _NUMBERS.size):  # the index or the seq is corrupt; the checksum identifies a flipped bit
         repaired = bytearray(page)
         repaired[bit // 8] ^= 1 << bit % 8
         if (block := _block_in_page(bytes(repaired))) is not None:

@@ -22,7 +22,7 @@ from seriatim.journal.system.permissions import PRIVATE, file_mode
 
 PAGE_BYTES = 4096
 WAL_BYTES_MAX = (4 << 30) - PAGE_BYTES
-"""The limits of `Ring::create`."""
+"""The largest size that `Ring::create` accepts."""
 INDEX_BYTES = 16 + 16 * (1 << 14)
 """A header and `PUBLISHED_BLOCKS_MAX` slots."""
 OVERWRITTEN = b"\0"
@@ -44,7 +44,7 @@ class WalDamaged(JournalDamaged):
 
 
 class Wal:
-    """The open files, for checkpoints. Opening resets the index to block `checkpointed`. Raises OSError."""
+    """Reads the WAL for checkpoints. Opening resets the index to block `checkpointed`. Raises OSError."""
 
     def __init__(self, folder: Path, checkpointed: int) -> None:
         _allocate_index(folder)

@@ -13,7 +13,7 @@ from seriatim.journal.system.permissions import PRIVATE, lock_mode
 LOCK_BYTES = 16 << 10
 """Size of LMDB's lock file: 254 reader slots."""
 _LOCK_HEADER_BYTES, _READER_BYTES = 192, 64
-"""Its layout on 64-bit Linux; the header includes the first slot."""
+"""The lock file's layout on 64-bit Linux; the header includes the first slot."""
 NO_SPACE = (errno.ENOSPC, errno.EDQUOT, errno.EFBIG)
 OTHER_BYTES = 5 << 20
 """Space that a journal needs besides its segments: `meta.lmdb`, lock files and a single node's write-ahead log."""

@@ -3,7 +3,7 @@
 use engine::RecentTrade;
 use std::collections::VecDeque;
 
-/// The bar lengths, in seconds. Bars begin at multiples of their length since 1970, so a day's at midnight UTC.
+/// The bar lengths, in seconds. Bars begin at multiples of their length since 1970: daily bars at midnight UTC.
 pub const INTERVALS_S: [i64; 7] = [1, 10, 60, 300, 900, 3_600, 86_400];
 
 const SECOND_NS: i64 = 1_000_000_000;
@@ -13,7 +13,7 @@ const SECOND_NS: i64 = 1_000_000_000;
 pub struct Bar {
     /// Start of the interval, in log time.
     pub time_s: i64,
-    /// No public message after this number has changed it.
+    /// Upper bound on the number of the last public message that changed the bar.
     pub number: u64,
     /// First price, in ticks.
     pub open: i64,
@@ -53,7 +53,7 @@ impl Bar {
 pub(crate) struct Series {
     /// Oldest first. An interval without trades has none.
     pub bars: VecDeque<Bar>,
-    /// The trades that are too old to be busted, of the last interval that has any.
+    /// The aggregate of the settled (no longer bustable) trades in the latest interval that has such trades.
     pub settled: Bar,
 }
 

@@ -314,7 +314,7 @@ impl Builder {
             }
         } else if self.days.is_today(instrument, trade_id) {
             if !is_in_history {
-                // It precedes a snapshot of format 1, all of whose trades count as settled.
+                // The trade precedes a snapshot of format 1, all of whose trades count as settled.
                 self.days.settled.entry(instrument).or_default().break_trade(quantity);
             }
             self.change_statistics(instrument, |day| day.break_trade(quantity));

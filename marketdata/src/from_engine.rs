@@ -9,8 +9,8 @@ use engine::command::Instrument;
 use engine::{Engine, ListingStatus};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The successors of amended ids whose last price is still the one that the engine carried over, which is not public.
-/// This includes a successor whose last trade had exactly the carried price.
+/// Returns the new ids of amended instruments whose last price is still the one carried over from the old id. That
+/// price is not public. An instrument whose last trade was at exactly the carried price also counts as untraded.
 fn untraded_successors(engine: &Engine) -> BTreeSet<u32> {
     let untraded = |terms: &Instrument| match engine.listing_status(terms.id)? {
         ListingStatus::Amended { successor } => {

@@ -44,7 +44,7 @@ impl PriceHistory {
         settled.map(|(_, trade)| trade)
     }
 
-    /// Takes a trade out of its bars, because of message `number`. Returns false if the history began after it.
+    /// Removes the trade busted by message `number` from its bars. Returns false if the trade predates the history.
     pub fn bust(&mut self, number: u64, trade_id: u64) -> bool {
         let Ok(index) = self.recent.binary_search_by_key(&trade_id, |(_, trade)| trade.id) else { return false };
         self.recent[index].1.is_busted = true;

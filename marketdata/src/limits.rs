@@ -24,8 +24,7 @@ pub const INDICATION_INTERVAL_MAX_NS: i64 = 100_000_000;
 /// Bars per instrument and bar interval: as many as the widest screen shows.
 pub const BARS_KEPT: usize = 512;
 
-/// Total bars per bar interval: [`BARS_KEPT`] for each of 1,000 active instruments. The seven intervals then take 200
-/// MB.
+/// Total bars per bar interval: [`BARS_KEPT`] for each of 1,000 active instruments. All seven intervals take 200 MB.
 pub const ALL_BARS_KEPT: usize = 512_000;
 
 const _: () = assert!(MESSAGE_BYTES_MAX < PACKET_BYTES_MAX / 8, "a packet holds several messages");

@@ -144,7 +144,7 @@ pub enum Message {
     Statistics(Statistics),
 }
 
-/// See [`Message::Indicative`].
+/// The indicative result of an auction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Indication {
     /// Indicative price in ticks.
@@ -155,7 +155,7 @@ pub struct Indication {
     pub surplus: i64,
 }
 
-/// See [`Message::Statistics`].
+/// An instrument's statistics for the day so far.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Statistics {
     /// The first price of the day.

@@ -145,8 +145,8 @@ impl Receiver {
     }
 
     /// Requires a new publisher, whose journal may have been replaced, to prove that it continues the same history.
-    /// Call it before its first packet. The last message applied then counts as missing, so nothing more is applied
-    /// until it is repeated or the gap is skipped.
+    /// Call this before that publisher's first packet. The last message applied then counts as missing, so nothing
+    /// more is applied until it is repeated or the gap is skipped.
     pub fn require_proof(&mut self) {
         self.continuity.require_proof(self.next_number);
     }
@@ -178,8 +178,8 @@ impl Receiver {
         self.is_stepping = true;
     }
 
-    /// Expects packets from several publishers. One that lags then proves nothing about the history, and the first feed
-    /// seen is kept, because publishers of different feeds would otherwise displace each other for ever.
+    /// Expects packets from several publishers. Late packets are then dropped without a continuity check. The first
+    /// feed seen is kept, because publishers of different feeds would otherwise displace each other for ever.
     pub fn enable_arbitration(&mut self) {
         self.is_arbitrating = true;
     }

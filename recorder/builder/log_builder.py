@@ -468,9 +468,9 @@ class LogBuilder(ABC):
         terms: np.ndarray,
         sessions: Iterable[tuple[int, int]],
         *,
-        told: Iterable[tuple[int, int]] = (),
-        answered: Iterable[tuple[int, int, int]] = (),
-        kept: bytes = b"",
+        first_events: Iterable[tuple[int, int]] = (),
+        eventless: Iterable[tuple[int, int, int]] = (),
+        gateway_commands: bytes = b"",
         attribution: bytes = b"",
         checkpoints: Iterable[tuple[bytes, bytes]] = (),
     ) -> None:
@@ -479,7 +479,14 @@ class LogBuilder(ABC):
         position = RecordPosition(end.index, run.first_seq, end.next_seq, end.time_ns, state.state_hash, state.epoch)
         record = encode_record(position, rows, terms)
         self._writer.append(
-            run.first_seq, record, sessions, told, answered, kept=kept, attribution=attribution, checkpoints=checkpoints
+            run.first_seq,
+            record,
+            sessions,
+            first_events,
+            eventless,
+            kept=gateway_commands,
+            attribution=attribution,
+            checkpoints=checkpoints,
         )
         self._appended_index = end.index
 

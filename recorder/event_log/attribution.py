@@ -1,13 +1,13 @@
 """The wire format of a record's attribution: the users, session names and client order ids of its events.
 
-A follower requests it by appending `MARK` to its `FollowRequest`. It then precedes each record, in messages that begin
-with `MARK`.
+A follower requests it by appending `MARK` to its `FollowRequest`. Each record is then preceded by its attribution, in
+messages that begin with `MARK`.
 """
 
 from seriatim.recorder.event_log.session_commands import seal, unseal
 
 MARK = b"attribut"
-"""Takes the place of an SBE header, and is not a valid one."""
+"""Prefix of an attribution message. It has the 8 bytes of an SBE header, but is not a valid header."""
 
 
 def attribution_messages(attribution: bytes, bytes_max: int) -> list[bytes]:

@@ -30,7 +30,7 @@ class LogClaim(Closeable):
             log.warning("no claim on the event log, which may be truncated before it is read", error=str(error))
 
     def advance(self, seq: int) -> None:
-        """Record that the reader needs `seq` and everything after it. It may be less than before."""
+        """Record that the reader needs `seq` and everything after it. The claim may move backwards."""
         if self._claim is not None and self._claim.index != seq - 1:
             with suppress(OSError):  # on a full disk the previous position stays in effect
                 self._claim.advance(seq - 1)

@@ -15,8 +15,8 @@ from seriatim.recorder.event_log.segment_file import SEQ_END, copy_part, record_
 
 
 def set_aside(folder: Path, seq: int) -> Path | None:
-    """Move the records from the one that covers `seq` on into a new subdirectory, which is readable as a log. Return
-    it, or None if there are no such records. The caller holds the writer lock. Raises `JournalError`, OSError.
+    """Move the record that covers `seq`, and all later records, into a new subdirectory that is readable as a log.
+    Return its path, or None if nothing was moved. The caller holds the writer lock. Raises `JournalError`, OSError.
     """
     first_seqs = segments(folder)
     segment = max((first for first in first_seqs if first <= seq), default=seq)

@@ -455,7 +455,7 @@ def _entries(cursor: Any, first: bytes, end: bytes) -> Iterator[tuple[bytes, Any
 
 def _session_records(cursor: Any, session: int, event: int, batch_bytes: int) -> dict[int, Any]:
     """By first seq: the record in which a session's events begin with `event`, and its later ones up to `batch_bytes`.
-    The index skips the records of others, which are most of the log if the session is quiet.
+    The index skips the records of other sessions, which are most of the log if the session is quiet.
     """
     records: dict[int, Any] = {}
     key, end = event_key(session, event), event_key(session, SEQ_MAX)

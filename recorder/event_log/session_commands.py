@@ -1,5 +1,5 @@
-"""Commands that carry gateway fields. The log stores them verbatim, after a checksum, next to the record of their
-events. `sequencer/src/event_log/session_commands.rs` defines their format.
+"""Commands that carry gateway fields. The log stores them verbatim, prefixed with a checksum, next to the record of
+their events. `sequencer/src/event_log/session_commands.rs` defines their format.
 """
 
 from typing import Any

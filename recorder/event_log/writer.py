@@ -54,7 +54,7 @@ SPACE_FACTOR = 2
 CHECKPOINT_FACTOR = 8
 """Minimum size of a segment per byte of the checkpoints that it begins with, so that they do not crowd out records."""
 COMMIT_ATTEMPTS = 3
-"""Commit attempts on EIO, which LMDB also reports for a disk that was only briefly full. A failing disk fails all."""
+"""Commit attempts on EIO, which LMDB also reports for a disk that was only briefly full. A real disk fault persists."""
 _READ_ONLY = (errno.EROFS, errno.EACCES, errno.EPERM)
 
 

@@ -55,7 +55,7 @@ class Commands:
         return f"commands of seq {seqs[0]} to {seqs[-1]}" if len(self) else "no commands"
 
     def body(self, place: int) -> bytes:
-        """The SBE message of one row."""
+        """The SBE message of the row at index `place`."""
         row = self.rows[place]
         return self.data[int(row["offset"]) : int(row["offset"]) + int(row["length"])]
 

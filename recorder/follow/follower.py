@@ -131,7 +131,7 @@ class Follower(Closeable):
 
 
 def position_of(item: SequencedCommand | SequencedEvent | None, batch: LogPosition | None) -> LogPosition | None:
-    """The position of an object of the batch that ends at `batch`; without an object, that of the batch."""
+    """The position of `item`, given `batch`, the end position of its batch. Without an item, return `batch`."""
     if item is None or batch is None:
         return batch
     if isinstance(item, SequencedCommand):

@@ -247,7 +247,7 @@ class LogSource:
         self._position = after or ANY_POSITION
         """The position after the last record."""
         self._last_event: LogPosition | None = None
-        """The position of the last event. A rebuilt log can verify it, but not that of a command without events."""
+        """The position of the last event. A rebuilt log can verify only positions that have an event."""
         self._verified_at: int | None = None
         """`EventLog.changes` when the position was last verified."""
         try:
@@ -368,7 +368,7 @@ class ReplicaSource:
 
 
 def position_after(batch: Batch, journal_id: str, epoch: int) -> LogPosition:
-    """The position of the last row of a batch. `epoch` is that of events, whose rows have none."""
+    """The position of the last row of a batch. `epoch` is used for events, whose rows have no such column."""
     last = batch.rows[-1]
     if isinstance(batch, Commands):
         return LogPosition(journal_id, int(last["seq"]), int(last["epoch"]), int(last["time_ns"]))

@@ -13,7 +13,7 @@ from seriatim.schemas import Boolean, EventsRequest, FollowEnd, SessionEvents
 from seriatim.sequencer.replica import Replica
 
 COMMAND_BYTES_MAX = 256 << 10
-"""Maximum size of the commands in one message, which keeps it below Aeron's limit together with its events."""
+"""Maximum size of the commands in one message, so that commands and events together fit Aeron's message limit."""
 BYTES_PER_EVENT = 16 << 10
 """Bytes of the log to read ahead per remaining event of a request. Most sessions miss only a few events, and a full
 batch costs ten times as much as one record.

@@ -1,5 +1,5 @@
-//! Each instrument's volume and number of trades in its current trading day. They equal those of the public statistics,
-//! which only a publisher's snapshots have.
+//! Each instrument's volume and number of trades in its current trading day. These duplicate the public statistics,
+//! which are stored only in a publisher's snapshots.
 
 use crate::encoding::{Decoder, Encoder};
 use engine::command::TradingPhase;

@@ -154,8 +154,8 @@ impl<G: GatewayState> Ledger<G> {
         self.sessions.len() - 1
     }
 
-    /// Completes a ledger that has missed the beginning of the log from a replica at the same position. Sessions whose
-    /// first events were missed become [partial](SessionCheckpoint::is_partial).
+    /// Uses `replica`, which is at the same position, to complete a ledger that missed the beginning of the log.
+    /// Sessions whose first events were missed become [partial](SessionCheckpoint::is_partial).
     pub fn fill_gap(&mut self, replica: &Replica) {
         if replica.engine().last_trade_id() != 0 {
             (self.is_partial, self.day_volumes) = (true, None);
@@ -176,7 +176,7 @@ impl<G: GatewayState> Ledger<G> {
         self.day_volumes.as_ref()
     }
 
-    /// Drops what is no longer needed of the sessions that have expired in a replica at the same position.
+    /// Drops the state of expired sessions, except their open positions. `replica` must be at the same log position.
     pub fn prune(&mut self, replica: &Replica) {
         for session in &mut self.sessions {
             self.slots.replace(session.id, 0);

@@ -1,5 +1,5 @@
 //! The recorder's pure core. The [`ledger`] follows the log's events and holds what would otherwise need a replay from
-//! the first one. A [`checkpoint`] is one session's part of it, from which a gateway continues.
+//! the start. A [`checkpoint`] is one session's part of the ledger, from which a gateway continues.
 #![forbid(unsafe_code)]
 
 pub mod checkpoint;

@@ -57,7 +57,7 @@ impl<G: GatewayState> SessionLedger<G> {
             gateway: Some(&checkpoint.gateway)
                 .filter(|bytes| !bytes.is_empty())
                 .and_then(|bytes| G::read(bytes, secret)),
-            // A fixed multiple: if it counted from `last_event`, a recorder that often restarts would never store one.
+            // Due at a fixed multiple, so that frequent restarts cannot postpone the checkpoint forever.
             due_event: last_event.saturating_add(CHECKPOINT_EVENTS_MIN - last_event % CHECKPOINT_EVENTS_MIN),
         });
         let mut orders = OrderTable::default();

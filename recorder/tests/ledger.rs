@@ -42,7 +42,8 @@ impl GatewayState for Collected {
 fn named_ledger() -> Ledger<Collected> {
     let checkpoint = SessionCheckpoint { gateway: vec![0], ..SessionCheckpoint::default() }.encode();
     let sessions = SESSIONS.iter().flat_map(|id| [&[*id as u8, 1], &checkpoint[..]].concat());
-    Ledger::decode(&Vec::from_iter([1, 0, 0].into_iter().chain(sessions)), 0).unwrap()
+    let header = [1, 0, 0]; // version 1, not partial, no trades
+    Ledger::decode(&Vec::from_iter(header.into_iter().chain(sessions)), 0).unwrap()
 }
 
 fn event(kind: u16, seq: u64, session: u32, number: u64, order_id: u64) -> EventRow {
@@ -70,8 +71,8 @@ fn trade(row: EventRow, trade_id: u64, (contra_session, contra_order_id): (u32, 
     }
 }
 
-/// Applies a trade between sessions 1 and 2, a self-trade, and commands of others about them. Every command has its seq
-/// for a body. Returns the rows and the commands without an event of their own.
+/// Applies a trade between sessions 1 and 2, a self-trade, and a cancel and a bust by other senders. Each command's
+/// body is its seq. Returns the rows, and the commands that caused no event for their sender.
 fn apply_history(ledger: &mut Ledger<Collected>) -> (Vec<EventRow>, [(u64, u32, u64); 2]) {
     let (filled, busted) = (filled_codec::SBE_TEMPLATE_ID, trade_busted_codec::SBE_TEMPLATE_ID);
     let rows = vec![

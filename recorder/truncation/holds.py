@@ -80,8 +80,8 @@ class Excess:
 
 
 def claim_holds(folder: Path, unit: str, log: WarningLogger, *, lapse_before: int = 0) -> Iterable[Hold]:
-    """The holds of readers' claims, whose positions are called `unit`. The claims of dead readers that need a position
-    before `lapse_before` lapse, unless the operator has disabled that.
+    """Yield a hold for each reader's claim. `unit` names the kind of position in messages. A dead reader's claim is
+    deleted instead if it needs a position before `lapse_before`, unless the operator has disabled lapsing.
     """
     for reader in readers(folder):
         claimed = reader.claimed

@@ -48,8 +48,8 @@ class _Usage(NamedTuple):
 
 
 class LogRetention(Closeable):
-    """Truncates a log, which messages call `what`, and publishes its size. `holds()` returns the writer's own holds,
-    and is called on the caller's thread. A context manager; failures are logged, and the next attempt repeats the work.
+    """Truncates a log and publishes its size. `what` is the log's name in messages. `holds()` returns the writer's own
+    holds, and is called on the caller's thread. A context manager; a failed attempt is logged and retried.
     """
 
     def __init__(

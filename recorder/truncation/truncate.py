@@ -62,15 +62,15 @@ class TruncationResult:
 def truncate(
     folder: Path, log: WarningLogger, policy: RetentionPolicy = KEEP_NEEDED, *, key: bytes = b""
 ) -> TruncationResult:
-    """Remove the oldest segments that exceed `policy`. Its archive is a backup, which is updated first and holds
-    everything removed. Logs claims that lapse.
+    """Remove the oldest segments that exceed `policy`. The policy's archive, if any, is a backup that is updated first,
+    so it holds everything removed. Logs claims that lapse.
 
     Raises `JournalLocked` during a backup, verification or other truncation, `JournalDamaged` if the journal is
     incomplete, and the errors of reading, `backup` and deleting.
     """
     check_complete(folder)  # otherwise the new start would hide a lost segment
     excess, holds = _excess(folder, log, policy)
-    if not excess.removable(*holds):  # without the lock, which would make another truncation fail
+    if not excess.removable(*holds):  # checked before locking, because the lock makes other truncations fail
         return _result(folder, excess, holds, 0)
     archive, archive_holds = policy.archive, []
     if archive is not None:

@@ -67,7 +67,7 @@ def reseal_override(meta: Meta, seq: int, old_key: bytes, key: bytes) -> None:
 
 
 class SkipWatch:
-    """Gives one replica a journal's skips, also those that are stored later, for as long as `reader()` is open.
+    """Keeps one replica's skip overrides up to date with the journal, for as long as `reader()` is open.
 
     It checks between the reading and the execution of blocks, so it never misses a skip that was stored before its
     block. Raises as `authenticated_skips`, and so does the replica from then on.

@@ -21,13 +21,13 @@ from seriatim.sequencer.recovery.snapshot_file import R, load_snapshot, read_sna
 from seriatim.sequencer.replica import Replica, State
 
 SNAPSHOTS_RETAINED = 3
-"""Snapshots retained for recovery. If the newest is damaged, the previous one only makes it a little slower."""
+"""Snapshots retained for recovery. If the newest is damaged, recovery from the previous one is a little slower."""
 HISTORY_INTERVAL_COMMANDS = 1_000_000
-"""Commands between the older snapshots, from which past moments are read: a fraction of a second of replay."""
+"""Commands between the older snapshots, which serve historical queries: a fraction of a second of replay."""
 HISTORY_BYTES_PER_COMMAND = 8
 """Large snapshots are further apart, so that they take less time and space than the commands between them."""
 ABANDONED_AFTER_S = 600
-"""No writer takes this long between the last byte of a snapshot and its renaming."""
+"""Age at which a temporary snapshot file counts as abandoned. A live writer renames its file much sooner."""
 
 
 def store_snapshot(
@@ -56,7 +56,7 @@ def store_snapshot(
 
 
 def history_interval(snapshot_bytes: int) -> int:
-    """The commands after a snapshot of this size until the next one that is kept for reading past moments."""
+    """The number of commands between the snapshots that are kept for historical queries, given their size."""
     return max(HISTORY_INTERVAL_COMMANDS, snapshot_bytes // HISTORY_BYTES_PER_COMMAND)
 
 
@@ -74,7 +74,7 @@ def recovery_snapshots(folder: Path) -> list[int]:
 
 
 def _expired_snapshots(folder: Path) -> set[Path]:
-    """The snapshots to delete: those that recovery does not need, except a journal's history."""
+    """The snapshots to delete: those needed neither for recovery nor for historical queries of a journal."""
     contents = scan(folder)
     older = sorted(set(contents.snapshots).difference(recovery_snapshots(folder)))
     history = older.copy() if contents.has_meta else []

@@ -7,9 +7,9 @@ OPERATOR_SHARE_DIVISOR = 16
 
 
 def has_slot_for(user: str, taken: Sequence[str], slots: int) -> bool:
-    """True if `user` may have a slot, given the users of the `taken` ones. A user may hold at most as many as remain
-    free, which leaves one for the next user. The operator, whose name is empty, may take all, including the reserved
-    ones.
+    """True if `user` may have a slot, where `taken` lists the user of each occupied slot. A user must hold fewer slots
+    than remain free, so that no user can take them all. The operator, whose name is empty, may take any free slot,
+    including the reserved ones.
     """
     free_slots = slots - len(taken) - (slots // OPERATOR_SHARE_DIVISOR if user else 0)
     return free_slots > 0 and (not user or taken.count(user) < free_slots)

@@ -8,8 +8,9 @@ from seriatim.schemas import AssignedKind
 
 RELOADABLE = {"key", "retiring_key", "users"}
 APPLY_TIMEOUT_MS = 10_000
-"""Time that a reload waits for the agent, which checks at least every 10 ms. After a timeout it still applies."""
+"""Time that a reload waits for the agent, which checks at least every 10 ms. A late reload still applies."""
 REASSIGNMENT_LOGIC_VERSION = 7
+"""The first logic version in which accounts and self-trade groups can be reassigned without a restart."""
 
 
 def check_reload(old: NodeConfig | RecorderConfig, new: NodeConfig | RecorderConfig) -> None:

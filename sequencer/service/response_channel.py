@@ -6,7 +6,7 @@ from seriatim.aeron import Channel, ConfigurationError
 
 def response_channel_for(uri: str, term_bytes: int, *, beyond_loopback: bool) -> Channel:
     """The channel to open for a peer that asked for responses on `uri`. The rules are the node's: no parameters that
-    would let a peer make the service open more, and no remote address unless `beyond_loopback`.
+    would let a peer choose buffer sizes or local ports, and no remote address unless `beyond_loopback`.
 
     Raises ConfigurationError.
     """

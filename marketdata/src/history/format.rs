@@ -20,7 +20,7 @@ pub struct HistorySnapshot {
     pub feed: u64,
     /// Number of the first message that it does not reflect.
     pub next_number: u64,
-    /// The history. Each bar has the number before `next_number`.
+    /// The history. Each bar's `number` is `next_number - 1`.
     pub history: PriceHistory,
 }
 

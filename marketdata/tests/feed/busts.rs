@@ -69,7 +69,7 @@ fn below_logic_version_7_a_bust_leaves_the_days_prices() {
 }
 
 #[test]
-fn busting_a_trade_from_before_a_start_on_the_engine_corrects_only_the_last_price() {
+fn busting_a_trade_that_predates_the_builder_corrects_only_the_last_price() {
     let mut venue = PublishingEngine::listed();
     let [_, second, third] = [100, 101, 102].map(|price| venue.trade(0, 0, price, 3));
     bust(&mut venue, third);

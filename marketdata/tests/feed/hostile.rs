@@ -1,6 +1,6 @@
 //! Malformed and foreign packets are counted and do no harm.
 
-use crate::venue::{PublishingEngine, commands, definition};
+use crate::venue::{FEED, PublishingEngine, commands, definition};
 use engine::command::Command;
 use marketdata::{Receiver, decode};
 use proptest::prelude::*;
@@ -75,7 +75,7 @@ proptest! {
 
 fn packets_of_another_feed(flow: &[(u32, Command)]) -> Vec<Vec<u8>> {
     let mut other = PublishingEngine::new();
-    other.packets = marketdata::Packetizer::new(78);
+    other.packets = marketdata::Packetizer::new(FEED + 1);
     let mut packets = vec![other.heartbeat()];
     for (session, command) in flow {
         other.execute(*session, command);

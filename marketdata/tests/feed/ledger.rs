@@ -1,4 +1,4 @@
-//! A naive oracle for statistics, bars and phases. It keeps every trade and recomputes them on each query.
+//! A naive oracle for statistics, bars and phases. It keeps every trade and recomputes its results on each query.
 
 use engine::command::TradingPhase;
 use engine::event::Event;

@@ -36,7 +36,7 @@ fn a_publisher_that_lags_fills_the_losses_of_another_and_repeats_nothing() {
 }
 
 #[test]
-fn the_heartbeat_of_a_publisher_that_lags_does_not_pass_for_another_history() {
+fn a_lagging_publishers_heartbeat_is_not_mistaken_for_another_history() {
     let (mut receiver, (_, packets)) = (arbitrating(), line());
     packets.iter().for_each(|packet| receiver.receive(0, packet));
     receiver.require_proof();

@@ -1,12 +1,12 @@
 //! A receiver applies no message of a history that has replaced its own, even under the same feed id.
 
-use crate::venue::PublishingEngine;
+use crate::venue::{FEED, PublishingEngine};
 use marketdata::packet::Packet;
 use marketdata::{Gap, Receiver};
 
 type Packets = Vec<Vec<u8>>;
 
-/// Returns a venue with one trade, and a block for each of `trades` more that are `after_ns` apart.
+/// Returns a venue and its blocks, one per trade: an initial trade, then `trades` more at intervals of `after_ns`.
 fn history(trades: usize, after_ns: i64) -> (PublishingEngine, Vec<Packets>) {
     let mut venue = PublishingEngine::listed();
     venue.trade(10, 0, 100, 1);
@@ -43,7 +43,7 @@ fn the_same_history_continues_once_the_last_message_is_repeated() {
 }
 
 #[test]
-fn another_history_is_foreign_whether_it_is_behind_level_or_ahead() {
+fn another_history_is_foreign_whatever_its_length() {
     for trades in 0..4 {
         let (mut receiver, (venue, _)) = (reconnecting(), history(trades, 1_000));
         let (applied, later_blocks) = (receiver.counts().applied, history(5, 1_000).1);
@@ -65,6 +65,6 @@ fn a_new_feed_has_another_id_and_higher_numbers_from_its_first_packet_on() {
     venue.trade(10, 0, 100, 1);
     let packets = venue.end_block();
     let [old, new] = [&packets[0], &packets[1]].map(|packet| Packet::read(packet).expect("a packet"));
-    assert_eq!((old.feed, old.first_number, new.first_number), (77, next_number, 1_800_000_000_000_000));
-    assert_ne!(new.feed, 77);
+    assert_eq!((old.feed, old.first_number, new.first_number), (FEED, next_number, 1_800_000_000_000_000));
+    assert_ne!(new.feed, FEED);
 }

@@ -15,6 +15,7 @@ use std::io::Write;
 
 pub const INSTRUMENTS: u32 = 3;
 pub const SESSIONS: u32 = 3;
+pub const FEED: u64 = 77;
 
 /// An engine, its public messages and their packets.
 pub struct PublishingEngine {
@@ -30,7 +31,7 @@ pub struct PublishingEngine {
 impl PublishingEngine {
     pub fn new() -> Self {
         let (engine, builder) = (Engine::new(), Builder::default());
-        let (packets, ledger) = (Packetizer::new(77), Ledger::default());
+        let (packets, ledger) = (Packetizer::new(FEED), Ledger::default());
         Self { engine, builder, packets, seq: 0, now_ns: 0, ledger, events: Vec::new() }
     }
 

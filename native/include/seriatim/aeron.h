@@ -30,7 +30,7 @@ void seriatim_gate_forked(void);
 int seriatim_driver_context_set_udp_offload(aeron_driver_context_t *context, bool is_on);
 /* Call right after `aeron_driver_init`, in shared threading mode (aeron/io/c/resource_thread.c). */
 int seriatim_driver_add_resource_thread(aeron_driver_t *driver);
-/* Call between Aeron's `_init` and `_start`. Makes it survive wall clock steps and machine suspends. */
+/* Call between Aeron's `_init` and `_start`. Makes the driver or client survive wall clock steps and suspends. */
 int seriatim_driver_outlast_steps(aeron_driver_t *driver);
 int seriatim_client_outlast_steps(aeron_t *client);
 /* Call at the same point, for a shared-mode driver that parks when idle. It calls the next two functions. */
@@ -173,10 +173,10 @@ int32_t seriatim_counter_apply(seriatim_gate_t *gate, int32_t operation, int64_t
 int64_t seriatim_bench_throughput(
     seriatim_gate_t *publication, seriatim_gate_t *subscription, size_t length, uint64_t duration_ns);
 int64_t seriatim_bench_ping_pong(
-    seriatim_gate_t *there,
-    seriatim_gate_t *there_end,
-    seriatim_gate_t *back,
-    seriatim_gate_t *back_end,
+    seriatim_gate_t *ping_out,
+    seriatim_gate_t *ping_in,
+    seriatim_gate_t *pong_out,
+    seriatim_gate_t *pong_in,
     size_t length,
     uint32_t spins_before_yield,
     size_t count,

@@ -124,26 +124,26 @@ pub unsafe extern "C" fn seriatim_bench_throughput(
 /// measured.
 ///
 /// # Safety
-/// The gates are live and connected (`there` to `there_end`, `back` to `back_end`), and `round_trips_ns` has
+/// The gates are live and connected (`ping_out` to `ping_in`, `pong_out` to `pong_in`), and `round_trips_ns` has
 /// `count` entries.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn seriatim_bench_ping_pong(
-    there: *const Gate,
-    there_end: *const Gate,
-    back: *const Gate,
-    back_end: *const Gate,
+    ping_out: *const Gate,
+    ping_in: *const Gate,
+    pong_out: *const Gate,
+    pong_in: *const Gate,
     length: usize,
     spins_before_yield: u32,
     count: usize,
     round_trips_ns: *mut u64,
 ) -> i64 {
     // SAFETY: all four gates are live.
-    let (there, there_end, back, back_end) = unsafe { (&*there, &*there_end, &*back, &*back_end) };
-    let entered = [there.enter(), there_end.enter(), back.enter(), back_end.enter()];
+    let (ping_out, ping_in, pong_out, pong_in) = unsafe { (&*ping_out, &*ping_in, &*pong_out, &*pong_in) };
+    let entered = [ping_out.enter(), ping_in.enter(), pong_out.enter(), pong_in.enter()];
     if let Some(code) = entered.iter().find_map(|guard| guard.as_ref().err()) {
         return *code as i64;
     }
-    let (Some(ping), Some(pong)) = (stream(there, there_end), stream(back, back_end)) else {
+    let (Some(ping), Some(pong)) = (stream(ping_out, ping_in), stream(pong_out, pong_in)) else {
         return Code::InvalidArgument as i64;
     };
     // SAFETY: `round_trips_ns` has `count` writable entries.

@@ -6,7 +6,7 @@ use super::gate::Gate;
 use aeron_io::sys::*;
 use sequencer_io::error::Code;
 
-/// Operations, numbered as in the header.
+/// Operations, numbered as in `seriatim/aeron.h`.
 const GET: i32 = 0;
 const SET: i32 = 1;
 const ADD: i32 = 2;

@@ -129,6 +129,8 @@ impl Drop for GateGuard<'_> {
     }
 }
 
+/// Creates a gate that owns `resource`, and stores it in `gate`. Returns 0 or an error code.
+///
 /// # Safety
 /// `resource`, and `context` for a driver or client, are live objects of that kind, whose ownership passes to the gate.
 /// `parent` is null or a gate that the caller has entered. `inbox` is null or a reference from `seriatim_inbox_share`.
@@ -167,6 +169,8 @@ pub unsafe extern "C" fn seriatim_gate_new(
     0
 }
 
+/// Closes the gate and drops the caller's reference to it.
+///
 /// # Safety
 /// `gate` came from `seriatim_gate_new` and is not used afterwards.
 #[unsafe(no_mangle)]
@@ -176,6 +180,8 @@ pub unsafe extern "C" fn seriatim_gate_free(gate: *const Gate) {
     gate.close();
 }
 
+/// Keeps the object open until `seriatim_gate_leave`. Returns 0 or an error code.
+///
 /// # Safety
 /// `gate` is live.
 #[unsafe(no_mangle)]
@@ -190,6 +196,8 @@ pub unsafe extern "C" fn seriatim_gate_enter(gate: *const Gate) -> i32 {
     }
 }
 
+/// Leaves the gate. The last call to leave a closed gate releases the object.
+///
 /// # Safety
 /// `gate` is live and was entered once for this call.
 #[unsafe(no_mangle)]
@@ -198,6 +206,8 @@ pub unsafe extern "C" fn seriatim_gate_leave(gate: *const Gate) {
     unsafe { &*gate }.leave();
 }
 
+/// Refuses further calls. Returns 1 if the object was released, 0 if a running call will release it, or an error code.
+///
 /// # Safety
 /// `gate` is live.
 #[unsafe(no_mangle)]

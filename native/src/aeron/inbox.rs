@@ -99,6 +99,8 @@ pub extern "C" fn seriatim_inbox_new() -> *const Inbox {
     Arc::into_raw(Arc::new(Inbox::default()))
 }
 
+/// Returns another reference to the inbox.
+///
 /// # Safety
 /// `inbox` is live. The returned reference must be freed, or given to a gate.
 #[unsafe(no_mangle)]
@@ -124,6 +126,8 @@ pub unsafe extern "C" fn seriatim_inbox_pending(inbox: *const Inbox) -> i32 {
     unsafe { &*inbox }.pending()
 }
 
+/// Moves the oldest report to `out` and returns 1, or returns 0 if the inbox is empty.
+///
 /// # Safety
 /// `inbox` is live, and `out` is writable.
 #[unsafe(no_mangle)]

@@ -5,7 +5,7 @@ use std::ffi::c_void;
 use aeron_io::sys::*;
 use sequencer_io::error::Code;
 
-/// An Aeron object, numbered as in the header.
+/// An Aeron object.
 #[derive(Clone, Copy)]
 pub enum Resource {
     Driver(*mut aeron_driver_t, *mut aeron_driver_context_t),
@@ -18,7 +18,7 @@ pub enum Resource {
 }
 
 impl Resource {
-    /// Wraps an object of this kind. Returns `None` for an unknown kind.
+    /// Wraps an object whose `kind` is numbered as in `seriatim/aeron.h`. Returns `None` for an unknown kind.
     pub fn of_kind(kind: i32, resource: *mut c_void, context: *mut c_void) -> Option<Self> {
         Some(match kind {
             1 => Self::Driver(resource.cast(), context.cast()),

@@ -1,4 +1,4 @@
-//! The row of an instrument.
+//! An instrument's reference data as a NumPy row.
 
 use engine::command::{Decimal, Instrument};
 use engine::{Engine, ListingStatus};
@@ -20,7 +20,7 @@ pub struct InstrumentRow {
     symbol: [u8; 16],
     /// A `TradingPhase`, or 0 where it is not reported.
     pub(crate) phase: u8,
-    /// The row of an amended id is followed by that of its successor.
+    /// `LISTED`, `DELISTED` or `AMENDED`. The row of an amended id is followed by that of its successor.
     status: u8,
 }
 
@@ -35,7 +35,7 @@ impl InstrumentRow {
         Self { status, ..terms.into() }
     }
 
-    /// All instruments with their phases, by ascending first id.
+    /// All instruments with their phases, by ascending original id, each followed by its successors.
     pub(crate) fn all(engine: &Engine) -> Vec<Self> {
         let successor = |id| match engine.listing_status(id)? {
             ListingStatus::Amended { successor } => engine.instrument(successor),

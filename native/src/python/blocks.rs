@@ -47,7 +47,7 @@ struct LocationRow {
 // SAFETY: a `repr(C)` struct of integers without padding.
 unsafe impl Plain for LocationRow {}
 
-/// Returns `None` unless the blocks are valid and hold exactly one command for each row.
+/// Fills one row per command. Returns `None` if a block is invalid or the numbers of rows and commands differ.
 fn locate(blocks: &[u8], rows: &mut [LocationRow]) -> Option<()> {
     let mut rows = rows.iter_mut();
     for block in split(blocks) {

@@ -127,7 +127,7 @@ struct PlayerHandle {
 }
 
 impl PlayerHandle {
-    /// Follows a replica to its current frame.
+    /// Passes the replica's latest frame to the player, which is started just before `first_seq`.
     fn observe(&mut self, replica: &Replica) {
         if self.has_started {
             self.player.frame(replica.engine(), replica.events());

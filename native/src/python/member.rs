@@ -50,7 +50,7 @@ struct MemberConfig {
     retained_bytes: usize,
     /// A digest of the settings that must be equal on all members.
     settings_digest: u64,
-    /// The core for the thread that runs it.
+    /// The CPU core for the member's thread.
     core: Option<usize>,
 }
 
@@ -133,7 +133,7 @@ impl Member {
     }
 }
 
-/// Only `close` frees the member: the garbage collector could run after the Aeron client is closed.
+/// A cluster member. Only `close` frees it: the garbage collector could run after the Aeron client is closed.
 #[pyclass(frozen, name = "Member", module = "seriatim._core.member")]
 pub struct MemberHandle(ManuallyDrop<Shared<Member>>);
 
@@ -298,7 +298,7 @@ fn build(node_config: &NodeConfig, config: MemberConfig, mut replica: Replica) -
     let epoch_config = EpochConfig { sequencer, assigned, users, listed_users_only: node_config.listed_users_only };
     let sender = connections.sender.clone();
     let member = cluster_io::Member::new(cluster_config, epoch_config, stored, replica, connections, now());
-    idle.park_up_to(park_max, true); // the driver wakes a member for its peers' messages, and the disk thread too
+    idle.park_up_to(park_max, true); // woken by the disk thread, and by the driver when a peer's message arrives
     idle.park_at_once();
     let agent = Exclusive::new(Agent::new(member, ingress, peers, counters, idle, sender));
     Ok(Member { control: Control::new(unparker, checkpointed.index), files, core, agent })

@@ -35,7 +35,7 @@ mod tls;
 
 use pyo3::prelude::*;
 
-/// `init.c` exports its initialisation function from the extension.
+/// The root module. `init.c` exports its initialisation function from the extension.
 #[pymodule]
 mod seriatim_core {
     #[pymodule_export]

@@ -83,7 +83,7 @@ pub struct Parts {
 }
 
 impl NodeConfig {
-    /// Checks the settings against `replica`, in which it reserves memory, and builds the parts.
+    /// Checks the settings against `replica`, preallocates the replica's orders, and builds the parts.
     pub fn parts(&self, replica: &mut Replica) -> Result<Parts, Error> {
         let Self { nonce_seed, responds_beyond_loopback, tick_interval_ns, session_expiry_ns, .. } = *self;
         let (durability, logic_version) =

@@ -16,7 +16,7 @@ use sequencer::event_log::session_events::IndirectResponse;
 use std::ffi::c_int;
 use std::sync::{Arc, Mutex};
 
-/// The memory of rows that Python no longer uses. It is locked only with the GIL.
+/// The memory of rows that Python no longer uses. The mutex is locked only while the GIL is held.
 type Spare = Arc<Mutex<Vec<EventRow>>>;
 
 /// Lends rows to NumPy without a copy, and returns their memory to the recording when the last view is gone.
@@ -30,7 +30,7 @@ struct EventRows {
 impl EventRows {
     unsafe fn __getbuffer__(mut slf: PyRefMut<'_, Self>, view: *mut ffi::Py_buffer, flags: c_int) -> PyResult<()> {
         let (start, length) = (slf.rows.as_mut_ptr().cast(), (slf.rows.len() * size_of::<EventRow>()) as isize);
-        // SAFETY: Python passes a valid view. It holds a reference to this object, whose rows Rust leaves alone.
+        // SAFETY: Python passes a valid view. The view keeps this object alive, and Rust does not touch its rows.
         let result = unsafe { ffi::PyBuffer_FillInfo(view, slf.as_ptr(), start, length, 0, flags) };
         if result < 0 { Err(PyErr::fetch(slf.py())) } else { Ok(()) }
     }

@@ -9,6 +9,10 @@ use std::sync::Mutex;
 
 type Hash = [u8; 32];
 
+/// The domain separation bytes of RFC 9162.
+const LEAF_PREFIX: u8 = 0;
+const NODE_PREFIX: u8 = 1;
+
 /// The leaves so far, as the roots of complete subtrees with their heights, tallest first.
 #[derive(Default)]
 struct Subtrees(Vec<(Hash, u32)>);
@@ -29,7 +33,7 @@ impl Subtrees {
 }
 
 fn node_hash(left: &Hash, right: &Hash) -> Hash {
-    Sha256::new().chain_update([1]).chain_update(left).chain_update(right).finalize().into()
+    Sha256::new().chain_update([NODE_PREFIX]).chain_update(left).chain_update(right).finalize().into()
 }
 
 #[pyclass(frozen, module = "seriatim._core.seal")]
@@ -48,7 +52,7 @@ impl MerkleTree {
         detached(py, || {
             let mut subtrees = lock(&self.0);
             for block in split(blocks) {
-                subtrees.push(Sha256::new().chain_update([0]).chain_update(block).finalize().into());
+                subtrees.push(Sha256::new().chain_update([LEAF_PREFIX]).chain_update(block).finalize().into());
             }
             Ok(())
         })

@@ -16,7 +16,7 @@ impl<T> Default for Mailbox<T> {
 }
 
 impl<T> Mailbox<T> {
-    /// Stores a value, and waits up to `timeout` until it is applied. After that it stays for the agent.
+    /// Stores a value, and waits up to `timeout` until it is applied. After a timeout it is still applied later.
     pub fn send(&self, value: T, timeout: Duration) {
         let mut slot = self.value.lock().unwrap_or_else(PoisonError::into_inner);
         *slot = Some(value);

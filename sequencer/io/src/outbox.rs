@@ -89,7 +89,7 @@ impl Outbox {
         }
     }
 
-    /// Returns true if a send wakes the receiver or the driver. Waking is mutual: that one also wakes this process.
+    /// Returns true if a send wakes the receiver or the driver. Waking is mutual, so they also wake this process.
     pub fn wakes_receiver(&self) -> bool {
         self.sender.is_some() || matches!(self.unparker, Some(Some(_)))
     }
@@ -189,7 +189,7 @@ impl Outbox {
             return Err(AERON_PUBLICATION_CLOSED);
         }
         loop {
-            // Under back pressure the frames stay in their batch: a record for each would be slower.
+            // Under back pressure the frames stay in their batch: a TLS record for each would be slower.
             while self.encrypted_bytes == 0
                 && self.frames.first().is_some_and(|message| tunnel.offer(message, self.packet_bytes_max))
             {

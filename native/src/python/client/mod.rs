@@ -39,7 +39,8 @@ struct Handle {
 }
 
 impl Handle {
-    /// Runs `work` with the lock and the time. It must not run Python code, which could drop a session of this link.
+    /// Calls `work` with the locked link and the current time. `work` must not run Python code, which could drop a
+    /// session of this link.
     #[inline]
     fn with<T>(&self, work: impl FnOnce(&mut Guard, i64) -> Result<T, Error>) -> PyResult<T> {
         self.link.lock().and_then(|mut link| work(&mut link, self.link.now_ns())).map_err(raise)

@@ -138,6 +138,7 @@ fn write_origin(OriginArguments { key, key_life_s, next_in }: OriginArguments, b
         .key_life(life_ns)))
 }
 
+/// Returns a `bytes` key of `KEY_BYTES` unchanged, and hashes any other. `None` if it is empty or all zeros.
 fn command_key(key: &Bound<PyAny>) -> Option<[u8; KEY_BYTES]> {
     let raw = key.cast::<PyBytes>().ok().map(|bytes| bytes.as_bytes());
     let bytes = raw.or_else(|| Some(key.cast::<PyString>().ok()?.to_str().ok()?.as_bytes()))?;
@@ -145,6 +146,7 @@ fn command_key(key: &Bound<PyAny>) -> Option<[u8; KEY_BYTES]> {
     bytes.iter().any(|byte| *byte != 0).then(|| raw.and_then(|raw| raw.try_into().ok()).or_else(hashed))?
 }
 
+/// Converts seconds to nanoseconds. The upper bound of 9e9 s keeps the result within an `i64`.
 fn life_ns(key_life_s: &Bound<PyAny>) -> Option<i64> {
     let is_number = key_life_s.is_instance_of::<pyo3::types::PyFloat>() || key_life_s.is_instance_of::<PyInt>();
     let seconds = is_number.then(|| key_life_s.extract::<f64>().ok())??;

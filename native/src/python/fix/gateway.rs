@@ -41,7 +41,7 @@ const STANDARD_DICTIONARIES: [&str; 3] = [
     include_str!("../../../../gateways/fix/dictionaries/fix50sp2.txt"),
 ];
 
-/// Creates an agent. An agent cannot change threads, so this is called by the one that runs it.
+/// Creates an agent. An agent cannot change threads, so this is called by the thread that will run it.
 type Start<Agent> = Mutex<Option<Box<dyn FnOnce() -> Agent + Send>>>;
 
 #[pyclass(frozen, module = "seriatim._core.fix")]

@@ -45,7 +45,7 @@ pub fn rows(ledger: &FixLedger, replica: &Replica, user: UserName, is_gateway: b
 }
 
 /// Returns the fields of `UnconfirmedSession`: for each session whose client has not confirmed all reports, and for
-/// each source of which a drop copy lacks some.
+/// each source session with reports that a drop copy still needs.
 pub fn unconfirmed(ledger: &FixLedger, replica: &Replica) -> Vec<(u32, String, u64, i64)> {
     let mut holds = Vec::new();
     for (session, state) in ledger.gateway_states() {

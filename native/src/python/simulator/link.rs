@@ -60,7 +60,7 @@ impl Handle {
         true
     }
 
-    /// The simulator counts the notices instead.
+    /// Does nothing: the simulator counts notices instead of logging them.
     fn log_notices(&self, _: Python) -> PyResult<()> {
         Ok(())
     }

@@ -25,7 +25,7 @@ pub mod simulator {
 /// Steps, trace, counters by name, and the violation.
 type Outcome = (u64, u64, Vec<(&'static str, u64)>, Option<String>);
 
-/// A world, or a run of one, that may move between threads.
+/// A simulated world or run, wrapped so that it may move between threads.
 struct Owned<T>(T);
 
 // SAFETY: a world's reference counts are reachable only through it, so they move with it.
@@ -75,7 +75,7 @@ fn count_names(nodes: usize, real_clients: bool) -> Vec<&'static str> {
     reported_counts(nodes, real_clients).map(|index| COUNT_NAMES[index]).collect()
 }
 
-/// The mutex is locked only without the GIL.
+/// A simulation in progress. Its mutex is locked only while the GIL is released.
 #[pyclass(frozen, module = "seriatim._core.simulator")]
 struct Run(WorldConfig, Mutex<Owned<::simulator::run::Run>>);
 

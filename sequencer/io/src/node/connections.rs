@@ -156,8 +156,8 @@ impl Connections {
         self.slots.iter().flatten().count()
     }
 
-    /// Returns true if every client wakes the node when it sends. Waking is mutual, so the outboxes show it.
-    /// Nothing wakes it at the end of back pressure.
+    /// Returns true if every client wakes the node when it sends. Waking is mutual, so the outboxes show this.
+    /// Returns false while bytes are queued, because nothing wakes the node when back pressure ends.
     pub fn all_clients_wake(&self) -> bool {
         let wakes = |connection: &Connection| match &connection.state {
             State::Open { outbox, .. } => outbox.wakes_receiver() && outbox.queued_bytes() == 0,
@@ -177,7 +177,7 @@ impl Connections {
         self.refused += u64::from(!self.request_if_allowed(id, &request));
     }
 
-    /// Challenges an encrypted client over the publication that it has. Returns false if that was cut.
+    /// Challenges an encrypted client over its existing response publication. Returns false if there is none.
     fn connect_in_tunnel(&mut self, id: ConnectionId, request: &StreamRequest) -> bool {
         let Some(connection) = self.get_mut(id) else { return false };
         match std::mem::replace(&mut connection.state, State::Unconnected) {
@@ -361,7 +361,7 @@ impl ResponseStreams for Connections {
 
     #[inline]
     fn flush(&mut self, lost: &mut Vec<ConnectionId>) -> FlushState {
-        // The excess includes a connection's own, which limits it to half of what the others leave.
+        // `excess_bytes` includes a connection's own excess, so it can use only half of the pool that the others leave.
         let shared_bytes =
             (SHARED_BACKLOGS * self.backlog_bytes).saturating_sub(std::mem::take(&mut self.excess_bytes));
         let mut flush_state = FlushState::Sent;

@@ -29,12 +29,12 @@ pub(super) enum Encryption {
 }
 
 impl TlsAcceptor {
-    /// Accepts encrypted connections if there is a `certificate`, and no others over UDP if encryption `is_required`.
+    /// Accepts encrypted connections if there is a `certificate`. With `is_required`, refuses plain UDP connections.
     pub fn new(certificate: Option<ServerCertificate>, is_required: bool) -> Self {
         Self { certificate, is_required, accepted: Vec::new(), failed: Vec::new() }
     }
 
-    /// Passes the messages in an Aeron message of `image` to `deliver`.
+    /// Decrypts an Aeron message of `image` if necessary, and passes the messages that it contains to `deliver`.
     #[inline]
     pub(super) fn receive(
         &mut self,

@@ -1,5 +1,5 @@
 //! The handoff between the agent and the journal thread: the journal waits for a block, the agent passes it one, and
-//! the journal reports the commit. Blocks are appended to the write-ahead log here; Python stores what it refuses.
+//! the journal reports the commit. Blocks are appended to the write-ahead log here; if that fails, Python stores them.
 //! There is no queue, so the open block grows for as long as a commit takes.
 
 use super::notices::Notices;

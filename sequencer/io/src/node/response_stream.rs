@@ -17,7 +17,7 @@ pub struct StreamRequest {
     pub correlation_id: u64,
     /// True if the client uses this node's protocol version.
     pub is_supported_version: bool,
-    /// The leader's id, or 0, if a member that is not the leader has read the request.
+    /// Set if this member is not the leader: the leader's id, or 0 if that is unknown.
     pub redirect: Option<u64>,
 }
 

@@ -68,7 +68,7 @@ impl Users {
         self.0.iter().any(|entry| entry.user.name == proven.user.name && entry.key == proven.key)
     }
 
-    /// An unlisted name may trade through a gateway.
+    /// Returns a user's roles. An unlisted name may trade through a gateway.
     fn roles(&self, name: UserName) -> Roles {
         self.named(name).map_or(*Roles::default().set_trade(true), |user| user.roles)
     }
@@ -78,7 +78,7 @@ impl Users {
 pub struct UserList {
     /// The users and their keys.
     pub users: Users,
-    /// Ranges that every replica accepts.
+    /// Their ranges of accounts and self-trade groups, validated so that every replica accepts them.
     pub assigned: Vec<Assigned>,
 }
 
