@@ -85,7 +85,7 @@ def command_body(command: Command) -> bytes:
             "reduce_qty" if isinstance(command, ReduceOrder) and name == "quantity" else _WIRE_NAMES.get(name, name)
         )
         if isinstance(command, ReplaceOrder) and name == "cl_ord_id" and value is None:
-            value = 0  # keeps the id
+            value = 0  # 0 means that the order keeps its client order id
         # A plain order's message has no fields for the extended attributes, which all have their defaults.
         if wire_name in integer_fields:
             limits, has_null = integer_fields[wire_name]

@@ -1,4 +1,4 @@
-"""The commands of trading calendars. `seriatim.engine.calendars.Calendar` builds those that define one."""
+"""Trading calendar commands. `seriatim.engine.calendars.Calendar` builds the sequence that defines a calendar."""
 
 from dataclasses import dataclass
 
@@ -7,7 +7,7 @@ from seriatim.schemas import TradingPhase
 
 @dataclass(frozen=True, slots=True)
 class DraftCalendarOffset:
-    """Appends to the draft calendar a UTC offset that applies from a Unix time on. Time 0 starts a new draft."""
+    """Appends a UTC offset, valid from Unix time `since_seconds`, to the draft calendar. Time 0 starts a new draft."""
 
     since_seconds: int
     offset_seconds: int
@@ -16,7 +16,7 @@ class DraftCalendarOffset:
 @dataclass(frozen=True, slots=True)
 class DraftCalendarPhase:
     """Appends a phase change at a local time to the draft: on a `date` (days since 1970) or on each `weekday` (1 is
-    Monday), with the other 0. Changes must ascend by date, weekday and second.
+    Monday). The unused field is 0. Changes must be sorted by date, weekday and second.
     """
 
     date: int

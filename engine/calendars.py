@@ -50,7 +50,7 @@ class Calendar:
 
     @classmethod
     def of_timetable(cls, name: str, timetable: Timetable) -> Self:
-        """Convert a calendar as an engine stores it."""
+        """Build a calendar from the `Timetable` that an engine stores."""
         weekdays: dict[int, dict[time, TradingPhase]] = defaultdict(dict)
         dates: dict[date, dict[time, TradingPhase]] = defaultdict(dict)
         for entry in timetable.phases:

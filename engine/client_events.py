@@ -1,4 +1,4 @@
-"""The events that only clients receive, and the union of all that they receive."""
+"""Client-only events, and `ClientEvent`, the union of all event types that a client can receive."""
 
 from dataclasses import dataclass
 from typing import TypeAlias
@@ -25,7 +25,7 @@ from seriatim.schemas import MissedReason, OutcomeKind, RejectReason, SessionEnd
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """The final outcome of a command that was resent, queried, or repeated under its key."""
+    """The final outcome of a command that was resent, queried, or repeated with the same idempotency key."""
 
     number: int
     """The number of the command in its session."""
@@ -56,7 +56,7 @@ class SessionClosed(Stamped):
 
 @dataclass(frozen=True, slots=True)
 class EventsMissed(Stamped):
-    """`count` events after `seq` cannot be recovered; 0 if their number is unknown. Reload the session's orders."""
+    """`count` events after `seq` cannot be recovered (`count` is 0 if unknown). Reload the session's orders."""
 
     count: int
     session: int

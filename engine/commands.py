@@ -135,7 +135,7 @@ class CancelOrder:
 
     @property
     def is_plain(self) -> bool:
-        """True if the short message, and a row, can carry it."""
+        """True if the command needs no extended message, and so fits a `COMMAND` row."""
         return self.order_id == 0 and self.instrument is None and self.side == _ANY_SIDE
 
 
@@ -180,7 +180,7 @@ class ReplaceOrder:
 
     @property
     def is_plain(self) -> bool:
-        """True if the short message, and a row, can carry it."""
+        """True if the command needs no extended message, and so fits a `COMMAND` row."""
         return self.cl_ord_id is not None and _keyword_fields(self) == _KEYWORD_DEFAULTS
 
 
@@ -247,11 +247,11 @@ class Instrument:
     lot_size: Decimal
 
     def to_ticks(self, price: Decimal | str | int) -> int:
-        """Convert a price to ticks. Raises `FieldOutOfRangeError` for a float, and instead of rounding."""
+        """Convert a price to ticks. Raises `FieldOutOfRangeError` for a float or if rounding is needed."""
         return count_of("price", price, "tick_size", self.tick_size)
 
     def to_lots(self, quantity: Decimal | str | int) -> int:
-        """Convert a quantity to lots. Raises `FieldOutOfRangeError` for a float, and instead of rounding."""
+        """Convert a quantity to lots. Raises `FieldOutOfRangeError` for a float or if rounding is needed."""
         return count_of("quantity", quantity, "lot_size", self.lot_size)
 
     def to_price(self, ticks: SupportsIndex) -> Decimal:

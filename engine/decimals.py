@@ -10,9 +10,9 @@ from seriatim.engine.sizes import VALID_SIZE, size_parts
 from seriatim.engine.values import I64, checked_int
 
 _EXACT = Context(prec=40, Emin=-999, Emax=999, traps=[Inexact, InvalidOperation])
-"""Holds the product of two 64-bit integers, and raises instead of rounding."""
+"""A context that is precise enough for the product of two 64-bit integers, and raises instead of rounding."""
 _COUNTS = -I64[1], I64[1]
-"""The lowest 64-bit integer is `NO_PRICE`."""
+"""Valid range of a tick or lot count. It excludes the lowest 64-bit integer, which is `NO_PRICE`."""
 
 
 def count_of(field: str, amount: Decimal | str | int, size_field: str, size: Decimal) -> int:

@@ -16,7 +16,7 @@ _T = TypeVar("_T", bound=np.generic)
 
 
 class _Accessor(Generic[_T]):
-    """An attribute of `EventArray` that gathers one value from the columns in which some kinds of event store it."""
+    """Descriptor for a named field of `EventArray`. `sources` gives the column that holds the field, by event kind."""
 
     def __init__(self, dtype: type[_T], sources: dict[EventKind, str]) -> None:
         self._dtype, self._sources = dtype, sources

@@ -21,8 +21,8 @@ from seriatim.schemas import (
 class EventKind(IntEnum):
     """The `kind` of an `EVENT` row: the template id of an engine event, or of one that only clients receive.
 
-    Those are `OUTCOME` (the outcome of a resent or queried command), `SESSION_CLOSED`, and `EVENTS_MISSED` (`quantity`
-    session events cannot be recovered; 0 if the count is unknown).
+    The client-only kinds are `OUTCOME` (of a resent or queried command), `SESSION_CLOSED`, and `EVENTS_MISSED`
+    (`quantity` session events cannot be recovered; 0 if the count is unknown).
     """
 
     OUTCOME = 25
@@ -160,7 +160,7 @@ class Replaced(Stamped):
 
 @dataclass(frozen=True, slots=True)
 class MassCancelled(Stamped):
-    """Response to a mass cancel, after the cancels that it counts. If `response` is `ACCEPTED`, more follow."""
+    """Response to a mass cancel, sent after `affected` cancels. If `response` is `ACCEPTED`, more cancels follow."""
 
     affected: int
     session: int

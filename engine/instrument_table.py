@@ -14,7 +14,7 @@ from seriatim.engine.terms import instrument_of, retirements
 
 class InstrumentTable:
     """Instruments by symbol and by id: `table["OAK"].id`, `table[event.instrument].symbol`. Iteration yields the
-    instruments. `seriatim.client.fetch_instruments` returns those of a venue.
+    instruments. `seriatim.client.fetch_instruments` returns a venue's table.
 
     A retired id, which was delisted or amended, is found by id only, and is not part of the iteration.
     """

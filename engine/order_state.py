@@ -50,7 +50,7 @@ def accepts(events: np.ndarray) -> np.ndarray:
 
 
 def earlier_orders(events: np.ndarray) -> list[int]:
-    """Return the ids of the orders that the events change but do not accept."""
+    """Return the ids of the orders that the events change and that were accepted before these events."""
     changed = events["order_id"][np.isin(events["kind"], _CHANGES)]
     makers = events["contra_order_id"][np.isin(events["kind"], _TRADES)]
     return np.setdiff1d(np.concatenate((changed, makers)), accepts(events)["order_id"]).tolist()

@@ -1,4 +1,4 @@
-"""Index of a snapshot's sections, so that one can be read without parsing a million orders."""
+"""Index of a snapshot's sections, for reading a single section without parsing the others."""
 
 from seriatim._core.crc import crc32c
 from seriatim.engine.errors import SnapshotError

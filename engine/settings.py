@@ -4,8 +4,8 @@ and accounts; and the usage of those limits.
     engine.settings().instruments[0].phase
 
 Prices are in ticks, quantities in lots, values in ticks × lots and times in nanoseconds since 1970, as in the commands.
-Settings are read from the relevant sections of a snapshot. Orders are read only if a risk entry exists for which they
-must be counted.
+Settings are read from the relevant sections of a snapshot. Orders are read only if there are risk entries, to count
+their open orders.
 """
 
 import math
@@ -278,7 +278,7 @@ def _owner(state: EngineState, owner: Owner, totals: OpenOrders) -> OwnerSetting
         user,
         risk.own_grace_ns,
         risk.grace_until_ns,
-        {it.terms.id: (it.earlier[0].id, ratios(it.terms, it.earlier[0])[1]) for it in books if it.earlier},
+        {book.terms.id: (book.earlier[0].id, ratios(book.terms, book.earlier[0])[1]) for book in books if book.earlier},
     )
 
 

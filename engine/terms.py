@@ -57,8 +57,8 @@ def retirements(terms: np.ndarray) -> dict[int, int | None]:
 def listings_changed_by(events: np.ndarray, terms: np.ndarray) -> np.ndarray:
     """Return the rows of `terms` for the instruments that `events` define or retire.
 
-    `terms` covers whole commands, and `events` is any subset of those commands' `EVENT` rows. A retirement belongs to
-    the event that acknowledges it, and comes with its successor's row.
+    `terms` covers whole commands, and `events` is any subset of those commands' `EVENT` rows. A retired id's row is
+    included if `events` has the command's acknowledgement, and is followed by its successor's row, if any.
     """
     if not len(terms):
         return terms
@@ -73,7 +73,7 @@ def listings_changed_by(events: np.ndarray, terms: np.ndarray) -> np.ndarray:
 
 
 def latest_rows(terms: np.ndarray) -> np.ndarray:
-    """Reduce consecutive definitions to the last row of each id. Instruments are sorted by their first id."""
+    """Return the last row of each id, sorted by the id that the instrument had before any amendment."""
     rows = {instrument: row for row, instrument in enumerate(terms["id"].tolist())}
     first_ids: dict[int | None, int] = {}
     for retired, successor in sorted(retirements(terms).items()):

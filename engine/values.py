@@ -29,7 +29,7 @@ _CHOICES: dict[str, type[IntEnum]] = {
     "scope": RiskScope,
     "action": UserAction,
 }
-"""The enum of each such field, for error messages."""
+"""The type of each enum field, for error messages."""
 
 
 def checked_int(name: str, value: Any, limits: tuple[int, int]) -> int:

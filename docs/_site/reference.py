@@ -149,7 +149,7 @@ def syntax_tree(module: str) -> ast.Module:
 
 
 def constant_doc(name: str, value: object) -> str | None:
-    """Return a constant's docstring from the module that defines it. A constant does not know that module."""
+    """Return a constant's docstring by searching the loaded modules, because constants have no `__module__`."""
     ours = [path for path in list(sys.modules) if path.startswith("seriatim.")]
     holders = [path for path in ours if vars(sys.modules[path]).get(name) is value]
     return next((attribute_docs(path, "")[name] for path in holders if name in attribute_docs(path, "")), None)

@@ -59,7 +59,7 @@ def _assign(state: EngineState, book: Book, name: str) -> None:
 
 
 def take_elapsed(state: EngineState, book: Book) -> list[Change]:
-    """Return the calendar's changes that are due for an instrument, in order, and advance it past them."""
+    """Return an instrument's due calendar changes in order, and advance `book.calendar_due_ns` past them."""
     due_ns, now_ns = book.calendar_due_ns, state.now_ns
     if not book.calendar or due_ns > now_ns:
         return []
@@ -71,7 +71,7 @@ def take_elapsed(state: EngineState, book: Book) -> list[Change]:
 
 
 def _due_ns(timetable: Timetable, phase: TradingPhase, now_ns: int) -> int:
-    """Return the time of the next change, or the present if the calendar is not in this phase."""
+    """Return the time of the next change, or `now_ns` if the calendar's current phase is not `phase`."""
     if phase != _phase_at(timetable, now_ns):
         return now_ns
     return min(TIME_MAX, *(time_ns for time_ns, _ in _changes_around(timetable, now_ns, now_ns) if time_ns > now_ns))

@@ -127,7 +127,7 @@ class SessionCancelTask(OrderScan):
 
 
 class IntradayCancelTask(SessionCancelTask):
-    """Visits the same orders, but keeps those that are GoodTillCancel or GoodTillDate."""
+    """Like `SessionCancelTask`, but keeps GoodTillCancel and GoodTillDate orders."""
 
     def visit(self, state: EngineState, order: Order) -> None:
         if order.time_in_force not in (TimeInForce.GOOD_TILL_CANCEL, TimeInForce.GOOD_TILL_DATE):

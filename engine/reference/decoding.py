@@ -39,6 +39,7 @@ EXTENDED = 15
 CONFIGURE_SESSION = 16
 DEFINE_INSTRUMENT = 60
 REPLACE_EXTENDED = 111
+# `struct` layouts by template id, from logic versions 1, 3, 4 and 7 on. `BUILDERS` shows the command of each id.
 LAYOUTS_FROM_V1 = {
     NEW_ORDER: "<QqqIIBBB",
     11: "<Q",
@@ -167,7 +168,7 @@ def decode(body: bytes, logic_version: int = 4) -> Command:
     layout = known[template]
     check(struct.calcsize(layout) <= block_length <= len(body) - 8, RejectReason.MALFORMED)
     if template == MASS_CANCEL and block_length >= 9:
-        layout = "<IBI"
+        layout = "<IBI"  # with the optional account
     if template == CONFIGURE_SESSION and block_length >= 9:
-        layout = "<Bq"
+        layout = "<Bq"  # with the optional grace period
     return without_nulls(BUILDERS[template](*struct.unpack_from(layout, body, 8)), template)

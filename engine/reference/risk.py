@@ -36,7 +36,7 @@ def set_limits(state: EngineState, session: int, limits: SetLimits) -> None:
 
 
 def set_position(state: EngineState, session: int, command: SetPosition) -> None:
-    """Overwrite a position with one that is known from elsewhere."""
+    """Overwrite the position of a session or an account in one instrument."""
     book = state.listed_book(command.instrument)
     check_scope(command.scope, command.id)
     check(abs(command.position) <= POSITION_MAX, RejectReason.INVALID_LIMITS)
@@ -73,7 +73,7 @@ def configure_session(state: EngineState, session: int, command: ConfigureSessio
 
 
 def may_create_entry(state: EngineState, user: str) -> bool:
-    """Return True if a session may create its own risk entry. A user may have no more of them than remain free."""
+    """Return True if a session may create its own risk entry. A user must hold fewer entries than remain free."""
     available = RISK_ENTRIES_OWN_MAX - len(state.risks)
     if not user:
         return available > 0

@@ -87,7 +87,7 @@ def session_closed(state: EngineState, session: int, end: SessionEnd) -> None:
 
 
 def start_cancel(state: EngineState, session: int, trigger: CancelOn) -> None:
-    """Start cancelling a session's orders. It may keep its good-till orders, unless its limits demand the cancel."""
+    """Start cancelling a session's orders. `KEEP_GOOD_TILL` is ignored if the operator has set `trigger`."""
     risk = state.risks[RiskScope.SESSION, session]
     keeps = risk.own_cancel_on & CancelOn.KEEP_GOOD_TILL and not risk.cancel_on & trigger
     reason = CancelReason.LOGGED_OFF if trigger == CancelOn.LOGOFF else CancelReason.DISCONNECTED

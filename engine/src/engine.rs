@@ -137,7 +137,7 @@ impl Engine {
     }
 
     /// Makes all later order and trade ids greater than `last`, as a restore must. Returns false, with no change, if an
-    /// id has already reached `last`, if `last` is too large, or if the logic version has no generations.
+    /// id has already reached `last`, if `last` is too large, or if the logic version predates `GENERATIONS`.
     pub fn skip_ids(&mut self, last: u64) -> bool {
         let trade_id = self.trades.last_id;
         let is_in_range = (self.last_order_id.max(trade_id) + 1..=COUNT_MAX / 2).contains(&last);

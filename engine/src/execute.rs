@@ -58,7 +58,7 @@ impl Engine {
         }
     }
 
-    /// Rejects `body`, whose execution has failed before, as `Skipped`. Only its template id is read.
+    /// Rejects `body` as `Skipped`, because an earlier attempt to execute it failed. Only its template id is read.
     pub fn skip(&mut self, session: u32, body: &[u8], events: &mut Vec<Event>) {
         let template = body.get(2..4).map_or(0, |id| u16::from_le_bytes([id[0], id[1]]));
         self.reject(session, &Rejection { template, cl_ord_id: 0, reason: RejectReason::Skipped }, events);

@@ -10,7 +10,7 @@ pub const QUANTITY_MAX_LOTS: i64 = 1_000_000_000_000;
 /// price, it also needs two trie nodes and a level (608 bytes): under 3 GiB in total.
 pub const ORDERS_MAX: u32 = 1 << 22;
 
-/// One in this many live orders is reserved for the operator.
+/// Divisor for the operator's reserve: `orders_max / ORDERS_RESERVED` order slots are unavailable to users.
 pub const ORDERS_RESERVED: u32 = 64;
 
 /// Upper bound (exclusive) of instrument ids. The table from id to book takes 4 bytes per id.

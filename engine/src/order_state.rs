@@ -132,7 +132,7 @@ impl<Id> Order<Id> {
         }
     }
 
-    /// Creates an order from its `AcceptedExtended` event.
+    /// Creates an order from its `AcceptedExtended` event, whose attributes are in reused columns of the row.
     pub fn accepted_extended(event: &EventRow, id: Id) -> Self {
         let non_zero = |value: i64| Optional::from((value != 0).then_some(value));
         let stop_price = non_zero(event.contra_order_id as i64);
@@ -181,7 +181,7 @@ impl<Id> Order<Id> {
         }
     }
 
-    /// Returns the same order with another client's identifier.
+    /// Returns the same order with `id` as its client-side identifier.
     pub fn with_id<Other>(self, id: Other) -> Order<Other> {
         macro_rules! copy {
             ($($field:ident)+) => { Order { id, $($field: self.$field),+ } };

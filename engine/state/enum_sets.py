@@ -10,7 +10,7 @@ AUCTION_ONLY = {
     TimeInForce.AT_THE_OPENING: {TradingPhase.PRE_OPEN, TradingPhase.OPENING_AUCTION},
     TimeInForce.AT_THE_CLOSE: {TradingPhase.CLOSING_AUCTION},
 }
-"""The times in force for one auction, each with the phases that accept it."""
+"""The auction-only times in force, each with the phases that accept it."""
 RESTING_TIMES_IN_FORCE = {TimeInForce.DAY, TimeInForce.GOOD_TILL_CANCEL, TimeInForce.GOOD_TILL_DATE, *AUCTION_ONLY}
 AUCTIONS = {TradingPhase.OPENING_AUCTION, TradingPhase.CLOSING_AUCTION}
 """The phases that end with an uncross."""

@@ -10,7 +10,7 @@ COUNT_MAX = 2**62
 """Bound of the order and trade counts; never reached in practice."""
 ORDERS_MAX = 2**22
 ORDERS_RESERVED = 64
-"""One in this many live orders is reserved for the operator."""
+"""Divisor for the operator's reserve: `orders_max // ORDERS_RESERVED` order slots are unavailable to users."""
 INSTRUMENTS_MAX = 2**20
 EXPONENT_MAX = 18
 AMENDMENTS_MAX = 255

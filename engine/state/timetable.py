@@ -17,7 +17,7 @@ def is_valid_name(text: str) -> bool:
 
 
 def name_of(padded: bytes) -> str:
-    """Decode a name, valid or not."""
+    """Decode a zero-padded name without validating it."""
     return padded.rstrip(b"\0").decode("latin-1")
 
 

@@ -91,7 +91,7 @@ fn the_hash_matches_the_python_implementation() {
 }
 
 #[test]
-fn an_event_read_from_its_bytes_is_the_row_of_the_event() {
+fn decoding_an_event_gives_the_same_row_as_converting_it() {
     for event in events() {
         let mut body = [0; EVENT_BODY_BYTES_MAX];
         let length = encode(&event, Recipient::Owner, &mut body);

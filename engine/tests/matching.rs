@@ -149,7 +149,7 @@ proptest! {
     }
 
     #[test]
-    fn an_event_read_from_its_bytes_is_the_row_of_the_event(rows in prop::collection::vec(any_row(), 1..60)) {
+    fn decoding_an_event_gives_the_same_row_as_converting_it(rows in prop::collection::vec(any_row(), 1..60)) {
         let (mut engine, mut events) = (new_engine(), Vec::new());
         for row in &rows {
             if let Ok(command) = row.command() {

@@ -71,7 +71,7 @@ class Logon:
 
     @property
     def tenant(self) -> str:
-        """The label under which the sessions of a firm without a user share accounts and self-trade groups."""
+        """The tenant label for a firm that has no venue user. Its sessions share accounts and self-trade groups."""
         return f"FIX {self.comp_id}->{self.target}"
 
 
@@ -88,7 +88,7 @@ class AdmittedClient:
 
 
 def claim_of(logon: Logon, user: str) -> Claim:
-    """Return the claim of a client's session, which is refused while another client holds it. Raises ConfigError."""
+    """Build the claim for a client's venue session. It does not take over a session in use. Raises ConfigError."""
     tenant = "" if user else logon.tenant
     return Claim(secrets.randbits(63) | 1, name=logon.name, on_behalf_of=user, yields=True, tenant=tenant)
 

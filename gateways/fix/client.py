@@ -18,6 +18,7 @@ SESSION_KINDS = frozenset([HEARTBEAT, TEST_REQUEST, RESEND_REQUEST, SEQUENCE_RES
 APPLICATION_VERSIONS = {"FIX.5.0": "7", "FIX.5.0SP1": "8", "FIX.5.0SP2": "9"}
 """Versions that use FIXT.1.1, with their DefaultApplVerID (1137)."""
 RESERVED_TAGS = frozenset([8, 9, 10, 34, 35, 49, 52, 56])
+"""Header and trailer fields that the client sets itself."""
 RECEIVE_BYTES = 65_536
 SILENT_INTERVALS = 1.2
 """Heartbeat intervals of silence before a TestRequest is sent. After as many again, the connection counts as lost."""
@@ -104,16 +105,16 @@ class FixClient:
         return f"{sender} at {target}, {host}:{port}"
 
     def log_on(self) -> None:
-        """Connect and log on. Raises Disconnected if the connection fails, and FixLogonRefused."""
+        """Connect and log on. Raises Disconnected if the connection fails, and FixLogonRefused on a refusal."""
         self._close()
         self._stream.clear()
         if self._reset_on_logon or not self._resend_after_logon:
             self._sent.clear()
         self._connect()
-        fields = [(98, "0"), (108, str(self._heartbeat_s)), *self._logon]
+        fields = [(98, "0"), (108, str(self._heartbeat_s)), *self._logon]  # EncryptMethod, HeartBtInt
         if self._reset_on_logon:
             self.next_out = self.next_in = 1
-            fields.insert(2, (141, "Y"))
+            fields.insert(2, (141, "Y"))  # ResetSeqNumFlag
         self._gap_end, self._test_request_sent_at = 0, 0.0
         self._send(LOGON, fields)
         response = self._await_logon_response()
@@ -202,18 +203,18 @@ class FixClient:
         raise FixLogonRefused(f"{self}: {reason}", text)
 
     def _process(self, message: Message) -> bool:
-        """Apply the session layer to a message. Return True if it is for the caller and not a duplicate."""
+        """Apply the session layer to a message. Return True if it is for the caller and is not a duplicate."""
         kind, number = message.kind, message.number
         if kind == LOGOUT:
             self.next_in += number == self.next_in
             with suppress(Disconnected):
                 self._send(LOGOUT, [])
             self._fail(f"the counterparty has logged out: {message.get(58) or 'no reason given'}")
-        if kind == SEQUENCE_RESET and message.get(123) != "Y":
-            self.next_in = max(message.whole(36), 1)
+        if kind == SEQUENCE_RESET and message.get(123) != "Y":  # GapFillFlag
+            self.next_in = max(message.whole(36), 1)  # NewSeqNo
             return False
         if kind == RESEND_REQUEST and number >= self.next_in:  # even after a gap, or both sides could deadlock
-            self._resend(message.whole(7), message.whole(16))
+            self._resend(message.whole(7), message.whole(16))  # BeginSeqNo, EndSeqNo
         if number > self.next_in:
             self._request_resend(number)
             return False

@@ -12,7 +12,7 @@ from seriatim.gateways.fix.settings import FixConfig
 POLL_INTERVAL_S = 0.04
 """Pause between two queries for new events. One query serves all drop copies of a gateway."""
 ON_BEHALF_OF = {115: 49, 116: 50, 144: 142}
-"""The `OnBehalfOf` CompID, SubID and LocationID of a copy, and the `Sender` field of the source that each repeats."""
+"""Maps a copy's `OnBehalfOf` CompID, SubID and LocationID tags to the source's corresponding `Sender` tags."""
 
 
 class Source(NamedTuple):
@@ -68,7 +68,8 @@ class DropCopies:
         the silence for a quiet market.
         """
         if self._delivered is not None and self._delivered[1] is not config:
-            self._deliver(self._delivered[0], config)  # the next list would skip an added source's first reports
+            # Apply a reload at once: waiting for the next session list would skip an added source's first reports.
+            self._deliver(self._delivered[0], config)
         if not self._comp_ids or time.monotonic() < self._next_query_at:
             return
         self._query = self._query or self._new_query()

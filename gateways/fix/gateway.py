@@ -143,7 +143,7 @@ class FixGateway:
         return SessionListQuery(self._recorder_config, self._recorder_pool, self._venue.reconnect_s)
 
     def _add_dictionaries(self, texts: dict[str, str]) -> dict[str, int]:
-        """Pass the new ones to the native loops, and return the index of each by CompID."""
+        """Pass new dictionaries to the native loops, and return each client's dictionary index by CompID."""
         for text in texts.values():
             if text not in self._dictionary_texts:
                 self._gateway.add_dictionary(text)
@@ -159,7 +159,7 @@ class FixGateway:
             log.error("the message log was not reopened", error=str(error))
 
     def reload(self, config: FixConfig) -> None:
-        """Adopt new clients, certificates and a new venue key, and close the connections that they no longer admit.
+        """Adopt new clients, certificates and a new venue key, and disconnect clients that are no longer admitted.
 
         Call it in the thread that calls `run`, such as from `ended`. Raises ConfigError, and then changes nothing.
         """
@@ -304,8 +304,8 @@ class FixGateway:
         self._status.write()
 
     def _check_outage(self) -> None:
-        """Close the order entry connections once an outage has timed out. Keep-alives would hold their clients here,
-        although another gateway may reach the venue.
+        """Close the order entry connections once an outage has timed out. Otherwise keep-alives would stop clients
+        from failing over, although another gateway may reach the venue.
         """
         if self._lost_at is None or self._is_refusing or time.monotonic() - self._lost_at < self._outage_timeout_s:
             return

@@ -14,7 +14,7 @@ from seriatim.errors import ConfigError
 WEEKDAYS = "mon", "tue", "wed", "thu", "fri", "sat", "sun"
 FIELDS = {"open", "close", "timezone", "weekdays", "reset"}
 FRACTION_OF_HOUR_OR_MINUTE = re.compile(r"T?\d\d(:?\d\d)?[.,]")
-"""Python reads 08.30 as 0.3 seconds after eight."""
+"""Matches times such as 08.30, which are refused because Python would parse them as 08:00:00.3."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -29,8 +29,7 @@ NO_INSTRUMENTS = np.empty(0, LISTING)
 class InstrumentLookup:
     """Completes each `request` by calling `deliver` with a LISTING array of all instruments.
 
-    The array is empty if the recorder is unavailable. `deliver` is also called when the recorder is back. `pool` is a
-    pool of recorder connections.
+    The array is empty if the recorder is unavailable. `deliver` is also called when the recorder is back.
     """
 
     def __init__(
@@ -61,7 +60,7 @@ class InstrumentLookup:
             self._deadline = time.monotonic() + (PAUSE_S if self._is_unavailable else self._timeout_s)
 
     def suspend(self) -> None:
-        """Hold requests during a failover, in which no recorder may respond, so that no order is rejected for that."""
+        """Hold requests during a failover, so that orders are not rejected merely because no recorder responds."""
         self.close()
         self._is_suspended = True
 

@@ -19,7 +19,7 @@ TRAILER_BYTES = len("10=000|")
 HEADER_TAGS = frozenset(
     [43, 50, 57, 90, 91, 97, 115, 116, 122, 128, 129, 142, 143, 144, 145, 212, 213, 347, 369, 627, 628, 629, 630]
 )
-"""Header fields, which are written first wherever the caller lists them."""
+"""Header fields, which are written first regardless of their position in the caller's list."""
 DATA_TAG_BY_LENGTH_TAG = {90: 91, 93: 89, 95: 96, 212: 213, 445: 446, 618: 619, 621: 622}
 DATA_TAG_BY_LENGTH_TAG |= {tag: tag + 1 for tag in range(348, 365, 2)}
 """Data field by length field. A data field may contain SOH."""

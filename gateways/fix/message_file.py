@@ -11,7 +11,7 @@ log = Log("seriatim.fix")
 
 class MessageFile:
     """Appends lines to an unbuffered file. Lines that cannot be written are dropped; the gap is reported in the
-    gateway's log, and marked in the file as soon as that can be written again."""
+    gateway's log, and marked in the file as soon as writing succeeds again."""
 
     def __init__(self, file: BinaryIO) -> None:
         self._file = file
@@ -51,7 +51,7 @@ class MessageFile:
         return not rest
 
     def _append(self, data: bytes) -> tuple[bytes, str]:
-        """Return the bytes that could not be written, and the error."""
+        """Write `data`. Return the bytes that could not be written, and the error."""
         while data:
             try:
                 count = self._file.write(data)

@@ -58,7 +58,7 @@ def create_gateway(config: FixConfig) -> tuple[Gateway, list[int], list[int]]:
 
 
 def _market_sockets(config: FixConfig) -> list[socket.socket]:
-    """The configured market data listeners. Without any, the default one, if order entry has its default address."""
+    """Open the market data listeners. The default address is used only if order entry also uses its default."""
     if config.market_data is not None:
         return [nonblocking_listener(text) for text in config.market_data]
     if config.listen != (LISTEN,):

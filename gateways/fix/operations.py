@@ -24,7 +24,7 @@ PAGE_SESSIONS = 200
 
 
 class Operations:
-    """The handlers of these requests. Call them in the thread that runs the gateway: while one waits, it serves the
+    """Handlers of operator requests. Call them in the thread that runs the gateway: while one waits, it serves the
     other clients through `serve_until`.
     """
 
@@ -68,7 +68,7 @@ class Operations:
         ]
 
     def disconnect(self, name: str, text: str = "Disconnected by the operator") -> list[str]:
-        """Log out the session of this name, or all of this CompID. Return their names once they are closed."""
+        """Log out the sessions whose name or CompID is `name`. Return their names once they are closed."""
         names = {
             key: client.name for key, client in self._clients.items() if name in (client.name, client.logon.comp_id)
         }
@@ -82,7 +82,7 @@ class Operations:
         return sorted(set(names.values()))
 
     def set_numbers(self, session: int, next_in: int | None, next_out: int | None) -> None:
-        """Log a session out, and set its sequence numbers; None keeps one. Raises SeriatimError."""
+        """Log a session out, and set its sequence numbers; None leaves a number unchanged. Raises SeriatimError."""
         if not all(number is None or 1 <= number <= SEQUENCE_NUMBER_MAX for number in (next_in, next_out)):
             raise ConfigError(f"a sequence number must be between 1 and {SEQUENCE_NUMBER_MAX}")
         found = [(listed.owner, logon) for listed, logon in self._list() if listed.session == session]

@@ -18,7 +18,7 @@ SUB_ID = re.compile(r"/(\d+)=((?:[^/]|//)+)", re.ASCII)
 
 
 class FixSession(NamedTuple):
-    """A session as the log has it."""
+    """A FIX session as recorded in the log."""
 
     session: int
     is_connected: bool

@@ -41,7 +41,8 @@ pub fn prefetch_address_to_write(address: *const u8) {
     let _ = address;
 }
 
-/// Returns the two cache lines about ten frames into `bytes`, if it is that long. A frame spans about two lines.
+/// Returns two adjacent cache lines to prefetch, about ten frames into `bytes`, or none if `bytes` is too short.
+/// A frame spans about two lines.
 #[inline(always)]
 pub fn lines_ahead(bytes: &[u8]) -> impl Iterator<Item = &u8> {
     const AHEAD_BYTES: usize = 24 * LINE_BYTES;

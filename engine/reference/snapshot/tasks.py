@@ -19,10 +19,11 @@ from seriatim.engine.state.snapshot.packing import SectionReader, flagged, pack
 from seriatim.engine.state.task import Task
 from seriatim.schemas import CancelReason, OptionalSide, TimeInForce, TradingPhase
 
+# Task kinds, as stored in the first byte of each task.
 MASS_CANCEL, SESSION, ACCOUNT, END_OF_DAY, STOPS, PHASE, HALT, CLEAR_BOOK = range(1, 9)
 INTRADAY = 16
 PERIOD_ENDS = {TimeInForce.DAY: END_OF_DAY, TimeInForce.AT_THE_OPENING: 12, TimeInForce.AT_THE_CLOSE: 13}
-AT_ORDER, AT_END = 1, 2
+AT_ORDER, AT_END = 1, 2  # cursor kinds
 NO_SESSION = 2**32 - 1
 """Session of a task that has no order left to visit."""
 
@@ -166,7 +167,7 @@ def _instrument(reader: SectionReader, state: EngineState) -> int:
 
 
 def _read_cursor(reader: SectionReader) -> int:
-    """Read the cursor: an order id below that of the next order to visit, and not below any visited one."""
+    """Read the cursor and return the order id after which the scan resumes."""
     kind, order_id = reader.take("BQ")
     reader.check(kind in (AT_ORDER, AT_END), "an invalid cursor")
     return order_id - 1 if kind == AT_ORDER else 2**64

@@ -23,7 +23,7 @@ def _trade(trade: Trade) -> bytes:
 
 
 def read(reader: SectionReader, state: EngineState) -> None:
-    """Read the trades. Their ids follow from the last one and the skipped ones."""
+    """Read the trades. Their ids are derived from `last_trade_id` and `skipped_trade_ids`."""
     while reader.more:
         *parties, price, quantity, instrument, side, busted = reader.take(TRADE)
         order_ids, cl_ord_ids, sessions, accounts = zip(parties[:4], parties[4:], strict=True)

@@ -131,9 +131,9 @@ impl Orders {
     /// Reserves capacity for `orders` more orders and writes to it, so that they cause no page faults.
     pub fn preallocate(&mut self, orders: usize) -> Result<(), TryReserveError> {
         self.slots.try_reserve(orders)?;
-        let live = self.slots.len();
-        self.slots.resize(live + orders, BLANK);
-        self.slots.truncate(live);
+        let len = self.slots.len();
+        self.slots.resize(len + orders, BLANK);
+        self.slots.truncate(len);
         Ok(())
     }
 

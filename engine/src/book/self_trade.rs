@@ -21,7 +21,7 @@ impl Books {
         is_same_party && taker.user == self.owners.user(maker.owner)
     }
 
-    /// Applies the taker's self-trade prevention mode to it and the maker in `slot`.
+    /// Applies the taker's self-trade prevention mode to the taker and the maker in `slot`.
     pub(crate) fn prevent_self_trade(&mut self, taker: &mut Taker, slot: u32, reporter: &mut Reporter) {
         match taker.prevention {
             SelfTradePrevention::CancelOldest => self.cancel(slot, CancelReason::SelfTrade, reporter),

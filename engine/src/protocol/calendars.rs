@@ -13,7 +13,7 @@ pub type CalendarName = [u8; 16];
 /// The IANA name of a time zone: ASCII, padded with zeros.
 pub type ZoneName = [u8; 48];
 
-/// A time zone's offset from UTC, which lasts until the next one.
+/// A time zone's offset from UTC, valid until the next offset begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CalendarOffset {
     /// Unix time at which it begins. 0 starts a new draft.
@@ -29,7 +29,7 @@ pub struct CalendarPhase {
     pub date: u32,
     /// 1 (Monday) to 7; 0 for a change on a date.
     pub weekday: u8,
-    /// Time of day.
+    /// Local time of day, in seconds since midnight.
     pub second: u32,
     /// The phase that begins.
     pub phase: TradingPhase,

@@ -82,7 +82,7 @@ impl<'a> Fields<'a> {
 
     pub fn mass_cancel(&self) -> MassCancel {
         // Schema versions 0 and 1 had no account. The block length decides: the header's version was never validated,
-        // so a logged command may carry any.
+        // so a logged command may carry any version.
         let version = if self.block < mass_cancel_codec::SBE_BLOCK_LENGTH { 0 } else { SBE_SCHEMA_VERSION };
         let fields = Fields { bytes: self.bytes, block: self.block, version };
         let message = wrap!(mass_cancel_codec::MassCancelDecoder, fields);
@@ -150,7 +150,7 @@ impl<'a> Fields<'a> {
     }
 
     pub fn configure_session(&self) -> ConfigureSession {
-        // Schema versions before 5 had no grace period. Here too the block length decides.
+        // Schema versions before 5 had no grace period. As in `mass_cancel`, the block length decides.
         let version = if self.block < configure_session_codec::SBE_BLOCK_LENGTH { 0 } else { SBE_SCHEMA_VERSION };
         let fields = Fields { bytes: self.bytes, block: self.block, version };
         let message = wrap!(configure_session_codec::ConfigureSessionDecoder, fields);

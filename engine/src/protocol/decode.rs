@@ -32,7 +32,7 @@ pub struct Rejection {
 }
 
 impl Rejection {
-    /// Rejects a command. It is identified by the live order that it addressed or, for a new order, by its own id.
+    /// Rejects a command. `cl_ord_id` is that of the new order, or of the live order that the command addressed.
     pub fn of(command: &Command, reason: RejectReason) -> Self {
         Self {
             template: command.template(),

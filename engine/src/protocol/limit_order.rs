@@ -37,7 +37,7 @@ pub struct LimitOrder {
 }
 
 impl LimitOrder {
-    /// Converts a row, if it is such an order.
+    /// Converts a row, if it qualifies for the fast path.
     #[inline(always)]
     pub fn of_row(row: &CommandRow) -> Option<Self> {
         let CommandRow { cl_ord_id, price, quantity, instrument, account, .. } = *row;
@@ -50,13 +50,13 @@ impl LimitOrder {
         qualifies.then_some(Self { cl_ord_id, price, quantity, instrument, account, is_sell, is_immediate })
     }
 
-    /// Converts a new order, if it is such an order.
+    /// Converts a new order, if it qualifies for the fast path.
     #[inline(always)]
     pub fn of(order: &NewOrder) -> Option<Self> {
         Self::with_values(order, [order.side as u8, order.ord_type as u8, order.time_in_force as u8])
     }
 
-    /// Decodes `body`, if it is such an order with the block length of the current schema.
+    /// Decodes `body`, if it qualifies for the fast path and has the block length of the current schema.
     #[inline(always)]
     pub fn of_body(body: &[u8]) -> Option<Self> {
         let message = current(body, new_order_codec::SBE_BLOCK_LENGTH, new_order_codec::SBE_TEMPLATE_ID)?;

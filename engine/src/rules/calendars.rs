@@ -58,7 +58,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Assigns a calendar, whose current phase the instrument enters in the next tick. Repeating it changes nothing.
+    /// Assigns a calendar. The instrument enters the calendar's current phase in the next tick. Idempotent.
     fn assign_calendar(&mut self, instrument: u32, name: CalendarName) -> CommandResult {
         let book = self.listed_book(instrument)?;
         if name == CalendarName::default() {

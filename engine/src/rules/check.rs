@@ -61,7 +61,7 @@ pub fn terms(order: &NewOrder, logic_version: u32) -> CheckResult {
     quantity(order.quantity)
 }
 
-/// Validates that an order without attributes needs none.
+/// Rejects a plain order that lacks a required attribute: a stop price or an expire time.
 pub fn no_attributes(order: &NewOrder) -> CheckResult {
     if is_stop(order.ord_type) {
         Err(RejectReason::InvalidStopPrice)

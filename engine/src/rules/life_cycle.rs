@@ -24,7 +24,7 @@ impl Engine {
         self.books.find(instrument).map(|book| self.life_cycles.status(book))
     }
 
-    /// Returns the last price of an amended id, in the ticks of its successor, which starts with that price.
+    /// Returns the last price that an amended instrument passed on to its successor, in the successor's ticks.
     pub fn carried_price(&self, instrument: u32) -> Option<i64> {
         let book = self.books.find(instrument)?;
         let ListingStatus::Amended { successor } = self.life_cycles.status(book) else { return None };
@@ -155,7 +155,7 @@ impl Engine {
         true
     }
 
-    /// Returns the slot of the first of a book's bids, offers, buy stops and sell stops, each in priority order.
+    /// Returns the slot of the next order to cancel: bids, then offers, buy stops and sell stops, each by priority.
     fn first_order(&self, book: u32) -> Option<u32> {
         let ladders = [Side::Buy, Side::Sell].map(|side| ladder_of(book, side));
         let level = ladders.into_iter().map(|ladder| self.books.ladders.best(ladder)).find(|level| *level != NONE);

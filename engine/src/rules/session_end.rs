@@ -1,5 +1,5 @@
 //! Cancel on disconnect and on logoff, as configured by the session or by its risk limits. With a grace period, orders
-//! survive a disconnect until the period ends, and stay if the session logs on again before that.
+//! are cancelled after a disconnect only if the session has not logged on again when the period ends.
 
 use super::{CommandResult, check};
 use crate::collections::NONE;

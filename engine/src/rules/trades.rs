@@ -42,7 +42,7 @@ impl Engine {
         Taker { leaves, decremented, ..taker }
     }
 
-    /// Matches the taker, then looks for triggered stops. Returns its leaves and its self-trade decrement.
+    /// Matches the taker, then looks for triggered stops. Returns the taker's leaves and self-trade decrement.
     #[inline(always)]
     fn trade_and_search_stops(&mut self, taker: &Taker, events: &mut Vec<Event>) -> (i64, i64) {
         let mut taker = *taker;

@@ -27,7 +27,7 @@ impl Engine {
         self.statuses.revision()
     }
 
-    /// Records that a user has entered or left the node's list. One that leaves it counts as disabled until it is
+    /// Records that a user has been added to or removed from the user list. A removed user counts as disabled until
     /// listed again or enabled. Returns false, and changes nothing, below logic version 7 or for an invalid user name.
     pub fn set_listed(&mut self, name: UserName, listed: bool) -> bool {
         if self.logic_version < USER_STATUS || !is_user_name(&name) {

@@ -163,7 +163,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Reads the ladder of a group of orders. Its rank must be at least `rank_min`, which is then advanced.
+    /// Reads an instrument and side, and returns their ladder. `rank_min` tracks that book sides come in sorted order.
     fn load_side(&self, reader: &mut Reader, rank_min: &mut u64) -> Result<u32, SnapshotError> {
         let instrument = reader.u32()?;
         let book = self.books.find(instrument).ok_or_else(|| reader.invalid("undefined instrument"))?;
@@ -249,7 +249,8 @@ impl Books {
     /// Prefetches the index bucket of an encoded order.
     fn prefetch_encoded(&self, saved: &[u8; ORDER_BYTES]) {
         let word = |at: usize| u64::from_le_bytes(saved[at..at + 8].try_into().expect("eight bytes"));
-        self.by_cl_ord_id.prefetch(self.hash_of(word(32) as u32, word(8)));
+        let (session, cl_ord_id) = (word(32) as u32, word(8)); // offsets as in `save_order`
+        self.by_cl_ord_id.prefetch(self.hash_of(session, cl_ord_id));
     }
 
     /// Stores an order and indexes it by client order id. [`Books::link_owner`] links it later.

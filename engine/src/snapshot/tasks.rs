@@ -13,6 +13,7 @@ use crate::venue::phases::PhaseChange;
 use crate::venue::tasks::{AccountSweep, IntradaySweep, MassCancelTask, PhaseChangeTask, Task};
 use std::collections::BTreeSet;
 
+/// Task kinds, as stored in the first byte of each task.
 const MASS_CANCEL: u8 = 1;
 const CANCEL_SESSION: u8 = 2;
 const CANCEL_ACCOUNT: u8 = 3;

@@ -46,8 +46,8 @@ impl Calendars {
         self.draft.as_mut().filter(|(owner, _)| *owner == session).map(|(_, timetable)| timetable)
     }
 
-    /// Creates or replaces a calendar. Its instruments become due only if that changes its current phase, so that a
-    /// new holiday does not undo a phase that an operator has set.
+    /// Creates or replaces a calendar. Its instruments are updated at once only if the current phase differs, so that
+    /// a new holiday does not undo a phase that an operator has set.
     pub(crate) fn set(&mut self, name: CalendarName, calendar: Calendar, now_ns: i64) {
         let (phase, next_ns) = (calendar.timetable.phase_at(now_ns), calendar.timetable.next_change(now_ns));
         let Some(old) = self.by_name.insert(name, calendar) else { return };
@@ -88,7 +88,7 @@ impl Calendars {
         self.unassign(instrument);
     }
 
-    /// Summarises the changes of an instrument that is due, and advances it past `now_ns`.
+    /// Summarises an instrument's elapsed phase changes, if any, and advances its due time past `now_ns`.
     pub(crate) fn take_elapsed(&mut self, instrument: u32, now_ns: i64) -> Option<Elapsed> {
         let &(name, due_ns) = self.assigned.get(&instrument).filter(|&&(_, due_ns)| due_ns <= now_ns)?;
         let timetable = &self.by_name[&name].timetable;

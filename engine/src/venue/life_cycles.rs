@@ -84,7 +84,7 @@ impl LifeCycles {
         self.revisions.remove(&book);
     }
 
-    /// Returns the revisions that end with a listed book. Empty if the instrument was never amended.
+    /// Returns the revisions of the instrument whose current book is `book`. Empty if the instrument was never amended.
     pub(crate) fn revisions(&self, book: u32) -> &[Revision] {
         self.revisions.get(&book).map_or(&[], Vec::as_slice)
     }

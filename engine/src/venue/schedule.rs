@@ -18,12 +18,12 @@ pub(crate) struct Timer {
 
 /// Summary of an instrument's elapsed timers.
 pub(crate) struct Elapsed {
-    /// Time and phase of the latest one.
+    /// Time and phase of the latest timer.
     pub time_ns: i64,
     pub phase: TradingPhase,
-    /// True if earlier ones elapsed without being applied.
+    /// True if earlier timers elapsed without being applied.
     pub missed: bool,
-    /// True if one of those would have closed the instrument.
+    /// True if a missed timer would have closed the instrument.
     pub closed: bool,
 }
 

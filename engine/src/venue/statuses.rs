@@ -1,6 +1,6 @@
 //! The status of each user: listed, removed from the list, disabled or killed.
 
-/// The status of a user or tenant. The default is that of a name that the log has never mentioned.
+/// The status of a user or tenant. An unknown name has the default status.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct UserStatus {
     /// In the node's list of users.

@@ -22,7 +22,7 @@ pub(crate) enum Task {
     EndPeriod { book: u32, time_in_force: TimeInForce, last_order_id: u64 },
     /// Cancels all orders of a retired book.
     ClearBook { book: u32 },
-    /// Triggers a book's reached stops.
+    /// Triggers a book's stop orders whose stop price has been reached.
     SearchStops { book: u32 },
     /// Changes the phases of all instruments.
     ChangePhases(PhaseChangeTask),

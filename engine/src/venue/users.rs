@@ -166,8 +166,8 @@ impl Users {
         !self.accounts.0.is_empty() || !self.groups.0.is_empty()
     }
 
-    /// Returns true if a user may use an account and a self-trade group (0 for none). A tenant may use what its user
-    /// may.
+    /// Returns true if a user may use an account and a self-trade group (0 for none). A tenant inherits its user's
+    /// assignments.
     #[cold]
     pub fn may_use(&self, user: u32, account: u32, group: u32) -> bool {
         let is_free = |owner: Option<u32>| owner.is_none_or(|owner| self.includes(owner, user));

@@ -8,6 +8,7 @@ from seriatim.engine.state.snapshot.users import NAME, read_name
 from seriatim.engine.state.validation import OPERATOR, is_user_name
 
 FLAGS = "????"
+"""`struct` layout of a `UserStatus`: listed, removed, disabled and killed."""
 
 
 def write_tenants(state: EngineState) -> bytes:
@@ -16,7 +17,7 @@ def write_tenants(state: EngineState) -> bytes:
 
 
 def read_tenants(reader: SectionReader, state: EngineState) -> None:
-    """Read the tenants. Each must have a session, and a name with a space, which distinguishes it from a user's."""
+    """Read the tenants. Each must own a session. Unlike a user name, a tenant name contains a space."""
     owners = set(state.users.values())
     while reader.more:
         tenant = read_name(reader)

@@ -89,21 +89,27 @@ pub fn seal(bytes: &mut [u8]) {
     }
 }
 
-/// A xorshift generator, the last client order id used, and the current id of the third instrument.
-pub struct Random(u64, u64, u32);
+/// A seeded generator of random numbers and workload steps.
+pub struct Random {
+    /// Xorshift state.
+    state: u64,
+    last_cl_ord_id: u64,
+    /// The current id of the third instrument, which changes whenever it is amended or delisted.
+    third_instrument: u32,
+}
 
 impl Random {
     pub fn new(seed: u64) -> Self {
         // Xorshift would be stuck at a state of 0.
-        Self((seed ^ 0x9e37_79b9_7f4a_7c15).max(1), 1, 3)
+        Self { state: (seed ^ 0x9e37_79b9_7f4a_7c15).max(1), last_cl_ord_id: 1, third_instrument: 3 }
     }
 
     /// Returns a number in `0..end`.
     pub fn below(&mut self, end: u64) -> u64 {
-        self.0 ^= self.0 << 13;
-        self.0 ^= self.0 >> 7;
-        self.0 ^= self.0 << 17;
-        (self.0 >> 11) % end
+        self.state ^= self.state << 13;
+        self.state ^= self.state >> 7;
+        self.state ^= self.state << 17;
+        (self.state >> 11) % end
     }
 
     /// Picks a random element.
@@ -136,10 +142,10 @@ impl Random {
 
     /// Amends or delists the third instrument, and continues with a new id in either case.
     fn retire(&mut self, session: u32, steps: &mut Vec<Step>) {
-        let instrument = self.2;
-        self.2 += 2;
+        let instrument = self.third_instrument;
+        self.third_instrument += 2;
         let [tick_size, lot_size] = [(); 2].map(|()| Decimal { mantissa: self.choose(&[1, 2, 5]), exponent: -2 });
-        let successor = Instrument { id: self.2, symbol: [b'R'; 16], tick_size, lot_size };
+        let successor = Instrument { id: self.third_instrument, symbol: [b'R'; 16], tick_size, lot_size };
         if self.below(4) > 0 {
             steps.push(Step::Command(session, Command::AmendInstrument(AmendInstrument { instrument, successor })));
         }
@@ -171,9 +177,9 @@ impl Random {
         let count = 250 + self.below(40);
         let template = NewOrder { ord_type: OrdType::Limit, time_in_force: TimeInForce::Day, ..self.order() };
         for _ in 0..count {
-            self.1 += 1;
+            self.last_cl_ord_id += 1;
             let price = Some(80 + self.below(40) as i64);
-            let order = NewOrder { cl_ord_id: self.1, price, ..template };
+            let order = NewOrder { cl_ord_id: self.last_cl_ord_id, price, ..template };
             steps.push(Step::Command(session, Command::New(order)));
         }
         let scope = self.choose(&[RiskScope::Session, RiskScope::Account]);
@@ -191,13 +197,13 @@ impl Random {
 
     fn order(&mut self) -> NewOrder {
         use TimeInForce::{Day, FillOrKill, GoodTillCancel, ImmediateOrCancel};
-        self.1 += 1;
+        self.last_cl_ord_id += 1;
         let ord_type = self.choose(&[OrdType::Limit, OrdType::Limit, OrdType::Limit, OrdType::Market]);
         NewOrder {
-            cl_ord_id: self.1,
+            cl_ord_id: self.last_cl_ord_id,
             price: (ord_type == OrdType::Limit).then_some(95 + self.below(10) as i64),
             quantity: 1 + self.below(20) as i64,
-            instrument: self.choose(&[1, 2, self.2]),
+            instrument: self.choose(&[1, 2, self.third_instrument]),
             account: self.below(3) as u32,
             side: self.choose(&[Side::Buy, Side::Sell]),
             ord_type,
@@ -232,7 +238,7 @@ impl Random {
 
     /// Returns a change to a recent order, which may belong to another session.
     fn change(&mut self) -> Command {
-        let orig_cl_ord_id = self.1.saturating_sub(self.below(40));
+        let orig_cl_ord_id = self.last_cl_ord_id.saturating_sub(self.below(40));
         let quantity = 1 + self.below(25) as i64;
         let by_order_id = OrderRef::by_order_id(orig_cl_ord_id / 2);
         match self.below(5) {
@@ -250,9 +256,9 @@ impl Random {
                 Command::MassCancel(MassCancel { instrument, side, account })
             }
             _ => {
-                self.1 += 1;
+                self.last_cl_ord_id += 1;
                 let price = 95 + self.below(10) as i64;
-                Command::Replace(ReplaceOrder { cl_ord_id: self.1, orig_cl_ord_id, price, quantity })
+                Command::Replace(ReplaceOrder { cl_ord_id: self.last_cl_ord_id, orig_cl_ord_id, price, quantity })
             }
         }
     }
@@ -266,7 +272,7 @@ impl Random {
     }
 
     fn control(&mut self) -> Command {
-        let instrument = self.choose(&[1, 2, self.2]);
+        let instrument = self.choose(&[1, 2, self.third_instrument]);
         let phase = self.choose(&[
             TradingPhase::Continuous,
             TradingPhase::Continuous,

@@ -11,7 +11,7 @@ pub fn are_valid(session: u32, command: &Command, events: &[Event]) -> bool {
     }
     let only = |predicate: fn(&Event) -> bool| events.len() == 1 && predicate(&events[0]);
     let starts_with = |predicate: fn(&Event) -> bool| {
-        events.first().is_some_and(predicate) && events[1..].iter().all(follows_an_order)
+        events.first().is_some_and(predicate) && events[1..].iter().all(is_matching_event)
     };
     match command {
         Command::New(_) => starts_with(|event| matches!(event, Event::Accepted(_))),
@@ -27,15 +27,15 @@ pub fn are_valid(session: u32, command: &Command, events: &[Event]) -> bool {
         }
         Command::DefineInstrument(_) => only(|event| matches!(event, Event::InstrumentDefined(_))),
         Command::SetPhase(_) | Command::SetHalt(_) => {
-            events.iter().any(is_phase_change) && events.iter().all(follows_a_phase)
+            events.iter().any(is_phase_change) && events.iter().all(is_phase_change_effect)
         }
         Command::BustTrade(_) => only(|event| matches!(event, Event::TradeBusted(_))),
         Command::SetKillSwitch(_) => {
             events.first().is_some_and(is_administered)
                 && events[1..].iter().all(|event| is_cancelled(event, CancelReason::KillSwitch))
         }
-        Command::AmendInstrument(_) => are_retirement(events, CancelReason::InstrumentAmended),
-        Command::DelistInstrument(_) => are_retirement(events, CancelReason::InstrumentDelisted),
+        Command::AmendInstrument(_) => are_retirement_events(events, CancelReason::InstrumentAmended),
+        Command::DelistInstrument(_) => are_retirement_events(events, CancelReason::InstrumentDelisted),
         Command::DropCopy(_) => false,
         _ => only(is_administered),
     }
@@ -56,21 +56,21 @@ fn expected_reject(session: u32, command: &Command) -> Rejected {
     Rejected { cl_ord_id, session, template: command.template(), reason: RejectReason::NullVal }
 }
 
-fn are_retirement(events: &[Event], reason: CancelReason) -> bool {
+fn are_retirement_events(events: &[Event], reason: CancelReason) -> bool {
     let follows =
         |event| is_cancelled(event, reason) || is_phase_change(event) || matches!(event, Event::InstrumentDefined(_));
     events.first().is_some_and(is_administered) && events[1..].iter().all(follows)
 }
 
-fn follows_an_order(event: &Event) -> bool {
+fn is_matching_event(event: &Event) -> bool {
     matches!(
         event,
         Event::Filled(_) | Event::Cancelled(_) | Event::Reduced(_) | Event::Refreshed(_) | Event::Triggered(_)
     )
 }
 
-fn follows_a_phase(event: &Event) -> bool {
-    is_phase_change(event) || matches!(event, Event::Uncrossed(_)) || follows_an_order(event)
+fn is_phase_change_effect(event: &Event) -> bool {
+    is_phase_change(event) || matches!(event, Event::Uncrossed(_)) || is_matching_event(event)
 }
 
 fn is_phase_change(event: &Event) -> bool {

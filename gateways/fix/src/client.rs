@@ -34,7 +34,7 @@ use crate::wire::frames::{ScanResult, find};
 use engine::rows::EventRow;
 use std::rc::Rc;
 
-/// The node counts as stalled when it acknowledges no command for this long, or for half of a shorter `HeartBtInt`.
+/// The node counts as stalled when it acknowledges no command for this long, or for `HeartBtInt` / 2 if shorter.
 const STALL_NS: i64 = 1_000_000_000;
 /// Minimum interval between receipt requests if heartbeats are off; otherwise the interval is `HeartBtInt`. A receipt
 /// request is a `TestRequest`, whose response proves that the client has received the messages before it.
@@ -250,7 +250,7 @@ impl Client {
         self.handler.on_checkpoint(event, checkpoint, now_ns)
     }
 
-    /// Returns the reader of the sources, if the session is a drop copy.
+    /// Returns the copier of other sessions' reports, if the session is a drop copy.
     pub fn copier(&mut self) -> Option<&mut Copier> {
         self.handler.copier.as_deref_mut()
     }

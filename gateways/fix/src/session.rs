@@ -356,8 +356,8 @@ impl Session {
         Ok(validity)
     }
 
-    /// Describes an invalid message for the gateway's log. It quotes no value but a valid time: the message may hold a
-    /// password.
+    /// Describes an invalid message for the gateway's log. Only a valid `SendingTime` is quoted, because other values
+    /// may hold a password.
     fn describe(&self, message: &Message, rejection: Rejection, received_ns: i64) -> String {
         let text = rejection.reason.text();
         match (rejection.tag, message.get(tags::SENDING_TIME).and_then(read_time)) {

@@ -169,7 +169,7 @@ impl Table {
         (home as u64) << self.shift
     }
 
-    /// Returns the slots in a bucket, which may be uninitialised or out of range.
+    /// Returns the slots in a bucket, or none if the bucket is uninitialised or out of range.
     pub fn slots(&self, index: usize) -> impl Iterator<Item = u32> {
         self.buckets.get(index).into_iter().flat_map(Bucket::occupied_slots)
     }

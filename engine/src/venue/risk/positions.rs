@@ -76,7 +76,7 @@ impl Positions {
         self.get_or_insert(entry, book).traded += i128::from(signed);
     }
 
-    /// Folds the traded part of every position into its set part.
+    /// Makes every current position the new baseline: adds `traded` to `set`, and resets `traded`.
     pub fn rebase(&mut self) {
         for (_, _, holding) in &mut self.holdings {
             (holding.set, holding.traded) = (holding.position(), 0);

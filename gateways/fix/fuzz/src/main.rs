@@ -1,5 +1,5 @@
 //! Fuzzes the gateway and a node with a client's byte stream. The tests share all code but this file, so they can
-//! replay what it finds.
+//! replay the inputs that the fuzzer finds.
 #![no_main]
 
 #[path = "../../tests/market/client_book.rs"]

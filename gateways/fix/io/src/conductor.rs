@@ -66,12 +66,12 @@ impl Admission {
 pub enum ConductorRequest {
     /// Reports a new connection to the venue, and requests [`OrderMessage::Serve`] for it.
     VenueConnected {
-        /// Its number.
+        /// The connection's number.
         connection: u64,
         /// The index of the node's channel.
         member: usize,
     },
-    /// Reports that this connection has ended.
+    /// Reports that the connection to the venue has ended.
     VenueLost,
     /// Reports why there is no connection, once a second, and requests [`OrderMessage::Routes`].
     VenueUnreachable(Error),
@@ -110,7 +110,7 @@ pub enum ConductorRequest {
         client: ClientId,
         /// The session.
         session: u32,
-        /// Number of the last event that it should include.
+        /// Number of the last event that the checkpoint should include.
         event: u64,
     },
     /// Requests all instruments, as of a time after this request. Only one is outstanding at a time.
@@ -198,7 +198,7 @@ pub enum OrderMessage {
 pub enum QueryResult {
     /// A batch of the requested events.
     Events(RecordedEvents),
-    /// The recorder no longer has all events of the request that began with this one.
+    /// The recorder no longer has all requested events. Holds the request's first event number.
     EventsGone(u64),
     /// The event that the request named, and the session's state.
     Checkpoint(u64, Box<SessionState>),

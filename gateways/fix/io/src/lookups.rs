@@ -1,4 +1,4 @@
-//! Queries of the venue's instrument list. A client needs a lookup that begins after its request: an earlier one may
+//! Batches lookups of the instrument list. A client needs a lookup that begins after its request: an earlier one may
 //! miss an instrument that was just defined.
 
 use crate::conductor::ClientId;

@@ -1,5 +1,5 @@
 //! The human-readable message log: one line per message, with its time, and `|` for SOH. Passwords are masked. Market
-//! data is omitted, because that of hundreds of clients would fill a disk.
+//! data is omitted, because with hundreds of clients it would fill a disk.
 
 use fix::wire::frames::{SOH, ScanResult, find, number};
 use fix::wire::message::Parser;

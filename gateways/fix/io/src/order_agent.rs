@@ -241,7 +241,7 @@ impl OrderAgent {
         }
     }
 
-    /// Serves each client that has work once.
+    /// Gives each queued client one turn. Returns true if any was queued.
     fn serve(&mut self, now_ns: i64) -> bool {
         let count = self.ready_queue.len();
         for _ in 0..count {

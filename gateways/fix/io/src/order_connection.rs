@@ -36,7 +36,7 @@ pub const TAKEOVER_RETRY_NS: i64 = 200_000_000;
 const EVENTS_PER_CYCLE: usize = 8 * EVENTS_PER_BATCH;
 /// Events that are read before they are converted to messages.
 const EVENTS_PER_BATCH: usize = 4_096;
-/// No `Logout` can be logged on the lost history; the client gets one at its next logon.
+/// Close reason after a restore. A `Logout` cannot be appended to the lost history, so it is sent at the next logon.
 const RESTORED: &str = "the venue was restored from a backup";
 
 /// State shared by all order entry connections.
@@ -262,7 +262,7 @@ impl OrderConnection {
         }
     }
 
-    /// Begins to log the session of an authenticated client on. Returns its slot.
+    /// Starts the venue logon for an authenticated client. Returns its session's slot.
     pub fn log_on(
         &mut self,
         shared: &mut SharedState,
@@ -419,7 +419,7 @@ impl ActiveSession {
         Ok(has_more_events || has_more_commands)
     }
 
-    /// Returns true if there may be more.
+    /// Passes the session's events to the client. Returns true if more may be waiting.
     fn read_events(&mut self, shared: &mut SharedState, now_ns: i64) -> Result<bool, Error> {
         let (link, mut total) = (&mut shared.venue.link, 0);
         while self.client.is_caught_up() && total < EVENTS_PER_CYCLE && link.session(self.slot).is_readable() {
@@ -440,7 +440,7 @@ impl ActiveSession {
         link.check_session(self.slot, now_ns).map(|()| total >= EVENTS_PER_CYCLE)
     }
 
-    /// Returns true if the session's window or its share of the link is full.
+    /// Sends the client's queued commands. Returns true if the session's window or its share of the link is full.
     fn send_commands(&mut self, shared: &mut SharedState) -> Result<bool, Error> {
         let mut sent_ns = None;
         while let Some(command) = self.client.command() {

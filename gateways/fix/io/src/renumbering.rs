@@ -1,5 +1,5 @@
-//! Logs an operator's change of sequence numbers. It logs the session on like a client, so no gateway can serve the
-//! session meanwhile.
+//! Writes an operator's change of sequence numbers to the log. The task holds the session's logon at the venue, so no
+//! gateway can serve the session meanwhile.
 
 use crate::conductor::ConductorRequest;
 use crate::order_connection::{SharedState, TAKEOVER_RETRY_NS, describe};

@@ -1,4 +1,4 @@
-//! The link to the venue. The crate `client` keeps it connected; this reports its state to the conductor.
+//! The link to the venue. The crate `client` keeps it connected; this module reports its state to the conductor.
 
 use crate::conductor::ConductorRequest;
 use client::config::{Config, SECOND_NS};

@@ -10,7 +10,7 @@ use crate::wire::write::Body;
 use engine::rows::EventRow;
 use messages::{administered_codec, set_numbers_codec};
 
-/// Journals store these tags, so they never change.
+/// Tags of the annotation fields. Journals store them, so they must never change.
 const RECEIPT: Tag = 20_001;
 const COPY_OF: Tag = 20_002;
 const SOURCE: Tag = 20_003;

@@ -18,7 +18,7 @@ impl CopyPositions {
         self.newest_session == 0 && self.by_source.is_empty()
     }
 
-    /// Returns the event of a source up to which no report awaits a copy.
+    /// Returns the source's event number up to which copying is complete.
     pub fn position(&self, source: u32) -> Option<u64> {
         self.by_source.get(&source).copied()
     }

@@ -1,5 +1,5 @@
 //! Delivery state: which reports the client is known to have. A sequence reset makes all earlier messages unreachable
-//! for a `ResendRequest`, so the other reports are carried over it as copies. Each reset starts again at the last
+//! for a `ResendRequest`, so unconfirmed reports are copied into the new sequence. Copying always restarts at the last
 //! receipt, so the copies keep the order of their originals.
 //!
 //! All numbers are session event numbers, which no reset changes; 0 means none.
@@ -29,7 +29,7 @@ pub struct Delivery {
     last_report: u64,
     /// The last event before the last reset that may be a report.
     last_before_reset: u64,
-    /// The first reset after the last receipt, as of the last reset.
+    /// The oldest sequence reset that the client has not confirmed. Updated only at a reset.
     first_unconfirmed_reset: u64,
     /// The last report before this logon, until it has been resent.
     last_before_logon: u64,
@@ -206,7 +206,7 @@ impl Delivery {
         match annotation {
             Some(Annotation::Receipt(event)) => self.logged = event,
             Some(Annotation::CopyOf(event)) => self.finish_copying(event),
-            // Gateways that wrote no receipts: a logon or an orderly logout is taken to confirm what precedes it.
+            // Older gateways wrote no receipts: a logon or an orderly logout is taken to confirm what precedes it.
             None if kind == LOGON || (kind == LOGOUT && self.is_logout_response(number, fields)) => {
                 self.logged = number
             }

@@ -22,7 +22,7 @@ use crate::wire::tags::{HEARTBEAT, NEWS, Tag};
 use crate::wire::write::Body;
 use std::collections::{BTreeMap, VecDeque};
 
-/// The message that carries a position if there is no copy to carry it.
+/// A `Heartbeat` that records a source position in the log when there is no report copy to annotate.
 const MARKER: OutboundMessage = OutboundMessage { kind: HEARTBEAT, route: &[], fields: &[], resets_sequence: false };
 
 /// A session whose reports are copied.
@@ -234,7 +234,7 @@ impl Copier {
     }
 }
 
-/// Returns the `News` (B) that `messages` are unavailable.
+/// Returns the `News` (B) which announces that `messages` are unavailable.
 fn notice<'a>(messages: &str, fields: &'a mut Vec<u8>) -> OutboundMessage<'a> {
     fields.clear();
     news::write_unavailable(messages, &mut Body::new(fields));

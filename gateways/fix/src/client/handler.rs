@@ -300,8 +300,8 @@ impl OrderEntryHandler {
         handler
     }
 
-    /// Returns true if the next inbound message may be processed. It may not while one is delayed: the logged sequence
-    /// number would skip that one.
+    /// Returns true if the next inbound message may be processed. A delayed message blocks input, because otherwise
+    /// the logged sequence number would skip it.
     pub fn accepts_input(&self) -> bool {
         let has_capacity = self.commands.len() < COMMANDS_MAX
             && self.resends.len() < RESENDS_MAX
@@ -487,7 +487,7 @@ impl OrderEntryHandler {
         }
     }
 
-    /// Returns true if work remains for the next duty cycle.
+    /// Processes resends, events and copies. Returns true if work remains for the next duty cycle.
     pub fn poll(&mut self, instruments: &Instruments, now_ns: i64) -> bool {
         self.update_session_status(instruments);
         for _ in 0..EVENTS_PER_CYCLE {

@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 
 /// The error after [`HistoryRead::recover`] has failed.
 pub const NO_CHECKPOINT: &str = "the recorder has neither the session's events nor a checkpoint; upgrade the recorder";
-/// About 12 MiB, including the commands.
+/// Events per query: about 12 MiB, including the commands.
 const EVENTS_PER_QUERY: u64 = 65_536;
 /// A checkpoint is requested if it may replace more events than this. Fewer are replayed about as quickly.
 const REPLAYED_EVENTS_MAX: u64 = 4_096;

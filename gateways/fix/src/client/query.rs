@@ -10,10 +10,10 @@ pub enum Query {
         /// Number of the last event, inclusive.
         last: u64,
     },
-    /// A checkpoint of the session, from a recorder that has the events after it: the newest up to `event`, or else
-    /// the oldest.
+    /// The session's newest checkpoint up to `event`, or else its oldest. The recorder must still have the events
+    /// that follow the checkpoint.
     Checkpoint {
-        /// Number of the last event that it should include.
+        /// Number of the last event that the checkpoint should include.
         event: u64,
     },
     /// The current list of instruments.

@@ -27,7 +27,7 @@ pub struct Replay {
 }
 
 impl Replay {
-    /// Creates a replay of `first_event..=last_event`. `cursor` must not be after the first.
+    /// Creates a replay of `first_event..=last_event`. `cursor` must not be past `first_event`.
     pub fn new(cursor: LogCursor, first_event: u64, last_event: u64, purpose: Purpose) -> Self {
         Self { cursor, first_event, last_event, purpose }
     }
@@ -51,7 +51,7 @@ impl Replay {
         }
     }
 
-    /// Moves on to `cursor` if that is ahead. Returns the first and last skipped event, if the range lacks any now.
+    /// Skips to `cursor` if it is ahead. Returns the range of skipped events from `first_event` on, if any.
     pub fn skip_to(&mut self, cursor: LogCursor) -> Option<(u64, u64)> {
         let (first, last) = (self.cursor.next_event.max(self.first_event), cursor.next_event - 1);
         if cursor.next_event > self.cursor.next_event {

@@ -4,7 +4,7 @@ use crate::session::resend::SentMessage;
 use crate::slice_queue::SliceQueue;
 use crate::trading::report::Report;
 
-/// About a thousand reports.
+/// Capacity of the cache: about a thousand reports.
 const BYTES_MAX: usize = 256 * 1024;
 const TIME_BYTES: usize = 8;
 

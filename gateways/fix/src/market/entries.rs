@@ -110,7 +110,7 @@ impl Entries {
         }
     }
 
-    /// Adds an entry that counts in the ticks and lots of `terms`, as a trade from before an amendment does.
+    /// Adds an entry using the tick and lot sizes of `terms`, which may differ for a trade from before an amendment.
     pub fn add_with_terms(&mut self, terms: &Instrument, entry: &Entry) {
         let sizes = (self.tick, self.lot);
         (self.tick, self.lot) = (terms.tick_size, terms.lot_size);

@@ -100,7 +100,7 @@ pub fn action_of(message: &Message) -> Result<Action, RequestReject> {
 /// needs only its id, and is not rejected for the fields that it repeats.
 pub fn unsupported_field(message: &Message) -> Option<String> {
     let is_request = [MARKET_DATA_REQUEST, SECURITY_LIST_REQUEST, SECURITY_STATUS_REQUEST].contains(&message.kind());
-    // A list by product or security type has a reject of its own, SecurityRequestResult (560).
+    // A list request by product or security type is rejected separately, with SecurityRequestResult (560).
     let is_unsupported_list_type =
         message.get(SECURITY_LIST_REQUEST_TYPE).is_some_and(|kind| !matches!(kind, b"0" | b"4"));
     if !is_request || is_unsupported_list_type || action_of(message) == Ok(Action::Unsubscribe) {

@@ -1,8 +1,8 @@
 //! Decides whether a client's snapshots have LastUpdateTime (779).
 //!
 //! The stock dictionaries for FIX 5.0 SP2 contradict each other: QuickFIX's requires the field in a snapshot, and
-//! quickfixgo's rejects a snapshot that has it. A logon does not show which one the client uses. So snapshots lack
-//! it until the client rejects one for that reason, and are then sent again with it.
+//! quickfixgo's rejects a snapshot that has it. A logon does not show which one the client uses. So the field is
+//! omitted until the client rejects a snapshot for lacking it. The snapshots are then resent with the field.
 
 use crate::market::request::Request;
 use crate::market::subscriptions::SUBSCRIPTIONS_MAX;

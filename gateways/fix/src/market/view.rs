@@ -10,8 +10,8 @@ use marketdata::message::Side;
 use marketdata::{Level, diff_levels};
 use std::rc::Rc;
 
-/// Minimum interval between updates, per level that the client holds. At any depth, a hundred clients then cost the
-/// loop a few percent of its time.
+/// Minimum interval between updates, per level that the client holds. This keeps the cost of a hundred clients at a few
+/// percent of the loop's time, at any depth.
 const CONFLATION_NS_PER_LEVEL: i64 = 10_000;
 
 const SIDES: [(Side, u8); 2] = [(Side::Buy, b'0'), (Side::Sell, b'1')];
@@ -202,7 +202,7 @@ fn level_entry(kind: u8, level: &Level) -> Entry {
 fn statistic_entry(kind: u8, statistic: Statistic) -> Entry {
     let Statistic { price, quantity } = statistic;
     let is_buy_imbalance = quantity.is_some_and(|quantity| quantity > 0);
-    let condition: &[u8] = if is_buy_imbalance { b"P" } else { b"Q" };
+    let condition: &[u8] = if is_buy_imbalance { b"P" } else { b"Q" }; // more buyers, or more sellers
     let condition = (kind == IMBALANCE).then_some(condition);
     Entry { kind, price, quantity: quantity.map(i64::abs), condition, ..Entry::default() }
 }

@@ -22,8 +22,8 @@ pub fn is_copied(report: &Report) -> bool {
     report.kind == EXECUTION_REPORT && field(report.fields, EXEC_ID) != Some(STATUS_EXEC_ID)
 }
 
-/// Writes the copy in the format of [`Report::parse`]. A report `is_stored` if the log has its fields, which are then
-/// those of the source's version. Any other was generated for `version`.
+/// Writes the copy in the format of [`Report::parse`]. `is_stored` is true if the report's fields come from the log,
+/// in the source's FIX version. Otherwise the report was generated for `version`.
 pub fn write(report: &Report, is_stored: bool, source: &Source, version: Version, copy: &mut Vec<u8>) {
     copy.clear();
     let mut body = Body::new(copy);
@@ -40,7 +40,7 @@ pub fn write(report: &Report, is_stored: bool, source: &Source, version: Version
     }
 }
 
-/// Writes the fields and values of the gateway's own reject that are valid in every version.
+/// Converts a gateway-generated reject to `version`, keeping only fields and values that all versions define.
 fn convert_reject(mut fields: &[u8], version: Version, body: &mut Body) {
     while let Some((tag, value, rest)) = first_field(fields) {
         match tag {

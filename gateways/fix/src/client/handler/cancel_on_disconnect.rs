@@ -6,8 +6,8 @@ use engine::logic::CONFIRMED_LOGONS;
 use messages::cancel_on::CancelOn;
 
 impl OrderEntryHandler {
-    /// Stops the timer if the client is logged on. The session's logon at the node does not stop it, because that
-    /// precedes the validation of the FIX logon.
+    /// Sends a logged-on client's cancel-on-disconnect setting, which stops the timer. The session's logon at the node
+    /// must not stop the timer, because the FIX logon has not been validated by then.
     pub fn confirm_logon(&mut self) {
         let (is_on, mut flags) = (self.cancel_after_ns > 0, CancelOn::default());
         flags.set_unconfirmed_logon(is_on && self.entry.logic_version >= CONFIRMED_LOGONS);
@@ -19,7 +19,7 @@ impl OrderEntryHandler {
     }
 
     /// Handles a client's `Logout` that gives no reason. If so configured, it turns cancel on disconnect off until the
-    /// next logon, unless it responds to an error or a refused logon.
+    /// next logon, unless the `Logout` responds to an error or a refused logon.
     pub(super) fn keep_orders_after_logout(&mut self) {
         let is_orderly = self.is_logged_on || self.logout.is_some();
         if is_orderly && self.options.keeps_on_logout && self.cancel_after_ns > 0 {

@@ -12,7 +12,7 @@ use crate::session::resend::SentMessage;
 const BATCH_EVENTS: u64 = 2_048;
 
 impl OrderEntryHandler {
-    /// Returns true while the client's messages have to wait, so that their reports follow the older ones.
+    /// Returns true during a reset or its carry-over. Input waits meanwhile, so that new reports follow the copies.
     #[inline]
     pub(super) fn is_carrying_over(&self) -> bool {
         self.is_resetting() || (self.is_logged_on && self.state.delivery.pending_carry_over().is_some())

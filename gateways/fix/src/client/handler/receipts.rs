@@ -58,8 +58,8 @@ impl OrderEntryHandler {
             Some(LogoutExchange { settled_before, receipt, is_sent: false, is_received: false, has_gap: false });
     }
 
-    /// Handles the client's `Logout`. A FIX engine also sends one when it gives up on a connection, so it confirms
-    /// nothing if there is a sign of that: a reason in `Text`, or an outstanding receipt request.
+    /// Handles the client's `Logout`. A FIX engine also sends one when it gives up on a connection, so a `Logout`
+    /// confirms nothing if it has a reason in `Text`, or if a receipt request is outstanding.
     pub(super) fn on_client_logout(&mut self, has_text: bool) {
         if !has_text && self.receipt_requested.is_none() {
             self.begin_logout();
