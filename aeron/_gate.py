@@ -117,7 +117,7 @@ def release_at_exit(borrower: Borrower) -> None:
 
 @atexit.register
 def _close_all() -> None:
-    """Daemon threads still run. If one of them uses pointers, the clients are left to the driver's timeout."""
+    """Close all clients and drivers. If a daemon thread still uses Aeron's pointers, the clients stay open."""
     are_released = [borrower._release_at_exit() for borrower in list(_borrowers)]
     for owner in [*(_open_clients if all(are_released) else ()), *_open_drivers]:
         owner.close()

@@ -57,7 +57,7 @@ class MessageBatch:
 
     @property
     def positions(self) -> "np.ndarray":
-        """Position of its stream after each message, int64."""
+        """The stream position after each message, int64."""
         return self._positions[: self._struct.count]
 
     @property

@@ -16,6 +16,7 @@ from seriatim.aeron._resource import ClientResource
 
 KEY_BYTES_MAX = 112
 LABEL_BYTES_MAX = 380
+_LOAD, _STORE, _FETCH_ADD = range(3)  # the operations of `seriatim_counter_apply`
 
 
 @cache
@@ -175,7 +176,7 @@ class Counter(ClientResource):
             return int(ffi.cast("uintptr_t", lib.aeron_counter_addr(counter)))
 
     def _apply(self, operation: int, value: int) -> int:
-        """Run a native operation on the value: 0 loads, 1 stores, 2 adds and returns the previous value."""
+        """Run an atomic operation on the counter's value."""
         cell = ffi.new("int64_t *", value)
         result = lib.seriatim_counter_apply(self._gate.pointer, operation, cell)
         if result < 0:
@@ -185,12 +186,12 @@ class Counter(ClientResource):
     @property
     def value(self) -> int:
         """The value. Assignment stores it with release ordering."""
-        return self._apply(0, 0)
+        return self._apply(_LOAD, 0)
 
     @value.setter
     def value(self, value: int) -> None:
-        self._apply(1, value)
+        self._apply(_STORE, value)
 
     def add(self, delta: int = 1) -> int:
         """Add atomically, and return the previous value."""
-        return self._apply(2, delta)
+        return self._apply(_FETCH_ADD, delta)

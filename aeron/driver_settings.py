@@ -27,7 +27,7 @@ class DriverSettings(TypedDict, total=False):
     max_messages_per_send: int
     """Datagrams that a publication sends per duty cycle (4)."""
     poller_iteration_threshold: int
-    """Sockets up to which an agent reads each one, instead of asking epoll (5)."""
+    """With at most this many sockets, an agent polls each directly instead of using epoll (5)."""
     udp_offload: bool
     """Let the kernel segment and join runs of unicast datagrams, where it can (False). Not a setting of Aeron's."""
     counters_buffer_bytes: int

@@ -45,7 +45,7 @@ class ClientTimeoutError(AeronError):
 
 
 class ConductorServiceTimeoutError(AeronError):
-    """The client's conductor did not run for longer than the liveness timeout."""
+    """The client's conductor was stalled for longer than the liveness timeout."""
 
 
 class BufferFullError(AeronError):
@@ -105,7 +105,7 @@ class ClaimLostError(AeronError):
 
 
 class NotOfferedError(AeronError):
-    """A claim that the publication had refused was used; its ``result`` has the reason."""
+    """A refused claim was used. The claim's ``result`` has the reason for the refusal."""
 
 
 _BY_CODE: dict[int, type[AeronError]] = {

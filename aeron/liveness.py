@@ -42,12 +42,12 @@ def is_driver_active(dir: str | os.PathLike[str] | None = None, timeout_ms: int 
 
 
 def is_taken(path: str, timeout_ms: int) -> bool:
-    """True if a driver owns the directory: one that is active, or whose process is merely stopped."""
+    """True if a driver owns the directory: it is active, or its process is merely suspended."""
     return is_driver_active(path, timeout_ms) or _is_locked(path) is True
 
 
 def has_ended(path: str, timeout_ms: int) -> bool:
-    """True if the driver that wrote this directory is gone. One that is merely stopped is not."""
+    """True if the driver that wrote this directory has exited. A suspended driver does not count."""
     is_locked = _is_locked(path)
     if is_locked is None:
         with suppress(DriverDeniedError):

@@ -14,7 +14,7 @@ from seriatim.aeron.polling import Pollable
 if TYPE_CHECKING:
     from seriatim.aeron.client import Aeron
 
-_AVAILABLE = 2
+_AVAILABLE = 2  # the `kind` of a `seriatim_report_t` for an available image
 _URI_BYTES = 4096
 
 

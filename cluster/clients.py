@@ -68,7 +68,7 @@ class _WatchedMembers(MemberSource):
 
 
 def _is_from_file(channels: tuple[str, ...], first: tuple[str, ...], newest: tuple[str, ...]) -> bool:
-    """False if the program has chosen these channels itself."""
+    """True if `channels` came from the cluster file, rather than from the program's own settings."""
     return len(channels) >= len(first) and channels == newest[: len(channels)]
 
 

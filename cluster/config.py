@@ -244,7 +244,7 @@ def _read_standby(name: str, table: dict[str, Any], folder: Path) -> StandbyConf
 
 
 def _exclusive_resources(member: MemberConfig | StandbyConfig) -> list[str]:
-    """Descriptions of what no two members, and no two channels of one member, can share."""
+    """Descriptions of the node's addresses and journal, each of which must be unique in the cluster."""
     journal = f"the journal {os.path.normpath(member.journal)} on {member.address[0]}"
     return [*(f"the address {host}:{port}" for host, port in _addresses(member)), journal]
 

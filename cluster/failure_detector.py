@@ -30,7 +30,7 @@ SETTLE_NS = 2_000_000
 """Silence after which the last messages of a dead process are taken to have arrived."""
 CONNECT_TIMEOUT_S = 2.0
 RESPONSE_TIMEOUT_S = 30.0
-"""Time to wait for a peer service, which has low priority. Each abandoned handshake would add to a busy one's load."""
+"""Time to wait for a peer service, which has low priority. Retried handshakes would add to a busy peer's load."""
 RETRY_S = 0.2
 
 

@@ -31,7 +31,7 @@ from seriatim.sequencer.replica import Replica, State, read_state
 log = Log("seriatim.node")
 
 CHECKPOINT_INTERVAL_S = 0.2
-"""The write-ahead log and its index hold several times as many blocks as a disk can flush in this interval."""
+"""Time between checkpoints. The write-ahead log and its index hold several intervals' worth of blocks."""
 SETTLE_TIMEOUTS = 4
 """Election timeouts after a pause until a member knows whether it is in sync. A peer's report expires after three."""
 RETAINED_BYTES = 64 << 20
@@ -180,7 +180,7 @@ class _AgentThread(threading.Thread):
 
 
 def _open_writer(config: NodeConfig) -> JournalWriter:
-    """Open the journal. Segments can be fetched again, but a damaged write-ahead log may have lost a vote."""
+    """Open the journal. Raises MemberUnfit for a damaged write-ahead log, which may have lost a vote."""
     try:
         return open_writer(config)
     except WalDamaged as damage:

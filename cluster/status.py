@@ -33,7 +33,7 @@ def local_tls(cluster: ClusterConfig, nodes: Sequence[MemberConfig | StandbyConf
 
 
 def serving_leader(members: Sequence[Status]) -> Status | None:
-    """The status of the member that serves clients in the highest term of these."""
+    """The status of the member that serves clients in the highest reported term, if there is one."""
     term = max((member.get("term", 0) for member in members), default=0)
     serving = (member for member in members if member.get("state") == "running" and member.get("serving"))
     return next((member for member in serving if member["term"] == term), None)

@@ -23,7 +23,7 @@ def find_end(reader: JournalReader) -> Position:
 
 
 def oldest_index(reader: JournalReader) -> int:
-    """The index of the oldest block that was not truncated. It may be lost."""
+    """The index of the oldest block that was not truncated. The block itself may be damaged or missing."""
     return min(reader.first_index, reader.meta.first_segment)
 
 
@@ -57,7 +57,7 @@ def block_with_frames(reader: JournalReader, index: int, last_index: int) -> Blo
 
 
 def last_seq_at(reader: JournalReader, time_ns: int, end: Position) -> int:
-    """The seq of the last command at or before a time, up to `end`. Raises `JournalDamaged` if that is not certain."""
+    """The seq of the last command at or before a time, up to `end`. Raises `JournalDamaged` if damage hides it."""
 
     def time_of(index: int) -> float:
         block = block_with_frames(reader, index, end.index)

@@ -121,7 +121,7 @@ def nearest_replica(
     in_journal = _journal_snapshots(reader)
     is_truncated = reader.meta.first_segment > 1
     if is_truncated and not any(index <= last_index for index, _ in in_journal):
-        return None  # even if the cache has one, so that no result depends on it
+        return None  # even if a snapshot is cached, so that no result depends on the cache
     first_index = reader.first_index
     snapshots = *in_journal, *cached.paths().items()
     candidates = [(index, path) for index, path in snapshots if first_index - 1 <= index <= last_index]

@@ -21,12 +21,12 @@ from seriatim.engine.state.limits import TRADES_RETAINED
 from seriatim.errors import InvalidMoment, PositionGone
 
 pc: Any = pyarrow.compute
-"""Its functions are generated at import, so a type checker does not know them."""
+"""`pyarrow.compute`, untyped because its functions are generated at import."""
 
 _EXACT = Context(prec=100)
 _LAST_ZONE = timezone(timedelta(hours=-12))
 _DAY_IN_ALL_ZONES_S = 50 * 3_600
-"""A date begins at UTC+14 and ends at UTC-12."""
+"""Time for which a date is current somewhere: from its start at UTC+14 to its end at UTC-12."""
 _AGGREGATES = [
     ("row", "min"),
     ("row", "max"),

@@ -29,7 +29,7 @@ from seriatim.schemas import Side
 DifferenceKind = Literal["command", "events", "end", "state"]
 
 EVENTS_SHOWN = 10
-"""Events of one command in the text of a difference."""
+"""Maximum number of a command's events that are printed for a difference."""
 _AVERAGE = Context(prec=12)
 _HEADLINES: dict[DifferenceKind, str] = {
     "command": "the commands differ",

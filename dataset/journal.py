@@ -118,9 +118,10 @@ class Journal:
         return self._with(RangeWithout(self.source, int(seq)))
 
     def diff(self, other: "Journal | Path | str") -> Diff:
-        """Compare with another journal, or with the directory of a journal or of this one's event log. Order and trade
-        ids that merely shift do not count, nor do the seqs and times of different journals. If the directory holds a
-        copy of this journal, such as a backup, it is limited to the same range.
+        """Compare with another journal, given as an object or a directory, or with this journal's event log.
+
+        Order and trade ids that merely shift do not count, nor do the seqs and times of different journals. If the
+        directory holds a copy of this journal, such as a backup, it is limited to the same range.
         """
         if isinstance(other, Journal):
             return diff_journals(self.source, other.source)

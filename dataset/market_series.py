@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from seriatim.dataset.journal import Journal
 
 INTERVALS_MAX = 750
-"""About two pixels each."""
+"""Maximum number of intervals in a plot: about two pixels each."""
 LEVELS_MAX = 1000
 """Levels of each side in a sample of the book. This bounds the samples at 36 MB."""
 WIDTHS_NS = (

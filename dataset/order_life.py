@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from seriatim.dataset.tables import Table
 
 pc: Any = pyarrow.compute
-"""Its functions are generated at import, so a type checker does not know them."""
+"""`pyarrow.compute`, untyped because its functions are generated at import."""
 
 IdKind = Literal["order_id", "client_order_id"]
 
@@ -39,11 +39,11 @@ class OrderLife:
     """The life of the order with an id. If several orders have had that id, it holds them all."""
 
     events: pa.Table
-    """Their rows of `order_events`, also those under the other ids of a chain of replaces. Here a rejected request has
+    """The orders' rows of `order_events`, under every id in a chain of replaces. Here a rejected request has
     the `order_id` of the order that it meant, even if it came too late; null if its session had no such order.
     """
     queue: pa.Table
-    """A row for each command after which one of them rested at a different position: `seq`, `time`, `order_id`,
+    """A row for each command after which an order rested at a different position: `seq`, `time`, `order_id`,
     `price`, `leaves_quantity`, and the `orders_ahead` at its price with their displayed `quantity_ahead`.
     """
 
@@ -105,7 +105,7 @@ class _Locator:
                     self._add(row)
 
     def _related(self, batch: pa.RecordBatch, matches: pa.Array) -> pa.Array:
-        """True for each row that matches or is about a known order, or has an id that one of those has had."""
+        """True for each row that matches, or shares an id with a matching row or a known order."""
         addresses, related = [*self._requested, *self._order_by_address], matches
         for column, known in (("order_id", self.order_ids), ("cl_ord_id", ())):
             values = pa.array([*known, *(each.value for each in addresses if each.column == column)], pa.uint64())
@@ -152,7 +152,7 @@ def find_order(
 
 
 def _read_rows(events: "Table", order_ids: dict[tuple[int, int], int | None]) -> pa.Table:
-    """The rows with these seqs and events, with these order ids."""
+    """The rows whose (seq, event) is a key of `order_ids`, with their `order_id` set to its value."""
     seqs, batches = pa.array({seq for seq, _ in order_ids}, pa.uint64()), []
     for batch in events.batches():
         rows = batch.filter(pc.is_in(batch["seq"], seqs))

@@ -53,7 +53,7 @@ data ends with its last order.
 
 class JournalRange:
     """The commands of a journal from `since` to `until`, both inclusive. The journal may be live, truncated or an
-    archive. Its end is fixed here, and no file stays open between reads, so any number may run, in any threads.
+    archive. Its end is fixed here, and no file stays open between reads, so reads may run concurrently in any threads.
 
     `key` authenticates skip overrides, and `zone` applies to times that name no zone. With `allow_gaps`, lost blocks
     raise only when a read reaches them.
@@ -113,7 +113,7 @@ class JournalRange:
             return reader.last_intact()
 
     def between(self, since: MomentLike | None = None, until: MomentLike | None = None) -> Self:
-        """The part of this range from `since` to `until`. A time takes a missing day or zone from the other one."""
+        """The part of this range from `since` to `until`. Each bound may supply the other's missing day or zone."""
         part = copy.copy(self)
         part._narrow(since, until)
         return part
@@ -193,7 +193,7 @@ class JournalRange:
         with self.reader() as reader:
             seq = last_seq_at(reader, min(time_ns, self.end.time_ns), self.end)
             if reader.meta.first_segment > 1 and self.start_seq <= seq < (start := journal_start(self._location)):
-                raise self._truncated(format_time(time_ns), start)  # since it was opened
+                raise self._truncated(format_time(time_ns), start)  # truncated since it was opened
             return seq
 
     def _no_such_seq(self, seq: int) -> InvalidMoment | PositionGone:

@@ -19,12 +19,12 @@ T = TypeVar("T")
 
 BATCH_ROWS = 8_192
 SETTINGS = {"autoinstall_known_extensions": False, "python_enable_replacements": False, "threads": 1}
-"""By default DuckDB has a thread for each core. Each would hold a batch, though a replay feeds only one at a time."""
+"""DuckDB's settings. More threads would each hold a batch, although a replay feeds only one at a time."""
 INTERRUPT_INTERVAL_S = 0.05
 NAMELESS_USES = {"STAR", "POSITIONAL_REFERENCE", "NATURAL", "PIVOT", "SHOW_REF", "TABLE_FUNCTION"}
 """Kinds of nodes in DuckDB's syntax tree that can use a column without naming it."""
 NO_USER = """CREATE TEMP MACRO "user"() AS error('the table has no column user; trades has buy_user and sell_user')"""
-"""Without such a column, `user` is a DuckDB function, so `WHERE user = 'alice'` would silently match nothing."""
+"""Overrides DuckDB's `user`. Otherwise `WHERE user = 'alice'` silently matches nothing if there is no such column."""
 
 
 @contextmanager

@@ -21,7 +21,7 @@ from seriatim.sequencer.settings import session_settings
 
 _EXACT = Context(prec=100)
 SYMBOLS_SHOWN = 20
-"""Symbols that an error lists."""
+"""Maximum number of symbols that an error lists."""
 
 
 class PriceLevel(NamedTuple):
@@ -110,8 +110,8 @@ class JournalState:
         return JournalState, (self._source, self.seq)  # the copy reads the journal again
 
     def book(self, instrument: str | int | None = None, depth: int | None = 10) -> OrderBook:
-        """The best `depth` levels of an instrument, or with None all of them. It is named by symbol or id, unless it is
-        the only one. Raises ConfigError if it was not defined at this moment.
+        """The best `depth` levels of an instrument, or all levels for None. `instrument` is a symbol or an id, and may
+        be omitted if there is only one. Raises ConfigError if it was not defined at this moment.
         """
         terms = self._instrument(instrument)
         depth = LEVELS_MAX if depth is None else checked_int("depth", depth, (0, LEVELS_MAX))

@@ -73,8 +73,8 @@ class Table:
             raise
 
     def _scan(self) -> Iterator["pa.RecordBatch"]:
-        """Replay from the latest usable snapshot. The bust of an earlier trade needs its ids, so that restarts the
-        replay from the oldest state.
+        """Replay from the latest usable snapshot. If a trade from before the snapshot is busted, restart from the
+        oldest state to find that trade's ids.
         """
         first_seq = self._source.first_seq
         has_ids = self._has_column_ending("client_order_id", "user", "_name")

@@ -21,7 +21,7 @@ from seriatim.errors import InvalidMoment
 
 SECOND_NS = 1_000_000_000
 TIME_NS_MIN = 10**17
-"""An integer from here on is a time in nanoseconds (March 1973 or later); no log has that many commands."""
+"""An integer this large is a time in nanoseconds (March 1973 or later); no log has that many commands."""
 TIME_NS_MAX = 2**63 - 1
 NEARBY_NS = 366 * 86_400 * SECOND_NS
 """A seq beyond the end of a journal is taken for a mistyped time if, read as one, it is this close to the journal."""
@@ -49,7 +49,7 @@ _ABBREVIATIONS = {
     "JST": "Asia/Tokyo",
     "HKT": "Asia/Hong_Kong",
 }
-"""Each is valid only on dates on which its zone uses it. CST and IST are missing because they name several zones."""
+"""Zone abbreviations, each valid only on dates when its zone uses it. CST and IST are omitted as ambiguous."""
 _ALIASES = {
     "et": "America/New_York",
     "ct": "America/Chicago",
@@ -122,7 +122,7 @@ class PartialTime:
         return time_ns, time_ns
 
     def _on(self, day: date, zone: tzinfo) -> list[datetime]:
-        """Its occurrences on a day: none or two if the clocks change."""
+        """The occurrences of this time on a day: usually one, but none or two if the clocks change."""
         assert self.clock is not None
         early, late = (datetime.combine(day, self.clock.replace(fold=fold), zone) for fold in (0, 1))
         shift = _to_ns(late) - _to_ns(early)  # PEP 495: negative in a gap, positive in a fold

@@ -21,7 +21,7 @@ const DISCOVERY_BACKOFF_NS: i64 = 60 * SECOND_NS;
 /// Time without a connection after which the next of several recorders is tried. It doubles with each round, so that
 /// slow recorders eventually have enough time.
 const CONNECT_TIMEOUT_NS: i64 = 500 * MS_NS;
-/// The same for a connected recorder that sends no events.
+/// Time after which the next recorder is tried if the connected one sends no events.
 const LAG_TIMEOUT_NS: i64 = 2 * SECOND_NS;
 /// Delay before the next connection attempt.
 const RETRY_DELAY_NS: i64 = 50 * MS_NS;

@@ -10,14 +10,14 @@ pub const SECOND_NS: i64 = 1_000 * MS_NS;
 
 /// Silence after which a single node or a recorder counts as lost. They send a heartbeat every second.
 pub const NODE_SILENCE_NS: i64 = 5 * SECOND_NS;
-/// Silence after which a member counts as lost, unless it is an undisputed leader. It announces the leader five times
-/// per second.
+/// Silence after which a member counts as lost, unless it is an undisputed leader. Members announce the leader five
+/// times per second.
 pub const MEMBER_SILENCE_NS: i64 = 1_500 * MS_NS;
 /// Silence after which a client with a fallback gives up UDP.
 pub const UDP_SILENCE_NS: i64 = 2_500 * MS_NS;
 /// Maximum number of events (72 MiB) that a session buffers for a program that sends commands but does not poll.
 pub const EVENTS_KEPT_MAX: usize = 1 << 19;
-/// Number of events that are decoded ahead of a poll, unless it asks for more. It exceeds those in one node message.
+/// Number of events decoded ahead of a poll, unless the poll asks for more. A node's message always holds fewer.
 pub const EVENTS_PER_POLL: usize = 16_384;
 /// Capacity, in events, that an empty queue retains. A poll for at most this many does not allocate.
 pub const SHARED_QUEUE_CAPACITY: usize = 16;

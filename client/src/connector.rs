@@ -22,7 +22,7 @@ const REOPEN_JITTER_NS: u64 = 200 * MS_NS as u64;
 /// Time within which an election usually ends. Until then the lack of a leader does not count as a failure of UDP.
 pub const ELECTION_NS: i64 = SECOND_NS;
 
-/// An endpoint, and the connection to it unless that is in use.
+/// An endpoint and its spare connection. `peer` is `None` while the link itself uses the endpoint.
 struct Candidate<C> {
     endpoint: Endpoint,
     peer: Option<Peer<C>>,
@@ -160,7 +160,7 @@ impl<C: Connection> Connector<C> {
         self.candidates.extend(indexes.map(Endpoint::Member).map(Candidate::new));
     }
 
-    /// Maintains the connections other than `active`. Returns one that the link should use from now on.
+    /// Maintains the connections other than `active`. Returns a connection if the link should switch to it.
     pub fn poll(
         &mut self,
         transport: &mut impl Transport<Connection = C>,

@@ -76,7 +76,7 @@ impl EventQueue {
         self.entries.is_empty()
     }
 
-    /// Returns the last event that the program has taken, together with all before it.
+    /// Returns the last event up to which the program has taken every event.
     pub fn last_taken(&self) -> LastEvent {
         self.entries.front().map_or(self.end.before, |(_, position)| position.before)
     }

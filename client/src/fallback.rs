@@ -11,7 +11,7 @@ const UDP_HEAD_START_NS: i64 = 2 * SECOND_NS;
 
 const SAMPLE_INTERVAL_NS: i64 = SECOND_NS;
 const SAMPLES: usize = 5;
-/// Number of samples with a retransmission that UDP needs to count as lossy, so that one burst does not suffice.
+/// UDP counts as lossy only if this many samples have a retransmission, so that one burst does not suffice.
 const LOSSY_SAMPLES: usize = 3;
 /// UDP must also have lost one in this many packets. The packet count is estimated from the bytes.
 const LOST_ONE_IN: u64 = 20;

@@ -128,7 +128,7 @@ impl Handshake {
         }
     }
 
-    /// Reads a member's announcement. Returns the leader that it follows, or 0; `None` if it leads.
+    /// Reads a member's announcement. Returns the member's leader (0 if unknown), or `None` if it is the leader.
     #[cold]
     pub fn on_leadership(&mut self, leadership: &Leadership) -> Option<u64> {
         if leadership.leader != 0 {

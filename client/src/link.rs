@@ -28,7 +28,7 @@ pub const IDLE_INTERVAL_NS: i64 = 10 * MS_NS;
 const BUSY_INTERVAL_NS: i64 = MS_NS;
 /// Time without a [`Link::do_work`] after which the program's calls do the periodic work themselves.
 const OVERDUE_NS: i64 = 5 * IDLE_INTERVAL_NS;
-/// The same while the link waits for a new leader. The program's calls then notice it before the next `do_work`.
+/// Replaces `OVERDUE_NS` during a failover, so that the program's calls find the new leader before the next `do_work`.
 const FAILOVER_OVERDUE_NS: i64 = BUSY_INTERVAL_NS / 4;
 const NOTICES_MAX: usize = 64;
 /// How far ahead sessions are prefetched, in a message or in the ready queue.

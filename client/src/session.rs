@@ -148,7 +148,7 @@ impl<C: Connection> Session<C> {
         &self.queue
     }
 
-    /// Returns the last event that it knows of, although it may not have recovered all before it.
+    /// Returns the session's last known event. Earlier events may still await recovery.
     pub fn last_known_event(&self) -> LastEvent {
         self.protocol.as_ref().map_or(self.queue.last_received(), ClientSession::last_event)
     }

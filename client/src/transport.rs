@@ -12,7 +12,7 @@ pub enum Endpoint {
     Recorder(usize),
     /// The single node or the leader, over the fallback.
     FallbackNode,
-    /// Its recorder, over the fallback.
+    /// That node's recorder, over the fallback.
     FallbackRecorder,
 }
 

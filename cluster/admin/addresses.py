@@ -21,9 +21,9 @@ class AddressPlan:
     """The operator's choice of hosts and ports for `nodes` members.
 
     `hosts` and the lists of ports have one value per member, or one for all; members that share a host then get
-    consecutive ports. Without `hosts` all members are on loopback, by default on ports that are free now. Only with
-    `recorder_ports`, or `with_recorders` for default ports, are there recorders, which clients then wait for. The same
-    holds for publishers, each of which takes its port and the next.
+    consecutive ports. Without `hosts` all members are on loopback, by default on ports that are free now. Members get
+    recorders only if `recorder_ports` or `with_recorders` (default ports) is set; clients then wait for them.
+    Publishers are enabled in the same way, and each takes two consecutive ports.
     """
 
     nodes: int = 3

@@ -33,7 +33,7 @@ def editing(file: Path) -> Iterator[ClusterConfig]:
 
 @contextlib.contextmanager
 def locked_folder(folder: Path) -> Iterator[None]:
-    """Lock a cluster file's directory against other commands. Raises ConfigError if one has it."""
+    """Lock a cluster file's directory against other commands. Raises ConfigError if it is already locked."""
     fd = os.open(folder, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
     try:
         try:

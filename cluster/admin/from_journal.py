@@ -39,6 +39,7 @@ from seriatim.journal.storage.lock import check_unlocked
 from seriatim.sequencer.recovery.overrides import authenticated_skips, seal
 
 PEER_CLAIMS = "member-", "standby-"
+"""Name prefixes of the reader claims that hold back truncation for other members and standbys."""
 SKIPPED_TERMS = 1_000_000
 """A cluster that continues another's log begins this many terms later, so that no term has a leader in both."""
 
@@ -86,7 +87,7 @@ class Conversion:
         self._own_key_file = file.with_name(init.OPERATOR_KEY_FILE)
         self._key_file = key_file or (self._own_key_file if self._own_key_file.exists() else None)
         self.old_key = read_key(self._key_file)
-        """The operator's key so far; empty if there was none."""
+        """The operator's key before the conversion; empty if there was none."""
         self.driver_folder = self._staging / "aeron"
 
     @classmethod

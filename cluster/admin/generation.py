@@ -35,7 +35,7 @@ def replayed_instruments(journal: Path, key: bytes) -> tuple[State, tuple[Instru
 
 
 def open_generation(journal: Path, key: bytes, aeron_dir: Path, *, halt: bool) -> State:
-    """Run a single node on a backup for a moment, with a media driver of its own that no client knows. With `halt` it
+    """Open a generation by briefly running a single node on a backup, with a private media driver. With `halt` it
     halts every instrument. The logic version is raised only if it predates generations. Raises as `Node`.
     """
     state, instruments = replayed_instruments(journal, key)

@@ -26,7 +26,7 @@ OPERATOR_KEY_FILE = "operator.key"
 CA_FILE = "ca.pem"
 CA_KEY_FILE = "ca.key"
 STAGING_NAME = "cluster.new"
-"""The directory with the files of a cluster that is to continue a journal, until that journal has been changed."""
+"""The directory in which a new cluster's files are staged while an existing journal is converted for it."""
 ELECTION_TIMEOUT_MS, STALL_TIMEOUT_MS = 500, 1_000
 
 
@@ -104,7 +104,7 @@ def own_driver(cluster_id: bytes, member_id: int) -> str:
 
 
 def new_operator_key() -> str:
-    """The text of a key file."""
+    """A new random key, as the text of a key file."""
     return secrets.token_hex(KEY_BYTES) + "\n"
 
 

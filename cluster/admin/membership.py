@@ -55,7 +55,7 @@ def remove(file: Path, member_id: int, *, timeout_s: float = TIMEOUT_S) -> Statu
     with editing(file) as cluster:
         client = LeaderClient(cluster, timeout_s)
         if member_id not in _members(leader := client.status()):
-            cluster.member(member_id)
+            cluster.member(member_id)  # raises if the file does not list it either
         if unlisted := _unlisted(cluster, leader) - {member_id}:
             raise _outdated(file, min(unlisted))
         check_not_sole_voter(leader, member_id)

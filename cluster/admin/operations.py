@@ -20,7 +20,7 @@ TIMEOUT_S = 20.0
 QUERY_TIMEOUT_S = 1.0
 POLL_S = 0.05
 REPEAT_S = 2.0
-"""Time after which a request that the same leader has accepted is made again."""
+"""Time after which an accepted request that has not taken effect is resent to the same leader."""
 
 
 class _Result(Enum):

@@ -160,7 +160,7 @@ def _liveness_objections(cluster: ClusterConfig, survivors: list[Survivor], own_
 
 
 def _live_leaders(survivors: list[Survivor]) -> Iterator[int]:
-    """The ids of the leaders that are known to run. A survivor's word alone is not enough: a learner or a member that
+    """The ids of the leaders that are known to run. A survivor's report is not enough: a learner or a member that
     is catching up may still name a former leader.
     """
     reporting = {survivor.id for survivor in survivors if "role" in survivor.status}
@@ -172,7 +172,7 @@ def _live_leaders(survivors: list[Survivor]) -> Iterator[int]:
 
 
 def _log_objections(survivors: list[Survivor], end: Position) -> Iterator[str]:
-    """Logs are compared as in an election: by their last term, and then by their length."""
+    """An objection for each survivor whose log is unreadable or newer (by last term, then length, as in Raft)."""
     for survivor in survivors:
         if survivor.end is None:
             yield f"{survivor.name} runs, but its log cannot be compared: {survivor.error}"
@@ -181,8 +181,8 @@ def _log_objections(survivors: list[Survivor], end: Position) -> Iterator[str]:
 
 
 def _become_backup(journal: Path, key: bytes, *, is_member: bool) -> dict[str, Any]:
-    """Return the end of the old history and the instruments that were halted there. Both are stored in the journal for
-    a retry, which cannot derive them once an interrupted attempt has appended commands.
+    """Convert the journal to a backup. Return the end of the old history and the instruments that were halted there.
+    Both are stored in the journal, because a retry cannot derive them once commands have been appended.
     """
     with Meta(journal) as meta:
         config = NodeConfig(journal=journal, key=key, segment_bytes=meta.segment_bytes)

@@ -13,7 +13,7 @@ from seriatim.journal import SEGMENT_BYTES, Meta
 from seriatim.journal.member import MEMBER_WAL_BYTES_MIN
 
 FIRST_ID = 101
-"""Leaves the lower ids to members."""
+"""The lowest id of a new standby. Lower ids are left to members."""
 
 
 def add_standby(file: Path, peer: str, ca_key: Path, *, segment_bytes: int = SEGMENT_BYTES) -> StandbyConfig:

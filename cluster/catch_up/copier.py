@@ -25,7 +25,7 @@ from seriatim.journal.storage.lock import WriterLock, preventing_truncation
 from seriatim.sequencer.node.conductor import open_writer
 
 SHORT_BATCHES = 3
-"""Consecutive batches of less than half of `BATCH_BYTES` that show the end of a source to be near."""
+"""After this many consecutive batches below half of `BATCH_BYTES`, the copy counts as near the source's end."""
 TIMEOUT_S = 15.0
 """Time without progress after which the member rejoins Raft. The others may need its vote to commit the blocks that it
 waits for.

@@ -68,8 +68,7 @@ def repair(
         if is_interrupted := meta.first_segment in segments[1:]:
             begin_at(meta, meta.first_segment)
         holes, intact_end = find_holes(folder, meta)
-        # If the last segments are lost, so are the blocks that the write-ahead log continues. That is not damage of its
-        # own.
+        # Losing the last segments leaves a gap before the write-ahead log. That gap is not damage to the log itself.
         problem = _wal_problem(folder, BEYOND_ALL if holes and holes[-1].end_hash is None else intact_end)
         if problem or not (holes or is_interrupted):
             raise JournalDamaged(

@@ -37,7 +37,8 @@ class Sources:
         self, next_index: Callable[[], int], copy_from: Callable[[Source], bool], timeout_s: float = math.inf
     ) -> bool:
         """Call `copy_from` with one source after another, until it returns True. Return False after `timeout_s` without
-        progress; with a timeout, also as soon as there is none and the others cannot elect a leader. Raises Stopped.
+        progress. If `timeout_s` is finite, also return False after a round without progress in which the others need
+        this member's vote to elect a leader. Raises Stopped.
 
         `next_index()` is the index of the next block wanted. Members that still have it come first; among them the
         leader comes last, to spare it.

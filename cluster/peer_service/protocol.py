@@ -59,7 +59,7 @@ def join_values(values: Sequence[bytes]) -> bytes:
 
 
 def split_values(payload: memoryview) -> list[bytes]:
-    """Decode a payload of stored blocks. A truncated one fails its checksum later."""
+    """Decode a payload of stored blocks. A truncated block fails its checksum later."""
     values, offset = [], 0
     while offset < len(payload):
         start = offset + VALUE_LENGTH.size

@@ -9,7 +9,7 @@ from seriatim.journal.storage.claims import readers
 
 
 def publisher_snapshots(journal: Path) -> dict[int, Path]:
-    """The snapshots, by their last block, of a publisher that claims the journal; a running one comes first."""
+    """The snapshots of a publisher that reads this journal, by last block. A running publisher is preferred."""
     with suppress(JournalError, OSError):
         publishers = [reader for reader in readers(journal) if reader.claimed.who == "publisher"]
         for publisher in sorted(publishers, key=lambda reader: not reader.is_alive):
@@ -19,7 +19,7 @@ def publisher_snapshots(journal: Path) -> dict[int, Path]:
 
 
 def publisher_snapshot_path(journal: Path, index: int) -> Path:
-    """The path of one of those snapshots. Raises FileNotFoundError."""
+    """The path of the publisher's snapshot after block `index`. Raises FileNotFoundError."""
     if (path := publisher_snapshots(journal).get(index)) is None:
         raise FileNotFoundError(f"the publisher has no snapshot after block {index}")
     return path

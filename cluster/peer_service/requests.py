@@ -15,7 +15,7 @@ NOT_RUNNING: Fields = {"refused": "the leader has changed or is hung; try again"
 
 
 class RequestRelay:
-    """The child's end. Thread-safe."""
+    """The child process's end of the relay. Thread-safe."""
 
     def __init__(self, parent: socket.socket) -> None:
         self._parent = parent

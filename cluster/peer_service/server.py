@@ -216,7 +216,7 @@ class PeerServer:
 
 def main(settings: ServerSettings) -> None:
     """Run the server, and send its log to the parent."""
-    os.nice(NICENESS)  # not before the imports, which on a busy machine would then take longer than a query waits
+    os.nice(NICENESS)  # after the imports: at low priority on a busy machine, they would outlast a query's timeout
     parent = socket.socket(fileno=settings.parent_fd)
 
     def forward(name: str, level: str, event: str, details: dict[str, Any]) -> None:  # noqa: ARG001

@@ -116,7 +116,7 @@ class Source(Closeable):
         return bytes(data)
 
     def watch(self, member_id: int) -> socket.socket:
-        """Have the member's own process keep this connection, without TLS from here on. Returns a second handle."""
+        """Turn this connection into a failure detector's, held by the peer's main process. Return a plain socket."""
         self._request(get="watch", member=member_id)
         return socket.socket(fileno=os.dup(self._connection.fileno()))
 

@@ -191,7 +191,7 @@ impl Consensus {
         self.raft.store().end()
     }
 
-    /// Returns the end of the log after block `index`, if that block is in memory or is the last one before those.
+    /// Returns the end of the log after block `index`, if it is in memory or directly precedes the blocks in memory.
     pub fn end_at(&self, index: u64) -> Option<LogEnd> {
         self.raft.store().end_at(index)
     }

@@ -23,7 +23,7 @@ pub enum MemberError {
         /// Its last block.
         last_index: u64,
     },
-    /// This member's journal has never taken part, but a peer remembers that the member has. It must be replaced too.
+    /// This member's journal is new, but a peer remembers the member as a participant. The member must be replaced.
     Wiped {
         /// That peer's id.
         witness: MemberId,

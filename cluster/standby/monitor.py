@@ -30,7 +30,7 @@ class Progress(NamedTuple):
 
 
 class Monitor(Closeable):
-    """One thread per member, so that an unreachable one delays no other. `index()` is the standby's last block."""
+    """Polls each member on its own thread, so that none delays another. `index()` is the standby's last block."""
 
     def __init__(self, cluster: ClusterConfig, standby_id: int, index: Callable[[], int]) -> None:
         own = cluster.node(standby_id)

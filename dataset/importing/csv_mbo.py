@@ -79,7 +79,7 @@ class CsvMboFeed(MboFeed):
         return field in self._table.header.columns
 
     def _number(self, cell: str) -> Decimal | None:
-        """A price as it is written. The undefined one may have been rounded as a float."""
+        """A price as written; None if missing or near `UNDEFINED_PRICE`, which may have been rounded as a float."""
         number = self._numbers.parse(cell)
         return None if number is None or number > UNDEFINED_PRICE * Decimal("0.999") else number
 

@@ -22,10 +22,11 @@ Names = Mapping[str, Sequence[str]]
 
 TITLE_LINES_MAX = 50
 BLOCK_ROWS = 2_048
-"""Few enough to stay in the processor's cache."""
+"""Rows per block: few enough to stay in the processor's cache."""
 QUOTED_MAX = 40
+"""Maximum number of characters of a cell that an error quotes."""
 DISORDER_MAX_NS = 10 * SECOND_NS
-"""Captures reorder messages slightly. A longer step back in time means that the file is sorted in another way."""
+"""Longest step back in time that is tolerated, because captured messages may be slightly out of order."""
 
 
 def name_key(name: str) -> str:
@@ -79,7 +80,7 @@ class CellBlock:
         return self._cells.get(field) or [""] * len(self.lines)
 
     def parse(self, field: str, parse: Callable[[str], T]) -> list[T]:
-        """Parse a column, each distinct cell once. `parse` raises ValueError with the rest of a sentence about it."""
+        """Parse a column, each distinct cell once. A ValueError from `parse` is reported for that cell."""
         return self.parse_cells(field, self[field], lambda cell: parse(cell.strip()))
 
     def parse_cells(self, field: str, cells: Sequence[K], parse: Callable[[K], T]) -> list[T]:

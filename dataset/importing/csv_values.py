@@ -21,7 +21,7 @@ from seriatim.errors import InvalidMoment
 MISSING = {"", "nan", "na", "n/a", "#n/a", "null", "none", "-", "\\n"}
 LOST_DIGITS = "has lost significant digits; use the file from before a spreadsheet saved it"
 FLOAT_DIGITS = Context(prec=15)
-"""A fraction with more digits is a float's rounding error, as in 0.30000000000000004."""
+"""Rounds to 15 significant digits. Further digits are a float's rounding error, as in 0.30000000000000004."""
 EPOCH_SECONDS = range(*((date(year, 1, 1) - date(1970, 1, 1)).days * 86_400 for year in (YEARS.start, YEARS.stop)))
 DAY_S = 86_400
 
@@ -40,7 +40,7 @@ _DATE_FORMATS = ("%Y %m %d", "%d %b %Y", "%d %B %Y", "%b %d %Y", "%B %d %Y", "%d
 
 
 class Numbers:
-    """The numbers of one file, which all have the same decimal mark."""
+    """Parses the numbers of one file, which all have the same decimal mark."""
 
     def __init__(self, separator: str) -> None:
         self._mark: str | None = None
@@ -92,7 +92,7 @@ def hashed_id(text: str) -> int:
 
 
 class Times:
-    """The times of one file. `day` is called for a time without a date."""
+    """Parses the times of one file. `day` is called for a time without a date."""
 
     def __init__(self, zone: tzinfo, day: Callable[[], date]) -> None:
         self._zone, self._day = zone, lru_cache(1)(day)

@@ -26,13 +26,13 @@ LENGTH_UNIT_BYTES = 4
 READ_BYTES = 1 << 20
 MBO, STATUS, SYMBOL_MAPPING = 0xA0, 0x12, 0x16
 STATUS_ACTIONS = {7: RESUME, 8: HALT, 9: HALT, 10: HALT}
-"""Trading, halt, pause and suspend."""
+"""Our action for each DBN status action: 7 trading, 8 halt, 9 pause, 10 suspend."""
 EPOCH = date(1970, 1, 1)
 
 
 def is_dbn(head: bytes) -> bool:
     """True if a file begins like DBN metadata."""
-    return head.startswith(b"DBN") and head[3:4] < b"\t"
+    return head.startswith(b"DBN") and head[3:4] < b"\t"  # the version byte is below any character of text
 
 
 class DbnFeed(MboFeed):

@@ -28,7 +28,7 @@ DATES_IN_NAMES = (
     (r"(?<!\d)\d{8}(?!\d)", ("%Y%m%d", "%m%d%Y")),
     (r"(?<=^S)\d{6}(?=-v)", ("%m%d%y",)),
 )
-"""As in AAPL_2012-06-21_…_message_10.csv, 01302019.NASDAQ_ITCH50.gz and S013019-v50.txt.gz."""
+"""Date patterns for names like AAPL_2012-06-21_…_message_10.csv, 01302019.NASDAQ_ITCH50.gz and S013019-v50.txt.gz."""
 STOCK_TICK = Decimal("0.0001")
 """The unit of prices in ITCH and LOBSTER."""
 

@@ -39,7 +39,7 @@ OTHER_FORMATS = {
     **dict.fromkeys((b"{", b"[{"), "JSON: save it as CSV"),
 }
 AHEAD_MAX_NS = 60 * SECOND_NS
-"""A node continues from the journal's last time, so that must not be in the future."""
+"""How far a message's time may lie in the future. A node's clock would continue from the journal's last time."""
 
 
 def detect_format(path: Path) -> str:

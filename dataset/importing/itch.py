@@ -26,7 +26,7 @@ def is_itch(head: bytes) -> bool:
         length = ItchDecoder(0, False, []).decode(head)[1]
     except ValueError:
         return head.startswith(b"S\0\0")  # the system event that starts a day; the reader will name the invalid message
-    return length > 0 and b"\0" in head[1:5]  # text has no stock locate or tracking number below 256
+    return length > 0 and b"\0" in head[1:5]  # a small stock locate or tracking number has a NUL; text has none
 
 
 class ItchFeed(Feed):

@@ -12,7 +12,7 @@ from seriatim.dataset.times import SECOND_NS
 ACTIONS = np.array(
     [0, Action.ADD, Action.REDUCE, Action.DELETE, Action.EXECUTE, Action.HIDDEN_TRADE, Action.CROSS_TRADE, Action.HALT]
 )
-"""By message type."""
+"""The action for each LOBSTER message type."""
 RESUMES = 1
 """The price of a halt message when trading resumes. It is -1 at the halt, and 0 when only quoting resumes."""
 

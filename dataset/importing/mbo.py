@@ -87,7 +87,7 @@ class MboFeed(Feed):
             yield self._rows(records, numbers, instruments, np.array(ticks)[instruments])
 
     def _books(self, records: np.ndarray) -> tuple[list[Book], np.ndarray]:
-        """The records' books, and each one's index among them. Instrument ids may change from day to day."""
+        """The distinct books, and each record's index into them. Instrument ids may change from day to day."""
         days = np.minimum(records["ts_recv"] // DAY_NS, 0xFFFF)
         keys = days << 48 | records["publisher_id"].astype(np.uint64) << 32 | records["instrument_id"]
         distinct, indices = np.unique(keys, return_inverse=True)

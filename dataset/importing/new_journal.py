@@ -75,7 +75,7 @@ def _staged(folder: Path) -> Iterator[Path]:
         try:
             for path in staging.iterdir():
                 path.unlink()
-            with suppress(FileNotFoundError, PermissionError):  # a prepared directory decides who may read
+            with suppress(FileNotFoundError, PermissionError):  # keep an existing directory's group and mode
                 os.chown(staging, -1, target.stat().st_gid)
                 shutil.copymode(target, staging)
             yield staging

@@ -20,7 +20,7 @@ LINE_CHARACTERS_MAX = 1 << 16
 """Longer than any valid line. The rest of a longer line is ignored."""
 
 DECIMAL_COMMA = re.compile(r"(?![+-]?\d{1,3},\d{3}$)[+-]?\d+,\d+")
-"""Excludes 1,000, which may mean a thousand."""
+"""A number with a decimal comma. Excludes 1,000, which may mean a thousand."""
 SCIENTIFIC = re.compile(r"[+-]?\d(?:\.(\d*))?[eE]\+?(\d+)")
 """A number in scientific notation, as spreadsheets write long integers."""
 

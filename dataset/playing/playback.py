@@ -23,11 +23,11 @@ from seriatim.schemas import MassCancelResponse, RejectReason, SetPhase
 log = Log("seriatim.play")
 
 IN_FLIGHT_MAX = 4_096
-"""Unanswered commands. More would delay other traders' orders, and the response to Ctrl-C."""
+"""Limit on commands without a response. More would delay other traders' orders, and the response to Ctrl-C."""
 WAIT_MAX_S = 0.1
 LAG_WARNING_S = 1.0
 TEMPLATE_ID = slice(2, 4)
-"""Its position in an SBE header."""
+"""The bytes of the template id in an SBE header."""
 ALREADY_FILLED = RejectReason.UNKNOWN_ORDER, RejectReason.QUANTITY_NOT_ABOVE_FILLED
 """The rejects that a change gets after another trader has filled its order."""
 

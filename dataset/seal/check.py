@@ -36,7 +36,7 @@ def check_statement(
     """The ways in which a journal differs from a statement. `archive` supplies the blocks before the journal's first.
     `on_progress(index)` is called along the way.
 
-    Raises `JournalError` if either does not open, and the errors of a replay.
+    Raises `JournalError` if the journal or the archive does not open, and the errors of a replay.
     """
     with ExitStack() as stack:
         readers = [stack.enter_context(JournalReader(path)) for path in (archive, folder) if path is not None]

@@ -19,7 +19,7 @@ FILE_BYTES_MAX = 1 << 20
 PUBLIC_SUFFIX = ".pub"
 _PRIVATE_PREFIX = bytes.fromhex("302e020100300506032b657004220420")
 _PUBLIC_PREFIX = bytes.fromhex("302a300506032b6570032100")
-"""The DER encoding of a key, up to its 32 bytes."""
+"""The DER bytes that precede a key's 32 raw bytes."""
 _PEM = re.compile(r"-----BEGIN ([A-Z0-9 ]+)-----(.*?)-----END \1-----", re.DOTALL)
 _KEYGEN = "`seriatim keygen --seal FILE` creates a pair"
 _OTHER_KINDS = {

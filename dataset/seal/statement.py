@@ -28,7 +28,7 @@ class Statement:
     skips: Mapping[int, int]
     """The CRC of each skipped command, by seq."""
     snapshot: tuple[int, str] | None
-    """If the blocks begin after the first: the last block and the hash of the snapshot that a replay starts from."""
+    """For a truncated journal: the last block and the hash of the snapshot that a replay starts from."""
     sealed_at: str
     key_fingerprint: str
 

@@ -128,7 +128,7 @@ pub struct OrderEvent {
     pub cl_ord_id: u64,
 }
 
-/// The decoded attribution of any records.
+/// The decoded attribution of any number of records.
 #[derive(Default)]
 struct Attribution {
     /// The last seq of each record, by its first.

@@ -107,7 +107,7 @@ impl Column {
     }
 }
 
-/// Clears a bit, and returns 1.
+/// Clears a bit. Returns 1, for the caller to add to its null count.
 #[inline]
 fn clear_bit(bitmap: &mut [u8], index: usize) -> usize {
     bitmap[index / 8] &= !(1 << (index % 8));
@@ -117,7 +117,7 @@ fn clear_bit(bitmap: &mut [u8], index: usize) -> usize {
 /// The offset and length of a buffer.
 pub type Span = (usize, usize);
 
-/// Columns of equal length. The first rows that are written, which may be none, define them.
+/// Columns of equal length. The first write defines the columns, even if it has no rows.
 #[derive(Default)]
 pub struct Batch {
     columns: Vec<Column>,

@@ -67,8 +67,8 @@ pub struct ClientIds {
     trades: VecDeque<(u64, [ClientId; 2])>,
     /// The last trade before the start.
     unseen_trade_id: u64,
-    /// The ledger's text ids of the orders in trades up to that one. The key is the order id and the text's numeric
-    /// id, which is `None` for a permanent id.
+    /// The ledger's text ids of the orders in trades up to `unseen_trade_id`. The key is the order id and the text's
+    /// numeric id, which is `None` for a permanent id.
     unseen: BTreeMap<(u64, Option<u64>), Arc<str>>,
 }
 

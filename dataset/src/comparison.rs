@@ -1,7 +1,7 @@
 //! Compares two logs: their first difference, the trades that only one of them has, and their totals.
 //!
-//! Each log is a sequence of commands, each followed by its events. Both are fed in pieces, the one that lags first, so
-//! memory grows only with the trades that differ, of which it keeps a hash and an id.
+//! Each log is a sequence of commands, each followed by its events. The caller always feeds the log that lags, so
+//! memory grows only by a hash and an id for each trade that differs.
 
 use engine::order_state::trade_id;
 use engine::rows::EventRow;
@@ -103,7 +103,7 @@ pub struct Log {
     has_ended: bool,
     /// The trades that the other log lacks so far, as the hash of a `TradeKey` and the `reference` of its oldest trade.
     unmatched: HashMap<u64, u64>,
-    /// The later ones with the same key, as after a client has reused an id.
+    /// Further unmatched trades with the same key, as after a client has reused an id.
     repeats: HashMap<u64, VecDeque<u64>>,
 }
 

@@ -1,7 +1,7 @@
 //! A log as it would have been without one command.
 //!
 //! That command is skipped, so every seq stays. Order and trade ids shift, so later commands that name one are
-//! rewritten to name the same order or trade as before. To know which that is, both histories are executed.
+//! rewritten to name the same order or trade as before. Both histories are executed to map the ids.
 
 use engine::event::{Event, Fill, RejectReason};
 use messages::{

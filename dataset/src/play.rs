@@ -151,7 +151,7 @@ impl Player {
             self.stops.insert(order.cl_ord_id, new);
             return;
         }
-        // With self-trade prevention or fill-or-kill, the unfilled remainder could trade live although it did not then.
+        // With self-trade prevention or fill-or-kill, the unfilled remainder could trade live, unlike in the journal.
         let sends_remainder = attributes.self_trade_prevention == SelfTradePrevention::None
             && order.time_in_force != TimeInForce::FillOrKill;
         let quantity = order.quantity - self.consume_matching(order.cl_ord_id, sends_remainder, rest);

@@ -32,7 +32,7 @@ pub struct QueueRow {
 struct Watched {
     session: u32,
     cl_ord_id: u64,
-    /// The lots displayed by each order ahead. No order can move ahead without an event of this one.
+    /// The lots displayed by each order ahead. Only an event of the watched order can put more orders ahead of it.
     ahead: BTreeMap<u64, i64>,
     /// True if the queue must be walked again. Doing so for every change would take quadratic time.
     is_stale: bool,

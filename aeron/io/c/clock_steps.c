@@ -23,7 +23,7 @@
 /* No conductor idles this long between duty cycles: it was paused, and its peers may have been too. */
 #define PAUSE_MS_MIN 1000
 
-/* These two wrap the agents of a driver and a client, which `seriatim_*_outlast_steps` replace with them. */
+/* Wrappers around a driver's agent and a client's agent, installed by `seriatim_*_outlast_steps`. */
 typedef struct
 {
     aeron_driver_t *driver;

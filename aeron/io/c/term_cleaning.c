@@ -13,7 +13,7 @@
 #include <emmintrin.h>
 
 #define LINE_BYTES 64
-/* Shorter ranges are not term buffer cleaning. */
+/* Shorter ranges are left to memset. */
 #define STREAMED_BYTES_MIN 16384
 
 static void zero_non_temporal(uint8_t *start, uint8_t *end)

@@ -236,7 +236,7 @@ static aeron_udp_channel_transport_bindings_t bindings = {
 
 int seriatim_driver_context_set_udp_offload(aeron_driver_context_t *context, bool is_on)
 {
-    /* Other bindings than Aeron's own were chosen by its environment variable, and stay. */
+    /* Keep any custom bindings that were selected through Aeron's environment variable. */
     bool is_default = aeron_udp_channel_transport_send == context->udp_channel_transport_bindings->send_func;
     return is_on && is_default ? aeron_driver_context_set_udp_channel_transport_bindings(context, &bindings) : 0;
 }

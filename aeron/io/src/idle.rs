@@ -50,13 +50,13 @@ impl IdleStrategy {
         }
     }
 
-    /// Sets the longest park, and raises the shortest one if `senders_wake`: if every sender wakes this loop.
+    /// Sets the longest park. `senders_wake` means that every sender wakes this loop, which raises the shortest park.
     pub fn park_up_to(&mut self, park_max: Duration, senders_wake: bool) {
         self.park_min = if senders_wake { WOKEN_PARK_MIN } else { PARK_MIN };
         self.park_max = park_max;
     }
 
-    /// Makes a loop that is not hot park without spinning or yielding first. That suits one which waits for disks and
+    /// Skips the spins and yields before a park, unless the loop is hot. This suits a loop that waits for disks and
     /// networks: the response takes longer than any spin, and the threads that fetch it may need this core.
     pub fn park_at_once(&mut self) {
         self.first_idle_cycle = if self.hot { 0 } else { SPINS + YIELDS };

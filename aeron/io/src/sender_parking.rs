@@ -1,4 +1,4 @@
-//! Parking for a media driver with sockets, which publishers in any process can end.
+//! Parking for a media driver with sockets. A publisher in any process can wake the driver.
 //!
 //! Such a driver waits on descriptors, so a futex cannot wake it. It announces its park in a counter instead, and the
 //! first publisher that sees the announcement writes a byte to a FIFO in the driver's directory. Waking is optional, so
@@ -27,7 +27,7 @@ const YIELDS: u32 = 30;
 const PARK_MIN: Duration = Duration::from_micros(8);
 const WOKEN_PARK_MIN: Duration = Duration::from_micros(125);
 const PARK_MAX: Duration = Duration::from_millis(1);
-/// Parks for which a driver relies on its publishers after one has woken it: longer than a heartbeat interval.
+/// After a wake-up, the driver relies on being woken for this many parks, which outlast a heartbeat interval.
 const WOKEN_PARKS: u32 = 2_000;
 
 /// The driver's side; `seriatim_sender_parker_t` in C, which owns the counter and the descriptors.
@@ -89,7 +89,8 @@ pub struct SenderWaker {
 }
 
 impl SenderWaker {
-    /// Returns `None` if the client's driver does not park in this way. One that does also wakes its subscribers.
+    /// Opens the waker of the client's driver; `None` if that driver has no FIFO parking. A driver with FIFO parking
+    /// also wakes its subscribers.
     ///
     /// # Safety
     /// `client` is open, and stays allocated while the result or a clone of it is used.

@@ -15,7 +15,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 /// venue, whatever its addresses are.
 pub const SERVER_NAME: &str = "venue.seriatim.invalid";
 
-/// Returns the cryptography, with the fastest cipher suite. There is only one key exchange group: given a choice, a
+/// Returns the crypto provider, with the fastest cipher suite. There is only one key exchange group: given a choice, a
 /// rustls server requests the slow P-384, at the cost of another round trip.
 pub fn provider() -> Arc<CryptoProvider> {
     Arc::new(CryptoProvider {
@@ -71,7 +71,7 @@ impl PartialEq for Authorities {
 }
 
 impl Authorities {
-    /// Parses their certificates.
+    /// Parses the authorities' PEM certificates.
     pub fn new(pem: &[u8]) -> Result<Self, String> {
         let mut config = client_builder().with_root_certificates(roots(pem)?).with_no_client_auth();
         config.resumption = Resumption::disabled();

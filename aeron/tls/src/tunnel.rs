@@ -39,7 +39,7 @@ pub fn is_packet(message: &[u8]) -> bool {
     message.starts_with(MAGIC)
 }
 
-/// Returns the length of messages of which two fill a packet, with one record each.
+/// Returns the largest message length at which two messages, each in one record, fit into a packet.
 pub fn batch_bytes(packet_bytes_max: usize) -> usize {
     ((packet_bytes_max - DATA.len()) / 2 - OVERHEAD_BYTES).min(RECORD_MESSAGE_BYTES_MAX)
 }
@@ -52,7 +52,7 @@ pub struct Tunnel {
     first_message: Vec<u8>,
     /// The next packet to send; empty if there is none.
     packet: Vec<u8>,
-    /// The consumed bytes of the records of a packet that will be received again.
+    /// Offset at which to resume within the records of a partly delivered packet.
     consumed_bytes: usize,
     error: Option<Error>,
 }
@@ -103,8 +103,8 @@ impl Tunnel {
 
     /// Encrypts a message. Returns false if the next [packet](Self::packet) must be sent first.
     ///
-    /// During its handshake a client keeps only its last message, a `Connect`. It sends the hello for each, because the
-    /// server that read the last may have died.
+    /// During its handshake a client keeps only its last message, a `Connect`. Each offer resends the hello, because
+    /// the server that read the previous hello may have died.
     #[inline]
     pub fn offer(&mut self, message: &[u8], packet_bytes_max: usize) -> bool {
         if self.stream.tls.is_handshaking() && self.is_client() {

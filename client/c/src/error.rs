@@ -115,7 +115,7 @@ fn record(error: &Error) -> SeriatimStatus {
     while text.len() >= details.message.len() {
         text.pop();
     }
-    details.message.iter_mut().zip(text.bytes()).for_each(|(letter, byte)| *letter = byte as c_char);
+    details.message.iter_mut().zip(text.bytes()).for_each(|(slot, byte)| *slot = byte as c_char);
     LAST_ERROR.set(details);
     details.status
 }
@@ -127,7 +127,7 @@ mod tests {
     #[test]
     fn a_panic_becomes_a_status_and_its_message_is_cut_between_characters() {
         assert_eq!(guarded(|| panic!("{}", "é".repeat(600))), SeriatimStatus::System);
-        let bytes = seriatim_last_error().message.map(|letter| letter.to_ne_bytes()[0]);
+        let bytes = seriatim_last_error().message.map(|byte| byte.to_ne_bytes()[0]);
         let message = std::ffi::CStr::from_bytes_until_nul(&bytes).unwrap().to_str().unwrap();
         assert!(message.starts_with("the library has a fault") && message.ends_with('é'), "{message}");
     }

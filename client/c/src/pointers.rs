@@ -14,26 +14,30 @@ fn check<T>(pointer: *const T, count: usize, name: &str) -> Result<(), Error> {
     Err(Error::InvalidArgument(format!("the argument `{name}` {fault}")))
 }
 
+/// Borrows one value. `name` is the argument's name, for the error.
 pub unsafe fn one<'a, T>(pointer: *const T, name: &str) -> Result<&'a T, Error> {
-    // SAFETY: it is not null, so it is valid.
+    // SAFETY: the caller passes null or a valid pointer, and `check` rejects null.
     check(pointer, 1, name).map(|()| unsafe { &*pointer })
 }
 
+/// Borrows one value mutably.
 pub unsafe fn one_mut<'a, T>(pointer: *mut T, name: &str) -> Result<&'a mut T, Error> {
-    // SAFETY: it is not null, so it is valid.
+    // SAFETY: the caller passes null or a valid pointer, and `check` rejects null.
     check(pointer, 1, name).map(|()| unsafe { &mut *pointer })
 }
 
+/// Borrows an array, which may be null if `count` is 0.
 pub unsafe fn many<'a, T>(pointer: *const T, count: usize, name: &str) -> Result<&'a [T], Error> {
     if count == 0 {
         return Ok(&[]); // an empty C++ vector has no address
     }
-    // SAFETY: it is not null, so it is valid for `count` elements.
+    // SAFETY: the caller passes null or a pointer to `count` elements, and `check` rejects null.
     check(pointer, count, name).map(|()| unsafe { slice::from_raw_parts(pointer, count) })
 }
 
+/// Borrows an array mutably.
 pub unsafe fn many_mut<'a, T>(pointer: *mut T, count: usize, name: &str) -> Result<&'a mut [T], Error> {
-    // SAFETY: it is not null, so it is valid for `count` elements.
+    // SAFETY: the caller passes null or a pointer to `count` elements, and `check` rejects null.
     check(pointer, count, name).map(|()| unsafe { slice::from_raw_parts_mut(pointer, count) })
 }
 

@@ -16,8 +16,9 @@ use std::sync::atomic::AtomicI64;
 
 /// Silence after which the driver counts as dead.
 const DRIVER_TIMEOUT_MS: u64 = 5_000;
-/// Less than that, because `aeron_init` would block for a driver that has just timed out.
+/// Maximum heartbeat age at connect. Below the timeout, because `aeron_init` blocks on a driver that has timed out.
 const ACTIVE_WITHIN_MS: i64 = 4_000;
+/// Limit on the conductor's duty cycles in one `do_work`.
 const CYCLES_MAX: usize = 256;
 /// Aeron's counter types for the retransmission requests that a sender gets, and that a receiver sends.
 const NAK_TYPE_IDS: [i32; 2] = [19, 20];
@@ -114,7 +115,7 @@ impl AeronClient {
         self.adding_word.set(null_mut());
     }
 
-    /// Returns true once streams may be added. A sender looks for the futex word only once.
+    /// Returns true once streams may be added. The futex word is registered first: a sender looks for it only once.
     pub fn is_ready(&self) -> bool {
         self.adding_word.get().is_null() && !self.is_closed()
     }

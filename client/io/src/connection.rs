@@ -36,7 +36,7 @@ pub struct AeronConnection {
     failure: Option<String>,
 }
 
-/// Aeron's resources. Each `adding` pointer becomes null when the pointer after it is set, or when the driver refuses.
+/// A connection's Aeron resources. An `adding_*` pointer is a pending registration; null once the driver has responded.
 struct Streams {
     client: Rc<AeronClient>,
     adding_subscription: *mut aeron_async_add_subscription_t,
@@ -63,7 +63,7 @@ impl AeronConnection {
         Self { driver, route, _relay, stream_id, response_stream, streams: None, failure: None }
     }
 
-    /// Returns true if the server wakes this client when it sends. Waking is mutual, so the outbox shows it.
+    /// Returns true if the server wakes this client when it sends. That holds if the outbox can wake the server.
     pub fn can_be_woken(&self) -> bool {
         self.streams.as_ref().and_then(|streams| streams.outbox.as_ref()).is_some_and(Outbox::wakes_receiver)
     }
@@ -258,7 +258,7 @@ impl Connection for AeronConnection {
                 Ok(Status::Unavailable("the media driver is gone".into()))
             }
             (_, Some(streams)) if streams.received_bytes == 0 && streams.has_old_authorities(&self.driver) => {
-                self.streams = None; // it starts over with the new ones
+                self.streams = None; // start over with the new authorities
                 Ok(Status::Unconnected)
             }
             (_, Some(streams)) => streams.status(self.response_stream),
@@ -327,7 +327,7 @@ impl Connection for AeronConnection {
 struct Poll<'a> {
     take: &'a mut dyn FnMut(&[u8]) -> bool,
     bytes: usize,
-    /// A panic must not unwind through Aeron, so it is carried past it.
+    /// A panic must not unwind through Aeron, so it is stored here and resumed after the poll.
     panic: Option<Box<dyn Any + Send>>,
 }
 

@@ -30,7 +30,7 @@ pub struct Channels {
     pub recorders: Vec<String>,
     /// The channel for responses; by default a free port on the address that leads to the server.
     pub egress: Option<String>,
-    /// If set, every connection that uses UDP is encrypted, and its server must have a certificate from them.
+    /// The trusted certificate authorities. If set, every connection that uses UDP is encrypted.
     pub authorities: Option<Authorities>,
 }
 

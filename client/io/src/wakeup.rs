@@ -135,7 +135,7 @@ impl Shared {
         }
     }
 
-    /// Clears `is_armed` first, so that a receiver that saw it set is always signalled afterwards.
+    /// Signals the eventfd. `is_armed` is cleared first, so a receiver that saw it set is always signalled afterwards.
     fn signal(&self) {
         self.is_armed.store(false, Ordering::Release);
         (&self.file).write_all(&1_u64.to_ne_bytes()).ok(); // the counter cannot overflow in practice

@@ -28,7 +28,7 @@ pub struct Config {
     pub user: String,
     /// File of the key that authenticates logons, as `seriatim keygen` writes it.
     pub key_file: Option<PathBuf>,
-    /// PEM file of the venue's certificate authority, as `seriatim keygen --tls` writes it. It encrypts all UDP.
+    /// PEM file of the venue's certificate authority, as `seriatim keygen --tls` writes it. Enables TLS over UDP.
     pub tls_ca_file: Option<PathBuf>,
     /// Timeout for a connection, a logon or a response.
     pub timeout: Duration,

@@ -36,7 +36,7 @@ pub fn read_authorities(path: &Path) -> Result<Authorities, String> {
         .map_err(|reason| format!("tls_ca_file {name} cannot be used: {reason}; name the venue's ca.pem"))
 }
 
-/// A text key loses surrounding whitespace, and a binary key only one final newline.
+/// Extracts the key: text is trimmed of surrounding whitespace, binary data only of one final newline.
 fn parse_key(content: &[u8]) -> Vec<u8> {
     let binary = || content.strip_suffix(b"\r\n").or(content.strip_suffix(b"\n")).unwrap_or(content).to_vec();
     as_text(content).map_or_else(binary, |text| text.trim().into())

@@ -1,4 +1,4 @@
-//! The program's calls that send. They accept a command only while the session is logged on and has send capacity.
+//! The sending half of a link's API. A command is accepted only while the session is logged on and has send capacity.
 
 use super::{Link, Slot};
 use crate::error::Error;
@@ -77,7 +77,7 @@ impl<T: Transport> Link<T> {
         }))
     }
 
-    /// Reserves the events of a command that was just pushed for [`Link::take_reserved`].
+    /// Reserves the events of the command just pushed, so that only [`Link::take_reserved`] delivers them.
     #[inline]
     pub fn reserve(&mut self, slot: Slot, number: u64) -> Reservation {
         let session = self.sessions.get(slot);
@@ -96,7 +96,7 @@ impl<T: Transport> Link<T> {
         is_used.ok_or(Error::NotConnected)
     }
 
-    /// Reserves the response to a query that was just sent for [`Link::take_reserved`].
+    /// Reserves the response to the query just sent, so that only [`Link::take_reserved`] delivers it.
     pub fn reserve_outcome(&mut self, slot: Slot, number: u64) -> Reservation {
         let session = self.sessions.get(slot);
         session.queue.reserve(session.claim.session, number, true)

@@ -1,4 +1,4 @@
-//! The program's calls that read. Events leave a session's queue only through `take` and `take_reserved`.
+//! The receiving half of a link's API. Events leave a session's queue only through `take` and `take_reserved`.
 
 use super::{Link, PREFETCH_SESSIONS, Slot};
 use crate::error::{Error, Seconds};
@@ -107,8 +107,8 @@ impl<T: Transport> Link<T> {
         }
     }
 
-    /// Reads for all sessions. Returns true if [`Link::take_ready`] has one. Otherwise it fails if there has been no
-    /// connection for too long.
+    /// Reads for all sessions. Returns true if a session is ready for [`Link::take_ready`]. Fails if none is ready
+    /// and there has been no connection for too long.
     pub fn poll_ready(&mut self, now_ns: i64) -> Result<bool, Error> {
         if !self.is_open() {
             return Err(Error::NotConnected);

@@ -12,7 +12,7 @@ use sequencer::client::Logon;
 use sequencer::client::egress_frames::Opened;
 use sequencer::client::missed::Missed;
 
-/// Delay before a logon that the node had no capacity for is repeated.
+/// Delay before retrying a logon that was refused because the node's intake has stopped.
 const RETRY_DELAY_NS: i64 = 250 * MS_NS;
 /// Time for which a session waits for the last events on the path that it is leaving.
 const MIGRATION_TIMEOUT_NS: i64 = SECOND_NS;

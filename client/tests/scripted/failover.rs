@@ -40,7 +40,7 @@ fn a_link_changes_to_the_leader_of_a_higher_term_at_once_and_never_to_a_deposed_
 }
 
 #[test]
-fn a_link_without_a_leader_ignores_one_whose_successor_a_follower_knows() {
+fn a_link_without_a_leader_ignores_a_leader_of_an_older_term() {
     let (mut script, [deposed, follower, leader]) = cluster(false);
     announce(&leader, 3, 6, 0);
     announce(&deposed, 1, 4, 1);
@@ -52,7 +52,7 @@ fn a_link_without_a_leader_ignores_one_whose_successor_a_follower_knows() {
 }
 
 #[test]
-fn a_link_that_has_lost_its_leader_looks_for_the_next_without_pause_but_not_for_ever() {
+fn a_link_that_has_lost_its_leader_polls_at_short_intervals_for_a_limited_time() {
     let (mut script, [_, successor, leader]) = cluster(false);
     let slot = script.log_on(&leader, 1, 0, None);
     announce(&leader, 3, 6, 0);
@@ -102,7 +102,7 @@ fn a_silent_member_is_sent_the_same_connect_again_and_later_gets_a_new_connectio
 }
 
 #[test]
-fn a_silent_leader_is_left_early_only_if_another_member_has_given_it_up() {
+fn a_silent_leader_times_out_early_only_if_another_member_reports_no_leader() {
     for (named_leader, limit_ms) in [(None, 5_000), (Some(3), 5_000), (Some(0), 1_500)] {
         let (mut script, [follower, _, leader]) = cluster(false);
         script.log_on(&leader, 1, 0, None);
@@ -177,7 +177,7 @@ fn the_owner_of_a_session_without_catch_up_takes_the_resent_events_before_the_lo
 }
 
 #[test]
-fn a_first_logon_waits_while_the_leader_s_intake_is_stopped() {
+fn a_first_logon_waits_while_intake_is_stopped() {
     let (mut script, [_, _, leader]) = cluster(false);
     let slot = script.link.add_session(Claim::new(1), None);
     script.link.log_on(slot, script.now_ns).unwrap();

@@ -242,7 +242,7 @@ impl Script {
 const NODE: Endpoint = Endpoint::Member(0);
 
 #[test]
-fn a_connect_is_repeated_and_only_the_last_one_s_challenge_counts() {
+fn a_connect_is_repeated_and_only_the_challenge_to_the_latest_counts() {
     let mut script = Script::new(Config::default());
     script.run(1_500);
     let wire = Rc::clone(script.wires(NODE).next().unwrap());
@@ -442,7 +442,7 @@ fn the_largest_last_event_and_poll_limit_do_not_overflow() {
 }
 
 #[test]
-fn a_restarted_node_s_denial_of_a_logon_to_its_predecessor_is_not_an_error() {
+fn a_logon_that_is_denied_because_the_node_restarted_is_retried() {
     let mut script = Script::new(Config::default());
     let wire = script.accept(NODE, None);
     let slot = script.link.add_session(Claim::new(1), None);

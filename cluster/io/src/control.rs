@@ -16,7 +16,7 @@ use std::sync::mpsc::{self, SyncSender};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-/// Events kept for a supervisor that does not read them. Further ones are dropped.
+/// Limit on log events that the supervisor has not read yet. Further ones are dropped.
 const EVENTS_MAX: usize = 1024;
 
 /// Time that a supervisor waits for the agent to take a request. A running agent checks every millisecond.
@@ -95,7 +95,7 @@ pub struct Control {
 }
 
 impl Control {
-    /// `agent` wakes the agent's thread, and the segments end with block `checkpointed`.
+    /// Creates the shared state. `agent` wakes the agent's thread; `checkpointed` is the last block in the segments.
     pub fn new(agent: Unparker, checkpointed: u64) -> Self {
         let (disk, notices, progress, inbox, events, is_stopping): (DiskState, _, _, _, _, _) = Default::default();
         disk.checkpointed.store(checkpointed, Ordering::Relaxed);

@@ -29,7 +29,7 @@ fn send(tunnel: &mut Tunnel, messages: &[impl AsRef<[u8]>]) -> Vec<Vec<u8>> {
     packets
 }
 
-/// Refuses each message once, as a saturated node does.
+/// Returns the messages in `packets`. Each is refused once before it is taken, as by a saturated node.
 fn receive(tunnel: &mut Tunnel, packets: &[Vec<u8>]) -> Result<Vec<Vec<u8>>, Error> {
     let (mut messages, mut is_ready) = (Vec::new(), true);
     let mut take = |message: &[u8]| {

@@ -56,8 +56,8 @@ impl Consensus {
         }
     }
 
-    /// Adopts a peer's membership if it is newer. For a leader, a newer one can only be its successor's,
-    /// and it keeps its own until it has stepped down.
+    /// Adopts a peer's membership if it is newer. A leader keeps its own until it has stepped down, because a newer
+    /// membership can only come from its successor.
     pub(super) fn merge_membership(&mut self, status: &Status) {
         if status.membership.version <= self.membership.version || self.role() == MemberRole::Leader {
             return;

@@ -25,7 +25,7 @@ impl Consensus {
         if self.has_joined() { self.participants } else { self.participants.without(self.config.id) }
     }
 
-    /// Returns true if the set may name this id. A removed member is forgotten, because its id never returns.
+    /// Returns true if `participants` may hold this id. A removed member is forgotten, because its id never returns.
     pub(super) fn is_remembered(&self, id: MemberId) -> bool {
         id == self.config.id || self.membership.contains(id)
     }

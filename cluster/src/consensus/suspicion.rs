@@ -62,8 +62,8 @@ impl Consensus {
         outranks
     }
 
-    /// Repeats an early request. A follower ignores one that precedes its own evidence, and if it may not lead, it
-    /// sends no request of its own that would prompt another.
+    /// Repeats the pre-vote request during a suspicion. A follower ignores requests until it has evidence too, and an
+    /// ineligible follower never sends the rival request that would make `outranks` repeat ours.
     pub(super) fn repeat_pre_votes(&mut self) {
         if self.suspicion.is_some() && self.raft.raft.state == StateRole::PreCandidate && self.is_eligible() {
             self.ask_for_pre_votes();

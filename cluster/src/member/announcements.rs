@@ -7,7 +7,7 @@ use sequencer::node::responses::ResponseStreams;
 
 /// The longest interval between two announcements.
 const INTERVAL_MAX_NS: i64 = 200_000_000;
-/// The interval after a change, which then doubles. A client whose connection was just being opened misses the first.
+/// The interval after a change, which then doubles. It is short because a connecting client misses an announcement.
 const INTERVAL_MIN_NS: i64 = 10_000_000;
 
 /// The last announcement, and the time of the next.

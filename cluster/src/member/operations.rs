@@ -126,8 +126,8 @@ impl<A: ResponseStreams> Member<A> {
         Ok(())
     }
 
-    /// Gives a vote to a learner that keeps up, has the leader's state, and is connected to all running voters. One
-    /// of those may lack the learner's address.
+    /// Promotes a learner to voter once it keeps up, has the leader's state, and is connected to all running voters.
+    /// The last check catches a voter that lacks the learner's address.
     pub(super) fn promote_learner(&mut self) {
         let Membership { voters, learners, .. } = *self.consensus.membership();
         let is_reached = |status: Status| {

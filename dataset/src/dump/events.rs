@@ -5,7 +5,7 @@ use engine::command::{Decimal, Instrument};
 use engine::event::{AcceptedExtended, BustedParty, Event, Fill, Party, TradeBusted};
 use messages::liquidity::Liquidity;
 
-/// Appends members to an object that has one already. A name alone stands for that field of `$record`.
+/// Appends members to a non-empty JSON object. A name alone stands for that field of `$record`.
 macro_rules! members {
     ($json:expr, $record:expr; $($name:ident $(= $value:expr)?),+) => {
         $json$(.raw(concat!(", \"", stringify!($name), "\": ")).value(members!(@value $record, $name $(, $value)?)))+

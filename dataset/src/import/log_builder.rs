@@ -30,7 +30,7 @@ const FRAME_BYTES_MAX: usize = 512;
 /// A log under construction, and the state after its last frame.
 pub struct LogBuilder {
     replica: Replica,
-    /// Snapshots include it. It is kept here because a second replica for it would double the memory.
+    /// The ledger for snapshots. It is maintained here because a separate replica would double the memory.
     ledger: Ledger<SessionState>,
     /// The events of the open block, and its commands without an event for their sender.
     rows: Vec<EventRow>,

@@ -10,7 +10,7 @@ use super::{SILENCE_NS, TIMEOUT_NS_MAX};
 use rustls::{ServerConfig, ServerConnection};
 use std::sync::Arc;
 
-/// Limit on concurrent handshakes. It is above one, so that an unauthenticated sender does not displace the peer's.
+/// Limit on concurrent handshakes. Several are allowed, so that one unauthenticated stream cannot evict the peer.
 const HANDSHAKES_MAX: usize = 4;
 /// Average interval between handshakes. Each costs the member's thread a signature, so a flood must be bounded.
 const HANDSHAKE_INTERVAL_NS: i64 = 10_000_000;
@@ -81,7 +81,7 @@ impl Acceptor {
         if let Some(established) = self.established.as_ref().filter(|connection| connection.is_alive(now_ns)) {
             let (old, new) = (established.id(), frame.envelope.connection);
             if new.incarnation != old.incarnation {
-                // A peer that has just restarted also gets here. It is no duplicate, because its old connection stays
+                // A peer that has just restarted also gets here. Unlike with a duplicate, its old connection stays
                 // silent.
                 let ongoing = self.rival_ns.filter(|(_, last_ns)| now_ns - last_ns <= 2 * SILENCE_NS);
                 let first_ns = ongoing.map_or(now_ns, |(first_ns, _)| first_ns);

@@ -71,7 +71,7 @@ fn cluster_authority(cluster: &ClusterId) -> CertificateParams {
     authority_params(format!("Seriatim cluster {}", hex(cluster)))
 }
 
-/// The name holds a part of the public key, so that two authorities differ in it.
+/// Returns the parameters of a venue's authority. Its name includes part of the public key, to make it unique.
 fn venue_authority(key: &KeyPair) -> CertificateParams {
     authority_params(format!("Seriatim venue {}", key.public_key_raw().last_chunk().map(hex).unwrap_or_default()))
 }

@@ -181,7 +181,7 @@ impl Connection {
         Ok(())
     }
 
-    /// TLS has checked the certificate's signature; an acceptor must check its name itself.
+    /// Checks the name in the peer's certificate, which rustls does not do for a client certificate.
     fn verify_name(&mut self, now_ns: i64) -> Result<(), rustls::Error> {
         if let Some(name) = &self.unverified_name {
             let certificate = self.stream.tls.peer_certificates().and_then(<[_]>::first);

@@ -61,8 +61,8 @@ impl Dialer {
         self.connection.as_mut().map_or(0, |connection| connection.flush(transport))
     }
 
-    /// Handles a reply. One to an earlier attempt only shows that the peer is slow, and one to another process with
-    /// this member's id is ignored.
+    /// Handles a reply. A reply to an earlier attempt only shows that the peer is slow. A reply to another process
+    /// with this member's id is ignored.
     pub fn receive(&mut self, frame: &Frame, now_ns: i64, transport: &mut dyn Transport) -> Result<(), Failure> {
         let Some(connection) = self.connection.as_mut().filter(|connection| connection.owns(frame)) else {
             let (current, replied) = (self.envelope.connection, frame.envelope.connection);

@@ -135,8 +135,8 @@ impl Transport for Vec<Publication> {
         publication.map_or(0, |publication| publication.offer(envelope, tls))
     }
 
-    /// A receiver ignores a stream for up to three seconds after its image has timed out, but accepts a new one at
-    /// once.
+    /// Replaces the publications: a receiver ignores a stream for up to three seconds after its image has timed out,
+    /// but accepts a new stream at once.
     fn reopen(&mut self, to: MemberId) {
         let is_open = |publication: &Publication| matches!(publication.state, State::Open { .. });
         self.iter_mut().filter(|publication| publication.to == to && is_open(publication)).for_each(Publication::close);
