@@ -67,6 +67,7 @@ def crash_at_each_step(command: str, folder: Path, every: int) -> int:
 
 
 def test_a_truncated_journal_trades_on_alone_and_then_survives_the_loss_of_its_machine(tmp_path: Path):
+    """The converted node trades as the only voter. Once the other members vote, the cluster survives its loss."""
     journal = tmp_path / "journal"
     for first_id in range(1, 5_000, 1_000):
         run_node(journal, first_id)

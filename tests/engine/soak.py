@@ -73,9 +73,10 @@ def report_difference(steps: list[Step], orders_max: int, target: Path) -> None:
     print(difference[1] if difference else "")
 
 
-def soak(steps_max: int, seed: int, session: int, target: Path) -> int:
-    """Run `steps_max` steps in rounds of `session` steps, each with new engines and the next seed. Return the exit
-    status.
+def soak(steps_max: int, seed: int, round_steps: int, target: Path) -> int:
+    """Run `steps_max` steps in rounds of `round_steps`, each with new engines and the next seed.
+
+    Return the exit status.
     """
     started_at = reported_at = time.monotonic()
     done = 0
@@ -84,7 +85,7 @@ def soak(steps_max: int, seed: int, session: int, target: Path) -> int:
         orders_max = rng.choice([1 << 22, 1 << 22, 1 << 22, 6])
         checker = DifferentialChecker(compare_every=COMPARE_EVERY, save_every=SAVE_EVERY, orders_max=orders_max)
         chooser, admin_ratio, steps = SeededChooser(rng), rng.choice(ADMIN_RATIOS), []
-        for drawn in islice(life_cycle_steps(chooser, admin_ratio, checker.state), min(session, steps_max - done)):
+        for drawn in islice(life_cycle_steps(chooser, admin_ratio, checker.state), min(round_steps, steps_max - done)):
             steps.append(drawn)
             done += 1
             if checker.step(steps[-1]) is not None:

@@ -56,12 +56,12 @@ def test_an_amount_of_another_type_is_refused(amount):
 
 
 @pytest.mark.parametrize("ticks", [NO_PRICE, COUNT_MAX + 1, None, 5.0, Decimal(5)])
-def test_only_ticks_have_a_price(ticks):
+def test_to_price_refuses_anything_but_a_valid_tick_count(ticks):
     with pytest.raises(FieldOutOfRangeError):
         OAK.to_price(ticks)
 
 
-def test_no_price_converts_to_the_ticks_of_an_absent_price():
+def test_a_price_that_would_convert_to_the_no_price_sentinel_is_refused():
     with pytest.raises(FieldOutOfRangeError):
         ELM.to_ticks(NO_PRICE)
 

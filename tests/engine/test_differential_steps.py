@@ -68,9 +68,11 @@ BLOCK_LENGTHS = {
     65: 8,
 }
 BLOCK_LENGTHS |= {66: 46, 67: 17, 68: 6, 69: 5, 110: 21, 111: 89, 117: 42, 118: 4}
+"""The SBE block length of each command, by template id."""
 
 
 def message(template: int, block: int, fields: bytes) -> bytes:
+    """Prefix an SBE header: block length, template id, schema id and version."""
     return struct.pack("<HHHH", block, template, 5301, 2) + fields
 
 

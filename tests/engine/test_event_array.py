@@ -37,7 +37,7 @@ COLUMNS = """
 
 @pytest.fixture
 def events() -> np.ndarray:
-    """Accepted, accepted, filled."""
+    """The events of two orders that trade: Accepted, Accepted, Filled."""
     engine = Engine()
     engine.define_instrument(1, "OAK", tick_size=Decimal("0.01"), lot_size=Decimal(1))
     orders = [command_row(7, NewOrder(1, 1, Side.SELL, 3, 10_050)), command_row(8, NewOrder(1, 1, Side.BUY, 2, 10_060))]

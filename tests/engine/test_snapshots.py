@@ -104,7 +104,7 @@ def test_a_task_is_saved_with_its_next_order():
 
 
 def test_orders_newer_than_a_task_do_not_affect_its_encoding():
-    """It does not matter if they arrived before or after the last of the task's orders was cancelled."""
+    """The newer orders may arrive before or after the last of the task's orders was cancelled."""
     pair = harnesses()
     for harness in pair:
         for cl_ord_id in range(301, 451):

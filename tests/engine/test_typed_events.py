@@ -47,14 +47,14 @@ def test_the_types_list_every_event_class_and_column():
     assert get_args(ColumnName) == EVENT.names
 
 
-def test_every_event_has_its_stamp_also_as_a_copy():
+def test_pickled_and_copied_events_keep_their_seq_time_and_number():
     events = ALL_KINDS.typed()
     for version in (events, pickle.loads(pickle.dumps(events)), copy.deepcopy(events)):
         assert version == events
         assert {(event.seq, event.time_ns, event.number) for event in version} == {(10, 11, 12)}
 
 
-def test_the_stamp_is_not_part_of_the_content():
+def test_the_stamp_does_not_affect_equality():
     (event,) = events_of(rows_of(EventKind.TRIGGERED), lambda _: pytest.fail("no terms are needed"))
     unstamped = Triggered(**asdict(event))
     assert (event, event.seq, unstamped.seq) == (unstamped, 10, 0)
@@ -71,7 +71,7 @@ def test_a_fill_has_the_fields_of_its_own_party():
     assert (fill.order_id, fill.cl_ord_id, fill.leaves, fill.session, fill.trade_id) == (1, 2, 3, 4, 5)
 
 
-def test_the_rows_that_only_clients_convert():
+def test_client_only_rows_convert_to_their_event_classes():
     kinds = EventKind.SESSION_CLOSED, EventKind.EVENTS_MISSED, EventKind.INSTRUMENT_DEFINED
     assert rows_of(*kinds, session=3, quantity=7, instrument=5, reason=3).typed() == [
         SessionClosed(3, SessionEnd.REPLACED),
@@ -107,7 +107,7 @@ FIELDS_OF_ACCESSOR = {
 
 
 @pytest.mark.parametrize("accessor", FIELDS_OF_ACCESSOR)
-def test_an_accessor_has_the_field_of_the_objects_and_otherwise_zero(accessor: str):
+def test_an_accessor_returns_the_typed_events_field_or_zero_if_it_has_none(accessor: str):
     expected = [sum(getattr(event, name, 0) for name in FIELDS_OF_ACCESSOR[accessor]) for event in ALL_KINDS.typed()]
     assert any(expected)
     assert getattr(ALL_KINDS, accessor).tolist() == expected

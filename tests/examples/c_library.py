@@ -19,7 +19,7 @@ INCLUDE = ROOT / "client/c/include"
 def build() -> tuple[Path, Path]:
     """Return the Rust example and the C library.
 
-    The options select the features of `test_cargo.py`, so that each crate is compiled once for both.
+    The options select the same crate features as `test_cargo.py`, so that each crate is compiled once for both.
     """
     command = ["cargo", "build", "--locked", "--workspace", "--example=trade", "--test=header"]
     command.append("--message-format=json-render-diagnostics")
@@ -98,7 +98,7 @@ class CClient:
         self.library.check(getattr(self.library.lib, f"seriatim_{function}")(self.pointer, *arguments))
 
     def get(self, function: str, result_type: str, *arguments: Any) -> Any:
-        """Like `run`, and return what it writes to its last argument."""
+        """Like `run`, and return the value that the function writes to its last argument."""
         result = self.ffi.new(f"{result_type} *")
         self.run(function, *arguments, result)
         return result[0]

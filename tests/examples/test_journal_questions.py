@@ -34,8 +34,8 @@ class Day(NamedTuple):
     def answer(self, heading: str, *options: str) -> str:
         """The output of the command below a heading."""
         line = re.search(rf"## {heading}\n\n```sh\n(.*?)\n```", PAGE, re.DOTALL)[1].replace("\\\n", "")
-        words = shlex.split(line.partition(" --csv")[0])[1:]
-        return output_of(*(self.folder if word == "monday" else word for word in words), *options)
+        arguments = shlex.split(line.partition(" --csv")[0])[1:]
+        return output_of(*(self.folder if word == "monday" else word for word in arguments), *options)
 
     def rows(self, heading: str) -> list[dict]:
         return [json.loads(line) for line in self.answer(heading, "--json").splitlines()]

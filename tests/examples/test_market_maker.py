@@ -33,10 +33,10 @@ def test_it_quotes_requotes_and_leaves_no_order(tmp_path: Path, aeron_dir: str):
         )
         try:
             wait_for_book([(9_995, 10)], [(10_005, 10)])
-            # Short by one quote after a trade at 10,005, it quotes around 10,006.
+            # After selling 10 lots at 10,005 the maker is short, so it quotes around 10,006.
             venue.client.call(NewOrder(1, 1, Side.BUY, 10, 10_005))
             wait_for_book([(10_001, 10)], [(10_011, 10)])
-            # Only market data shows it a trade within its spread.
+            # The maker sees this trade inside its spread only through market data.
             venue.client.call(NewOrder(2, 1, Side.SELL, 1, 10_008))
             venue.client.call(NewOrder(3, 1, Side.BUY, 1, 10_008))
             wait_for_book([(10_004, 10)], [(10_014, 10)])

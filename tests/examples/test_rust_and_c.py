@@ -27,7 +27,7 @@ from tests.examples.c_library import INCLUDE, ROOT, CClient, Failure, Library, b
 from tests.recorder.recorder_help import RecorderProcess
 
 pytestmark = [
-    pytest.mark.timeout(2_400),  # the build may wait for that of test_cargo.py
+    pytest.mark.timeout(2_400),  # the build may wait for test_cargo.py's build
     pytest.mark.skipif(shutil.which("cargo") is None, reason="cargo is not installed"),
 ]
 SECOND_NS = 10**9
@@ -97,7 +97,7 @@ def test_the_example_trades(language: str, built: tuple[Path, Path], node: Super
     assert (without_key.returncode, "check user and key" in without_key.stderr) == (1, True)
 
 
-def test_the_header_is_valid_cpp_and_has_the_kinds_of_python(library: Library):
+def test_the_header_is_valid_cpp_and_its_event_and_command_kinds_match_python(library: Library):
     subprocess.run(
         ["c++", "-fsyntax-only", "-Wall", "-Werror", "-include", INCLUDE / "seriatim.h", "-xc++", os.devnull],
         check=True,

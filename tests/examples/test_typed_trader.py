@@ -24,7 +24,7 @@ MISTAKES = {
     "a field of another event": ("event.reason.name", "event.price"),
     "a float for conversion": ('to_ticks("100.25")', "to_ticks(100.25)"),
 }
-"""The correct text and its replacement, each on a line of its own."""
+"""By mistake: the correct text and its replacement. Each mistake must be on a different line of the trader."""
 
 
 def test_it_trades_in_decimal_prices(tmp_path: Path, aeron_dir: str, capsys: pytest.CaptureFixture[str]):

@@ -104,7 +104,7 @@ class Deployment:
 
 @contextmanager
 def running_node(folder: Path, *options: str) -> Iterator[NodeProcess]:
-    """Run a node with the liveness timeout of a real venue. The test kit's ends a briefly stalled node."""
+    """Run a node with the liveness timeout of a real venue. The test kit's timeout is too short for a stall."""
     with ExitStack() as stack:
         with patch.object(node_process, "LIVENESS_S", CLIENT_LIVENESS_NS / 1e9):
             node = stack.enter_context(NodeProcess(folder, options=options))

@@ -17,7 +17,7 @@ import sys
 import time
 from typing import NamedTuple
 
-SOL_PACKET, PACKET_VNET_HDR = 263, 15
+SOL_PACKET, PACKET_VNET_HDR = 263, 15  # Linux's values
 OFFLOAD_BYTES, ETHERNET_BYTES = 10, 14
 """Sizes of the headers before the IP header: virtio's (checksum and segmentation offload), then Ethernet's."""
 IP_OFFSET = OFFLOAD_BYTES + ETHERNET_BYTES
@@ -39,7 +39,7 @@ class Fault(NamedTuple):
 
 def open_raw_socket(interface: str) -> socket.socket:
     """Open a raw socket for all packets of an interface."""
-    raw_socket = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(3))
+    raw_socket = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(3))  # ETH_P_ALL
     raw_socket.setsockopt(SOL_PACKET, PACKET_VNET_HDR, 1)
     raw_socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 8 << 20)
     raw_socket.bind((interface, 0))
@@ -61,7 +61,7 @@ def tcp_start(packet: bytes) -> int:
 def reset_of(packet: bytes) -> bytes:
     """Turn a TCP packet into a reset of its connection."""
     addresses, tcp = packet[IP_OFFSET + 12 : IP_OFFSET + 20], tcp_start(packet)
-    header = packet[tcp : tcp + 12] + struct.pack("!BBHHH", 5 << 4, 0x14, 0, 0, 0)
+    header = packet[tcp : tcp + 12] + struct.pack("!BBHHH", 5 << 4, 0x14, 0, 0, 0)  # 0x14: RST | ACK
     total = checksum(addresses + struct.pack("!HH", TCP, len(header)) + header)
     header = header[:16] + struct.pack("!H", total) + header[18:]
     ip_header = struct.pack("!BBHHHBBH", 0x45, 0, 20 + len(header), 0, 0x4000, 64, TCP, 0) + addresses

@@ -118,6 +118,7 @@ def test_an_invalid_instrument_is_rejected(engine, change):
 
 
 def body(template: int, fields: bytes, block: int | None = None, schema: int = 5301, version: int = 0) -> bytes:
+    """Prefix `fields` with an SBE message header."""
     return struct.pack("<HHHH", len(fields) if block is None else block, template, schema, version) + fields
 
 

@@ -40,7 +40,7 @@ def port(tmp_path: Path, library: Path) -> Iterator[int]:
 
 
 def trade(client: FixClient, *symbols: str, count: int) -> list[tuple[str, str]]:
-    """Send an order for each symbol, and return `reports`."""
+    """Send an order for each symbol, and return the result of `reports(client, count)`."""
     for symbol in symbols:
         client.send("D", {11: symbol, 55: symbol})
     return reports(client, count)
@@ -72,15 +72,15 @@ def test_missed_messages_arrive_once_and_in_order(port: int):
     client.log_out()
 
 
-@pytest.mark.parametrize(("resends", "again"), [(False, []), (True, [("FORGET", "0")])])
+@pytest.mark.parametrize(("resends", "resent"), [(False, []), (True, [("FORGET", "0")])])
 def test_orders_from_an_earlier_logon_are_resent_only_with_the_resend_option(
-    port: int, resends: bool, again: list[tuple[str, str]]
+    port: int, resends: bool, resent: list[tuple[str, str]]
 ):
     with LongTimeoutClient("localhost", port, resend=resends, **COMP_IDS) as client:
         assert trade(client, "OAK", "FORGET", count=2) == [("OAK", "0"), ("FORGET", "0")]
         client.log_out()
         client.log_on()
-        assert trade(client, "FILL", count=len(again) + 3)[: len(again) + 1] == [*again, ("FILL", "0")]
+        assert trade(client, "FILL", count=len(resent) + 3)[: len(resent) + 1] == [*resent, ("FILL", "0")]
 
 
 def test_messages_since_the_logon_are_always_resent(port: int):

@@ -47,7 +47,10 @@ def await_recorded(deployment: Deployment) -> int:
 
 
 def age_history(deployment: Deployment) -> Callable[[], bool]:
-    """Send orders until all earlier events exceed the retention policy. Return a test of whether they are deleted."""
+    """Send orders until all earlier events exceed the retention policy.
+
+    Return a predicate that is true once those events are deleted.
+    """
     seq, folder = await_recorded(deployment), deployment.node.folder / "log"
     orders = np.zeros(1_000, COMMAND)
     orders["kind"], orders["ord_type"], orders["side"] = CommandKind.NEW_ORDER, OrdType.LIMIT, Side.BUY
