@@ -1,6 +1,6 @@
-"""A client of the gRPC gateway as another language would have it, for a venue without keys.
+"""A minimal client of the gRPC gateway that encodes its own frames. It works only with a venue without keys.
 
-As a program, it leaves a cancel-on-disconnect order at the gateway whose address is its argument, and stays connected.
+`python -m tests.gateways.raw_call ADDRESS` places a cancel-on-disconnect order and stays connected.
 """
 
 import hmac
@@ -33,7 +33,7 @@ M = TypeVar("M")
 
 
 class RawCall:
-    """One call, which has received its challenge."""
+    """A streaming gRPC call. The constructor sends Connect and waits for the Challenge."""
 
     def __init__(self, channel: grpc.Channel, protocol_version: int) -> None:
         self._requests: queue.Queue[bytes | None] = queue.Queue()
@@ -63,7 +63,7 @@ class RawCall:
 
 
 def commands(opened: SessionOpened, *bodies: Any) -> list[bytes]:
-    """The first commands of a new session."""
+    """Frame the bodies as commands 1, 2, … of a new session."""
     return [frame(opened, number, body.encode()) for number, body in enumerate(bodies, 1)]
 
 

@@ -108,9 +108,9 @@ class Venue:
         return context
 
     def shown_certificates(self, firm: str) -> dict[str, bytes | None]:
-        """The certificate of each port that accepts the firm. Only in TLS 1.2 does the handshake itself show that."""
+        """Return the server certificate of each port that accepts the firm."""
         context, shown = self.context(firm), {}
-        context.maximum_version = ssl.TLSVersion.TLSv1_2
+        context.maximum_version = ssl.TLSVersion.TLSv1_2  # in TLS 1.3 the refusal comes after the handshake
         context.set_alpn_protocols(["h2", "http/1.1"])
         for name, port in self.ports.items():
             plain = socket.create_connection(("127.0.0.1", port), BOUND_S)
@@ -166,7 +166,7 @@ def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Venue]:
         yield venue
 
 
-def trades(client: Client) -> bool:
+def can_trade(client: Client) -> bool:
     return client.call(NewOrder(client.next_number, 1, Side.BUY, 1, 1))[0]["kind"] == EventKind.ACCEPTED
 
 
@@ -232,10 +232,10 @@ def test_a_removed_authority_closes_only_its_connections(venue: Venue):
         wait_for(lambda: venue.metric("grpc", "connections") == [1], BOUND_S)
         assert venue.shown_certificates("self_signed") == {}
         assert_open(kept)
-        assert trades(relayed)
+        assert can_trade(relayed)
 
 
-def test_a_revoked_api_key_loses_its_websockets_and_a_request_that_it_has_begun(venue: Venue):
+def test_revoking_an_api_key_closes_its_websockets_and_fails_its_request_in_flight(venue: Venue):
     venue.admin("user", "add", "firm", venue.folder / "firm.key")
     for name in ("old", "new"):
         venue.admin("api-key", "add", name, venue.folder / name, "--user", "firm")
@@ -270,7 +270,7 @@ def test_sighup_refuses_a_bad_file_and_then_takes_a_role_from_an_open_logon(venu
             file.write_text(content)
             popen(venue.node).send_signal(signal.SIGHUP)
             wait_for(lambda flag=is_refused: venue.metric("node", "last reload refused") == [flag], BOUND_S)
-            assert trades(client) == is_refused
+            assert can_trade(client) == is_refused
     wait_for(lambda: has_logged(venue.node, "reload refused", "users.toml is not valid TOML"))
 
 

@@ -116,7 +116,7 @@ def running_exchange(folder: Path, *keys: str, node_options: tuple[str, ...] = (
 
 @pytest.fixture(scope="module")
 def shared(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Exchange]:
-    """The keys `alice` and `bob` have no user. The key `firm` has, and the test client `viewer` holds it."""
+    """A venue whose keys `alice` and `bob` have no user. The test client `viewer` holds the key of the user `firm`."""
     keys = (
         key("alice", "alice"),
         key("bob", "bob"),

@@ -36,6 +36,7 @@ from tests.engine.soak import SeededChooser
 
 SOON_NS = 300_000_000
 TRANSIT_NS = 3_000_000
+"""The time allowed for a command to reach the node."""
 ACCOUNT = 5
 
 

@@ -90,7 +90,8 @@ def test_the_checksum_of_meta_is_reproduced_and_checked(tmp_path: Path):
         Meta(journal)
 
 
-def test_only_format_4_gets_that_checksum_because_older_releases_would_not_update_it(name: str, journal: Path):
+def test_meta_has_a_checksum_only_in_format_4(name: str, journal: Path):
+    """Older releases would not update the checksum."""
     with Meta(journal) as meta:
         meta.set_vote(meta.vote)
         assert (b"checksum" in meta.entries()) == (name == "wal")
@@ -167,7 +168,7 @@ def test_the_owned_journal_rejects_other_users_accounts_and_closes_after_downtim
     assert phases[:3] == [(1, TradingPhase.CLOSED), (2, TradingPhase.CLOSED), (2, TradingPhase.PRE_OPEN)]
 
 
-def test_the_journal_of_version_7_holds_each_of_its_rules(tmp_path: Path):
+def test_the_addressed_journal_covers_every_rule_of_version_7(tmp_path: Path):
     journal, reference = unpacked("addressed", tmp_path), ReferenceReplica(set())
     reasons = {
         event.reason for frame in frames(journal) for event in reference.apply(frame) if isinstance(event, Rejected)

@@ -14,7 +14,7 @@ from tests.golden.test_golden import HERE, unpacked
 
 NEXT_NUMBER = 747
 PACKETS_SHA256 = "ec57034e5a12afca3f7fd95f32662b70d57798ffae08666186bde5a81fee9979"
-"""Of the packets after block 400, as the release that wrote format 1 published them."""
+"""The hash of the packets after block 400, as the release that wrote format 1 published them."""
 
 
 @pytest.mark.parametrize("version", [1, 2])

@@ -21,6 +21,7 @@ from seriatim.recorder.builder.log_builder import RecordPosition
 from seriatim.recorder.event_log import NO_EVENTS, EventLog, EventLogWriter, encode_record
 
 UNAVAILABLE = 77
+"""The exit status if the file system cannot be set up. The test is then skipped."""
 HOME = Path(sys.argv[1])
 IMAGE, DISK = HOME / "disk.img", HOME / "disk"
 JOURNAL = DISK / "journal"

@@ -13,15 +13,15 @@ from seriatim.journal.format.position import START
 
 SEGMENT_BYTES = 1 << 20
 WAL_BLOCKS = 47
-"""Small blocks that the write-ahead log of such segments holds: three quarters of 63 pages."""
+"""The number of small blocks that the write-ahead log holds at this segment size: three quarters of 63 pages."""
 LARGE = {"messages": 1, "message_bytes": 30_000, "noise": True}
-"""The shape of a block that is too large for one of its records."""
+"""Arguments of `chain` for a block that is too large for a write-ahead log record."""
 
 
 def chain(
     count: int, after: Position = START, *, messages: int = 3, message_bytes: int = 88, noise: bool = False
 ) -> Iterator[Block]:
-    """`count` blocks that follow `after`, each of `messages` commands. `noise` cannot be packed."""
+    """Yield `count` blocks that follow `after`, each of `messages` commands. `noise` makes them incompressible."""
     command = bytes(range(256)) * (message_bytes // 256 + 1)
     for _ in range(count):
         commands = [command[:message_bytes]] * messages

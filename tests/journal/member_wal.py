@@ -1,4 +1,4 @@
-"""A member's journal, whose write-ahead log a test writes."""
+"""Lets a test write a cluster member's write-ahead log directly."""
 
 from pathlib import Path
 
@@ -8,7 +8,7 @@ from tests.journal.journal_chain import SEGMENT_BYTES
 
 
 class MemberWal(RecordWriter):
-    """With `is_new` it creates member 2 of 3 first."""
+    """A writer of write-ahead log records. With `is_new`, it first creates the journal of member 2 of 3."""
 
     def __init__(self, folder: Path, *, is_new: bool = True) -> None:
         if is_new:

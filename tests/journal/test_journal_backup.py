@@ -66,7 +66,7 @@ def test_a_backup_has_snapshots_although_all_are_replaced_while_it_runs(folder: 
 
 
 def test_a_copy_has_no_skip_beyond_its_end(folder: Path, tmp_path: Path):
-    """A node would refuse it. A salvage leaves out the journal's end, and a skip may be added during a backup."""
+    """A node refuses such a skip. One could result from a salvage, or from a skip added during a backup."""
     write_blocks(folder, 3)
     last_seq = journal_end(folder)
     with Meta(folder) as meta:
@@ -77,7 +77,7 @@ def test_a_copy_has_no_skip_beyond_its_end(folder: Path, tmp_path: Path):
 
 
 def test_a_journal_is_not_backed_up_onto_itself(folder: Path, tmp_path: Path):
-    """That would report success without a copy, and make the next start a restore."""
+    """Such a backup would report success without a copy, and make the next start a restore."""
     write_blocks(folder, 3)
     (tmp_path / "link").symlink_to(folder)
     meta = (folder / "meta.lmdb").read_bytes()

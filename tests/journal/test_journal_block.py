@@ -1,6 +1,5 @@
 """Encoding and validation of blocks."""
 
-import random
 import struct
 
 import pytest
@@ -89,7 +88,7 @@ def test_an_entry_without_frames_may_hold_other_bytes():
 
 
 def test_a_block_may_be_any_contiguous_buffer():
-    data = bytearray(random.Random(1).randbytes(0) + bytes(Block.build(1, 1, [b"q"]).data))
+    data = bytearray(Block.build(1, 1, [b"q"]).data)
     from seriatim._native import ffi  # noqa: PLC0415
 
     memory = ffi.new("uint8_t[]", bytes(data))

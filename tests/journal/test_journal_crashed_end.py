@@ -17,7 +17,7 @@ INDEXES = {WAL_NAME: WAL_INDEX_NAME, TAIL_NAME: TAIL_END_NAME}
 
 
 def crash_with(folder: Path, name: str, count: int = 4) -> Path:
-    """The journal of a writer that was killed with all its blocks in this file."""
+    """The journal of a writer that was killed with all its blocks in the file `name` (the WAL or the tail)."""
     with wal_writer(folder) if name == WAL_NAME else open_writer(folder, spares=0) as writer:
         (fill if name == WAL_NAME else write_tail)(writer, count)
         return crash_copy(folder)
@@ -38,7 +38,7 @@ def assert_lost_from(folder: Path, index: int) -> None:
 
 
 def crash_after_a_failed_commit(folder: Path, segments: int) -> tuple[Path, Block]:
-    """Segments of three blocks each, and another block 4 that the first of them has failed to commit."""
+    """Return a crashed journal with three blocks per segment, and a stray block 4 whose commit failed in segment 1."""
     written = [write_blocks(folder, 3, spares=0) for _ in range(segments - 1)]
     with open_writer(folder, spares=0) as writer:
         fill(writer, 3)
@@ -49,7 +49,7 @@ def crash_after_a_failed_commit(folder: Path, segments: int) -> tuple[Path, Bloc
 
 @pytest.mark.parametrize("later_segments", [[4], [4, 7]])
 @pytest.mark.parametrize("size_bytes", [None, 0, 2 * PAGE_BYTES])
-def test_a_failed_commit_is_no_orphan_if_the_later_segments_are_lost(
+def test_a_failed_commit_is_not_recovered_if_the_later_segments_are_lost(
     folder: Path, later_segments: list[int], size_bytes: int | None
 ):
     crashed, _ = crash_after_a_failed_commit(folder, 1 + len(later_segments))
@@ -58,7 +58,7 @@ def test_a_failed_commit_is_no_orphan_if_the_later_segments_are_lost(
     assert_lost_from(crashed, 4)
 
 
-def test_a_failed_commit_is_no_orphan_if_its_page_is_misdirected_to_the_newest_segment(folder: Path):
+def test_a_failed_commit_is_not_recovered_if_its_page_is_misdirected_to_the_newest_segment(folder: Path):
     crashed, failed = crash_after_a_failed_commit(folder, 2)
     content, page_bytes = segment_path(crashed, 1).read_bytes(), os.sysconf("SC_PAGE_SIZE")
     start = content.index(failed.data) // page_bytes * page_bytes

@@ -61,7 +61,7 @@ def test_a_block_swapped_for_another_valid_one_breaks_the_chain(folder: Path):
 
 
 def test_verify_survives_flipped_bits_anywhere_in_lmdbs_pages(folder: Path):
-    """The other segment is not affected."""
+    """Damage in the first segment does not affect the report on the second."""
     write_blocks(folder, 30)
     write_blocks(folder, 30)
     segment = segment_path(folder, 1)
@@ -225,8 +225,7 @@ def test_damage_that_lmdb_detects_names_the_file(folder: Path):
         assert writer.position.index == 3
 
 
-def test_after_an_unclean_stop_the_tail_is_checked_before_it_is_trusted(folder: Path):
-    """The end of the log is meant: the newest segment, and not the file `tail`."""
+def test_the_newest_segment_is_verified_after_an_unclean_stop(folder: Path):
     written = write_blocks(folder, 20, messages=200)
     (folder / RUNNING_NAME).touch()
     with open_writer(folder) as writer:

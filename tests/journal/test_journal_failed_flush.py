@@ -8,6 +8,7 @@ import pytest
 
 CASES = Path(__file__).with_name("failing_ext4.py")
 UNAVAILABLE = 77
+"""The exit status of `failing_ext4.py` if it cannot set up its file system."""
 
 
 @pytest.mark.parametrize("case", ["checkpoint", "no_space", "unflushed_wal", "event_log"])

@@ -53,7 +53,10 @@ def summarize(folder: Path) -> None:
 
 
 def interrupted(read: Callable[[], None], action: Callable[[], None], call: int) -> bool:
-    """Read, and act just before that look-up of the second segment. Return False if the read has fewer."""
+    """Run `read`, and call `action` just before file access number `call` to the second segment.
+
+    Return False if `read` ends before that access.
+    """
     calls = itertools.count()
 
     def on_event(frame: FrameType, event: str, function: object) -> None:

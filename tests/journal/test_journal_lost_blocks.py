@@ -225,7 +225,7 @@ def test_a_writer_that_closes_without_a_block_leaves_no_expected_wal(folder: Pat
     assert indices(folder) == [1, 2, 3]
 
 
-def test_without_its_meta_a_journal_is_salvaged_with_that_of_another(crashed: Path, tmp_path: Path):
+def test_a_journal_without_meta_is_salvaged_with_the_meta_of_another_journal(crashed: Path, tmp_path: Path):
     (crashed / META_NAME).unlink()
     with pytest.raises(NotAJournal):
         JournalReader(crashed, salvage=True)

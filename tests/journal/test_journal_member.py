@@ -43,7 +43,7 @@ def wal(folder: Path) -> MemberWal:
 
 
 def blocks_of_terms(counts: list[int], after: Position = START) -> list[Block]:
-    """For each count a term: its leader's empty block, then that many blocks of a new epoch."""
+    """Build one term per entry of `counts`: the leader's empty block, then `count` blocks of a new epoch."""
     blocks = []
     for term, count in enumerate(counts, after.term + 1):
         for commands in [[], *[[b"order"] * 2] * count]:
@@ -104,7 +104,7 @@ def test_a_superseded_block_does_not_pass_for_the_published_one_whose_record_is_
         assert [block.index for block in reader] == [1]
     with pytest.raises(JournalDamaged, match="block 2 is corrupt") as damage:
         open_writer(folder)
-    assert "delete wal" not in f"{damage.value} {verify(folder).problems}"  # it holds the vote
+    assert "delete wal" not in f"{damage.value} {verify(folder).problems}"  # the WAL holds the vote
 
 
 def test_a_member_without_its_wal_is_refused(folder: Path, wal: MemberWal):
@@ -118,7 +118,7 @@ def test_a_member_without_its_wal_is_refused(folder: Path, wal: MemberWal):
         open_writer(folder)
 
 
-def test_a_lack_of_file_descriptors_is_not_damage_for_which_a_member_would_be_retired(wal: MemberWal):
+def test_running_out_of_file_descriptors_is_not_reported_as_damage(wal: MemberWal):
     limits = resource.getrlimit(resource.RLIMIT_NOFILE)
     with ExitStack() as stack:
         stack.callback(resource.setrlimit, resource.RLIMIT_NOFILE, limits)

@@ -1,4 +1,4 @@
-"""The tail of an older release: readers follow it, and recovery checkpoints and removes it."""
+"""The file `tail`, the WAL of older releases: readers follow it, and recovery checkpoints and removes it."""
 
 import os
 import struct

@@ -57,7 +57,7 @@ def test_an_orphan_block_is_recovered_as_the_first_block_of_a_segment(folder: Pa
 
 
 def test_an_interrupted_recovery_of_the_orphan_block_resumes(folder: Path):
-    """By then LMDB may have reused the pages in which the block was found."""
+    """Before the interruption, LMDB may have reused the pages in which the block was found."""
     crashed, last = after_a_power_cut(folder, 3, 88)
     segment = segment_path(crashed, 1)
     pages = segment.read_bytes()

@@ -29,7 +29,7 @@ def salvaged(folder: Path) -> dict[int, bytes]:
         return {block.index: bytes(block.data) for block in reader}
 
 
-def spoil(path: Path, data: bytes | memoryview, offset: int = 100) -> None:
+def corrupt_copies(path: Path, data: bytes | memoryview, offset: int = 100) -> None:
     """Flip a bit in every copy of these bytes."""
     changed = bytearray(data)
     changed[offset] ^= 1
@@ -55,7 +55,7 @@ def fail_commit(folder: Path, block: Block) -> None:
 def test_verify_lists_every_damaged_block_and_a_salvage_saves_all_others(folder: Path, tmp_path: Path):
     written, copy = write_blocks(folder, 20, messages=100, spares=0), tmp_path / "copy"
     for index in (4, 9, 10, 17):
-        spoil(segment_path(folder, 1), written[index - 1])
+        corrupt_copies(segment_path(folder, 1), written[index - 1])
     before, report = file_contents(folder), verify(folder)
     assert [problem.split(": ")[1] for problem in report.problems] == ["block 4", "block 9", "block 10", "block 17"]
     bounds = [(gap.first_index, gap.end_index, gap.first_seq, gap.end_seq) for gap in report.gaps]
@@ -107,7 +107,7 @@ def test_no_flipped_bit_in_the_structure_of_a_page_crashes_a_reader_or_hides_a_b
 
 def test_a_corrupt_header_does_not_mislead_the_search_for_a_seq(folder: Path):
     written = write_blocks(folder, 8, messages=100, spares=0)
-    spoil(segment_path(folder, 1), written[4], offset=25)  # firstSeq 401 becomes 145
+    corrupt_copies(segment_path(folder, 1), written[4], offset=25)  # firstSeq 401 becomes 145
     with JournalReader(folder) as reader:
         reader.seek_seq(250)
         assert reader.next_index == 3
@@ -120,7 +120,7 @@ def test_a_block_whose_commit_failed_is_not_salvaged(folder: Path, has_successor
     if has_successor:
         written += write_blocks(folder, 2, spares=0)
     fail_commit(folder, next(chain(1, Position.after(Block(written[4])), messages=1)))
-    spoil(segment_path(folder, 1), written[1])
+    corrupt_copies(segment_path(folder, 1), written[1])
     if not has_meta_pages:
         overwrite(segment_path(folder, 1), 0, bytes(2 * PAGE_BYTES))
     assert list(salvaged(folder).values()) == [written[0], *written[2:]]
@@ -167,7 +167,7 @@ def test_the_image_of_a_block_in_a_command_is_not_salvaged(folder: Path):
             blocks.append(Block.build(index, index, [command], time_ns=index, previous_hash=writer.position.hash))
             writer.append(index, blocks[-1].data)
     for block in blocks[2:5]:
-        spoil(segment_path(folder, 1), block.data, offset=90)
+        corrupt_copies(segment_path(folder, 1), block.data, offset=90)
     assert list(salvaged(folder)) == [1, 2, 6, 7]
 
 
@@ -184,7 +184,7 @@ def test_the_blocks_after_a_corrupt_record_of_the_wal_are_salvaged(folder: Path)
     with wal_writer(folder) as writer:
         blocks = fill(writer, 6)
         crashed = crash_copy(folder)
-    spoil(crashed / WAL_NAME, blocks[2].data)
+    corrupt_copies(crashed / WAL_NAME, blocks[2].data)
     (crashed / WAL_INDEX_NAME).unlink()
     assert list(salvaged(crashed)) == [1, 2, 4, 5, 6]
     assert [(gap.first_index, gap.end_index) for gap in verify(crashed).gaps] == [(3, 4)]
@@ -196,7 +196,7 @@ def test_the_uncommitted_blocks_of_a_member_are_not_salvaged(folder: Path):
     for block in blocks:
         wal.write([block], commit=min(block.index - 1, 4))
     wal.publish(1, 4)
-    spoil(folder / WAL_NAME, blocks[1].data)
+    corrupt_copies(folder / WAL_NAME, blocks[1].data)
     assert list(salvaged(folder)) == [1, 3, 4]
 
 
@@ -207,7 +207,7 @@ def test_the_blocks_of_a_member_that_later_records_commit_are_salvaged_without_t
         if block.index == 5:
             wal.write(list(chain(2, Position.after(blocks[3]), messages=1)), commit=3)  # of a deposed leader
         wal.write([block], commit=max(block.index - 2, 0))
-    spoil(folder / WAL_NAME, blocks[1].data)
+    corrupt_copies(folder / WAL_NAME, blocks[1].data)
     assert salvaged(folder) == {index: bytes(blocks[index - 1].data) for index in (3, 4, 5, 6)}
 
 
@@ -215,7 +215,7 @@ def test_a_changed_value_in_meta_is_found_from_format_4_on(folder: Path):
     with wal_writer(folder) as writer:
         fill(writer, 1)
         journal_id = writer.meta.cluster_id
-    spoil(folder / META_NAME, journal_id, offset=3)
+    corrupt_copies(folder / META_NAME, journal_id, offset=3)
     assert "checksum of its entries" in verify(folder).problems[0]
     with pytest.raises(JournalDamaged, match="that of a backup"):
         JournalReader(folder)

@@ -148,11 +148,8 @@ def test_a_torn_block_is_discarded_and_a_lost_one_is_damage(folder: Path):
     with pytest.raises(JournalDamaged, match="block 3 is corrupt"):
         wal_writer(crashed)
     report = verify(crashed)
-    assert (report.whole, report.blocks, report.last_good_index) == (
-        False,
-        4,
-        2,
-    )  # block 3 outlives its record's header
+    # Block 3 is still counted: only its record's header is corrupt.
+    assert (report.whole, report.blocks, report.last_good_index) == (False, 4, 2)
 
 
 def test_a_failed_wal_flush_fails_the_writer(folder: Path):

@@ -46,7 +46,7 @@ def trade_in_bursts(venue: PublishingVenue) -> None:
         venue.trade(10, seed)
 
 
-async def take_impatiently(iterator: AsyncIterator[Any], is_done: Callable[[list[Any]], bool]) -> list[Any]:
+async def collect_with_cancellations(iterator: AsyncIterator[Any], is_done: Callable[[list[Any]], bool]) -> list[Any]:
     """Collect items while waits time out, or are cancelled, at random moments."""
     items, rng = [], random.Random(1)
     async with asyncio.timeout(BOUND_S):
@@ -76,7 +76,9 @@ async def check_receives_everything(receiver: AsyncReceiver, venue: PublishingVe
 
     await receiver.wait_until_current(BOUND_S)
     first, end = receiver.standing.next_number, asyncio.create_task(asyncio.to_thread(trade_to_the_end))
-    batches = await take_impatiently(receiver, lambda _: end.done() and receiver.standing.next_number == end.result())
+    batches = await collect_with_cancellations(
+        receiver, lambda _: end.done() and receiver.standing.next_number == end.result()
+    )
     updates = np.concatenate(batches)
     assert updates["number"][updates["kind"] != UpdateKind.SNAPSHOT].tolist() == list(range(first, end.result()))
     assert_same(receiver.books, venue.engine)
@@ -99,7 +101,7 @@ def test_a_follower_loses_no_command_to_cancellations(venue: PublishingVenue, so
         async with follow_async(first, aeron_dir=venue.venue.aeron_dir, **settings) as follower:
             assert follower.next_seq == first
             trading = asyncio.create_task(asyncio.to_thread(trade_in_bursts, venue))
-            items = await take_impatiently(follower.objects(), lambda items: len(items) > 400)
+            items = await collect_with_cancellations(follower.objects(), lambda items: len(items) > 400)
             assert [item.seq for item in items] == list(range(first, first + len(items)))
             assert follower.next_seq > items[-1].seq
             await trading

@@ -25,6 +25,7 @@ from tests.marketdata.market_help import wait_for_old_streams
 from tests.recorder.recorder_help import remove_segments, short_segments
 
 NEW_FEED_MIN = 10**15
+"""Message numbers are below this in the original feed, and above it in a new feed."""
 
 
 def trade(journal: Path, aeron_dir: str, commands: int = 200) -> None:
@@ -192,7 +193,7 @@ def test_a_request_for_removed_messages_is_refused_as_gone(days: Path, journal: 
 def test_a_receiver_learns_of_a_restore_although_the_public_log_is_lost(
     days: Path, journal: Path, aeron_dir: str, source: str, commands: int
 ):
-    """A copy by hand has the same feed id, and its publisher is behind the receiver, level with it, or ahead."""
+    """A plain copy has the same feed id. Its publisher is behind the receiver, level with it, or ahead."""
     put(days / "copy", journal)
     trade(journal, aeron_dir)
     wait_for_old_streams(aeron_dir)

@@ -87,7 +87,7 @@ def remote(network: Machines, tmp_path_factory: pytest.TempPathFactory) -> Itera
         (f"{udp('224.20.30.41', 9)}|interface=10.98.0.0/24", DESK_SECOND),
     ],
 )
-def test_the_response_address_is_the_one_that_requests_leave_from(
+def test_the_response_address_is_the_source_address_of_the_requests(
     network: Machines, request_channel: str, address: str
 ):
     with inside(network.desk):

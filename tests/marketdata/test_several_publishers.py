@@ -1,4 +1,4 @@
-"""A receiver of two publishers over UDP. They run in this thread, so a test decides which of them works."""
+"""A receiver of two publishers over UDP. They run in this thread, so a test decides which of them is polled."""
 
 import shutil
 import time
@@ -69,7 +69,7 @@ def channels_of(publishers: list[Publisher]) -> list[PublisherChannels]:
 
 
 def run_until(condition: Callable[[], object], receiver: Receiver, *publishers: Publisher) -> list[int]:
-    """Return the numbers of the updates."""
+    """Poll the publishers and the receiver until `condition` holds. Return the message numbers received."""
     numbers: list[int] = []
 
     def turn() -> object:
@@ -96,7 +96,7 @@ def early_books(journal: Path) -> Books:
 
 @pytest.mark.parametrize("failing", [0, 1])
 @pytest.mark.parametrize("fault", ["refuses", "ignores"])
-def test_a_gap_is_filled_by_the_publisher_that_can(
+def test_a_gap_is_filled_by_the_other_publisher_if_one_fails(
     publishers: list[Publisher], journal: Path, aeron_dir: str, fault: str, failing: int
 ):
     books, channels, good = early_books(journal), channels_of(publishers), publishers[1 - failing]
@@ -185,7 +185,7 @@ def test_a_publisher_of_another_feed_is_ignored_until_it_is_the_only_one(publish
         ({"cluster": 3}, "path of a cluster file"),
     ],
 )
-def test_a_mistake_in_the_publishers_is_named(settings: dict[str, Any], message: str):
+def test_invalid_publisher_settings_are_reported(settings: dict[str, Any], message: str):
     with pytest.raises(ConfigError, match=message):
         Receiver(**settings)
 

@@ -1,4 +1,4 @@
-"""A reader of docs/internals/checkpoint-format.md, and an oracle that derives checkpoints from a session's events."""
+"""A checkpoint decoder (docs/internals/checkpoint-format.md), and an oracle that derives checkpoints from events."""
 
 import struct
 from collections.abc import Iterator
@@ -24,7 +24,7 @@ class Order:
     busted: int = 0
     value: int = 0
     entered_leaves: int = 0
-    """`leaves` after the entering command."""
+    """`leaves` after the command that entered the order."""
     seq: int = 0
     time_ns: int = 0
     fields: bytes = b""
@@ -102,7 +102,7 @@ class Fields:
 
 
 def replayed(log: EventLog, session: int) -> Iterator[Checkpoint]:
-    """Yield the session's state after each of its events, from the first. It is always the same object."""
+    """Yield the session's state after each of its events, from the first. One object is updated in place."""
     state, accounts = Checkpoint(), {}
     while (batch := log.told(session, state.last_event + 1)) is not None:
         fields = _fields_by_seq(batch.commands)

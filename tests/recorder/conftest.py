@@ -51,5 +51,5 @@ def venue_folder(long_lived: Path, tmp_path: Path) -> Path:
 
 @pytest.fixture
 def long_discovery(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Give a query without a configured recorder as much time to find one as a busy machine needs."""
+    """Lengthen the recorder discovery timeout, so that queries succeed on a busy machine."""
     monkeypatch.setattr("seriatim._transport.recorder_query.DISCOVERY_TIMEOUT_S", 30.0)

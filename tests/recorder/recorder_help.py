@@ -57,7 +57,7 @@ class RecorderProcess:
         self.log_lines: list[dict[str, Any]] = []
 
     def start(self) -> None:
-        """Start it without waiting."""
+        """Start the process without waiting until it is ready."""
         self.process = subprocess.Popen(
             self._command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, start_new_session=True
         )

@@ -164,7 +164,9 @@ def remove_ledgers(journal: Path, kept: int = 0) -> None:
                 path.write_bytes(replica.save(reader.meta.cluster_id))
 
 
-def ask(config: ClientConfig, session: int, event: int, pool: RecorderConnectionPool | None = None) -> Response:
+def query_checkpoint(
+    config: ClientConfig, session: int, event: int, pool: RecorderConnectionPool | None = None
+) -> Response:
     with closing(CheckpointQuery(config, session, event, lines=pool)) as query:
         return wait_for(query.poll, 60)
 
@@ -177,7 +179,7 @@ def test_every_stored_checkpoint_equals_a_replay_from_the_first_event(history: P
     assert stored(history / "log", UNNAMED) == {}
 
 
-def test_a_resumed_ledger_is_saved_as_one_from_the_first_block(history: Path, folder: Path):
+def test_a_resumed_ledger_gives_the_same_snapshot_as_a_full_replay(history: Path, folder: Path):
     for index in scan(folder / "journal").snapshots:
         snapshot_path(folder / "journal", index).unlink()
     write_snapshot(folder / "journal")
@@ -276,7 +278,7 @@ def test_checkpoints_stay_exact_across_a_restore_beside_the_old_log_and_on_an_em
         assert (state.orders.tolist(), state.positions) == (expected.orders.tolist(), expected.positions)
         for session in (ANNA, BERT, FIRM, newcomer):
             *_, last = replayed(whole, session)
-            decoded = Checkpoint.decode(ask(config_of(aeron_dir), session, SEQ_MAX).data)
+            decoded = Checkpoint.decode(query_checkpoint(config_of(aeron_dir), session, SEQ_MAX).data)
             assert decoded == replace(last, gateway=decoded.gateway)
 
 
@@ -373,15 +375,19 @@ def test_a_recorder_serves_the_checkpoint_from_which_its_log_continues(
     second = sorted(checkpoints)[1]
     recorder = RecorderConfig(journal=folder / "journal", log=folder / "log", aeron_dir=aeron_dir)
     with recording(recorder), closing(RecorderConnectionPool()) as pool:
-        newest = ask(config, BUSY, SEQ_MAX, pool)
+        newest = query_checkpoint(config, BUSY, SEQ_MAX, pool)
         for decoded, expected in compared(history, BUSY, {newest.last_event: newest.data}):
             assert decoded == expected
         with EventLog(history / "log") as log:
             assert log.told(BUSY, newest.last_event + 1) is None
-        assert ask(config, BUSY, second + 1, pool) == ask(config, BUSY, second, pool) == (second, checkpoints[second])
-        assert ask(config, BUSY, 1, pool) == ask(config, UNNAMED, SEQ_MAX, pool) == (0, b"")
+        assert (
+            query_checkpoint(config, BUSY, second + 1, pool)
+            == query_checkpoint(config, BUSY, second, pool)
+            == (second, checkpoints[second])
+        )
+        assert query_checkpoint(config, BUSY, 1, pool) == query_checkpoint(config, UNNAMED, SEQ_MAX, pool) == (0, b"")
         segment_path(folder / "log", segments(folder / "log")[0]).unlink()
-        assert ask(config, BUSY, 1, pool) == min(stored(folder / "log", BUSY).items())
+        assert query_checkpoint(config, BUSY, 1, pool) == min(stored(folder / "log", BUSY).items())
 
 
 def test_only_a_sessions_user_gets_its_checkpoint(tmp_path: Path, aeron_dir: str):
@@ -392,10 +398,10 @@ def test_only_a_sessions_user_gets_its_checkpoint(tmp_path: Path, aeron_dir: str
         Client(anna, name="own") as client,
     ):
         client.call(order(1))
-        wait_for(lambda: ask(anna, client.session, SEQ_MAX).last_event == 1)
+        wait_for(lambda: query_checkpoint(anna, client.session, SEQ_MAX).last_event == 1)
         for config in (bert, replace(anna, key=bert.key)):
             with pytest.raises(FollowRefused):
-                ask(config, client.session, SEQ_MAX)
+                query_checkpoint(config, client.session, SEQ_MAX)
 
 
 def test_a_recorder_of_an_earlier_release_means_a_replay_from_the_first_event(
@@ -408,4 +414,4 @@ def test_a_recorder_of_an_earlier_release_means_a_replay_from_the_first_event(
     monkeypatch.setattr(service, "Challenge", challenge_of_schema_5)
     monkeypatch.setattr(service, "Query", service.EventsRequest)
     with recording(RecorderConfig(journal=folder / "journal", log=folder / "log", aeron_dir=aeron_dir)):
-        assert ask(config_of(aeron_dir), ANNA, SEQ_MAX) == (0, b"")
+        assert query_checkpoint(config_of(aeron_dir), ANNA, SEQ_MAX) == (0, b"")

@@ -29,7 +29,7 @@ TIMEOUT_S = 5.0
 
 
 def poll_until_lost(follow: Follower, durations_s: list[float]) -> None:
-    """Poll until it raises, recording the duration of each poll."""
+    """Poll until the follower raises, recording the duration of each poll."""
 
     def poll() -> None:
         started_at = time.monotonic()

@@ -1,4 +1,4 @@
-"""A follower's position proves that it is on the history: after restarts, restores, and on another journal."""
+"""A follower's saved position is checked against the log after restarts and restores, and on another journal."""
 
 import asyncio
 import json
@@ -51,8 +51,8 @@ def trade(folder: Path, driver: str, first_id: int, count: int) -> None:
 
 @pytest.fixture(scope="module")
 def histories(tmp_path_factory: pytest.TempPathFactory, driver: str) -> tuple[Path, int]:
-    """Journals that share their first epoch, and the seq at which they part. `lost` continued the original, `restored`
-    a backup, and `by hand` a plain copy, so that it has the same epochs as `lost`.
+    """Three journals that share their first epoch, and the seq at which they diverge. `lost` continues the original.
+    `restored` continues a backup. `by hand` continues a plain copy, and so has the same epoch numbers as `lost`.
     """
     folder = tmp_path_factory.mktemp("histories")
     journal = folder / "lost" / "journal"
@@ -88,7 +88,7 @@ def rewound_to(follower: Follower) -> int:
 
 
 @pytest.mark.parametrize("restored", ["restored", "by hand"])
-def test_a_follower_ahead_of_a_restore_learns_where_the_histories_part(
+def test_a_follower_ahead_of_a_restore_learns_where_the_histories_diverge(
     histories: tuple[Path, int], tmp_path: Path, driver: str, restored: str
 ):
     folder, first_lost_seq = histories
@@ -118,7 +118,7 @@ def test_a_follower_ahead_of_a_restore_learns_where_the_histories_part(
                 assert take_until(follow(source, after=common[source]), end_seq)["seq"][-1] > first_lost_seq
 
 
-def test_a_follower_within_the_backup_continues_and_an_unproven_one_waits(
+def test_a_follower_within_the_backup_continues_and_one_at_a_future_position_waits(
     histories: tuple[Path, int], tmp_path: Path, driver: str
 ):
     folder, first_lost_seq = histories

@@ -1,4 +1,4 @@
-"""A follower of several recorders leaves one that responds, but cannot supply what it needs."""
+"""A follower fails over to another recorder if the current one responds but cannot supply the data."""
 
 import itertools
 import shutil
@@ -30,7 +30,7 @@ def config(journal: Path, log: Path, aeron_dir: str) -> RecorderConfig:
 def test_a_recorder_whose_log_has_stopped_growing_is_left(
     venue_folder: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
 ):
-    """It keeps sending its position, as it does with a full disk."""
+    """The stuck recorder keeps sending its position, as it would with a full disk."""
     journal, record_blocks = venue_folder / "journal", Recorder._record_blocks
     stuck, healthy = (config(journal, venue_folder / name, aeron_dir) for name in ("stuck", "log"))
 

@@ -66,7 +66,7 @@ class Maker:
         self._listener.join()
 
     def numbers(self, name: str) -> list[int]:
-        """All numbers that it reported under this key."""
+        """All numbers that the process reported under this key."""
         return [number for line in list(self.reports) for number in line.get(name, ())]
 
     def __enter__(self) -> Self:
@@ -118,7 +118,7 @@ def test_a_client_gets_each_event_once_across_a_pause_a_node_restart_and_a_kill(
         freeze(maker.process)
         trade(10)
         time.sleep(LIVENESS_S + 1.0)
-        wait_for(lambda: counters(venue.aeron_dir)["connections"] == 1)  # the node has dropped the maker's
+        wait_for(lambda: counters(venue.aeron_dir)["connections"] == 1)  # the node has dropped the maker
         trade(10)
         maker.process.send_signal(signal.SIGCONT)
         wait_for(all_received)
@@ -154,7 +154,7 @@ def poll_events(client: Client, count: int) -> np.ndarray:
 
 
 def test_the_log_returns_the_events_that_the_session_received(tmp_path: Path, aeron_dir: str):
-    """Covers both sides of trades, a self-trade, and busts by the maker and by others. Equal except for the flags."""
+    """Covers both sides of trades, a self-trade, and busts by the maker and by others. Flags are not compared."""
     log = tmp_path / "log"
     with running(tmp_path, aeron_dir):
         config = ClientConfig(aeron_dir=aeron_dir)
@@ -335,9 +335,7 @@ def test_sequential_reads_open_each_segment_only_a_few_times(recorded: Path, mon
 
 
 def test_a_client_with_rolled_back_events_learns_the_first_one(tmp_path: Path):
-    """The log has events of two epochs. A client that reports, for the first epoch, an event number that the log has
-    only in the second has seen an event that was rolled back.
-    """
+    """The log has events 1 to 5 in epoch 1, and 6 to 10 in epoch 2. So an event 6 of epoch 1 was rolled back."""
     journal, log = tmp_path / "journal", tmp_path / "log"
     with (
         SupervisedNode(journal, options=SMALL_SEGMENTS) as venue,

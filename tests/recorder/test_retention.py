@@ -67,7 +67,7 @@ log = Log("seriatim.test")
 
 @pytest.fixture(scope="module")
 def long_lived(long_lived: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The usual directory with a fifth journal segment, long enough for a log of many segments."""
+    """The `long_lived` fixture of conftest.py with a fifth journal segment, long enough for a log of many segments."""
     folder = Path(shutil.copytree(long_lived, tmp_path_factory.mktemp("longer") / "venue"))
     make_journal(folder / "journal", 12_000)
     readers(folder / "journal")[0].path.unlink()

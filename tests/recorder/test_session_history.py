@@ -220,7 +220,7 @@ def test_a_damaged_command_is_never_returned_and_is_rebuilt(tmp_path: Path):
         assert b"unmistakable" in received.commands
 
 
-def test_a_quiet_session_is_read_without_the_records_between_its_own(tmp_path: Path, aeron_dir: str):
+def test_reading_a_quiet_session_skips_the_records_of_other_sessions(tmp_path: Path, aeron_dir: str):
     journal, folder = tmp_path / "journal", tmp_path / "log"
     with (
         SupervisedNode(journal, aeron_dir=aeron_dir, options=SMALL_SEGMENTS) as venue,
@@ -269,8 +269,7 @@ def test_a_slow_recorder_gives_responses_as_much_time_as_its_other_work(
 
 
 def test_a_history_resumes_when_the_recorder_restarts(tmp_path: Path, aeron_dir: str):
-    count = 6_000
-    """More than fits in one message."""
+    count = 6_000  # more than fit in one message
     with SupervisedNode(tmp_path / "journal", aeron_dir=aeron_dir, options=SMALL_SEGMENTS) as venue:
         config = venue.client_config(recorder=IPC)
         with Client(config) as client:

@@ -84,12 +84,12 @@ class Operator(Reader):
             self.flow.check(self.venue.journal)
 
     def read(self, page: str, heading: str) -> list[str]:
-        """Turn to a section, and return its instructions."""
+        """Make a section of the manual the current one, and return its instructions."""
         self._section = page, heading
         return instructions(SECTIONS[self._section])
 
     def follow(self, instruction: str) -> str:
-        """Record and return an instruction of the section, which the caller carries out."""
+        """Mark an instruction of the current section as followed, and return it for the caller to carry out."""
         assert instruction in self.read(*self._section)
         self.followed.add((self._section, instruction))
         return instruction
@@ -105,7 +105,7 @@ class Operator(Reader):
                 self.run(Block(block.language, self.follow(block.text), block.prints))
 
     def type(self, line: str, options: str = "", replacing: tuple[str, object] = ("", "")) -> None:
-        """Run one of the section's commands, with further options and with a value for its example or placeholder."""
+        """Run one of the section's commands with `options` appended. `replacing` is a placeholder and its value."""
         example, value = replacing
         line = f"{self.follow(line).replace(example, str(value))} {options}"
         program, *words = shlex.split(line)

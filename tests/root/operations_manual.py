@@ -15,7 +15,7 @@ SECTIONS = {
 """The text of each section, by page and heading."""
 
 OWN_TESTS = {"calendars", "venue-file", "reloading", "cluster", "membership", "growing", "disaster-recovery"}
-"""The pages about clusters. Each is followed by a test other than that of a single node's procedures."""
+"""The pages about clusters. They have their own tests; test_procedures.py covers the other pages."""
 
 PROGRAMS = "seriatim|systemctl|docker|runuser|chmod|chown|install|cp|mv|rm|ln|kill|pip|prlimit|sysctl|cpupower"
 QUOTED_COMMAND = re.compile(rf"(?:{PROGRAMS}) .*")
@@ -39,7 +39,9 @@ TESTED_ELSEWHERE = {
     "seriatim up my-cluster --nodes 3": (
         "tools/test_up.py::test_a_cluster_trades_restarts_its_killed_leader_and_continues_in_the_next_run"
     ),
-    "seriatim drill power --every-flush": "tools/drill/test_kill_and_power.py::test_no_failed_flush_loses_an_acknowledged_command",
+    "seriatim drill power --every-flush": (
+        "tools/drill/test_kill_and_power.py::test_no_failed_flush_loses_an_acknowledged_command"
+    ),
     "seriatim drill power --nodes 3": (
         "tools/drill/test_failover.py::test_a_power_cut_of_all_members_loses_nothing_unless_they_do_not_sync"
     ),
@@ -107,8 +109,9 @@ def unfollowed(
     pages: Collection[str] = ("cluster",),
     exempt: Collection[str] = TESTED_ELSEWHERE,
 ) -> list[tuple[tuple[str, str], str]]:
-    """The instructions on these of a cluster's pages, or on a single node's, that are neither followed nor listed
-    above.
+    """Return the instructions that are not in `followed`, `exempt` or `CHANGES_THE_MACHINE`.
+
+    With `of_cluster` only `pages` are searched; otherwise all pages except `OWN_TESTS`.
     """
     return [
         (place, instruction)

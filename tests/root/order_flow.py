@@ -31,7 +31,7 @@ class Ack(NamedTuple):
 
 
 class OrderFlow:
-    """A hundred orders a second, from a thread. They neither trade nor rest, so the drill's checks do not see them."""
+    """Sends 100 orders a second from a thread. They neither trade nor rest, so the drill's checks do not see them."""
 
     def __init__(self) -> None:
         self.acks: list[Ack] = []
@@ -52,7 +52,7 @@ class OrderFlow:
         self._await_ack()
 
     def finish(self) -> None:
-        """Stop once the venue has accepted every order, and at least one from now on."""
+        """Wait for one more acknowledgement, then stop sending and wait for all orders in flight."""
         self._await_ack()
         self._finishing.set()
         self._sending.result(TIMEOUT_S)
@@ -63,15 +63,15 @@ class OrderFlow:
         client, self._client = self._client, None
         if client is not None:
             self._abandoned.set()
-            wait([self._sending], 1)  # it may be waiting for a reconnect, which `close` ends
-            client.config = replace(client.config, timeout_s=INTERVAL_S)  # for which `close` waits
+            wait([self._sending], 1)  # the thread may be waiting for a reconnect, which `close` ends
+            client.config = replace(client.config, timeout_s=INTERVAL_S)  # shortens the wait in `close`
             with suppress(SeriatimError):
                 client.close()
             with suppress(SeriatimError):
                 self._sending.result(TIMEOUT_S)
 
     def forget_after(self, seq: int) -> int:
-        """Give up the orders that a recovery has reported as lost, and return their number."""
+        """Drop the acks after `seq`, which a recovery has reported as lost, and return their count."""
         count, self.acks = len(self.acks), [ack for ack in self.acks if ack.seq <= seq]
         return count - len(self.acks)
 
@@ -88,7 +88,7 @@ class OrderFlow:
         wait_for(lambda: len(self.acks) > count or (self._sending.done() and self._sending.result()), TIMEOUT_S)
 
     def _send(self, client: Client) -> None:
-        """A resent order may get an OUTCOME, and its own events too unless no recorder runs."""
+        """Send orders and record their acks. A resent order may get an OUTCOME, plus its events if a recorder runs."""
         session, seqs, accepted = client.session, dict[int, int](), set[int]()
         while not self._abandoned.wait(INTERVAL_S):
             in_flight = client.next_number - 1 - len(seqs)

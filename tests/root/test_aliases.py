@@ -106,5 +106,5 @@ def test_a_former_submodule_is_an_attribute_of_the_package_that_loads_it():
 
 
 @pytest.mark.parametrize("name", ["seriatim.simulator:SimulatedClient", "seriatim.journal.event_log:encode_record"])
-def test_an_offered_parameter_keeps_its_name(name):
+def test_a_public_parameter_keeps_its_name(name):
     assert "place" in signature(resolve_name(name)).parameters

@@ -1,7 +1,7 @@
 """The procedures of docs/operations/cluster.md and membership.md run as printed, while orders keep arriving.
 
 A machine is a directory, a media driver and a loopback address. The clients, gateways and sinks of `seriatim drill
-years` run on member 2's, and must equal its journal after each procedure.
+years` run on member 2's machine, and must agree with its journal after each procedure.
 """
 
 import json
@@ -94,7 +94,7 @@ def status() -> dict[str, Any]:
 
 
 def settled_status(venue: ClusterVenue) -> dict[str, Any]:
-    """Wait until there is a leader, and all of the venue's members run and have executed what any has now."""
+    """Wait until there is a leader, and every member is running and has reached the currently highest seq."""
     seq = max(member.get("seq", 0) for member in status()["members"])
 
     def settled() -> dict[str, Any] | None:
@@ -107,12 +107,12 @@ def settled_status(venue: ClusterVenue) -> dict[str, Any]:
 
 
 def create(operator: Operator) -> ClusterVenue:
-    """The file names no drivers for the printed hosts. Longer timeouts keep a loaded machine from causing elections."""
+    """Create and start the cluster, with longer timeouts so that a loaded machine causes no elections."""
     operator.lock_ports()
     (init,) = operator.read("cluster", "Create")
     output_of(*operator.follow(init).replace(*NETWORK).split()[1:])
     file = Path("venue/cluster.toml")
-    text = re.sub(r"aeron-dir = .*\n", "", file.read_text())
+    text = re.sub(r"aeron-dir = .*\n", "", file.read_text())  # the page's remote hosts would have no aeron-dir
     file.write_text(text.replace("timeout-ms = 500", "timeout-ms = 3000").replace("-ms = 1000", "-ms = 20000"))
     venue = operator.stack.enter_context(ClusterVenue(operator))
     operator.stack.enter_context(patch.dict(os.environ, AERON_DIR=venue.aeron_dir))
@@ -123,7 +123,7 @@ def create(operator: Operator) -> ClusterVenue:
     return venue
 
 
-def upgrade_in_turn(operator: Operator, venue: ClusterVenue) -> None:
+def rolling_upgrade(operator: Operator, venue: ClusterVenue) -> None:
     """A member with `--logic-version` stands in for the previous release."""
     with operator.under_load():
         operator.type(operator.read("cluster", "Start")[-1], f"--timeout {TIMEOUT_S}")
@@ -160,7 +160,7 @@ def repair_a_segment(operator: Operator, venue: ClusterVenue) -> None:
 
 
 def skip_a_poison_command(operator: Operator, venue: ClusterVenue) -> None:
-    """A member stops once it learns that the command is committed, which may need another one's restart."""
+    """A member stops once it learns that the command is committed, which may take another member's restart."""
     with operator.under_load(), operator.drill.replacing_journal(operator.drill.oracle.catch_up()):
         seq = operator.send_poison(venue.machines[settled_status(venue)["leader"]].member)
         skip, steps = operator.read("cluster", "A poison command")
@@ -190,7 +190,7 @@ def lose_a_member(operator: Operator, venue: ClusterVenue) -> None:
         journals = [machine.journal for machine in venue.machines.values()]
 
         def claims() -> list[bool]:
-            """Whether each claim of member 3 is in use. One that is would return after its release."""
+            """Return whether each claim of member 3 is live. A live claim would reappear after its release."""
             return [claim.is_alive for journal in journals for claim in readers(journal) if claim.name == "member-3"]
 
         wait_for(lambda: claims() == [False, False], TIMEOUT_S)
@@ -248,7 +248,7 @@ def lose(venue: ClusterVenue, member: int) -> None:
 def test_every_client_and_sink_continues_after_a_procedure_on_a_cluster(tmp_path: Path):
     with Operator(tmp_path) as operator:
         venue = create(operator)
-        repairs = upgrade_in_turn, repair_a_segment, skip_a_poison_command
+        repairs = rolling_upgrade, repair_a_segment, skip_a_poison_command
         for procedure in (*repairs, lose_a_member, replace_the_lost_member, move_a_member):
             procedure(operator, venue)
     assert unfollowed(operator.followed, of_cluster=True, pages=("cluster", "membership")) == []

@@ -29,7 +29,7 @@ CONTROL_FLOW = {"Rejection", "Stopped", "Terminated", "_Stopped"}
 
 @pytest.fixture(scope="module")
 def exception_classes() -> list[type[BaseException]]:
-    """Found in the source, so that a module is included whether or not something imports it."""
+    """All exception classes, found by parsing the source so that modules that nothing imports are included."""
     classes = [
         (path, node.name, {ast.unparse(base).rpartition(".")[2] for base in node.bases})
         for path in written(".py")

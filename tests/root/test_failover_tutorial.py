@@ -1,4 +1,4 @@
-"""The failover tutorial works as printed. Its seeds and timelines are examples; those of the output are used."""
+"""The failover tutorial works as printed. Its example seeds are replaced by those of the actual output."""
 
 import re
 import subprocess

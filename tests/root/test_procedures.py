@@ -34,7 +34,7 @@ OLD_LOGIC = ["--logic-version", "6"]
 
 
 def upgrade(operator: Operator) -> None:
-    """The venue has run with the previous release's logic version. It has no list of users and no account limits."""
+    """Upgrade from the previous release's logic version. The venue has no list of users and no account limits."""
     with operator.at_noon():
         operator.read("upgrading", "From logic version 6 to 7")
         operator.follow("5 steps")
@@ -65,7 +65,7 @@ def set_retention(operator: Operator) -> None:
 
 
 def administer(operator: Operator) -> None:
-    """The commands hit the clients, whose accounts are 1 to 6. Each is then undone as the page says."""
+    """Run the page's admin commands, which affect the drill's clients (accounts 1 to 6), and then undo each."""
     history = operator.drill.oracle.history
     with operator.at_noon():
         operator.run_section("administration", "From Python")
@@ -246,7 +246,7 @@ def test_the_exempted_instructions_and_their_tests_exist():
 def test_the_drill_detects_a_client_or_store_that_differs_from_the_journal(
     operator: Operator, part: str, clients: int, stores: int
 ):
-    """The journal seems to have one lot more for each client. Parquet has no live orders, and the book nothing else."""
+    """The oracle gets an extra lot per client. Parquet has no live orders; the public book has only live orders."""
     drill = operator.drill
     if not drill.days:
         upgrade(operator)
@@ -272,7 +272,7 @@ def test_the_drill_detects_a_client_or_store_that_differs_from_the_journal(
 @pytest.mark.timeout(600)
 @pytest.mark.proof
 def test_the_drill_detects_a_notice_without_a_cause(operator: Operator):
-    """The gateway refuses another key's cursor as it does one that a restore has lost."""
+    """To the gateway, another key's cursor looks like a cursor that was lost in a restore."""
     drill = operator.drill
     if not drill.days:
         upgrade(operator)

@@ -1,7 +1,7 @@
 """The procedures of docs/operations/growing.md and disaster-recovery.md run as printed, while orders keep arriving.
 
 A machine is a directory, a media driver and a loopback address. The clients, gateways and sinks of `seriatim drill
-years` run in the first one, and must equal the journal after each procedure.
+years` run on the first machine, and must agree with the journal after each procedure.
 """
 
 import json
@@ -117,7 +117,7 @@ def status(folder: Path) -> dict[str, Any]:
 
 
 def start_learners(venue: GrowingVenue, folder: Path) -> None:
-    """The last steps of growing."""
+    """Start the learners, wait until they are voters, and then start their recorders and publishers."""
     members = load_cluster(folder / FILE).members
     for stage in ("driver", "node"):
         start_together(machine.processes[stage] for machine in venue.others)
@@ -126,7 +126,7 @@ def start_learners(venue: GrowingVenue, folder: Path) -> None:
 
 
 def stop_clients(operator: Operator) -> None:
-    """They are given another cluster file."""
+    """Log off the drill's traders, because the cluster file is about to change."""
     for trader in operator.drill.traders:
         trader.log_off()
 
@@ -177,7 +177,7 @@ def await_standby(operator: Operator, venue: GrowingVenue, machine: Machine) -> 
 
 
 def recover(operator: Operator, venue: GrowingVenue, survivor: Machine, hosts: str = "") -> int:
-    """Steps 3 to 8, without the learners. Return the number of acknowledged orders that are reported as lost."""
+    """Run steps 3 to 8 of "Recover", without the learners. Return the count of acknowledged orders reported lost."""
     operator.flow.abandon()
     dry_run, command, resume, steps = operator.read("disaster-recovery", "Recover")
     operator.follow(steps)

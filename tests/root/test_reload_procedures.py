@@ -1,4 +1,4 @@
-"""The page on reloading, followed on three members with their own files, while other clients keep trading."""
+"""The procedures of docs/operations/reloading.md run as printed on three members, while other clients keep trading."""
 
 import json
 import shutil
@@ -84,13 +84,13 @@ class Venue:
         settings = {"aeron_dir": self.driver, "recorder": self.channel, "timeout_s": BOUND_S}
         return client_config(self.cluster.config, user=user, key_file=key_file, **settings)
 
-    def trades(self, user: str, key_file: Path | str, account: int = 0) -> bool:
+    def can_trade(self, user: str, key_file: Path | str, account: int = 0) -> bool:
         with Client(self.config(user, key_file)) as client:
             return client.call(NewOrder(1, 1, Side.BUY, 1, 1, account=account))[0]["kind"] == EventKind.ACCEPTED
 
     @contextmanager
     def revoking(self, user: str, key_file: Path | str) -> Iterator[Client]:
-        """The block must end a logon and a follower with this key."""
+        """Connect a client and a follower with this key, and check that both are refused after the block."""
         target = {"aeron_dir": self.driver, "channel": self.channel, "user": user, "key_file": key_file}
         with Client(self.config(user, key_file)) as client, seriatim.follow(1, "events", **target) as follower:
             wait_for(follower.poll, BOUND_S)
@@ -122,23 +122,23 @@ def bearer(key_file: str) -> dict[str, str]:
 
 def change_users(venue: Venue) -> None:
     venue.follow("Users", "add")
-    assert venue.trades("desk", "desk.key", 100)
-    assert not venue.trades("steady", "steady.key", 100)
+    assert venue.can_trade("desk", "desk.key", 100)
+    assert not venue.can_trade("steady", "steady.key", 100)
     with venue.revoking("desk", "desk.key"):
         venue.follow("Users", "desk-2.key")
     with venue.revoking("desk", "desk-2.key"):
         venue.follow("Users", "--keep-old")
-        assert all(venue.trades("desk", file) for file in ("desk-2.key", "desk-3.key"))
+        assert all(venue.can_trade("desk", file) for file in ("desk-2.key", "desk-3.key"))
         venue.follow("Users", "revoke-old")
     with venue.revoking("desk", "desk-3.key"):
         venue.follow("Users", "remove")
-    assert venue.trades("steady", "steady.key", 100)
+    assert venue.can_trade("steady", "steady.key", 100)
 
 
 def change_operator_key(venue: Venue) -> None:
     with venue.revoking("", venue.cluster.key_file):
         venue.follow("The operator's key", "rotate")
-        assert all(venue.trades("", file) for file in (venue.cluster.key_file, "venue-2.key"))
+        assert all(venue.can_trade("", file) for file in (venue.cluster.key_file, "venue-2.key"))
         venue.follow("The operator's key", "revoke-old")
 
 
@@ -188,7 +188,7 @@ def rotate_log(venue: Venue) -> None:
         venue.follow(section, text)
 
 
-def miss_a_member(venue: Venue) -> None:
+def add_user_while_a_member_is_down(venue: Venue) -> None:
     absent = followers(venue.cluster)[-1]
     absent.stop()
     result = run_main("admin", "user", "add", "late", "late.key", "--cluster", venue.cluster.file, "--json")
@@ -200,7 +200,7 @@ def miss_a_member(venue: Venue) -> None:
     venue.admin("user add late late.key")
     venue.cluster.await_caught_up()
     output_of("cluster", "transfer", venue.cluster.file, "--to", absent.id)
-    assert venue.trades("late", "late.key")
+    assert venue.can_trade("late", "late.key")
 
 
 @pytest.mark.timeout(600)
@@ -224,5 +224,5 @@ def test_each_change_is_made_on_three_members_and_disturbs_nobody_else(tmp_path:
         flow.check(venue.cluster.members[0].journal)
         bystanders = range(flow.acks[0].session, flow.acks[0].session + 3)  # the flow, FIX and HTTP
         assert logons(venue.cluster.members[0].journal, bystanders) == list(bystanders)
-        miss_a_member(venue)
+        add_user_while_a_member_is_down(venue)
     assert unfollowed(venue.followed, of_cluster=True, pages=("reloading",), exempt=()) == []

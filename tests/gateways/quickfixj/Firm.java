@@ -22,8 +22,9 @@ import quickfix.SocketInitiator;
  * input closes.
  *
  * A connection's first line has the configuration file and the next sequence numbers, separated by tabs. `numbers OUT
- * IN` sets them later (0 keeps one). Any other line is a message in tab-separated parts: header, body, and group
- * entries, each led by its count field. Replies `on`, `off`, and each message after `<` (inbound) or `>` (outbound).
+ * IN` sets them later; 0 leaves a number unchanged. Any other line is a message in tab-separated parts: header, body,
+ * and group entries, each led by its count field. The program writes `on` at a logon, `off` at a logout, and each
+ * message with the prefix `<` (inbound) or `>` (outbound).
  */
 public final class Firm implements Application {
     private final PrintStream replies;
