@@ -16,7 +16,7 @@ def test_the_tests_of_the_rust_crates_pass():
     if shutil.which("cargo") is None:
         pytest.skip("cargo is not installed")
     command = ["cargo", "test", "--locked", "--quiet", "--workspace", "--tests"]  # there are no doc tests
-    environment = {**os.environ, "CARGO_INCREMENTAL": "0"}  # it slows a first build
+    environment = {**os.environ, "CARGO_INCREMENTAL": "0"}  # incremental compilation slows a first build
     result = subprocess.run(
         command, cwd=ROOT, env=environment, capture_output=True, text=True, timeout=TIMEOUT_S, check=False
     )

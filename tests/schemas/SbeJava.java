@@ -25,7 +25,7 @@ import uk.co.real_logic.sbe.json.JsonPrinter;
  * bytes SETTER HEX           var-data
  * choice SET CHOICE          one bit of a set
  * in COMPOSITE, out          go into a composite or a group, and back
- * group COUNTER NUMBER, next go into a group of NUMBER entries; its next entry
+ * group COUNTER NUMBER, next enter a group of NUMBER entries; advance to its next entry
  * end                        print the message in hexadecimal
  * print HEX                  print a message as JSON, by the IR that the first argument names
  * </pre>
@@ -115,7 +115,7 @@ public final class SbeJava {
             if (method.getName().equals(setter) && method.getParameterCount() == 1) {
                 final Class<?> type = method.getParameterTypes()[0];
                 if (type.isPrimitive() || type.isEnum()) {
-                    method.invoke(stack.peek(), text.equals("null") ? nothing(setter, type) : parse(type, text));
+                    method.invoke(stack.peek(), text.equals("null") ? nullValue(setter, type) : parse(type, text));
                     return;
                 }
             }
@@ -123,7 +123,7 @@ public final class SbeJava {
         throw new NoSuchMethodException(setter);
     }
 
-    private Object nothing(final String setter, final Class<?> type) throws Exception {
+    private Object nullValue(final String setter, final Class<?> type) throws Exception {
         return type.isEnum() ? type.getField("NULL_VAL").get(null) : method(setter + "NullValue", 0).invoke(null);
     }
 

@@ -72,7 +72,7 @@ def test_irs_that_differ_only_in_descriptions_are_the_same_schema() -> None:
 
 
 @pytest.mark.parametrize("field", range(12))
-def test_every_text_of_a_token_but_its_description_distinguishes_schemas(field: int) -> None:
+def test_schemas_differ_if_any_token_string_other_than_the_description_differs(field: int) -> None:
     def with_token(texts: list[bytes]) -> bytes:
         return bundled_ir() + struct.pack("<5i4Bi", 0, 0, 0, 0, 1, 1, 0, 0, 0, 0) + b"".join(texts)
 
@@ -81,7 +81,7 @@ def test_every_text_of_a_token_but_its_description_distinguishes_schemas(field: 
     assert is_same_schema(with_token(texts), with_token(changed)) == (field == 9)
 
 
-def test_names_are_those_of_sbe_tools_rust() -> None:
+def test_python_names_match_the_generated_rust_names() -> None:
     rust = (generate.RUST / "replaced_codec.rs").read_text()
     for member in TEMPLATES[45]._members:
         assert f"pub fn {member.name}(&self)" in rust

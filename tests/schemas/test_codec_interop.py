@@ -64,7 +64,7 @@ def test_python_writes_the_golden_bytes_and_reads_them_back(sample: Message) -> 
     assert decode(data).as_dict() == sample.as_dict()
 
 
-def test_golden_vectors_of_the_other_schema_hold_in_python(coverage: ModuleType) -> None:
+def test_python_matches_the_golden_vectors_of_the_coverage_schema(coverage: ModuleType) -> None:
     samples = by_vector_name(coverage_samples(coverage))
     for name, data in golden("coverage.txt").items():
         assert samples[name].encode().hex() == data.hex()

@@ -98,7 +98,7 @@ def test_failure(cluster):
     logs = output.split("seriatim cluster logs")[1]
     assert re.search(r"(?s)member 4 +info: node started.*the test +kills member 1.*fills the disk of member 5", logs)
     assert [path.exists() for paths in reported_paths(tmp_path) for path in paths] == [False] * 12
-    wait_for(lambda: not processes_in(tmp_path), BOUND_S)  # the peer service of a killed member notices that by itself
+    wait_for(lambda: not processes_in(tmp_path), BOUND_S)  # a killed member's peer service exits on its own
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL], ids=lambda number: number.name)

@@ -51,7 +51,7 @@ class Trader:
         self.client.wait_all()
 
     def check(self) -> None:
-        """Each order rests once."""
+        """Check that each order is in the book exactly once, and close the client."""
         self.venue.check()
         assert self.client.answered == self.sent + 1
         assert sorted(self.client.orders().orders["cl_ord_id"]) == list(range(1, self.sent + 1))
@@ -110,7 +110,7 @@ def test_faults_of_one_member_add_up(venue: FailoverVenue):
     trader.check()
 
 
-def test_a_check_leaves_the_events_and_a_receiver_sees_the_book(venue: FailoverVenue):
+def test_a_check_consumes_no_events_and_a_receiver_sees_the_book(venue: FailoverVenue):
     trader, receiver = Trader(venue), venue.receiver()
     venue.partition(1, 2)
     trader.submit()

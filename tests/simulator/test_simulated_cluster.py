@@ -1,4 +1,4 @@
-"""`SimulatedVenue` with several nodes: the seed's faults, and those of a test on top of them."""
+"""`SimulatedVenue` with several nodes: random faults from the seed, combined with faults that the test injects."""
 
 import re
 from decimal import Decimal
@@ -60,7 +60,7 @@ def test_every_fault_of_a_cluster_has_a_number_and_can_be_left_out():
 
 
 @pytest.mark.parametrize("fault", ["kill", "pause", "fill_disk", "partition"])
-def test_the_seeds_faults_do_not_end_those_of_the_test(fault: str):
+def test_random_faults_do_not_heal_a_fault_that_the_test_injected(fault: str):
     with SimulatedVenue(1, nodes=3, faults=("crash", "pause", "stalled-disk", "partition")) as venue:
         client = venue.client()
         client.call(OAK)

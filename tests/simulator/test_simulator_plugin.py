@@ -13,7 +13,7 @@ from seriatim.tools.testing._shrinking import shrink_faults
 
 HEAD = "import pytest\nmark = pytest.mark.seriatim\n"
 UNUSED_PLUGINS = "anyio", "cacheprovider", "hypothesispytest", "timeout", "xdist", "xdist.looponfail"
-"""They would take most of each run's time."""
+"""Plugins that are disabled, because loading them would take most of each run's time."""
 
 
 def run_pytest(directory: Path, source: str, *arguments: str) -> str:

@@ -17,6 +17,7 @@ FLOORS = {
     "mass_cancels_in_pieces": 2,
     "events_taken_back": 2,
 }
+"""The minimum of each coverage counter, summed over `SEEDS` runs."""
 SEEDS = 120
 SINGLE_NODE_ONLY = {"clocks_back", "orders_lost", "events_taken_back", "streams_outlived"}
 RARE_IN_A_CLUSTER = {"closed", "mass_cancels_in_pieces"}

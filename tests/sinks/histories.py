@@ -1,8 +1,8 @@
-"""Journals of one venue whose histories part at restores, and their event logs.
+"""Journals of one venue whose histories diverge at restores, and their event logs.
 
 early ─┬─ later ─┬─ lost                     `early`, `later` and `short` are backups
        │         └─ second
-       ├─ quiet ── after_quiet               a node has started, and nobody has traded; the second has only the rest
+       ├─ quiet ── after_quiet               `quiet` adds only a node start; `after_quiet` keeps only its last segment
        ├─ by_hand                            without the backup's mark, so epochs and ids repeat
        └─ restored ── short ─┬─ short_lost   `short` is truncated, so these two logs begin at a snapshot
                              └─ short_restored
@@ -79,7 +79,7 @@ class Histories:
             self._day("long")
             run_command("journal", "snapshot", journal)
         self._day("long")
-        self.log("long")  # truncation keeps what no event log has
+        self.log("long")  # only blocks that an event log covers can be truncated
         run_command("journal", "truncate", journal)
         backup(journal, self.folder / "short")
         with self._node(self._copy("short", "short_lost")), self._client() as first, self._client() as second:
@@ -121,5 +121,5 @@ class Histories:
 
 
 def _trade_ids(events: np.ndarray) -> list[int]:
-    """A fill's row has the trade id in `orig_cl_ord_id`."""
+    """Return the trade ids of the fills. A fill's row has its trade id in `orig_cl_ord_id`."""
     return events["orig_cl_ord_id"][events["kind"] == EventKind.FILLED].tolist()

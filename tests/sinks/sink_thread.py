@@ -26,7 +26,7 @@ class SinkThread:
         self._aeron_dir, self._lines, self.result = aeron_dir, lines, result
 
     def metric(self, name: str) -> int | None:
-        """Return the value of one of its counters. Raises the error that has ended the sink."""
+        """Return the value of one of the sink's counters. Raises the error that has ended the sink."""
         self._check_running()
         return next((count.value for count in counters.counts(self._aeron_dir) if count.name == name), None)
 

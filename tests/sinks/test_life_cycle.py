@@ -1,4 +1,4 @@
-"""Stores follow amendments and delistings, wherever a batch ends, and take them back."""
+"""Stores apply amendments and delistings regardless of batch boundaries, and can roll them back."""
 
 import json
 from decimal import Decimal

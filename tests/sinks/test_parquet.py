@@ -69,7 +69,7 @@ def over_days(events: Events, days: int) -> Events:
 
 
 def test_files_never_change_or_disappear(log: Path, tmp_path: Path):
-    """A dataset keeps the footers of its files. Each batch defines an instrument, and three days pass."""
+    """A pyarrow dataset caches its files' footers. Each batch defines an instrument, and three days pass."""
     events = over_days(events_of(log), 3)
     defined_early = np.isin(events.rows["instrument"], (1, 2))
     first, rest = events.rows[defined_early], events.rows[~defined_early]
@@ -162,7 +162,7 @@ def test_a_removed_directory_is_noticed_without_a_write(tmp_path: Path):
 
 
 def test_a_batch_is_atomic_across_a_crash_at_any_rename(log: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
-    """The renames include that of the manifest."""
+    """The manifest's rename is one of the crash points."""
     folder, real_replace, renames_left = tmp_path / "tables", Path.replace, 0
 
     def crashing_replace(path: Path, target: Path) -> Path:

@@ -23,16 +23,24 @@ from tests.sinks.store_readers import ParquetReader, write
 
 KEY = b"the operator's key"
 NAMES = "user", "session_name", "client_order_id"
-OWN = ", ".join(("seq, event, epoch_ns(time), symbol, order_id, session", *NAMES))
+ORDER_COLUMNS = ", ".join(("seq, event, epoch_ns(time), symbol, order_id, session", *NAMES))
 """The columns of one order's event."""
-BOTH = ", ".join(("seq, event, trade_id, price, quantity", *(f"{s}_{n}" for s in ("buy", "sell") for n in NAMES)))
+TRADE_COLUMNS = ", ".join(
+    ("seq, event, trade_id, price, quantity", *(f"{s}_{n}" for s in ("buy", "sell") for n in NAMES))
+)
 """The columns of a trade, with both of its sides."""
 QUERIES = {
-    f"SELECT {OWN}, what, reason FROM orders": f"SELECT {OWN}, kind, reason FROM order_events "
-    "WHERE kind IN ('accepted', 'reduced', 'replaced', 'cancelled')",
-    f"SELECT {OWN}, side, trade_id, price, quantity, liquidity FROM executions": f"SELECT {OWN}, side, trade_id, "
-    "trade_price, trade_quantity, liquidity FROM order_events WHERE trade_id IS NOT NULL",
-    f"SELECT {BOTH}, buy_order, sell_order FROM trades": f"SELECT {BOTH}, buy_order_id, sell_order_id FROM trades",
+    f"SELECT {ORDER_COLUMNS}, what, reason FROM orders": (
+        f"SELECT {ORDER_COLUMNS}, kind, reason FROM order_events "
+        "WHERE kind IN ('accepted', 'reduced', 'replaced', 'cancelled')"
+    ),
+    f"SELECT {ORDER_COLUMNS}, side, trade_id, price, quantity, liquidity FROM executions": (
+        f"SELECT {ORDER_COLUMNS}, side, trade_id, trade_price, trade_quantity, liquidity FROM order_events "
+        "WHERE trade_id IS NOT NULL"
+    ),
+    f"SELECT {TRADE_COLUMNS}, buy_order, sell_order FROM trades": (
+        f"SELECT {TRADE_COLUMNS}, buy_order_id, sell_order_id FROM trades"
+    ),
 }
 """A query of the sink's files, and the same query of the journal."""
 
@@ -107,7 +115,7 @@ def test_orders_keep_their_ids_across_restarts_of_recorder_and_sink(tmp_path: Pa
     assert_equals_the_journal(store, venue.folder)
 
 
-def test_a_bust_has_the_ids_of_a_trade_from_before_the_recorder_s_restart(tmp_path: Path):
+def test_a_bust_has_the_ids_of_a_trade_from_before_a_recorder_restart(tmp_path: Path):
     venue, store = first_day(tmp_path), ParquetReader(tmp_path / "tables")
     with venue.epoch():
         venue.log_on(1, "desk")

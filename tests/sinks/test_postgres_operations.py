@@ -77,7 +77,7 @@ def test_commits_that_a_failover_loses_on_a_quiet_venue_are_written_again(
         wait_for(lambda: sink.metric("connected") and store.contents() == expected, BOUND_S)
 
 
-def test_the_location_that_names_the_claim_does_not_depend_on_the_host_that_responds(postgres: PostgresServer):
+def test_the_store_location_does_not_depend_on_which_host_responds(postgres: PostgresServer):
     ports = f"{free_port()},{postgres.port}"
     address = make_conninfo(postgres.database("two_hosts"), host="127.0.0.1,127.0.0.1", port=ports)
     with PostgresStore(address, "a journal") as store:
@@ -104,7 +104,7 @@ def test_the_sink_finds_the_writable_server_of_a_service(
 def test_a_server_that_hangs_fails_a_check_and_a_batch(
     log: Path, postgres: PostgresServer, monkeypatch: pytest.MonkeyPatch
 ):
-    """Its kernel still answers keepalives, as does that of a pooler whose server is gone."""
+    """TCP keepalives cannot detect this: the kernel still answers them, as with a pooler whose server is gone."""
     address = postgres.database("hanging")
     for name in ("CHECK_TIMEOUT_S", "WRITE_TIMEOUT_S"):
         monkeypatch.setattr(f"seriatim.sinks.postgres.{name}", 0.05)
@@ -147,7 +147,7 @@ def test_a_migration_may_exceed_the_transaction_timeout(postgres: PostgresServer
 
 
 def test_the_sink_waits_for_a_read_only_database(log: Path, postgres: PostgresServer, expected: Contents):
-    """It has metrics meanwhile, and waits through an outage too, because the address has proved valid."""
+    """The waiting sink publishes metrics. It also waits through an outage, because the address has proved valid."""
     store = PostgresReader(postgres, "read_only")
     postgres.execute("ALTER DATABASE read_only SET default_transaction_read_only = on")
     with sink_thread(log, partial(PostgresStore, store.address)) as sink:

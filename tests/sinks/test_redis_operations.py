@@ -112,7 +112,7 @@ def test_a_starting_sink_waits_for_a_server_that_refuses_writes(log: Path, serve
         wait_for(lambda: sink.logged("NOREPLICAS") and sink.metric("connected") == 0, BOUND_S)
 
 
-def test_a_password_from_the_environment_is_not_quoted(log: Path, monkeypatch: pytest.MonkeyPatch):
+def test_an_error_does_not_reveal_a_password_from_the_environment(log: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setenv("REDISCLI_AUTH", "Tr0ub4dor")
     with RedisServer("--rename-command", "AUTH", "") as server, pytest.raises(ConfigError, match="AUTH") as raised:
         write(log, RedisReader(server, 0), "--to", f"{server.address}?protocol=2")
@@ -149,7 +149,7 @@ def test_a_user_needs_no_dangerous_commands(log: Path, server: RedisServer, monk
 
 
 @pytest.mark.parametrize("password", ["se#cret", "se/cret", "12?cret", "12/cret"])
-def test_an_address_with_an_unescaped_password_is_refused_without_quoting_it(password: str):
+def test_an_unescaped_password_is_refused_without_being_revealed(password: str):
     with pytest.raises(ConfigError, match="percent-encoded") as raised:
         open_store(f"redis://:{password}@127.0.0.1")
     assert "cret" not in str(raised.value)

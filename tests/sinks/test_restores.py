@@ -107,7 +107,7 @@ def test_a_store_stops_after_a_restore_or_takes_back_what_was_lost(histories: Hi
 def test_every_column_is_exact_after_restores_in_turn(
     histories: Histories, postgres: PostgresServer, database: PostgresReader
 ):
-    """`second` has more of the first history than `restored`, and older times than the store's last row."""
+    """`second` shares more history with `lost` than `restored` does, and its times precede the store's last row."""
     write(histories.log("lost"), database)
     for name in ("quiet", "restored", "second", "lost", "by_hand", "lost"):
         with pytest.raises(ConfigError, match="--take-back") if name != "restored" else nullcontext():
@@ -162,7 +162,7 @@ def test_a_store_that_began_on_a_truncated_log_survives_a_restore(histories: His
     whole = expected_contents(histories.log("long"), histories.log("short_restored"))
     contents = store.contents()
     assert contents.trades == [trade for trade in whole.trades if trade[0] >= contents.trades[0][0]]
-    if not isinstance(store, ParquetReader):  # it has only events
+    if not isinstance(store, ParquetReader):  # Parquet stores only events
         assert (contents.left, contents.positions) == (whole.left, whole.positions)
 
 

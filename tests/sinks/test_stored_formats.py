@@ -1,4 +1,4 @@
-"""Stores that earlier sinks wrote continue.
+"""The current sinks can continue stores that earlier releases wrote.
 
 Each `golden/format-*` archive has the events before seq 400 of the golden journal `owned`: a Parquet directory, and the
 commands that recreate a Redis database. `golden/names` has an event log with attribution, of both days in
@@ -58,13 +58,13 @@ def test_a_parquet_directory_continues_and_can_be_merged(golden_log: Path, store
     (old.folder / fields["moves"][0]).rename(staged / "0")
     for reader in (old, new):
         write(golden_log, reader)
-    (old.folder / "trades/day=2999-01-01").mkdir()  # a later day makes the others due
+    (old.folder / "trades/day=2999-01-01").mkdir()  # a later day makes the earlier days due for merging
     for options in ((), ("--merge-after", "1")):
         write(golden_log, old, *options)
         for table in TABLES:
             query = f"SELECT * REPLACE (epoch_ns(time) AS time) FROM {table} ORDER BY seq, event"
             columns = old.fetch_all(f"DESCRIBE {table}")
-            assert new.fetch_all(f"DESCRIBE {table}")[: len(columns) - 2] == columns[:-2]  # without the partitions'
+            assert new.fetch_all(f"DESCRIBE {table}")[: len(columns) - 2] == columns[:-2]  # skips 2 partition columns
             kept = ", ".join(f'"{name}"' for name, *_ in columns)
             assert old.fetch_all(query) == new.fetch_all(f"SELECT {kept} FROM ({query})")
     assert len(list(old.folder.glob("*/*/*/*.parquet"))) == len(list(new.folder.glob("*/day=*/instrument=*")))

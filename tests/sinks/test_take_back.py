@@ -1,4 +1,4 @@
-"""How Redis and Parquet take rows back: for their readers, and across crashes."""
+"""Rollback after a restore (`--take-back`) in Redis and Parquet: its effect on readers, and its crash safety."""
 
 from collections import Counter
 from contextlib import suppress
@@ -99,7 +99,7 @@ def test_an_interrupted_redis_take_back_blocks_writes_until_it_is_repeated(log: 
         assert hashes_of(server.client(0)) == hashes_of(server.client(1))
 
 
-def test_a_redis_reset_excludes_another_and_stops_once_that_one_has_written(log: Path, monkeypatch: pytest.MonkeyPatch):
+def test_redis_resets_are_exclusive_and_an_overtaken_reset_fails(log: Path, monkeypatch: pytest.MonkeyPatch):
     """Two new sinks on truncated logs both load a baseline. The first stalls for longer than its lease."""
     events, live_order_fields = between(events_of(log), 1, 1_000), redis_values.live_order_fields
     with RedisServer() as server, open_store(server.address) as slow, open_store(server.address) as fast:

@@ -10,7 +10,7 @@ LAYERS = ("limits", "logic", "protocol", "collections", "venue", "book", "engine
 """The layers of `engine/src` from the bottom, each a module. All other modules are on top."""
 CORES = ("engine", "sequencer", "recorder", "marketdata", "gateways", "gateways/fix", "gateways/http", "simulator")
 MACRO = "message"
-"""The name of a macro, whose import is not an import of a module."""
+"""A macro that is imported like a module. Its imports are ignored."""
 
 
 def modules(core: str) -> dict[str, str]:

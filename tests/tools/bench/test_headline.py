@@ -20,13 +20,13 @@ from tests.tools.test_tables import COLUMNS, assert_readable
 
 PAGE = Path(__file__).parents[3] / "docs/reference/performance.md"
 SETTINGS = PathSettings(seconds=0.2, window=64, with_peer=True)
-OWN = {"orders_per_second": 1_000_000, "rtt_us": {"p50": 1_000.0, "p99": 2_000.0}}
+SERIATIM_RESULT = {"orders_per_second": 1_000_000, "rtt_us": {"p50": 1_000.0, "p99": 2_000.0}}
 """A result of Seriatim's own benchmark, to compare the cluster with."""
 
 
 @pytest.mark.timeout(300)
 @pytest.mark.proof
-def test_it_prints_the_rows_of_the_table_in_the_manual(tmp_path: Path, monkeypatch):
+def test_bench_prints_the_rows_of_the_table_in_the_manual(tmp_path: Path, monkeypatch):
     monkeypatch.setenv("COLUMNS", str(COLUMNS))
     table = PAGE.read_text().split("## Headline figures")[1].split("\n## ")[0]
     rows = re.findall(r"^\| ([^|]+) \|.*`seriatim bench (\w+)[^|]*\|$", table, re.MULTILINE)
@@ -45,7 +45,7 @@ def test_it_prints_the_rows_of_the_table_in_the_manual(tmp_path: Path, monkeypat
 def test_a_real_cluster_echoes_and_leaves_nothing_behind(tmp_path: Path, monkeypatch):
     monkeypatch.setattr(cluster_peer, "IDLE_STRATEGIES", ["sleep"])
     monkeypatch.setattr(contenders, "JIT_S", 0)
-    result, systems = cluster_peer.beside_peer(OWN, [], replace(SETTINGS, rates=[100], core=0), tmp_path)
+    result, systems = cluster_peer.beside_peer(SERIATIM_RESULT, [], replace(SETTINGS, rates=[100], core=0), tmp_path)
     assert result["cluster"].get("messages_per_second", 0) > 0, result
     assert result["times_cluster"] == round(1_000_000 / result["cluster"]["messages_per_second"], 3)
     assert result["cluster"]["open_loop"]["idle"] == {"100": "sleep"}
@@ -91,5 +91,5 @@ def test_our_cluster_is_measured_over_udp_even_without_its_peer(tmp_path: Path, 
 def test_without_java_the_missing_tools_are_reported(tmp_path: Path, monkeypatch):
     (tmp_path / "sh").symlink_to("/bin/sh")  # for the scratch directory
     monkeypatch.setenv("PATH", str(tmp_path))
-    result = cluster_peer.beside_peer(OWN, [], SETTINGS, tmp_path)
-    assert result.fields == OWN | {"cluster": {"not_measured": "it needs java and mvn"}}
+    result = cluster_peer.beside_peer(SERIATIM_RESULT, [], SETTINGS, tmp_path)
+    assert result.fields == SERIATIM_RESULT | {"cluster": {"not_measured": "it needs java and mvn"}}
