@@ -1,4 +1,4 @@
-"""`seriatim.Client` on a simulated venue. Virtual time passes where it would block."""
+"""`seriatim.Client` on a simulated venue. A blocking call advances virtual time instead of waiting."""
 
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, cast, overload
@@ -38,7 +38,7 @@ class SimulatedClient(Client):
     """A `seriatim.Client` on a simulated network; `SimulatedVenue.client` returns one logged on. Every `timeout_s` is
     in virtual seconds, and `poll` does not advance time.
 
-    It receives whenever time passes, as if another thread were waiting for events.
+    Events are received whenever virtual time passes, as if another thread were waiting for events.
     """
 
     def __init__(self, venue: "SimulatedVenue", place: int, **claim: Any) -> None:
@@ -56,7 +56,7 @@ class SimulatedClient(Client):
         return cast("NativeLink", SimulatedLink(core.Link(self.venue.native, self._index)))
 
     def connect(self) -> None:
-        """Like `Client.connect`, but it outlasts a restart of the node, and does nothing if it is connected."""
+        """Like `Client.connect`, but retries while the node restarts, and does nothing if already connected."""
         start_ns = self.venue.now_ns
         while self._session.is_closed:
             self._link.close()

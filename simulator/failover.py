@@ -16,8 +16,8 @@ MemberFault = Literal["kill", "pause", "fill_disk"]
 class FailoverVenue(ABC):
     """The methods that `SimulatedVenue` and `seriatim.tools.testing.ClusterProcesses` share.
 
-    Members are named by their ids, from 1. Each fault lasts until `heal`, and none waits for an election. They raise
-    ConfigError for an unknown member, and on a single node.
+    Members are named by their ids, from 1. Each fault lasts until `heal`. The methods that inject faults do not wait
+    for the resulting election, and raise ConfigError for an unknown member or on a single node.
     """
 
     def __init__(self, nodes: int) -> None:
@@ -28,7 +28,7 @@ class FailoverVenue(ABC):
 
     def leader(self) -> int:
         """Wait for an unimpaired leader that reaches a majority, and return its id. Raises NoAnswer on a timeout,
-        and at once if those faults leave no majority.
+        and at once if the injected faults leave no majority.
         """
         self._check_cluster()
         candidates = [member for member in self.members if self._reaches_majority(member)]

@@ -15,7 +15,7 @@ FEED = 1
 
 class SimulatedReceiver(Receiver):
     """The public feed of a simulated venue, from its first message. The production publisher's encoder turns the
-    committed log into packets, of which none is lost. No call advances virtual time.
+    committed log into packets, and no packet is lost. No call advances virtual time.
     """
 
     def __init__(self, venue: "SimulatedVenue", books: Books | None = None) -> None:

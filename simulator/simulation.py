@@ -61,7 +61,7 @@ class Simulation:
     durability: str = "fsync"
     """`fsync` or `relaxed`."""
     real_clients: bool = field(default=False, kw_only=True)
-    """True if those clients run the production client, whose recorders and network paths `cut` also affects."""
+    """True if those clients run the production code. The fault `cut` then also hits recorders and network paths."""
 
     _faults: ClassVar[tuple[str, ...]] = FAULTS
     _durabilities: ClassVar[tuple[str, ...]] = ("fsync", "relaxed")

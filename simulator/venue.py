@@ -72,7 +72,7 @@ class SimulatedVenue(FailoverVenue):
         self._start_ns = self.now_ns
         self._has_ended = False
         self._clients: list[SimulatedClient] = []
-        """Keeps them connected, so that a run does not depend on the garbage collector."""
+        """Keeps the clients connected, so that a run does not depend on the garbage collector."""
 
     @property
     def seed(self) -> int:
@@ -168,7 +168,7 @@ class SimulatedVenue(FailoverVenue):
         self._raise_on_violation()
 
     def stop_recorder(self) -> None:
-        """Stop the recorders. A client that has missed events waits for one, and then gets `EVENTS_MISSED`."""
+        """Stop the recorders. A client that has missed events waits for a recorder, then gets `EVENTS_MISSED`."""
         self.native.set_recorder_absent(True)
 
     def start_recorder(self) -> None:
@@ -231,7 +231,7 @@ class SimulatedVenue(FailoverVenue):
             raise InvariantViolation(f"seed {self.seed}: the venue did not settle: {self.native.unsettled()}")
 
     def _run_until(self, condition: Callable[[], object], *, faults: bool) -> bool:
-        """Return False on a timeout."""
+        """Advance the simulation until `condition()` is true. Return False on a timeout."""
         until_ns = self.now_ns + TIMEOUT_S * 1e9
         while not condition():
             if self.now_ns > until_ns:

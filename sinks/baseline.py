@@ -18,7 +18,7 @@ def oldest_baseline(log: EventLog) -> Baseline:
 
 
 def oldest_mark(log: EventLog) -> Mark:
-    """Return the last command of `oldest_baseline`."""
+    """Return the mark of the last command that `oldest_baseline` includes."""
     return _mark_of(venue_state(log))
 
 

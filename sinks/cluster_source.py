@@ -50,8 +50,8 @@ class _Piece(NamedTuple):
 
 
 class RemoteCursor:
-    """A position in the stream of whichever recorder serves it; an `EventCursor`. It keeps retrying while none does,
-    unless it runs `once`: then it raises NoAnswer or Disconnected.
+    """An `EventCursor` that reads from any reachable recorder. While none is reachable it keeps retrying; with `once`
+    it raises NoAnswer or Disconnected instead.
     """
 
     def __init__(self, recorders: ClusterRecorders, checkpoint: Checkpoint, *, once: bool) -> None:
@@ -98,7 +98,7 @@ class RemoteCursor:
                     self._pieces.append(_Piece(events, stream.origin[1], stream.next_seq))
                     self._count += len(events)
         except LogRewound:
-            self.close()  # reopening at the store's checkpoint shows whether it has any of the lost events
+            self.close()  # reopening at the store's checkpoint shows whether the store has any lost event
         except Disconnected:
             if self._once:
                 raise
@@ -176,7 +176,7 @@ class RemoteCursor:
 
 
 class ClusterSource:
-    """A cluster's recorders as an `EventSource`. They serve events, but neither claims nor the venue's state."""
+    """A cluster's recorders as an `EventSource`. Unlike a local log, they offer no retention claim or baseline."""
 
     def __init__(self, recorders: ClusterRecorders, *, once: bool) -> None:
         self.journal, self._recorders, self._once = recorders.journal, recorders, once

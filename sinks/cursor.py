@@ -88,7 +88,7 @@ class Cursor:
         return True
 
     def _continue_at_start(self, first_seq: int) -> None:
-        """The log no longer has the last command that was read. Continue if it has all events that follow."""
+        """Continue at the start of a log that was truncated past the last command read, unless events are missing."""
         if first_seq > max(self._checkpoint.seq, self.next_seq):
             raise truncated_error(self._checkpoint.seq, first_seq)
         if first_seq != self._verified_start and not self._proof.admits(oldest_mark(self._log)):

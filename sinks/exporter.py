@@ -29,7 +29,7 @@ BATCHES_BEFORE_GROWTH = 8
 
 
 class BatchLimit:
-    """The size of the next batch: a fraction of one that was refused, doubling again while full batches succeed."""
+    """Adaptive batch size: it shrinks after a refused batch, and doubles again while full batches succeed."""
 
     def __init__(self) -> None:
         self._limit: int | None = None

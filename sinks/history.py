@@ -122,7 +122,6 @@ def _select_columns(rows: np.ndarray, *names: str) -> Columns:
 
 
 def _interleave(own: np.ndarray, contra: np.ndarray) -> np.ndarray:
-    """Interleave the two columns."""
     return np.stack((own, contra), axis=1).ravel()
 
 

@@ -220,7 +220,7 @@ class ParquetStore(Closeable):
         self._instruments = instruments
 
     def _rows_before(self, seq: int, paths: Iterable[Path]) -> Iterator[File]:
-        """Yield a successor for each file that has rows before `seq`. An instrument's day has at most one."""
+        """Yield a truncated copy of each file that has rows before `seq`: at most one per table, day and instrument."""
         for path in paths:
             table = files.read_file(path)
             if count := int(np.count_nonzero(table["seq"].to_numpy() < seq)):

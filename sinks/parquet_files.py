@@ -78,7 +78,7 @@ def renumbered(path: Path, number: str) -> str:
 
 
 def merge_day(directory: ParquetDirectory, day: Path) -> None:
-    """Replace one table's day, atomically, by one with a single file per instrument."""
+    """Merge the files of one table and day into a single file per instrument, atomically."""
     to_merge = [files for files in _files_by_instrument(day.glob("instrument=*")) if len(files) > 1]
     if not to_merge:
         return

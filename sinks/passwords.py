@@ -5,7 +5,7 @@ import re
 from urllib.parse import unquote
 
 IN_URL = re.compile(r":(?!//)(.*)@", re.DOTALL)
-"""Reaches to the last `@`, because the password may contain delimiters that are not escaped."""
+"""Matches the password in a URL, up to the last `@`, because the password may contain unescaped delimiters."""
 IN_PARAMETER = re.compile(r"password\s*=\s*('(?:\\.|[^'])*'|[^\s&]*)")
 FRAGMENT = re.compile(r"\w{4,}")
 """A part that a parser may have cut out of a password. Shorter ones would match ordinary words."""

@@ -39,7 +39,7 @@ NO_TIMEOUTS = """
     SELECT set_config(name, '0', true) FROM unnest(ARRAY['statement_timeout', 'transaction_timeout']) AS name
     WHERE current_setting(name, true) IS NOT NULL
 """
-"""For the rare transactions that cannot be made smaller. PostgreSQL has `transaction_timeout` from version 17 on."""
+"""Lifts the timeouts for a transaction that cannot be split. `transaction_timeout` exists since PostgreSQL 17."""
 WRITE_TIMEOUT_S, CHECK_TIMEOUT_S = 30.0, 15.0
 READ_CHECKPOINT = "SELECT journal::bytea, seq, index, epochs::bytea FROM seriatim.place"
 """Reads text as bytes, whatever the client encoding."""

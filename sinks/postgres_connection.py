@@ -41,8 +41,8 @@ SET_TIMEOUTS = f"""
 CANCEL_TIMEOUT_S = 1.0
 DEFAULT_PORT = "5432"
 BUSY_STATES = "25", "40", "53", "55P03", "57014"
-"""SQLSTATE prefixes: read-only or a transaction's timeout, a deadlock, no resources, a lock's or a statement's
-timeout.
+"""SQLSTATE prefixes of transient errors: read-only or transaction timeout (25), deadlock (40), insufficient resources
+(53), lock timeout (55P03) and statement timeout (57014).
 """
 MISPLACED_AT = re.compile(r"\w+://[^?]*[/@][^?]*@")
 """Matches a URI in which libpq would take a part of the password for the host, the port or the database."""
@@ -94,7 +94,7 @@ def _setting(address: str, name: str) -> str:
 
 
 def _parse(address: str) -> dict[str, Any]:
-    """Parse the address. The error quotes nothing of it."""
+    """Parse the address. Errors do not quote it, because it may contain a password."""
     try:
         settings: dict[str, Any] = conninfo_to_dict(address)
     except (psycopg.ProgrammingError, UnicodeError):

@@ -42,7 +42,9 @@ ADD_TO_POSITIONS = """
     FROM sides LEFT JOIN seriatim.orders USING (order_id) GROUP BY 1, 2, 3
     ON CONFLICT (session, account, instrument) DO UPDATE SET lots = positions.lots + excluded.lots
 """
-"""Needs a preceding `WITH sides`. Only a bust can name an order that is older than the database."""
+"""Adds the trade sides of a preceding `WITH sides` to the positions. The join is a LEFT JOIN because a bust can name an
+order that is older than the database.
+"""
 GIVEN_SIDES = """
     WITH sides (order_id, session, instrument, side, quantity) AS (
         SELECT * FROM unnest(%s::bigint[], %s::bigint[], %s::bigint[], %s::smallint[], %s::bigint[])

@@ -6,7 +6,7 @@ from typing import NamedTuple
 import numpy as np
 
 EPOCHS_MAX = 64
-"""Epochs that a proof remembers, which bounds it at 5 kB. Each start of a node and each election begins one."""
+"""Epochs that a proof remembers, which bounds it at 5 kB. Each start of a node and each election begins an epoch."""
 
 
 class Mark(NamedTuple):
@@ -59,13 +59,13 @@ class Proof:
         return self.spans[-1][1]
 
     def extended(self, mark: Mark) -> "Proof":
-        """Return the proof with a later command."""
+        """Return the proof extended by a later command."""
         if self.spans and self.last.epoch == mark.epoch:
             return Proof((*self.spans[:-1], (self.spans[-1][0], mark)))
         return Proof((*self.spans[1 - EPOCHS_MAX :], (mark, mark)))
 
     def covering(self, rows: np.ndarray, epoch: int) -> "Proof":
-        """Return the proof with a later batch: EVENT rows of one epoch."""
+        """Return the proof extended by a later batch: EVENT rows of one epoch."""
         first, last = (Mark(int(row["seq"]), epoch, int(row["time_ns"])) for row in rows[[0, -1]])
         return self.extended(first).extended(last)
 
@@ -78,5 +78,5 @@ class Proof:
         return any(first.can_precede(mark) and mark.can_precede(last) for first, last in self.spans)
 
     def admits(self, mark: Mark) -> bool:
-        """True if nothing contradicts the command. Unlike `covers`, this holds for commands that caused no event."""
+        """True if the command is consistent with the proof. It may lie outside the spans, unlike with `covers`."""
         return all(own.can_precede(mark) or mark.can_precede(own) for span in self.spans for own in span)

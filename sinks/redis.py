@@ -56,7 +56,7 @@ CHUNK = 1_000
 """Entries, fields or keys per command, so that it fits a script, needs little memory and does not block others."""
 NODES_REFRESH_S = 10.0
 RESET_LEASE, RESET_LEASE_MS = PREFIX + "reset", 5_000
-"""A reset takes several transactions, so a sink holds this key meanwhile. Each of them renews it."""
+"""Key and lifetime of the lease that a sink holds during a reset. Each of the reset's transactions renews it."""
 
 
 class RedisStore(Closeable):
@@ -130,7 +130,9 @@ class RedisStore(Closeable):
             self._claim()
 
     def _check_checkpoint(self, client: Any, *, taking_back: int | None = None) -> None:
-        """`taking_back` is the first seq that the caller is about to remove."""
+        """Raise if the stored checkpoint has moved, or a take-back is unfinished. `taking_back` is the first seq that
+        the caller is about to remove.
+        """
         fields = client.hgetall(CHECKPOINT)
         stored = fields.get("journal", self._journal), _checkpoint_of(fields), int(fields.get("restores", 0))
         if stored[0] == self._journal and (stored[2], stored[1][:2]) > (self._restores, self.checkpoint[:2]):

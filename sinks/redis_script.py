@@ -1,6 +1,6 @@
 """Runs a transaction as a script that checks the streams itself.
 
-WATCH also aborts a transaction if a reader deletes an entry, so a reader that does that all the time would stall the
+WATCH also aborts a transaction if a reader deletes an entry, so a reader that keeps deleting entries would stall the
 sink. The script depends only on each stream's last id. It is the fallback because it is slower and needs EVAL.
 """
 

@@ -32,7 +32,7 @@ class Superseded(StoreBusy):
 
 @contextmanager
 def opening(location: str) -> Iterator[None]:
-    """Add the location to a StoreBusy, so that a sink has metrics while it waits at its start."""
+    """Add the location to a StoreBusy, so that a sink can publish metrics before its store has opened."""
     try:
         yield
     except StoreBusy as error:

@@ -43,7 +43,7 @@ pub struct Logon {
     pub log_epoch: u32,
     /// Epoch of the log if it is `relaxed`, where a crash can lose delivered events; otherwise 0.
     pub relaxed_epoch: u32,
-    /// The logic version under which its commands are executed; 0 from a node too old to report it.
+    /// The logic version under which the session's commands are executed; 0 from a node too old to report it.
     pub logic_version: u32,
     /// The generation of the log, which a restore raises; 0 from a node too old to report it.
     pub generation: u32,

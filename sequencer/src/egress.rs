@@ -374,7 +374,7 @@ impl<O: Outboxes> crate::sequencer::FrameSink for Egress<O> {
                 self.open_route(envelope, applied, copies);
                 self.send_unsolicited(envelope, events, copies);
             }
-            // The client treats this as a lost logon and logs on again; that refusal gives the reason.
+            // The client treats this as a lost logon and logs on again. The refusal of the new logon gives the reason.
             Applied::SessionClosed { session, end: SessionEnd::UserDisabled, .. } => {
                 self.send_unsolicited(envelope, events, copies);
                 let refusal = Refusal { number: 0, expected: 0, session, reason: RefusalReason::NotLoggedOn };

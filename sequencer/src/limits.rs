@@ -38,8 +38,8 @@ pub const ASSIGNED_MAX: usize = 1 << 16;
 /// crash may have lost their `OpenSession` frames. 32-bit ids suffice for 262,144 such epochs.
 pub const SESSIONS_PER_RELAXED_EPOCH: u32 = 1 << 14;
 
-/// Session ids per grant: more than can log on while a grant is being persisted. A grant is stamped when half of an
-/// epoch's initial range is left.
+/// Session ids per grant: more than can log on while a grant is being persisted. A grant is stamped when only half of
+/// [`SESSIONS_PER_RELAXED_EPOCH`] ids are left.
 pub const SESSIONS_GRANTED: u32 = 1 << 16;
 
 /// Maximum refusals that a leader holds until its next commit. Further ones are dropped, and their clients retry.
@@ -49,7 +49,7 @@ pub const HELD_REFUSALS_MAX: usize = 1 << 12;
 /// restarted member.
 pub const RESUME_LOGON_NS: i64 = 5_000_000_000;
 
-/// Events that a follower keeps for the clients of its leader, in 20 MiB: twice a session's window.
+/// Events that a follower keeps for resending after a failover: twice a session's window, in 20 MiB.
 pub const RECENT_EVENTS_MAX: usize = 2 * SESSION_WINDOW as usize;
 
 /// Maximum detached sessions examined in one expiry scan.

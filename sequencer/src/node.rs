@@ -30,7 +30,7 @@ const FRAMES_PER_FLUSH: usize = 128;
 const FRAMES_PER_CYCLE_EXTRA: usize = 512;
 /// Maximum frames executed in one duty cycle.
 pub const FRAMES_PER_CYCLE_MAX: usize = 32 * FRAMES_PER_FLUSH;
-/// Above every value of the schema's `RefusalReason`.
+/// Number of refusal counters. It exceeds every reason in the schema's `RefusalReason`.
 const REFUSAL_REASONS_MAX: usize = 32;
 const HEARTBEAT_INTERVAL_NS: i64 = 1_000_000_000;
 
@@ -246,11 +246,12 @@ impl<A: ResponseStreams> Node<A> {
         Ok(executed)
     }
 
-    /// Ends the inherited logons whose clients are not back in time. Frees the recent events once none is left.
+    /// Ends the inherited logons whose clients have not reconnected in time. Frees the recent events once no such logon
+    /// is left.
     #[cold]
     fn await_inherited_logons(&mut self, now_ns: i64, is_stopped: bool) {
         if is_stopped {
-            self.promoted_ns = None; // logons are refused, so no client can be back
+            self.promoted_ns = None; // logons are refused, so no client can reconnect
         }
         if now_ns - *self.promoted_ns.get_or_insert(now_ns) >= self.resume_logon_ns {
             self.sequencer.disconnect(INHERITED);

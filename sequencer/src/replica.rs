@@ -422,6 +422,7 @@ impl Replica {
     fn apply_node_command(&mut self, frame: &SequencedFrame) -> Result<Applied, BlockError> {
         let body = frame.command.body;
         let (buffer, offset) = (ReadBuf::new(body), MESSAGE_HEADER_BYTES);
+        // Each pattern pairs a template with the minimum length of its root block.
         match (frame.command.template(), body.len().saturating_sub(offset)) {
             (open_session_codec::SBE_TEMPLATE_ID, 16..) => {
                 let fields = open_session_codec::OpenSessionDecoder::default().wrap(buffer, offset, 0, 0);
@@ -506,7 +507,7 @@ impl Replica {
             self.engine.session_closed(session, SessionEnd::Replaced, &mut self.events);
         }
         let opened = self.sessions.get_mut(session).ok_or(BlockError::Frame)?;
-        // The lost end of the log may have had a session of the same name.
+        // After a restore, the lost tail of the log may have had a session of the same name.
         opened.numbers.is_stale |= self.generation != 0 && opened.epoch == 1;
         self.engine.session_opened(session, opened.owner);
         if self.logic_version >= TENANTS {

@@ -1,6 +1,6 @@
 """Mutants: bugs of a line or two injected into the sequencer, each of which the simulator must detect.
 
-`consensus` has those of the cluster.
+The cluster's mutants are in the module `consensus`.
 """
 
 from dataclasses import dataclass

@@ -66,7 +66,7 @@ impl Servers {
         }
     }
 
-    /// Returns that node, once it has nothing left to do.
+    /// Like [`Servers::node`], but only once the node has nothing left to do.
     pub fn settled_node(&self) -> Option<&Node<Outbound>> {
         self.node().filter(|node| node.is_finished() && !node.sequencer.is_work_due())
     }

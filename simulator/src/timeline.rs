@@ -10,7 +10,7 @@ const ENTRIES_MAX: usize = 1_000;
 /// One entry of the timeline. A leading `usize` is the index of a client, unless stated otherwise.
 #[derive(Clone, Debug)]
 pub enum Entry {
-    /// The schedule's fault with this number was injected, into the member with this index if it has one.
+    /// A scheduled fault was injected: its number, its kind, and the index of the target member, if any.
     Fault(u64, Fault, Option<usize>),
     /// The member with this index has begun to serve clients, in this term.
     Leader(usize, u64),
@@ -22,7 +22,7 @@ pub enum Entry {
     LoggedOn(usize, u32),
     /// A client is no longer logged on.
     LoggedOff(usize),
-    /// The caller has done this to the venue.
+    /// Description of an action of the test, such as killing a member.
     Action(String),
 }
 

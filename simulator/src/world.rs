@@ -50,7 +50,7 @@ pub struct WorldConfig {
     pub session_expiry_ns: i64,
     /// Number of clients that generate their own commands.
     pub clients: usize,
-    /// True if those run the production client, instead of driving the session protocol directly.
+    /// True if those clients run the production client, instead of driving the session protocol directly.
     pub real_clients: bool,
     /// The faults that may be injected, a subset of [`Faults::all`].
     pub faults: Faults,

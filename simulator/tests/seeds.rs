@@ -20,7 +20,7 @@ fn no_seed_violates_an_invariant() {
 
 /// This is one of the few seeds that fail if a client does not query its closed numbers again.
 #[test]
-fn a_closing_lost_in_a_crash_does_not_block_the_session() {
+fn an_outcome_query_lost_in_a_crash_does_not_block_the_session() {
     let (_, violation) = run(config(143), 5_000);
     assert_eq!(violation, None);
 }

@@ -19,7 +19,7 @@ const SCHEMA_5_SESSION_OPENED_BLOCK_BYTES: u16 = 53;
 pub struct Opened {
     /// Parameters of the logon.
     pub logon: Logon,
-    /// The last frame of the log that had been executed by then.
+    /// The last frame of the log that had been executed at the time of the logon.
     pub seq: u64,
     /// True if the session subscribes to drop copies.
     pub takes_copies: bool,
@@ -35,7 +35,8 @@ pub enum EgressFrame {
     Session(u32),
     /// The next frame is a drop copy for this session, whichever session its header names.
     CopyTo(u32),
-    /// The response to a successful logon, for [`Opened::read`]. Inline fields would slow down all other frames.
+    /// Response to a successful logon. Decode it with [`Opened::read`]: carrying its fields in this enum would slow
+    /// down all other frames.
     Opened,
     /// A command or a logon was refused.
     Refused {

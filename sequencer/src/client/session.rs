@@ -159,8 +159,8 @@ impl ClientSession {
     }
 
     /// Resumes after a new logon and resends every pending command. Fails if the log has lost acknowledged commands.
-    /// The log may also have lost the closing of a number, so closed numbers are queried again, and their outcome rows
-    /// are delivered again.
+    /// The log may also have lost the query that closed a number, so closed numbers are queried again, and their
+    /// outcome rows are delivered again.
     pub fn resume(&mut self, logon: Logon, out: &mut impl FrameOutput) -> Result<(), SessionError> {
         if logon.next_number <= self.acked_through {
             return Err(SessionError::Lost { first: logon.next_number, last: self.acked_through });
@@ -369,8 +369,9 @@ impl ClientSession {
         Some(())
     }
 
-    /// Handles the end of this logon. Only a logoff ends the session; otherwise the client must log on again. That
-    /// happens when the node loses the connection to which the logon was moving, and reports it on the old one.
+    /// Handles the end of this logon. Only a logoff ends the session; otherwise the client must log on again. The
+    /// latter happens if the node loses the connection to which the logon was moving, and reports the end on the old
+    /// connection.
     fn on_logon_ended(&mut self, end: SessionEnd) {
         match end {
             SessionEnd::Logoff => self.ended = true,
@@ -412,8 +413,9 @@ impl ClientSession {
         }
     }
 
-    /// Removes `number` from the closed numbers and returns true, unless its query is outstanding. While it is, the
-    /// number must stay unacknowledged: a log that has lost the closing refuses a query for an acknowledged number.
+    /// Removes `number` from the closed numbers and returns true, unless its query is outstanding. Until the query has
+    /// its response, the number must stay unacknowledged: a node whose log has lost the earlier query refuses a query
+    /// for an acknowledged number.
     #[cold]
     fn take_closed(&mut self, number: u64) -> bool {
         !self.queried.contains(&number) && self.closed.remove(&number)

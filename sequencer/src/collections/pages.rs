@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 /// Ids per page. A long-lived item pins at most one page.
 pub const PAGE_LEN: usize = 1 << 10;
 
-/// The widest gap, in pages, that the array spans. A `relaxed` start skips 16.
+/// The widest gap, in pages, that the array spans. A `relaxed` start skips 16 pages.
 const GAP_MAX: usize = 256;
 
 /// Pages by number: those since the last wide gap in an array, and earlier ones in a tree.

@@ -30,7 +30,7 @@ struct Delivery {
     side: Recipient,
     /// The receiving session. It differs from the envelope's for a drop copy.
     to: u32,
-    /// The distance to that session's previous delivery; 0 if that had left the ring.
+    /// The distance to that session's previous delivery; 0 if the ring held none.
     previous: u32,
 }
 
@@ -129,8 +129,8 @@ impl RecentEvents {
     }
 
     /// Sends a `Resend` and the deliveries after `from`. `event_count` is the number of the session's last event. Sends
-    /// nothing unless the ring has all of its own events, and no drop copy unless it has all of those. `send` is
-    /// given the encoder of each frame.
+    /// nothing unless the ring holds every missed event of the session itself. Drop copies are included only if the
+    /// ring holds every missed copy. `send` is given the encoder of each frame.
     pub fn resend(
         &self,
         session: u32,

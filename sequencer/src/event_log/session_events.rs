@@ -3,8 +3,8 @@
 use engine::Recipient;
 use engine::rows::EventRow;
 
-/// A command none of whose events belongs to its sender, so that no row holds its number. The sender got the frame's
-/// last event as the response, or got events as the maker.
+/// Record of a command whose events all belong to other sessions, so that no row holds its command number. The sender's
+/// response was the frame's last event, or an event in which the sender is the maker.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[repr(C)]
 pub struct IndirectResponse {

@@ -18,7 +18,7 @@ use std::collections::{BTreeSet, VecDeque};
 
 pub use crate::collections::by_connection::ConnectionId;
 
-/// The connection of an *inherited* logon: one that the previous leader has left open, until its client is back.
+/// Placeholder connection of an *inherited* logon: a logon from the previous leader whose client has not reconnected.
 pub const INHERITED: ConnectionId = ConnectionId::MAX;
 
 /// The intake's decision on a command.
@@ -145,7 +145,7 @@ impl Intake {
         }
     }
 
-    /// Returns true if the client of an inherited logon is not back yet.
+    /// Returns true if the client of an inherited logon has not reconnected yet.
     pub fn has_inherited(&self) -> bool {
         self.attached.contains(INHERITED)
     }

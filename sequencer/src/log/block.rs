@@ -104,7 +104,7 @@ impl Block {
         self.count += 1;
     }
 
-    /// Writes the header, which makes the block entry `index` of the log. Returns the header's hash for chaining the
+    /// Writes the header, which places the block at `index` in the log. Returns the header's hash for chaining the
     /// next block.
     pub fn seal(&mut self, index: u64, term: u64, previous: &HeaderHash) -> HeaderHash {
         let body_length = self.length - BLOCK_HEADER_BYTES;

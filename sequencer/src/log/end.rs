@@ -46,7 +46,7 @@ impl LogEnd {
         SealedBlock::read(block).ok().and_then(|_| self.after(block)).map(|end| *self = end).is_some()
     }
 
-    /// Returns the block without frames with which the leader of `term` continues this log.
+    /// Returns the empty block with which the leader of `term` continues this log.
     pub fn empty_block(&self, term: u64) -> [u8; BLOCK_HEADER_BYTES] {
         let mut block = [0; BLOCK_HEADER_BYTES];
         message!(block_header_codec::BlockHeaderEncoder, block, |header| {

@@ -164,7 +164,8 @@ fn differences(frame: &[Word], prediction: &Prediction, piece: usize) -> [u64; P
     differences
 }
 
-/// Returns the frame's [`CRC`] word XORed with the body's checksum, which removes or restores it.
+/// Returns the frame's [`CRC`] word XORed with the body's checksum, which removes the checksum from the word or
+/// restores it.
 #[inline(always)]
 fn crc_word_xor_checksum(frame: &[Word]) -> u64 {
     let (word, body) = (u64::from_le_bytes(frame[CRC]), frame[CRC + 1..].as_flattened());

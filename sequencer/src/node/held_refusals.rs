@@ -1,7 +1,7 @@
 //! In a cluster, delays two responses until leadership is confirmed: a refusal that makes a client give up, and the
 //! move of a logon to another connection. A leader may have been deposed without knowing it, and would then respond
 //! from stale state: a session that it does not know may exist, and one that it knows may have advanced. A frame that
-//! is stamped after the request and then committed proves that it was still the leader.
+//! is stamped after the request and then committed proves that this node was still the leader.
 
 use super::Node;
 use super::responses::ResponseStreams;

@@ -13,11 +13,11 @@ const LEADERSHIP_BYTES: usize = MESSAGE_HEADER_BYTES + leadership_codec::SBE_BLO
 pub struct Leadership {
     /// The sender's id.
     pub member: u64,
-    /// Its Raft term.
+    /// The sender's Raft term.
     pub term: u64,
-    /// The leader of that term, or 0 if it knows none.
+    /// The leader of that term, or 0 if the sender knows none.
     pub leader: u64,
-    /// Its last executed frame. A leader has sent the events up to that one before this message.
+    /// Seq of the sender's last executed frame. A leader sends the events up to this seq before this message.
     pub seq: u64,
 }
 

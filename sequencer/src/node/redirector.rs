@@ -63,7 +63,7 @@ impl<A: ResponseStreams> Redirector<A> {
     }
 
     /// Redirects a connect or a logon. Commands are dropped: their client has no logon here, and resends them after its
-    /// next one.
+    /// next logon.
     fn respond(&mut self, connection: ConnectionId, message: &[u8], leader: u64) -> PollAction {
         let template = MessageHeader::read(message).map(|header| header.template);
         if template == Some(connect_codec::SBE_TEMPLATE_ID) {

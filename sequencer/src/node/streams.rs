@@ -87,7 +87,7 @@ impl IngressStreams {
         self.slots.get(slot_index(connection)).and_then(Option::as_ref).map(|stream| stream.name)
     }
 
-    /// Records a `Connect`. Returns false if it repeats the last one, as clients of a silent member do.
+    /// Records a `Connect`. Returns false for a duplicate, which a client sends if the member has not responded.
     pub fn is_new_connect(&mut self, connection: ConnectionId, correlation_id: u64) -> bool {
         let stream = self.slots.get_mut(slot_index(connection)).and_then(Option::as_mut);
         let last = stream.map(|stream| std::mem::replace(&mut stream.connect_id, correlation_id));

@@ -1,4 +1,4 @@
-//! Generations. A node that starts on a backup cannot know which ids the lost end of the log has used, so it skips far
+//! Generations. A node that starts on a backup cannot know which ids the lost tail of the log has used, so it skips far
 //! ahead. A generation's number is also its first epoch and its first session id. Its order and trade ids start at that
 //! number times [`IDS_PER_GENERATION`].
 
@@ -15,8 +15,9 @@ pub const RESTORED_GENERATION_MIN: u32 = 1 << 20;
 /// Order ids, and trade ids, per generation number. All ids thus stay below 2^53, which JSON readers keep exact.
 pub const IDS_PER_GENERATION: u64 = 1 << 21;
 
-/// Returns 65,536 times the square root of the seconds. That fits a `u32` for 136 years, and grows fastest at first,
-/// when a venue opens most of its sessions: by 111 per second after a day, and by 1.8 after ten years.
+/// Converts elapsed time to generation numbers: 65,536 times the square root of the seconds. The result fits a `u32`
+/// for 136 years, and grows fastest at first, when a venue opens most of its sessions: by 111 per second after a day,
+/// and by 1.8 after ten years.
 fn clock_steps(elapsed_ns: i64) -> u32 {
     let steps = ((elapsed_ns.max(0) as u128) << 32) / 1_000_000_000;
     u32::try_from(steps.isqrt()).unwrap_or(u32::MAX)
@@ -28,11 +29,12 @@ impl Replica {
         self.generation.max(FIRST_GENERATION)
     }
 
-    /// Makes the next epoch on this replica open a new generation, and returns that. Returns `None` if there are no
-    /// ids left for one.
+    /// Makes the next epoch on this replica open a new generation, and returns its number. Returns `None` if the ids
+    /// are exhausted.
     ///
     /// The generation follows from the journal's age, so that a later restore skips the ids of an earlier one,
-    /// whichever backup each began with. If the ids have outrun that clock, it counts from the backup's end instead.
+    /// whichever backup each began with. If the backup has already used higher ids, the generation follows from those
+    /// ids and the time since the backup's last frame.
     pub fn plan_generation(&mut self, created_ns: i64, now_ns: i64) -> Option<u32> {
         let last_id = self.engine.last_order_id().max(self.engine.last_trade_id());
         let used = u32::try_from(last_id / IDS_PER_GENERATION + 1).ok()?;

@@ -41,8 +41,8 @@ impl Replica {
         self.save_with_ledger(cluster, None)
     }
 
-    /// Like [`Replica::save`], with a recorder's encoded ledger. It is left out under earlier logic versions, whose
-    /// nodes could not load it.
+    /// Like [`Replica::save`], with a recorder's encoded ledger. The ledger is left out before logic version
+    /// `GENERATIONS`, because older nodes could not load it.
     pub fn save_with_ledger(&self, cluster: &ClusterId, ledger: Option<&[u8]>) -> Vec<u8> {
         let mut writer = Writer::new(MAGIC, format_version(self.engine.logic_version()));
         writer.section(POSITION, |out| {

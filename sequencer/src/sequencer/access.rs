@@ -53,8 +53,9 @@ impl Sequencer {
         self.stamp_node_command(|body| node_commands::assign_to_user(assigned, body));
     }
 
-    /// Replaces the user list and the assignments within the epoch. Ends each logon for which `is_revoked`, given its
-    /// connection, the authenticated user and the user that it runs as. Before [`REASSIGNMENT`] the assignments stay.
+    /// Replaces the user list and the assignments within the epoch. Ends each logon for which `is_revoked(connection,
+    /// authenticated user, effective user)` is true. Before logic version [`REASSIGNMENT`] the assignments do not
+    /// change.
     pub fn replace_users(
         &mut self,
         users: &[UserName],

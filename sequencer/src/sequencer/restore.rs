@@ -5,9 +5,9 @@ use crate::replica::generation::FIRST_GENERATION;
 use crate::sequencer::Sequencer;
 
 impl Sequencer {
-    /// Returns the last event that the claimed session still has, if the client's position was lost in a restore; 0 if
-    /// the whole session was. Such a logon must be refused, so that the session keeps `restored_after` and the next
-    /// attempt is checked too.
+    /// Checks whether a restore has lost the client's position. If so, returns the number of the client's last
+    /// surviving event, or 0 if the whole session was lost. Such a logon must be refused, so that the session keeps
+    /// `restored_after` and the next attempt is checked too.
     pub fn lost_position(&self, claim: &Claim) -> Option<u64> {
         let (last_event, generation) = (claim.last_event?, self.generation);
         if generation == FIRST_GENERATION {
@@ -17,8 +17,8 @@ impl Sequencer {
         let Some(id) = id else { return (last_event > 0).then_some(0) };
         let sessions = self.replica.sessions();
         let Some(session) = sessions.get(id) else { return (id < generation && !sessions.is_known(id)).then_some(0) };
-        let is_being_marked = generation != self.replica.generation();
-        let restored_after = session.restored_after.or(is_being_marked.then_some(session.event_count));
+        let is_restore_pending = generation != self.replica.generation();
+        let restored_after = session.restored_after.or(is_restore_pending.then_some(session.event_count));
         let restored_after = restored_after.filter(|_| claim.user.may_access(session.owner))?;
         let has_lost_logon = claim.resumes && claim.instance != session.instance;
         (last_event > restored_after || has_lost_logon).then_some(restored_after.min(last_event))

@@ -34,7 +34,7 @@ impl Sequencer {
 
     /// Stamps no more ticks as time passes, so that expiries and scheduled phase changes wait for the next epoch.
     pub fn suspend_timers(&mut self) {
-        self.last_tick.set(u64::MAX, i64::MAX); // as if one were in flight for ever
+        self.last_tick.set(u64::MAX, i64::MAX); // as if a tick were in flight for ever
     }
 
     /// Stamps a tick, unless the sequencer is draining or has no capacity.

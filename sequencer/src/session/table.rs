@@ -43,7 +43,8 @@ pub struct Session {
     pub event_count: u64,
     /// The gateway's sequence numbers.
     pub numbers: GatewayNumbers,
-    /// The session's last event before a restore, until its next logon. Any later event is from the lost log.
+    /// Number of the session's last event in the restored backup; cleared at the next logon. A client that has a later
+    /// event got it from the lost tail of the log.
     pub restored_after: Option<u64>,
     /// Time at which the last logon ended.
     pub(crate) detached_ns: i64,
@@ -354,8 +355,8 @@ impl Sessions {
         self.by_id.remove(id);
     }
 
-    /// Iterates over detach time and id of the sessions detached at or before `until_ns`, ascending from after the
-    /// cursor `after`.
+    /// Iterates over (detach time, id) of the sessions detached at or before `until_ns`, ascending. `after` is the
+    /// exclusive lower bound.
     pub fn detached(&self, after: (i64, u32), until_ns: i64) -> impl Iterator<Item = (i64, u32)> {
         let range = (std::ops::Bound::Excluded(after), std::ops::Bound::Included((until_ns.max(after.0), u32::MAX)));
         self.detached.range(range).copied().filter(move |(since_ns, _)| *since_ns <= until_ns)

@@ -22,7 +22,7 @@ fn name(letter: u8) -> UserName {
     user(letter, Roles(1)).name
 }
 
-/// Returns a logon for `owner`, authenticated with the key of `authenticated`.
+/// Returns a logon for `owner`, authenticated with the key of `authenticated`. It may trade and administer.
 fn claim(owner: u8, authenticated: u8) -> Claim {
     Claim { user: user(owner, Roles(3)), authenticated: name(authenticated), ..Claim::default() }
 }
@@ -51,6 +51,7 @@ fn set_status(node: &mut TestSequencer, letter: u8, action: UserAction) {
     node.advance_and_settle();
 }
 
+/// Restarts the node with a user list. Each letter is the name of one user.
 fn restart_with(mut node: TestSequencer, letters: &[u8]) -> TestSequencer {
     node.settle();
     let mut node = node.restarted(Fsync);

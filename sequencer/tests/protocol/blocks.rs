@@ -88,7 +88,7 @@ fn wrong_frame_lengths_are_refused() {
         assert!(CommandFrame::read(&complete[..length]).is_err(), "length {length}");
     }
     let mut wrong_length = complete.clone();
-    wrong_length[36..40].copy_from_slice(&u32::MAX.to_le_bytes());
+    wrong_length[36..40].copy_from_slice(&u32::MAX.to_le_bytes()); // the header's body length
     assert_eq!(CommandFrame::read(&wrong_length).unwrap_err(), FrameError::TooLong);
     wrong_length[36..40].copy_from_slice(&4096_u32.to_le_bytes());
     assert_eq!(CommandFrame::read(&wrong_length).unwrap_err(), FrameError::Short);

@@ -1,4 +1,4 @@
-//! A member responds to a repeated `Connect` only if it has closed its response to the first.
+//! A member responds to a repeated `Connect` only if it has closed the response stream of the first.
 
 use crate::egress_harness::RecordingOutboxes;
 use crate::harness::TestSequencer;
@@ -35,7 +35,7 @@ fn connects_served(member: &mut Redirector<RecordingOutboxes>) -> usize {
 }
 
 #[test]
-fn a_leader_that_has_stepped_down_serves_the_connect_whose_response_it_has_cut_off() {
+fn a_repeated_connect_is_served_again_after_a_step_down() {
     let mut member = Redirector::new(RecordingOutboxes::default(), 0);
     assert_eq!((connects_served(&mut member), connects_served(&mut member)), (1, 0));
     let leader = member.promote(TestSequencer::new(Quorum).sequencer);

@@ -40,7 +40,7 @@ fn has_orders(harness: &mut EgressHarness, claim: Claim) -> bool {
 }
 
 #[test]
-fn a_client_that_is_back_keeps_its_logon_and_its_orders() {
+fn a_client_that_reconnects_keeps_its_logon_and_its_orders() {
     let (mut harness, claim) = successor(Quorum);
     let resumed = harness.log_on(claim, 2);
     assert_eq!((resumed.epoch, resumed.is_moved, harness.node.sequencer.has_inherited_logons()), (1, true, false));
@@ -51,7 +51,7 @@ fn a_client_that_is_back_keeps_its_logon_and_its_orders() {
 }
 
 #[test]
-fn the_orders_of_a_client_that_is_not_back_in_time_are_cancelled() {
+fn the_orders_of_a_client_that_does_not_reconnect_in_time_are_cancelled() {
     let (mut harness, claim) = successor(Quorum);
     assert!(has_orders(&mut harness, claim));
     harness.disconnect(INHERITED);
@@ -59,7 +59,7 @@ fn the_orders_of_a_client_that_is_not_back_in_time_are_cancelled() {
 }
 
 #[test]
-fn another_client_gets_an_inherited_session_at_once_and_that_is_a_disconnect() {
+fn the_takeover_of_an_inherited_session_is_immediate_and_triggers_cancel_on_disconnect() {
     let (mut harness, claim) = successor(Quorum);
     let logon = harness.log_on(Claim { instance: CLIENT + 1, resumes: false, yields: true, ..claim }, 2);
     assert_eq!((logon.epoch, has_orders(&mut harness, claim)), (2, false));
@@ -71,7 +71,8 @@ fn a_single_node_inherits_no_logon() {
     assert!(!harness.node.sequencer.has_inherited_logons() && !has_orders(&mut harness, claim));
 }
 
-/// Returns the log of two sessions that trade, and the frames that the second, which copies the first, was sent.
+/// Lets two sessions trade, one of which subscribes to the other's drop copies. Returns the log, the subscriber's logon
+/// and the frames sent to the subscriber.
 fn traded() -> (Vec<Vec<u8>>, Logon, Vec<Vec<u8>>) {
     let mut harness = leader(TestSequencer::new(Quorum));
     let [source, subscriber] = [1, 2].map(|connection| harness.log_on(Claim::default(), connection));
@@ -91,7 +92,7 @@ fn traded() -> (Vec<Vec<u8>>, Logon, Vec<Vec<u8>>) {
 }
 
 #[test]
-fn a_resend_is_the_rest_of_the_predecessor_s_stream_or_says_what_it_lacks() {
+fn a_resend_continues_the_old_leaders_stream_and_flags_missing_drop_copies() {
     let (log, logon, frames) = traded();
     let mut outcomes = std::collections::BTreeSet::new();
     for capacity in [1, 2, 7, 30, 1_000] {

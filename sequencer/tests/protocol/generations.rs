@@ -1,4 +1,4 @@
-//! A node that starts on a backup issues no id of the lost log, and recognises clients that have seen it.
+//! A node that starts on a backup reuses no id from the log's lost tail, and recognises clients that saw that tail.
 
 use crate::harness::{CONNECTION, SECOND_NS, TestSequencer, body, command, instrument, new_order, sell_order};
 use crate::snapshots::assert_snapshots_match_replay;
@@ -22,7 +22,7 @@ fn replayed(log: &[Vec<u8>]) -> Replica {
     replica
 }
 
-/// Starts on a backup `delay_ns` after its end. At that end the journal was a year old.
+/// Restores the backup of a year-old journal, `delay_ns` after the backup was taken.
 fn restored(backup: &[Vec<u8>], durability: Durability, delay_ns: i64) -> TestSequencer {
     let mut replica = replayed(backup);
     replica.plan_generation(START_NS - YEAR_NS, START_NS + delay_ns).expect("ids are left");

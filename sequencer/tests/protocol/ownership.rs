@@ -23,7 +23,7 @@ fn log_on(node: &mut TestSequencer, name: UserName) -> Attached {
 
 fn order_of_account(cl_ord_id: u64, account: u32) -> Vec<u8> {
     let mut body = new_order(cl_ord_id);
-    body[36..40].copy_from_slice(&account.to_le_bytes());
+    body[36..40].copy_from_slice(&account.to_le_bytes()); // the account field of `NewOrder`
     body
 }
 

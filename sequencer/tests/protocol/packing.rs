@@ -14,8 +14,8 @@ fn formats() -> impl Strategy<Value = Pack> {
     prop::sample::select(vec![format2::pack as Pack, packing::pack])
 }
 
-/// Generates frames of few and of many lengths, with bytes on both sides of the short-number limit. Some have a valid
-/// checksum.
+/// Generates frames of similar and of widely varying lengths, with byte values around 127, the limit of a one-byte
+/// number. Some have a valid checksum.
 fn frames() -> impl Strategy<Value = Vec<u8>> {
     let byte = || prop_oneof![8 => Just(0), 1 => 126..131_u8, 1 => any::<u8>()];
     let command = prop_oneof![

@@ -96,7 +96,7 @@ fn deliver(out: &mut Frames, node: &mut TestSequencer) -> Vec<Verdict> {
 }
 
 #[test]
-fn a_closing_lost_in_a_relaxed_crash_is_repeated_and_its_command_is_never_resent() {
+fn a_query_lost_in_a_relaxed_crash_is_repeated_and_the_closed_command_is_never_resent() {
     let mut node = TestSequencer::new(Relaxed);
     node.advance_and_settle();
     let attached = node.log_on();

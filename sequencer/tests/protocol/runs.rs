@@ -1,4 +1,4 @@
-//! Stamping consecutive commands in runs changes no verdict.
+//! Stamping a session's consecutive commands as a batch (a *run*) gives the same verdicts as stamping them singly.
 
 use crate::harness::{CONNECTION, TestSequencer, cancel, command, frame, logoff, new_order};
 use messages::durability::Durability::{self, Fsync, Relaxed};
@@ -42,7 +42,7 @@ fn generated_frame(kind: u8, logon: Attached, number: u64) -> Vec<u8> {
         2 => order(CommandFields { acked_through: number, ..next }),
         3 => order(CommandFields { session_epoch: logon.epoch + 1, ..next }),
         4 => order(CommandFields { session: 99, ..next }),
-        5 => [&order(next)[..50], &[0xff], &order(next)[51..]].concat(),
+        5 => [&order(next)[..50], &[0xff], &order(next)[51..]].concat(), // corrupt body
         6 => {
             let mut body = [0; 16];
             engine::message!(query_outcome_codec::QueryOutcomeEncoder, body, |query| query.number(number + 1));

@@ -7,6 +7,7 @@ use engine::trailer;
 use sequencer::event_log::session_commands::{commands_of_events, keep};
 use sequencer::log::frame::{CommandFrame, MESSAGE_HEADER_BYTES, SequencedFrame};
 
+/// Returns the event log records for commands given as (seq, command number, body).
 fn records(commands: &[(u64, u64, Vec<u8>)]) -> Vec<u8> {
     let mut records = Vec::new();
     for &(seq, number, ref body) in commands {
@@ -21,6 +22,7 @@ fn response(seq: u64, number: u64) -> EventRow {
     EventRow { seq, number, ..Default::default() }
 }
 
+/// Asserts that the records in `commands` hold exactly `bodies`, and returns their seqs.
 fn seqs(commands: &[u8], bodies: &[&[u8]]) -> Vec<u64> {
     let mut rest = commands;
     let decoded_seqs = bodies.iter().map(|body| {

@@ -22,7 +22,7 @@ fn user_claim(letter: u8, session: u32, roles: Roles) -> Claim {
 
 fn define_instrument() -> Vec<u8> {
     let header = message::header(define_instrument_codec::SBE_BLOCK_LENGTH, define_instrument_codec::SBE_TEMPLATE_ID);
-    let one = [1, 0, 0, 0, 0, 0, 0, 0, 0];
+    let one = [1, 0, 0, 0, 0, 0, 0, 0, 0]; // the decimal 1: mantissa and exponent
     [header.as_slice(), &1_u32.to_le_bytes(), b"OAK\0\0\0\0\0\0\0\0\0\0\0\0\0", &one, &one].concat()
 }
 
@@ -106,7 +106,7 @@ fn only_the_owner_and_the_operator_may_log_on_to_a_session_also_after_a_restart(
 #[test]
 fn an_open_session_from_before_users_gives_the_operator_and_a_truncated_one_gives_none() {
     let open_session_body = |version: u8, length: u8| {
-        let header = [length, 0, 30, 0, 0xb5, 0x14, version, 0];
+        let header = [length, 0, 30, 0, 0xb5, 0x14, version, 0]; // block length, template, schema id, version
         [header.as_slice(), &vec![0; usize::from(length)]].concat()
     };
     assert_eq!(User::from_open_session(&open_session_body(0, 16)), Some(User::default()));

@@ -24,10 +24,10 @@ const QUERIES_ONE_IN: u64 = 20;
 const ABANDONS_ONE_IN: u64 = 30;
 const RESTARTS_ONE_IN: u64 = 1_500;
 const POLL_LIMITS: [usize; 4] = [1, 5, 1_000, 1_000];
-/// Delay before it logs on again after a refusal.
+/// Delay before a refused logon is retried.
 const RETRY_NS: i64 = 2_000_000;
 
-/// The user of one session of a link.
+/// A simulated program that uses one session of a link.
 pub struct Application {
     /// Its session.
     pub slot: Slot,
@@ -43,7 +43,7 @@ pub struct Application {
     session: u32,
     /// The call that it waits for.
     call: Option<(Wait, Reservation)>,
-    /// The number of a logoff, which no command may follow until it has its response.
+    /// Command number of the last logoff, or 0. No command is sent until the logoff has its response.
     logoff: u64,
     checker: ApplicationChecker,
 }

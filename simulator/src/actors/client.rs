@@ -63,7 +63,7 @@ pub struct SimulatedClient {
     instance: u64,
     /// Set after a logoff, which no command may follow.
     is_logging_off: bool,
-    /// Another client has taken its session over, and it wants it back.
+    /// True if the next logon is to take the session back from a client that has taken it over.
     reclaims: bool,
     /// Its last logon was refused because a user is disabled. It keeps trying, and the run does not wait for it.
     is_locked_out: bool,

@@ -1,4 +1,4 @@
-//! The production client, a [`Link`], on a simulated wire. Applications or the caller use its sessions.
+//! The production client, a [`Link`], on a simulated wire. Simulated applications or a test drive its sessions.
 
 use crate::actors::application::Application;
 use crate::actors::workload::{AdminRole, Workload};
@@ -28,7 +28,7 @@ pub struct LinkClient {
     pub wire: Wire,
     /// The numbers and bodies of a controlled client's commands, until the timeline takes them.
     pub sent: Vec<(u64, Vec<u8>)>,
-    /// Empty if the caller controls it.
+    /// Empty for a *controlled* client, which a test drives directly.
     applications: Vec<Application>,
     random: Random,
     /// Time at which the link's periodic work is due, on its clock.
@@ -75,12 +75,12 @@ impl LinkClient {
         client
     }
 
-    /// Returns true if the caller controls it.
+    /// Returns true if a test drives this client directly.
     pub fn is_controlled(&self) -> bool {
         self.applications.is_empty()
     }
 
-    /// Slow consumer fault: its applications make no call before this time, or the caller receives nothing.
+    /// Slow consumer fault: until `end_ns` the applications make no call, and a controlled client receives nothing.
     pub fn stall(&mut self, end_ns: i64) {
         self.applications.iter_mut().for_each(|application| application.idle_until_ns = end_ns);
         self.wire.stalled_until_ns = if self.is_controlled() { end_ns } else { 0 };
@@ -115,7 +115,7 @@ impl LinkClient {
         let is_controlled = self.is_controlled();
         self.wire.carry(&mut self.link.transport, context, |command, context| {
             if is_controlled {
-                context.checker.pending_discarded(command.session); // the caller may do that at any time
+                context.checker.pending_discarded(command.session); // a test may discard them at any time
                 self.sent.push((command.number, command.body.to_vec()));
             }
             context.checker.submitted((command.session, command.number), command.body);

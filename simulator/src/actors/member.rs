@@ -28,7 +28,7 @@ pub struct SimulatedMember {
     block_bytes: usize,
     /// False if its state was made to diverge.
     has_valid_hash: bool,
-    /// True if its last duty cycle did no work. A leader reacts to an executed command only in the next one.
+    /// True if its last duty cycle did no work. A leader reacts to an executed command only in the next cycle.
     pub is_idle: bool,
 }
 
@@ -44,7 +44,7 @@ impl SimulatedMember {
         self.leadership.as_ref().is_some_and(|leadership| leadership.superseded_after.is_some())
     }
 
-    /// Marks it as superseded once a later leader has committed a block.
+    /// Marks the member as superseded once a later leader has committed a block.
     pub fn watch_successor(&mut self, cluster: &ConsensusChecker, context: &mut Context) {
         if let Some(leadership) = &mut self.leadership
             && leadership.superseded_after.is_none()
@@ -115,7 +115,7 @@ impl SimulatedMember {
         }
     }
 
-    /// Checks that it has executed only committed frames, with the right result.
+    /// Checks that the member has executed only committed frames, with the right result.
     fn check_execution(&self, context: &mut Context) {
         let Some(replica) = self.core.replica() else { return };
         let (id, seq) = (self.core.consensus.config().id, replica.position().seq);

@@ -3,7 +3,7 @@
 use crate::environment::random::Random;
 
 const SINGLE_NODE_SILENCE_NS: i64 = 100_000_000;
-/// Election timeouts after which a client leaves a silent member. A leader sends a heartbeat in each.
+/// Election timeouts after which a client leaves a silent member. A leader sends one heartbeat per timeout.
 const SILENCE_TIMEOUTS: i64 = 4;
 
 /// The nodes that a client knows, by index.

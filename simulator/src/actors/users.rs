@@ -4,7 +4,7 @@ use messages::assigned_kind::AssignedKind;
 use messages::roles::Roles;
 use sequencer::session::users::{Assigned, User, UserName};
 
-/// Returns a user with all roles that owns no session, and tries to take over those of others.
+/// Returns the user that tries to take over other users' sessions. It has all roles and owns no session.
 pub fn intruder() -> User {
     User { name: *b"stranger\0\0\0\0\0\0\0\0", ..User::default() }
 }

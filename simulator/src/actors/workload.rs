@@ -32,7 +32,7 @@ pub struct Workload {
     origins: Origins,
     /// Its orders lie far from the mid price and accumulate, so that a mass cancel takes several frames.
     accumulates: bool,
-    /// Sends only when it has all responses, like a strategy that decides on them.
+    /// Sends only when it has all responses, like a strategy whose next order depends on them.
     waits: bool,
     admin_role: AdminRole,
 }
@@ -137,7 +137,7 @@ impl Workload {
         let side = random.between(1, 2);
         let is_market = random.one_in(20);
         body(&CommandRow {
-            kind: 10,
+            kind: 10, // the template id of `NewOrder`; the codes below are the schema's too
             side: side as u8,
             ord_type: if is_market { 1 } else { 2 },
             time_in_force: random.pick(&[1, 1, 1, 0, 3, 4]).unwrap_or(1),
@@ -200,7 +200,7 @@ impl Workload {
     }
 }
 
-/// Half of these cancel all orders, the rest use a filter.
+/// Returns a `MassCancel` (template 14). Half of them cancel all orders, and the rest use a filter.
 fn mass_cancel(random: &mut Random) -> Vec<u8> {
     if random.one_in(2) {
         return body(&CommandRow { kind: 14, instrument: ALL_INSTRUMENTS, ..CommandRow::default() });
@@ -222,7 +222,7 @@ fn body(row: &CommandRow) -> Vec<u8> {
 
 /// Returns a `DefineInstrument` with a tick size and lot size of 1.
 pub fn define_instrument(id: u32) -> Vec<u8> {
-    const ONE: [u8; 9] = [1, 0, 0, 0, 0, 0, 0, 0, 0];
+    const ONE: [u8; 9] = [1, 0, 0, 0, 0, 0, 0, 0, 0]; // the decimal 1: mantissa and exponent
     let header = message::header(define_instrument_codec::SBE_BLOCK_LENGTH, define_instrument_codec::SBE_TEMPLATE_ID);
     let mut symbol = [0; 16];
     symbol[..4].copy_from_slice(b"SIM\0");

@@ -1,5 +1,5 @@
-//! Checks what the production client gives its application: every event once and in order, or a row that counts it as
-//! missed, and a response to each command that it counts as acknowledged.
+//! Checks what the production client delivers to its application. Each event must arrive once and in order, or be
+//! reported as missed. Each acknowledged command must have a response.
 
 use crate::actors::session_log::{CopyId, SessionLog};
 use engine::rows::EventRow;
@@ -9,7 +9,7 @@ use messages::outcome_kind::OutcomeKind;
 use messages::{drop_copy_codec, events_missed_codec, outcome_codec, session_closed_codec};
 use std::collections::BTreeSet;
 
-/// The events and responses that an application has of one session.
+/// The events and responses that an application has received in one session.
 #[derive(Default)]
 pub struct ApplicationChecker {
     /// The events, in the order of their numbers; `None` for one that was reported as missed.
@@ -71,7 +71,7 @@ impl ApplicationChecker {
         Ok(())
     }
 
-    /// Checks that the events are the first ones of the session in the log.
+    /// Checks that the events are a prefix of the session's events in the log.
     pub fn check_events(&self, session: u32, log: &SessionLog) -> Result<(), String> {
         let mut logged = log.events(session);
         for (number, row) in (1..).zip(&self.events) {

@@ -1,5 +1,5 @@
-//! The main checker. It follows the committed log with its own replica, and compares with it what clients submit and
-//! what nodes execute and acknowledge.
+//! The main checker. It follows the committed log with its own replica, and checks the clients' commands and the nodes'
+//! results and acks against that replica.
 
 use crate::actors::session_log::SessionLog;
 use crate::checkers::cancel_on_disconnect::CancelOnDisconnectChecker;
@@ -172,7 +172,7 @@ impl Checker {
         self.require(has_single_body, || format!("command {id:?} was given two bodies by its client"));
     }
 
-    /// Checks a frame that a node has executed. Of its `events`, its sender gets `own_events`.
+    /// Checks a frame that a node has executed. `events` counts all its events, and `own_events` those for its sender.
     pub fn executed(&mut self, frame: &SequencedFrame, applied: Applied, events: usize, own_events: u32) {
         let seq = frame.seq;
         if let Some((_, count)) = self.result(seq) {

@@ -90,7 +90,8 @@ impl ConsensusChecker {
         self.upgraded.contains(id)
     }
 
-    /// Records that a leader opens an epoch. It may add a learner before that is committed.
+    /// Records that a leader opens an epoch. The members are noted now, because the leader may add a learner before the
+    /// epoch is committed.
     pub fn on_promoted(&mut self, consensus: &Consensus) {
         self.epoch_members.insert(consensus.term(), consensus.membership().members().collect());
     }
@@ -217,8 +218,8 @@ impl ConsensusChecker {
         }
     }
 
-    /// Checks a message that a member has sent. `last_stamp_ns` is the log's last timestamp if it serves clients as the
-    /// leader.
+    /// Checks a message that a member has sent. `last_stamp_ns` is the log's last timestamp if the sender serves
+    /// clients as the leader.
     pub fn on_sent(&mut self, sent: &PeerMessage, last_stamp_ns: Option<i64>, context: &mut Context) {
         let Some((message, time_ns)) = decode(sent) else { return };
         let (receiver, checker) = (machine_of(sent.to, self.heartbeats.len()), &mut context.checker);

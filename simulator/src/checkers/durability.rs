@@ -95,7 +95,8 @@ impl DurabilityChecker {
         Ok(())
     }
 
-    /// Checks that a vote or an acknowledgement is durable when it is sent. A later term on the disk voids it.
+    /// Checks that a vote or an acknowledgement is durable when it is sent. A message from an earlier term than the
+    /// disk's is exempt.
     pub fn on_sent(&self, message: &Message) -> Result<(), String> {
         let (id, durable) = (message.from, &self.members[machine_of(message.from, self.members.len())]);
         let (what, is_durable) = match message.msg_type {

@@ -82,14 +82,14 @@ impl EventStreamChecker {
         row.session == self.session && !unnumbered_templates.contains(&row.kind.into())
     }
 
-    /// Returns true if it has as many events as the log holds for the session, and has seen the last crash that could
-    /// lose events: the one before `epoch`.
+    /// Returns true if the client has as many events as the log holds for the session. With `relaxed` durability it
+    /// must also have logged on in `epoch`, so that it knows of the last crash.
     pub fn is_complete(&self, log: &SessionLog, epoch: u32) -> bool {
         let has_seen_epoch = self.relaxed_epoch == 0 || self.relaxed_epoch == epoch;
         has_seen_epoch && self.missed.is_none() && log.events(self.session).count() as u64 == self.last_event_number()
     }
 
-    /// Returns the number of the last event that it has.
+    /// Returns the number of the client's last event.
     pub fn last_event_number(&self) -> u64 {
         self.skipped_count + self.recorded.len() as u64
     }

@@ -1,10 +1,10 @@
-//! Checks that the log's time continues across elections, however far the members' wall clocks differ. Only a leader
-//! that has not been sent the time since it started may take it from its own wall clock.
+//! Checks that the log's time continues across elections, however far the members' wall clocks differ. A leader may
+//! start from its own wall clock only if no peer has sent it the log's time since its process started.
 
 use crate::context::START_NS;
 use sequencer::limits::SLEW_DIVISOR;
 
-/// The origins of the log's time, and the members that know it.
+/// Tracks which members know the log's time, and each *origin*: a wall clock from which a leader has started that time.
 pub struct LogTimeChecker {
     knows_time: Vec<bool>,
     /// For each leader that began from its wall clock, the offset of its time from virtual time.
@@ -27,7 +27,7 @@ impl LogTimeChecker {
         !self.knows_time[member]
     }
 
-    /// Records that a member which lacked the time has been sent it.
+    /// Records that a member has received the log's time.
     pub fn received(&mut self, member: usize) {
         self.knows_time[member] = true;
     }

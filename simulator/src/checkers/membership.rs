@@ -50,7 +50,7 @@ impl MembershipChecker {
         Ok(())
     }
 
-    /// Checks a leader's change, which it may make only once the previous membership is on a majority of its disks.
+    /// Checks a membership change. A majority of the previous membership's voters must have stored that membership.
     pub fn changed(
         &mut self,
         (old, new): (Membership, Membership),

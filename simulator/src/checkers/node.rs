@@ -25,7 +25,7 @@ use std::collections::BTreeSet;
 pub struct NodeChecker {
     delivery: DeliveryChecker,
     refusals: RefusalChecker,
-    /// The connections between a `Resend` and its logon. Their applications check those events against the log.
+    /// Connections that were sent a `Resend` but no logon response yet. Their applications check the resent events.
     resending: BTreeSet<ConnectionId>,
     /// Model of the bytes that wait for the disk.
     pub in_flight: InFlightChecker,
@@ -98,8 +98,8 @@ impl NodeChecker {
     }
 }
 
-/// Checks a frame that responds to a request which reached a leader after it was superseded. Its state may be stale, so
-/// it must neither accept a logon nor make the client give up.
+/// Checks a superseded leader's response on a new connection. The leader's state may be stale, so the response must
+/// neither accept a logon nor make the client give up.
 fn check_stale_response(frame: &[u8]) -> Result<(), String> {
     match Handshake::read(frame) {
         Some(Handshake::Opened(logon)) => Err(format!("a superseded leader logged session {} on", logon.session)),
@@ -135,7 +135,7 @@ impl NodeObserver for CheckingObserver<'_> {
             (Verdict::Repeat(_), _) => self.report.count(Count::RepeatsAnswered),
             (Verdict::Waiting, _) => self.report.count(Count::RepeatsWaiting),
             (Verdict::Refuse { reason, .. }, Durability::Quorum) if is_final(reason) => {
-                self.node.refusals.on_sent(connection); // it follows after the next commit
+                self.node.refusals.on_sent(connection); // the refusal is held until the next commit
                 self.report.count(Count::Refused);
             }
             (Verdict::Refuse { .. } | Verdict::Drop, _) => self.report.count(Count::Refused),

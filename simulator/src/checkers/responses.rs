@@ -1,5 +1,5 @@
-//! Checks that a client counts a command as acknowledged only after it has received all of its own events for it in
-//! order, or its outcome.
+//! Checks that a client counts a command as acknowledged only after receiving either the command's outcome or, in
+//! order, all events that the command caused for the session.
 
 use engine::rows::EventRow;
 use messages::outcome_kind::OutcomeKind;

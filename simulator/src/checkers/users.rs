@@ -41,8 +41,9 @@ impl UserChecker {
         }
         replica.events().iter().try_for_each(|event| self.apply_event(event, frame))?;
         if !is_persistent {
-            self.positions.clear(); // earlier trades do not keep a session
+            self.positions.clear(); // trades under older logic versions do not prevent expiry
         }
+        // `i64::MIN` means that incremental work, such as cancelling a killed user's orders, is pending.
         if self.killed.is_empty() || replica.engine().next_due() == Some(i64::MIN) {
             return Ok(());
         }

@@ -17,8 +17,8 @@ const SECTOR_BYTES: usize = 512;
 pub struct DiskImage {
     /// The write-ahead log's file.
     pub file: Vec<u8>,
-    /// Number of blocks in the segments. Each is compared with the committed log as it enters them, so their bytes are
-    /// not kept a second time.
+    /// Number of blocks in the segments. Their bytes are not stored: each block is compared with the committed log when
+    /// it is checkpointed.
     pub checkpointed: u64,
 }
 

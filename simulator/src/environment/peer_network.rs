@@ -21,7 +21,7 @@ pub fn machine_of(id: MemberId, machines: usize) -> usize {
 pub struct Link {
     /// All messages are lost.
     pub blocked_until_ns: i64,
-    /// True if the sender notices while it is blocked, as with back pressure.
+    /// True if the sender notices that the link is blocked, as with back pressure.
     pub has_back_pressure: bool,
     /// A third of the messages is lost.
     pub lossy_until_ns: i64,

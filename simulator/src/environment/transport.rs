@@ -30,13 +30,13 @@ pub fn clock_ns(virtual_ns: i64) -> i64 {
 pub struct Socket {
     /// The server.
     pub endpoint: Endpoint,
-    /// Set by the wire.
+    /// The connection's status, which the wire sets.
     pub status: Status,
     /// Messages that the client has flushed.
     pub outbound: VecDeque<Vec<u8>>,
-    /// Messages that it has not polled.
+    /// Messages that the client has not polled.
     pub inbound: VecDeque<Vec<u8>>,
-    /// Set by the wire.
+    /// Traffic counters, which the wire updates.
     pub traffic: Traffic,
     /// The name under which the server finds the connection.
     pub channel: String,

@@ -201,7 +201,8 @@ impl Cluster {
         (0..self.hosts.len()).filter_map(|index| Some((term(index)?, index))).max().map(|(_, index)| index)
     }
 
-    /// Returns the leader's node, if each member is out, or votes and has executed and published the whole log.
+    /// Returns the leader's node, once every member that has not stopped permanently is a voter and has executed and
+    /// published the whole log.
     pub fn converged_node(&self) -> Option<&Node<Outbound>> {
         let Process::Running(running) = &self.hosts[self.leader()?].process else { return None };
         let (leader, end) = (&running.core, self.checker.end());

@@ -248,7 +248,7 @@ impl ControlledWorld {
         }
     }
 
-    /// Returns the events that the recorder has, while it runs.
+    /// Returns the recorder's events, or `None` while the recorder is stopped.
     pub fn recorder(&self) -> Option<&SessionLog> {
         (self.recorder_absent_until_ns == 0).then(|| self.world.context.checker.session_log())
     }

@@ -85,7 +85,8 @@ impl World {
         }
     }
 
-    /// With a `target`, the client connects to that node next.
+    /// Makes a client abandon its connection while messages are in transit. With a `target`, the client connects to
+    /// that node next.
     fn ghost(&mut self, target: Option<usize>) {
         let Some(index) = self.random_client() else { return };
         if let Some(index) = index.checked_sub(self.clients.len()) {

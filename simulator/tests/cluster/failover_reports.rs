@@ -77,8 +77,8 @@ fn hashicorp_487_a_transfer_under_load_takes_one_term() {
     scenario.finish();
 }
 
-/// <https://github.com/tikv/raft-rs/pull/369>: the order to campaign reached the successor after the leader had
-/// abandoned the transfer. It costs an election here too, but no logon.
+/// <https://github.com/tikv/raft-rs/pull/369>: the request to campaign reached the successor after the leader had
+/// abandoned the transfer. Here that also causes an election, but all logons survive.
 #[test]
 fn raft_rs_369_a_successor_may_wake_after_its_transfer_was_abandoned() {
     let mut scenario = Scenario::new(3);
@@ -112,8 +112,8 @@ fn hashicorp_524_a_member_that_has_missed_its_removal_does_not_disturb_the_other
     scenario.finish();
 }
 
-/// <https://github.com/databendlabs/openraft/issues/2080>: a leader that reached only one follower kept that one from
-/// voting, and the connected majority needed it.
+/// <https://github.com/databendlabs/openraft/issues/2080>: a leader that reached only one follower kept that follower
+/// from voting, although the connected majority needed its vote.
 #[test]
 fn openraft_2080_a_leader_without_a_majority_releases_its_last_follower() {
     let mut scenario = Scenario::new(5);
@@ -144,10 +144,10 @@ fn tikv_16429_the_follower_that_is_cut_off_last_campaigns_in_an_idle_cluster() {
     let [leader, lagging, current] = scenario.roles();
     scenario.cut(leader, lagging);
     scenario.expect_progress();
-    scenario.runs_until(FAILOVER, World::step_without_faults, |_| false);
+    scenario.try_until(FAILOVER, World::step_without_faults, |_| false);
     scenario.cut(leader, current);
     let leads = |scenario: &mut Scenario| scenario.consensus(current).role() == MemberRole::Leader;
-    assert!(scenario.runs_until(3, World::step_without_faults, leads));
+    assert!(scenario.try_until(3, World::step_without_faults, leads));
     scenario.finish();
 }
 

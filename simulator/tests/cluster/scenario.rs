@@ -99,7 +99,7 @@ impl Scenario {
         self.until(FAILOVER, |scenario| scenario.try_request(leader, request).is_ok());
     }
 
-    /// Returns the time for which a new leader keeps an inherited logon.
+    /// Returns the number of election timeouts for which a new leader keeps an inherited logon.
     pub fn resume_logon_timeouts(&mut self) -> i64 {
         let [leader] = self.roles();
         let node = self.cluster().member(leader).and_then(|member| member.node()).expect("the leader has a node");
@@ -107,12 +107,12 @@ impl Scenario {
     }
 
     pub fn run(&mut self, timeouts: i64) {
-        self.runs_until(timeouts, World::step, |_| false);
+        self.try_until(timeouts, World::step, |_| false);
     }
 
     #[track_caller]
     pub fn until(&mut self, timeouts: i64, condition: impl FnMut(&mut Self) -> bool) {
-        assert!(self.runs_until(timeouts, World::step, condition), "timed out: {}", self.world.unsettled());
+        assert!(self.try_until(timeouts, World::step, condition), "timed out: {}", self.world.unsettled());
     }
 
     /// Runs until a member other than `old` serves clients, and returns it.
@@ -132,7 +132,7 @@ impl Scenario {
     /// Runs without new commands until every member and client has caught up.
     #[track_caller]
     pub fn settle(&mut self) {
-        let has_settled = self.runs_until(30, World::step_without_faults, |scenario| scenario.world.is_settled());
+        let has_settled = self.try_until(30, World::step_without_faults, |scenario| scenario.world.is_settled());
         assert!(has_settled, "not settled: {}", self.world.unsettled());
     }
 
@@ -146,7 +146,7 @@ impl Scenario {
     }
 
     /// Runs until `done` holds. Returns false on a timeout.
-    pub fn runs_until(&mut self, timeouts: i64, step: fn(&mut World), mut done: impl FnMut(&mut Self) -> bool) -> bool {
+    pub fn try_until(&mut self, timeouts: i64, step: fn(&mut World), mut done: impl FnMut(&mut Self) -> bool) -> bool {
         let end_ns = self.world.now_ns() + timeouts * self.timeout_ns;
         while self.world.now_ns() < end_ns {
             step(&mut self.world);

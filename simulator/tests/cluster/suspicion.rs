@@ -21,7 +21,7 @@ fn followers_that_suspect_a_dead_leader_elect_another_in_one_early_round() {
     }
 }
 
-/// It ignores the first request for its vote, and sends none itself.
+/// The follower with the full disk ignores the first vote request, and does not campaign itself.
 #[test]
 fn an_early_election_succeeds_if_a_follower_with_a_full_disk_gets_the_evidence_last() {
     let mut scenario = Scenario::with(3, 0, |profile| {
@@ -30,7 +30,7 @@ fn an_early_election_succeeds_if_a_follower_with_a_full_disk_gets_the_evidence_l
     let [leader, healthy, full] = scenario.roles();
     scenario.inject(Fault::FullDisk, full, FOR_EVER);
     scenario.until(1, |scenario| !scenario.consensus(full).is_disk_healthy());
-    scenario.runs_until(1, World::step_without_faults, |_| false);
+    scenario.try_until(1, World::step_without_faults, |_| false);
     scenario.inject(Fault::Crash, leader, FOR_EVER);
     let start_ns = scenario.world.now_ns();
     for member in [healthy, full] {
@@ -44,7 +44,7 @@ fn an_early_election_succeeds_if_a_follower_with_a_full_disk_gets_the_evidence_l
 }
 
 #[test]
-fn false_evidence_does_not_depose_a_leader_that_a_majority_hears() {
+fn a_false_suspicion_does_not_depose_a_leader_that_reaches_a_majority() {
     let mut scenario = Scenario::new(3);
     let [leader, follower] = scenario.roles();
     scenario.block(leader, follower, 1);

@@ -63,14 +63,14 @@ fn a_stopping_leader_does_not_choose_a_follower_that_has_just_died() {
         let members: [usize; 3] = scenario.roles();
         scenario.settle();
         scenario.inject(Fault::Crash, members[dead], FOR_EVER);
-        scenario.runs_until(1, World::step_without_faults, |_| false);
+        scenario.try_until(1, World::step_without_faults, |_| false);
         scenario.inject(Fault::Restart, members[0], FOR_EVER);
         scenario.until(1, |scenario| scenario.count(Count::Elections) == 2);
         scenario.finish();
     }
 }
 
-/// Otherwise it would go on leading with the successor's time, which may lie before its own last timestamp.
+/// Otherwise the old leader would go on leading with the successor's time, which may lie before its own last timestamp.
 #[test]
 fn a_stopping_leader_is_deposed_by_a_block_that_it_does_not_accept() {
     let mut scenario = Scenario::new(3);
@@ -113,7 +113,7 @@ fn a_rolled_back_follower_stops_and_is_not_refilled() {
     scenario.finish();
 }
 
-/// With the wiped member's vote, the one that lags would be elected without the blocks that it has missed.
+/// With the wiped member's vote, the lagging member would be elected without the blocks that it has missed.
 #[test]
 fn a_wiped_member_is_refused_by_a_restarted_peer_that_has_never_led() {
     let mut scenario = Scenario::new(3);
@@ -150,8 +150,8 @@ fn a_member_with_a_full_disk_and_the_longest_log_is_elected_and_hands_over() {
     scenario.finish();
 }
 
-/// The leader hears a majority, because the member with the hung disk responds to heartbeats. Only `hub` reaches three
-/// disks that work.
+/// The leader is in contact with a majority, because the member with the hung disk responds to heartbeats. Only `hub`
+/// reaches three disks that work.
 #[test]
 fn a_leader_that_cannot_commit_hands_over_to_the_voter_that_can() {
     for (seed, is_one_way) in (0..6).map(|seed| (seed, seed % 2 == 1)) {
@@ -191,9 +191,9 @@ fn a_voter_is_not_removed_just_after_another_has_crashed() {
     let mut scenario = Scenario::with(3, 0, |profile| profile.tick_interval_ns = 1_000_000_000);
     let [leader, dead, needed] = scenario.roles();
     scenario.settle();
-    scenario.runs_until(1, World::step_without_faults, |_| false);
+    scenario.try_until(1, World::step_without_faults, |_| false);
     scenario.inject(Fault::Crash, dead, FOR_EVER);
-    scenario.runs_until(1, World::step_without_faults, |_| false);
+    scenario.try_until(1, World::step_without_faults, |_| false);
     assert_eq!(scenario.consensus(leader).end().index, scenario.cluster().disk(dead).image.checkpointed);
     assert_eq!(scenario.try_request(leader, Request::Remove(id(needed))), Err(Refusal::Needed(id(needed))));
     assert_eq!(scenario.try_request(leader, Request::Transfer(id(dead))), Err(Refusal::Silent(id(dead))));
@@ -202,7 +202,7 @@ fn a_voter_is_not_removed_just_after_another_has_crashed() {
     scenario.finish();
 }
 
-/// Such a leader refuses every logon, so no client can be back in time.
+/// A leader with a full disk refuses every logon, so no client could resume its logon in time.
 #[test]
 fn inherited_logons_wait_while_the_new_leaders_disk_is_full() {
     let mut scenario = Scenario::with(3, 0, |profile| profile.tick_interval_ns = 1_000_000_000);
@@ -262,10 +262,10 @@ fn a_superseded_leader_does_not_move_a_logon() {
     scenario.settle();
     scenario.inject(Fault::Partition, leader, FOR_EVER);
     scenario.inject(Fault::Pause, leader, 2);
-    scenario.runs_until(2, World::step_without_faults, |_| false);
+    scenario.try_until(2, World::step_without_faults, |_| false);
     assert_eq!(scenario.count(Count::StaleLeaders), 1);
     (0..8).for_each(|_| scenario.inject(Fault::Ghost, leader, 0));
-    scenario.runs_until(2, World::step_without_faults, |_| false);
+    scenario.try_until(2, World::step_without_faults, |_| false);
     scenario.finish();
 }
 
@@ -289,10 +289,10 @@ fn a_ring_that_fills_behind_an_uncommitted_block_is_rewritten() {
 /// Corruption of the newest record looks like a torn write, and recovery drops that record. So an idle member appends
 /// an extra record whose loss is harmless.
 #[test]
-fn rot_in_the_newest_record_of_an_idle_member_loses_nothing() {
+fn bit_rot_in_the_newest_record_of_an_idle_member_loses_nothing() {
     let mut scenario = Scenario::with(3, 0, |profile| profile.tick_interval_ns = 1_000_000_000);
     scenario.settle();
-    scenario.runs_until(1, World::step_without_faults, |_| false);
+    scenario.try_until(1, World::step_without_faults, |_| false);
     for member in 0..3 {
         let mut image = scenario.cluster().disk(member).image.clone();
         image.checkpointed -= 1;

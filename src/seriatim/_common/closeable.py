@@ -23,7 +23,7 @@ _locks: "weakref.WeakSet[Closeable]" = weakref.WeakSet()
 
 
 def close_in_forked_child(lock: Closeable) -> None:
-    """Close a file lock in every forked child, which shares the open file and would keep it after the parent exits."""
+    """Close a file lock in every forked child. Otherwise the child would still hold the lock after the parent exits."""
     _locks.add(lock)
 
 

@@ -9,7 +9,9 @@ ORDERS_MAX = 1 << 22
 """Maximum number of live orders in all books; mirrors the engine's limit."""
 
 FIRST_GENERATION = 1
-"""The generation of a log that was never restored. These three mirror `sequencer/src/replica/generation.rs`."""
+"""The generation of a log that was never restored. This constant and the next two mirror
+`sequencer/src/replica/generation.rs`.
+"""
 
 RESTORED_GENERATION_MIN = 1 << 20
 """The lowest generation, and so the lowest epoch, after a restore."""

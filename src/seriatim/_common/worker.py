@@ -65,7 +65,7 @@ class Worker(Generic[T]):
 
 
 async def _wait_done(job: Future[Any]) -> None:
-    """Unlike `asyncio.wrap_future`, this never cancels the job, which may outlive the loop."""
+    """Wait for a job. Unlike `asyncio.wrap_future`, this never cancels the job, which may outlive the loop."""
     loop, done = asyncio.get_running_loop(), asyncio.Event()
 
     def notify(_: object) -> None:

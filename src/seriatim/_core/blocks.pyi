@@ -23,6 +23,6 @@ def frame_starts(frames: Buffer, starts: NDArray[Any]) -> bool:
     """Fill an int64 array with the offsets of one block's frames. False unless there are exactly that many."""
 
 def frames_follow(blocks: Buffer) -> bool:
-    """True if each block has as many commands as its header states, numbered from its first seq, whose times rise to
-    its own.
+    """True if each block has as many commands as its header states, numbered from its first seq, with timestamps
+    that rise to the header's time.
     """

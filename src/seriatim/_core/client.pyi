@@ -23,7 +23,7 @@ class Request:
     def number(self) -> int:
         """The number of its command, once that is sent."""
     def step(self) -> bool:
-        """Advance without blocking. Returns True if `finish` will not block now; call that before other requests."""
+        """Advance without blocking. Returns True once `finish` will not block; call `finish` before other requests."""
     def wait(self) -> bool:
         """Block until the request is complete. Return True if the session has events, without consuming them."""
     def finish(self) -> bytearray | None:

@@ -36,7 +36,7 @@ class Engine:
     def define(
         self, session: int, instrument: int, symbol: bytes, tick_size: tuple[int, int], lot_size: tuple[int, int]
     ) -> bytearray:
-        """A size is a mantissa and an exponent."""
+        """Define an instrument. A size is a mantissa and an exponent."""
 
     def tick(self) -> bytearray: ...
     def session_closed(self, session: int, end: int) -> bytearray: ...

@@ -32,11 +32,11 @@ class Gateway:
         """Like `run_orders`. After a failure it calls `on_failure`, and then starts again."""
 
     def replace_tls(self, pems: tuple[bytes, bytes, bytes | None]) -> None:
-        """Use these for new connections, and close those that are no longer trusted. Raises ConfigError."""
+        """Use these certificates from now on, and close connections that are no longer trusted. Raises ConfigError."""
 
     def stop(self) -> None: ...
     def next_request(self, timeout_ns: int) -> Request | None:
-        """Raises LogonRefused if the node refuses the gateway's connection."""
+        """Wait for a request from a loop. Raises LogonRefused if the node refuses the gateway's connection."""
 
     def latencies(self) -> list[tuple[str, int]]:
         """The labels and values of the latency histograms."""

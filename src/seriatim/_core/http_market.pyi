@@ -36,7 +36,7 @@ class MarketGateway:
         """Accept only these keys, and close the WebSockets of others."""
 
     def replace_tls(self, pems: tuple[bytes, bytes, bytes | None]) -> None:
-        """Use these for new connections, and close those that are no longer trusted. Raises ConfigError."""
+        """Use these certificates from now on, and close connections that are no longer trusted. Raises ConfigError."""
 
     def stop(self) -> None: ...
     def set_books(self, books: Books) -> None:

@@ -35,8 +35,8 @@ class OrderCodec:
         """The ids that had this symbol, or whose instrument has it now."""
 
     def parse_request(self, data: bytes) -> tuple[bytes, bytes | None] | bool:
-        """For a request with one valid order, its authorization and Idempotency-Key. Otherwise, whether the bytes may
-        be the start of one.
+        """Parse an HTTP request that posts one valid order, and return its authorization and Idempotency-Key. For other
+        bytes, return whether they may be the start of such a request.
         """
 
 @disjoint_base
@@ -118,7 +118,7 @@ class OrderTracker:
 
 @final
 class HistoryPage:
-    """Collects what a `history.Search` wants from the events `first` to before `end`. It replays like a tracker."""
+    """Collects the matches of a `history.Search` in the events `range(first, end)`. Feed it like an `OrderTracker`."""
 
     def __new__(cls, search: object, first: int, end: int) -> Self: ...
     def start_at(self, checkpoint: bytes, restored_epoch: int) -> bool: ...

@@ -13,7 +13,7 @@ class Importer:
 
     def __new__(cls, crossing: str) -> Self: ...
     def declare(self, instrument: int, symbol: bytes, tick_size: tuple[int, int], lot_size: tuple[int, int]) -> None:
-        """The symbol is padded to 16 bytes, and a size is a mantissa and an exponent."""
+        """Declare an instrument. The symbol is padded to 16 bytes, and a size is a mantissa and an exponent."""
 
     def apply(self, rows: NDArray[Any]) -> None: ...
     @property

@@ -21,7 +21,7 @@ class Member:
         """
 
     def stop(self) -> None:
-        """Hand over if it leads, then end."""
+        """Stop the member. A leader first transfers its leadership."""
 
     def suspect(self, member_id: int, silence_ns: int) -> None:
         """Report that a peer seems dead. If it leads, an election begins once it has been silent for this long."""
@@ -42,8 +42,8 @@ class Member:
         """Connect to the peers again, with this authority, certificate and key."""
 
     def transfer(self, member_id: int) -> tuple[str, bool] | None:
-        """An operator's request, as are the next three. Return None if it was accepted, and otherwise the reason and
-        whether that is temporary.
+        """Request a leadership transfer. Like `add`, `remove` and `upgrade`, return None if the request was accepted,
+        and otherwise the reason and whether it is temporary.
         """
 
     def add(self, member_id: int) -> tuple[str, bool] | None: ...

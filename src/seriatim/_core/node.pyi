@@ -48,4 +48,4 @@ class Node:
 
 def counter_labels() -> list[str]: ...
 def is_allowed_response_channel(channel: bytes, beyond_loopback: bool) -> bool:
-    """True if an unauthenticated peer may name it: IPC, or UDP to this machine or, with `beyond_loopback`, to any."""
+    """True if an unauthenticated peer may name this channel: IPC, local UDP, or any UDP with `beyond_loopback`."""

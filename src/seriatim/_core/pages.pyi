@@ -21,7 +21,7 @@ class PageFile:
         """Consecutive stored blocks: as many as fit into `bytes_max`, but at least one if there is any."""
 
     def run(self, first_index: int, indexes: tuple[int, int], bytes_max: int) -> tuple[bytes, bool]:
-        """The same, unpacked and concatenated; or one large or invalid block as it is stored, and True."""
+        """Like `stored`, but unpacked and concatenated. True marks a single large or invalid block, left as stored."""
 
     def close(self) -> None: ...
 

@@ -21,6 +21,6 @@ def public_key(private_key: bytes) -> bytes | None:
     """The 32 bytes of the public key; None unless `private_key` is an Ed25519 key in PKCS #8."""
 
 def sign(private_key: bytes, message: bytes) -> bytes | None:
-    """The Ed25519 signature; None as for `public_key`."""
+    """The Ed25519 signature; None unless `private_key` is an Ed25519 key in PKCS #8."""
 
 def is_signed(public_key: bytes, message: bytes, signature: bytes) -> bool: ...

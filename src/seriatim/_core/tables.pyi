@@ -23,7 +23,7 @@ class Scan:
         """Execute blocks, and return the bytes of the rows that were not taken yet."""
 
     def has_unseen_bust(self) -> bool:
-        """True once a trade from before the replica's first position was busted, whose ids and users may be missing."""
+        """True once a trade older than the replica's first position was busted. Its ids and users may be missing."""
 
     def finish(self, replica: Replica) -> None:
         """Add the rows that depend on the final state."""

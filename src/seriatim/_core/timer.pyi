@@ -4,7 +4,7 @@ __all__ = ["PollTimer"]
 
 @final
 class PollTimer:
-    """A descriptor that is readable when the next poll is due; at first, at once. It is closed with this object."""
+    """Owns a descriptor that is readable when the next poll is due. The first poll is due immediately."""
 
     def __new__(cls) -> Self: ...
     def fileno(self) -> int: ...

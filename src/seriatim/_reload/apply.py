@@ -28,7 +28,7 @@ class Outcome(NamedTuple):
 
 
 def venue_processes(aeron_dir: str, cluster_file: str | None = None) -> list[LocalProcess]:
-    """The processes that use this media driver, and those other than members that use this cluster file."""
+    """The processes that use this media driver, plus any that read this cluster file and are not nodes."""
     driver, kinds = os.path.realpath(driver_folder(aeron_dir)), SERVERS + GATEWAYS
 
     def belongs(process: LocalProcess) -> bool:
@@ -73,7 +73,7 @@ def apply(change: Change, processes: Sequence[LocalProcess]) -> list[Outcome]:
 
 
 def _change_file(change: Change, file: Path, readers: Sequence[LocalProcess]) -> list[Outcome]:
-    """Write a change and reload its readers. If the first one refuses it, it is undone, so that a restart works."""
+    """Change a file and reload its readers. If the first reader refuses, undo the change, so that a restart works."""
     try:
         planned = change.writes(file)
     except UnknownName as error:  # a member on the same machine may have removed it

@@ -26,7 +26,7 @@ class UnknownName(ConfigError):
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """A change to one entry of a settings file, or a reload without one."""
+    """A change to one entry of a settings file, or just a reload."""
 
     action: Action
     target: str
@@ -37,6 +37,7 @@ class Change:
     table: dict[str, Any] = field(default_factory=dict[str, Any])
     """The other settings of a new entry."""
     keeps_old: bool = False
+    """True if a rotated key stays valid until `revoke-old`."""
 
     def writes(self, file: Path) -> Writes:
         """Plan the change of the target's `file`. Raises ConfigError, OSError."""

@@ -28,7 +28,7 @@ STAT_BLOCK_BYTES = 512
 ASLEEP_COUNTER_TYPE_ID = lib.SERIATIM_FUTEX_WORD_TYPE_ID
 """Type of the Aeron counters that hold the futex words of parked threads: `aeron/io/src/parking.rs`."""
 UDP_BATCHING = {"sender_io_vector_capacity": 32, "max_messages_per_send": 32, "poller_iteration_threshold": 1}
-"""Settings that save system calls. They give way to Aeron's environment variables for any of them."""
+"""Settings that save system calls. None is applied if an Aeron environment variable sets any of them."""
 LIVENESS_SETTINGS = ("client_liveness_timeout_ns", "image_liveness_timeout_ns")
 
 

@@ -12,9 +12,9 @@ CARRIED_BYTES_MAX = 4 << 20
 BATCH_BYTES = 256 << 10
 """Maximum size of a batch. A longer message is sent alone."""
 
-_MESSAGES_TAG = 1 << 3 | 2
+_MESSAGES_TAG = 1 << 3 | 2  # field 1, wire type 2 (length-delimited)
 _VARINT_BYTES_MAX = 10
-_FIXED_BYTES = {1: 8, 5: 4}
+_FIXED_BYTES = {1: 8, 5: 4}  # length by wire type; type 0 is a varint
 
 
 def pack(messages: Iterable[bytes | memoryview]) -> bytes:

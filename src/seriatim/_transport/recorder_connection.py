@@ -120,7 +120,7 @@ class RecorderConnection:
         return fragments
 
     def _on_fragment(self, data: memoryview, header: Header) -> None:
-        if self._sender in (None, header.session_id):  # or else another recorder sends on the same stream
+        if self._sender in (None, header.session_id):  # ignore other recorders that send on the same stream
             for message in self._streams.messages_in(data):
                 self._on_response(message, header)
 

@@ -30,7 +30,7 @@ class Claim:
     yields: bool = False
     """If true, the logon is refused while another client is logged on to the session, instead of taking it over."""
     tenant: str = ""
-    """The label of the gateway's client that owns the session within its user."""
+    """The label of the session's tenant: a client of a gateway that has no user of its own."""
     client_tag: bytes = NO_TAG
     """16 bytes that the venue stores with the session."""
 

@@ -67,7 +67,7 @@ def read_server_certificate(certificate: Path | None, key: Path | None) -> Serve
 
 
 def handshake_error(ca: bytes, certificate: ServerCertificate) -> str:
-    """The reason for which a client that trusts `ca` refuses a certificate; empty if it accepts it."""
+    """The reason for which a client that trusts `ca` refuses a certificate; empty if the certificate is accepted."""
     try:
         client = Tunnel.connect(ca, "", 0)
         client.offer(b"", HANDSHAKE_BYTES_MAX)

@@ -27,15 +27,15 @@ class Client(BaseClient):
 
     It numbers its commands and resends the unanswered ones after a reconnect, so that each is executed exactly once.
     Events that it missed meanwhile come first, from a recorder; if none has them, a row of kind `EVENTS_MISSED` counts
-    them. A thread of its own keeps the logon and sends the commands while the program does something else.
+    them. A background thread keeps the logon alive and sends the commands while the program does something else.
 
     Any thread or signal handler may use it, and an interrupted call loses no event. A forked child gets UsedAfterFork.
 
     Args:
         config: The venue and the user; by default a node on this machine.
         session: The id of a session to resume, or 0 for a new one.
-        instance: 64 bits that identify this client. With the session and instance of an earlier client it continues as
-            that one would: it is refused (LogonRefused) if another has logged on since.
+        instance: 64 bits that identify this client. With the session and instance of an earlier client it resumes that
+            client's logon, and is refused (LogonRefused) if another client has logged on since.
         last_event: The `last_event` of the session's previous client. Without it only new events arrive.
         name: Finds the user's session of this name, or creates it.
         on_behalf_of: The user who owns the session; needs the role `gateway`.

@@ -189,7 +189,7 @@ class LinkSession(Client):
         super().__init__(link.config, **named)
 
     def __del__(self) -> None:
-        """An open session is dropped only with its link, which closes it."""
+        """Do nothing: an open session is dropped only with its link, which closes it."""
 
     def _link_for(self, config: ClientConfig | None) -> NativeLink:
         del config

@@ -31,7 +31,7 @@ ROW_BYTES = EVENT.itemsize
 
 
 class LastEvent(NamedTuple):
-    """The last event of its session that a program has, together with all before it."""
+    """A position in a session's events: the program has received this event and all earlier ones."""
 
     number: int
     """0 before the first."""

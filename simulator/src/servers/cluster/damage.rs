@@ -35,7 +35,8 @@ impl Cluster {
         is_intact(&index) && (0..self.hosts.len()).filter(is_intact).count() - 1 > self.hosts.len() / 2
     }
 
-    /// Crashes a member and flips a bit of its write-ahead log. Recovery must report that, or not need the bit.
+    /// Crashes a member and flips a bit of its write-ahead log. Recovery must either report the damage or be unaffected
+    /// by it.
     pub(super) fn inject_bit_rot(&mut self, index: usize, until_ns: i64, context: &mut Context) {
         if !self.may_damage(index) {
             return;
@@ -77,8 +78,8 @@ impl Cluster {
         self.hosts[index].backup = Some(self.hosts[index].disk.image.clone());
     }
 
-    /// Restarts a follower from its backup, or from its disk as it was on joining, if that lacks blocks which it has
-    /// acknowledged. It also makes a new backup for the next rollback.
+    /// Restarts a follower from an old disk image: its backup, or else an empty log. The restart is skipped unless the
+    /// image lacks blocks that the follower has acknowledged. Also makes a new backup for the next rollback.
     pub(super) fn roll_back(&mut self, index: usize, context: &mut Context) {
         if !self.may_damage(index) {
             return;
@@ -118,8 +119,8 @@ impl Cluster {
         }
     }
 
-    /// Restarts a member from a new member's disk, if all intact members have stored that it has taken part. Peers that
-    /// do not know it cannot distinguish it from a new member, and a cluster's sole first voter waits for no peer.
+    /// Restarts a member from an empty disk. Skipped where the wipe could go undetected: if an intact member has not
+    /// recorded this member as a participant, or if this member was the sole first voter, which waits for no peer.
     pub(super) fn wipe(&mut self, index: usize, until_ns: i64, context: &mut Context) {
         let id = self.hosts[index].id;
         let remembers = |host: &Host| host.disk.image.recover().is_ok_and(|wal| wal.state.participants.contains(id));
@@ -147,8 +148,8 @@ impl Cluster {
     }
 }
 
-/// Drops a rolled-back member's messages unless they come from the leader that knows of its loss. Checks that this
-/// leader does not refill its log, which would hide the loss of its vote.
+/// Drops the messages to a rolled-back member, except those from the leader whose heartbeat reveals the rollback.
+/// Checks that this leader does not refill the member's log, which would hide that the member has lost its vote.
 pub(super) fn confine(condition: &Condition, member: &Member<Outbound>, port: &mut PeerPort, context: &mut Context) {
     let Condition::RolledBack { heartbeat, .. } = condition else { return };
     let sender = Some((heartbeat.leader, heartbeat.term));

@@ -86,8 +86,8 @@ impl Cluster {
         }
     }
 
-    /// Copies some blocks from the segments of any reachable member. It rejoins without them if none has more: the
-    /// others may need its vote before they can commit them.
+    /// Copies some blocks from the segments of any reachable member. If no peer offers more by `until_ns`, the member
+    /// rejoins anyway: the peers may need its vote to commit the missing blocks.
     fn catch_up(&mut self, index: usize, through: u64, until_ns: i64, context: &mut Context) {
         let (now_ns, own_last) = (context.now_ns, self.hosts[index].disk.image.checkpointed);
         let offer = |(other, host): (usize, &Host)| {

@@ -30,7 +30,7 @@ impl Cluster {
         let mut end = self.checker.end_at(image.checkpointed);
         for location in image.recover().ok()?.blocks {
             let block = codec.unpack(image.read(location)).ok()?;
-            // A block that does not continue the segments was replaced while the member copied them.
+            // A block that does not continue the segments was replaced while the member was copying segments.
             if !end.advance(block) {
                 break;
             }
