@@ -102,7 +102,7 @@ class Aeron:
             check(lib.aeron_init(client, context[0]), f"connecting to the media driver in {self._dir}")
             try:
                 # Survive steps of the wall clock; see io/c/clock_steps.c.
-                check(lib.seriatim_client_outlast_steps(client[0]), "starting the client")
+                check(lib.seriatim_client_survive_clock_steps(client[0]), "starting the client")
                 check(lib.aeron_start(client[0]), "starting the client")
             except BaseException:
                 lib.aeron_close(client[0])

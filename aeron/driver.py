@@ -116,7 +116,7 @@ class MediaDriver:
                 if mode is ThreadingMode.SHARED:
                     check(lib.seriatim_driver_add_resource_thread(driver[0]), f"media driver in {self._dir}")
                 # Survive steps of the wall clock; see io/c/clock_steps.c.
-                check(lib.seriatim_driver_outlast_steps(driver[0]), f"media driver in {self._dir}")
+                check(lib.seriatim_driver_survive_clock_steps(driver[0]), f"media driver in {self._dir}")
                 if mode is ThreadingMode.SHARED and strategies["shared"] == ("backoff", None):
                     check(lib.seriatim_driver_install_parking(driver[0]), f"media driver in {self._dir}")
                 self._lock = DriverLock(self._dir)

@@ -14,7 +14,7 @@ from datetime import tzinfo
 from pathlib import Path
 from typing import Self
 
-from seriatim.auth.keys import bare_key
+from seriatim.auth.keys import strip_key
 from seriatim.dataset._search import (
     block_at,
     block_with_frames,
@@ -74,7 +74,7 @@ class JournalRange:
     ) -> None:
         self.folder = Path(folder).expanduser()
         self._location = self.folder.absolute()
-        self.key = bare_key(key)
+        self.key = strip_key(key)
         self.zone = None if zone is None else parse_zone(zone)
         self.on_progress = on_progress
         self._damaged_end: JournalDamaged | None = None

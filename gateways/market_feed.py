@@ -100,12 +100,12 @@ class MarketFeed:
                 self._stopped.wait(RETRY_S)
 
     def _follow(self, receiver: HistoryReceiver, books: SharedBooks) -> None:
-        next_check_at, skipped = 0.0, receiver.standing.counts["skipped"]
+        next_check_at, skipped = 0.0, receiver.feed_state.counts["skipped"]
         while not self._stopped.is_set():
             if time.monotonic() >= next_check_at:
                 next_check_at = time.monotonic() + LOSS_CHECK_S
-                if receiver.standing.counts["skipped"] > skipped:
-                    skipped = receiver.standing.counts["skipped"]
+                if receiver.feed_state.counts["skipped"] > skipped:
+                    skipped = receiver.feed_state.counts["skipped"]
                     log.warning("market data were lost: clients get whole books again, and miss some trades")
             received_at = books.received_at
             receiver.poll()

@@ -11,6 +11,7 @@ from typing import Any
 
 import lmdb
 
+from seriatim._aliases import with_member_aliases
 from seriatim._common.closeable import Closeable
 from seriatim.journal.errors import (
     BlockTooLarge,
@@ -83,9 +84,10 @@ class WriterCounters:
     """Size of the blocks as stored in segments."""
 
 
+@with_member_aliases
 class JournalWriter(Closeable):
     """Appends blocks to a journal, which it creates if the directory is missing or empty. Not thread-safe, except
-    that other threads may call `checkpoint` and `check_place`.
+    that other threads may call `checkpoint` and `check_location`.
 
     Each `append` is durable when it returns. The writer starts a new segment when opened and whenever one is full.
     Segment sizes grow with the log, up to `segment_bytes`. From format 4 on (see `pack_blocks`), a block goes to the
@@ -308,7 +310,7 @@ class JournalWriter(Closeable):
             self._sync_commits()
             return self._synced_index
 
-    def check_place(self) -> None:
+    def check_location(self) -> None:
         """Raise `JournalMoved` if the current segment or the WAL was moved, deleted or replaced."""
         self._check_segment_path()
         for path, key in self._wal.keys.items() if self._wal is not None else ():

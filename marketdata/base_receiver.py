@@ -8,6 +8,7 @@ from pathlib import Path
 
 import numpy as np
 
+from seriatim._aliases import with_member_aliases
 from seriatim._common.log import Log
 from seriatim._transport.drivers import check_running
 from seriatim.aeron import Aeron
@@ -34,6 +35,7 @@ log = Log("seriatim.receiver")
 PUBLISHERS_CHECK_S = 0.5
 
 
+@with_member_aliases
 class BaseReceiver:
     """Base class of `Receiver` and `AsyncReceiver`."""
 
@@ -97,7 +99,7 @@ class BaseReceiver:
         if self._open_guard.has_opened:
             log.info("receiver found the media driver again", aeron_dir=self._aeron_dir)
         with self._open_guard.attempt():
-            self._streams = ReceiverStreams(aeron, self.books, self._channels, self.asked)
+            self._streams = ReceiverStreams(aeron, self.books, self._channels, self.requests_sent)
         return self._streams
 
     def _check_usable(self, *, is_closed: bool) -> None:
@@ -110,12 +112,12 @@ class BaseReceiver:
             raise UsedAfterFork(f"this receiver belongs to process {self._pid}; create a new one after a fork")
 
     @property
-    def standing(self) -> ReceiverState:
+    def feed_state(self) -> ReceiverState:
         """The position in the feed, and the state of the books."""
-        return self.books.standing
+        return self.books.feed_state
 
     @property
-    def asked(self) -> int:
+    def requests_sent(self) -> int:
         """The number of requests sent."""
         return 0 if self._streams is None else self._streams.requests_sent
 

@@ -5,6 +5,7 @@ from decimal import Decimal
 
 import numpy as np
 
+from seriatim._aliases import with_member_aliases
 from seriatim._core import marketdata as core
 from seriatim.engine import LEVEL, Instrument
 from seriatim.marketdata.rows import RESTING, UPDATE
@@ -71,6 +72,7 @@ class ReceiverState:
     """
 
 
+@with_member_aliases
 class Books:
     """Order books built from the public packets passed to `take`. Not thread-safe."""
 
@@ -106,7 +108,7 @@ class Books:
         """Give up on the missing messages. Every instrument then waits for a snapshot."""
         self._native.skip_gap()
 
-    def go_in_steps(self) -> None:
+    def enable_stepping(self) -> None:
         """Enable stepping: packets buffered after a gap are applied only by `step`, so that each state can be
         inspected.
         """
@@ -117,7 +119,7 @@ class Books:
         return self._native.step()
 
     @property
-    def standing(self) -> ReceiverState:
+    def feed_state(self) -> ReceiverState:
         """The position in the feed, and the state of the books."""
         state = self._native.state()
         gap = state["gap"]
@@ -129,7 +131,7 @@ class Books:
         return self._native.is_all_current
 
     @property
-    def heard(self) -> tuple[int, int]:
+    def received_counts(self) -> tuple[int, int]:
         """The numbers of messages received from this feed and from other feeds."""
         return self._native.received
 

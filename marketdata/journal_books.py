@@ -7,7 +7,7 @@ import numpy as np
 
 from seriatim._common.closeable import Closeable
 from seriatim._common.log import Log
-from seriatim.auth.keys import bare_key
+from seriatim.auth.keys import strip_key
 from seriatim.errors import PositionGone
 from seriatim.journal import HistoryTruncated, JournalReader
 from seriatim.journal.maintenance.inventory import check_complete
@@ -38,10 +38,10 @@ class JournalBooks(Closeable):
         """True if the last poll found nothing new."""
         check_complete(Path(journal))
         with ExitStack() as stack:
-            self._market = stack.enter_context(_oldest_replica(Path(journal), bare_key(key)))
+            self._market = stack.enter_context(_oldest_replica(Path(journal), strip_key(key)))
             self._source = stack.enter_context(closing(JournalSource(Path(journal), self._market.state.seq + 1)))
             self._source.continue_after(self._market.state.index)
-            self._source.watch_skips(self._market, bare_key(key))
+            self._source.watch_skips(self._market, strip_key(key))
             stack.pop_all()
         self.books = books_of(self._market)
         """The books built so far."""
@@ -51,7 +51,7 @@ class JournalBooks(Closeable):
         run = self._source.run()  # reads a run of consecutive blocks
         self.has_caught_up = run is None
         if run is not None:
-            take(self.books, self._market.tell(run.data))  # executes the blocks
+            take(self.books, self._market.apply_with_packets(run.data))  # executes the blocks
         return self.books.updates()
 
     @property

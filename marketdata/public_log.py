@@ -39,14 +39,14 @@ class PublicLog(EventLog):
     @property
     def next_number(self) -> int:
         """The number after that of the last message; 0 if there is none."""
-        record = self.holding(INDEX_SESSION, SEQ_MAX)
+        record = self.record_of_command(INDEX_SESSION, SEQ_MAX)
         return 0 if record is None else next_number_of(find_packets(record.events.rows.view(np.uint8), 0, SEQ_MAX))
 
     def packets(self, from_number: int, to_number: int) -> Packets:
         """Return one record's packets with messages from `from_number` up to but excluding `to_number`; none if the log
         does not have them. Continue from the result's `next_number`.
         """
-        record = self.holding(INDEX_SESSION, from_number)
+        record = self.record_of_command(INDEX_SESSION, from_number)
         data = np.zeros(0, np.uint8) if record is None else record.events.rows.view(np.uint8)
         return _packets_in_range(data, from_number, to_number)
 

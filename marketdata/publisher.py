@@ -137,7 +137,7 @@ class Publisher(LogBuilder):
     def _set_aside_diverged(self, segment: int, problem: str) -> None:
         with self._begin(None) as market:
             if not market.state.index and (run := self._reader.run(1)) is not None:
-                market.tell(run.data)  # a snapshot needs at least one block
+                market.apply_with_packets(run.data)  # a snapshot needs at least one block
             if market.state.index:
                 self._begin_feed(market, "the journal has lost messages that were published", self._logged_number())
         try:
@@ -169,7 +169,7 @@ class Publisher(LogBuilder):
         return min(scan(self._snapshot_folder).snapshots, default=0)
 
     def _execute(self, run: Run) -> None:
-        self._market.tell(run.data)  # executes the blocks; their packets are not needed
+        self._market.apply_with_packets(run.data)  # executes the blocks; their packets are not needed
 
     def _record(self, run: Run) -> None:
         """Execute blocks, publish their packets, and append those to the public log.
@@ -177,7 +177,7 @@ class Publisher(LogBuilder):
         That log has the event log's format: a record's rows are the packets as 64-bit words, it has no instrument
         terms, and its first message number is indexed under the pseudo-session `INDEX_SESSION`.
         """
-        packets = self._market.tell(run.data)
+        packets = self._market.apply_with_packets(run.data)
         if self._is_live and len(packets):
             self._link.attempt(lambda feed: feed.send(packets), None)
         self._advance_position(run)

@@ -47,7 +47,7 @@ class GapRecovery:
         for line in self._lines:
             if line.poll_responses():
                 self._received_at = time.monotonic()
-        state = self._books.standing
+        state = self._books.feed_state
         if state.gap is not None:
             self._recover(state.gap)
             return

@@ -6,6 +6,7 @@ from typing import Self
 
 import numpy as np
 
+from seriatim._aliases import with_member_aliases
 from seriatim._core import marketdata as core
 from seriatim.marketdata.settings import feed_of
 from seriatim.schemas import MarketPacket
@@ -45,6 +46,7 @@ class Packets:
         return Packets(self.data, self.offsets[begin:], self.lengths[begin:], self.first_number, self.next_number)
 
 
+@with_member_aliases
 class MarketReplica(Replica):
     """A replica that also produces the public packets of each block. `feed` is the id by which receivers distinguish
     one journal's packets from another's.
@@ -97,7 +99,7 @@ class MarketReplica(Replica):
         """Serialize the state after the last block."""
         return self._market.save(self._native, cluster_id)
 
-    def tell(self, block: bytes | memoryview) -> Packets:
+    def apply_with_packets(self, block: bytes | memoryview) -> Packets:
         """Execute the next block of the log, or several consecutive ones, and return their public packets. Raises the
         same errors as `apply`.
         """
@@ -118,7 +120,7 @@ class MarketReplica(Replica):
         """Return a snapshot of the instrument at index `place` of the list; no packets if that is beyond its end."""
         return _packets(*self._market.snapshot(place), self.next_number, self.next_number)
 
-    def place_of(self, instrument: int) -> int | None:
+    def index_of(self, instrument: int) -> int | None:
         """Return an instrument's index in the list, or None if it is not listed."""
         return self._market.index_of(instrument)
 

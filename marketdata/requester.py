@@ -151,7 +151,7 @@ def respond(request: MarketRequest, history: PacketHistory, market: MarketReplic
 def snapshots(request: MarketRequest, market: MarketReplica) -> Iterator[Packets]:
     """Yield copies of the snapshots of one instrument or of all, each as of the moment when it is produced."""
     if request.instrument is not None:
-        index = market.place_of(request.instrument)
+        index = market.index_of(request.instrument)
         if index is not None:
             yield market.snapshot(index).copy()
         return

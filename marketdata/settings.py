@@ -6,7 +6,7 @@ from typing import Annotated
 
 from seriatim._common.validation import Range, check_types
 from seriatim.aeron import Channel
-from seriatim.auth.keys import check_channel, check_reach, one_key
+from seriatim.auth.keys import check_channel, check_reach, resolve_key
 from seriatim.cluster.config import ClusterConfig, load_cluster
 from seriatim.config import IPC, RetentionPolicy, check_time, default_aeron_dir, driver_folder
 from seriatim.errors import ConfigError
@@ -135,7 +135,7 @@ class PublisherConfig:
     cluster: Path | None = None
 
     def __post_init__(self, key_file: Path | str | None) -> None:
-        object.__setattr__(self, "key", one_key(self.key, key_file))
+        object.__setattr__(self, "key", resolve_key(self.key, key_file))
         object.__setattr__(self, "aeron_dir", driver_folder(self.aeron_dir))
         check_types(self)
         if not self.channels:

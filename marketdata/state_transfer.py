@@ -104,4 +104,4 @@ class StateTransfer:
                 raise CopyFailed(f"the copy has ended before block {next_index}")
             check_values(values, next_index, None)
             for value in values:
-                market.tell(restored(value))
+                market.apply_with_packets(restored(value))

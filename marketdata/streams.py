@@ -32,7 +32,7 @@ class ReceiverStreams:
         self._reopen_at = 0.0
         self.open_lines()
         self._recovery = GapRecovery(books, self.lines, requests_sent)
-        self._received, self._foreign = books.heard  # messages of this feed, and of others
+        self._received, self._foreign = books.received_counts  # messages of this feed, and of others
         self._received_at = time.monotonic()
         self._has_received = False
 
@@ -87,7 +87,7 @@ class ReceiverStreams:
         return self._check_feed()
 
     def _check_feed(self) -> bool:
-        received, foreign = self._books.heard
+        received, foreign = self._books.received_counts
         now = time.monotonic()
         if received != self._received:
             self._received, self._foreign, self._received_at, self._has_received = received, foreign, now, True

@@ -29,7 +29,7 @@ class SimulatedReceiver(Receiver):
         if self._is_closed:
             raise Disconnected("this receiver is closed; create a new one")
         for block in self._venue.native.blocks(self._blocks):
-            packets = self._market.tell(block)
+            packets = self._market.apply_with_packets(block)
             self.books.take(packets.data, packets.offsets, packets.lengths)
             self._blocks += 1
         heartbeat = self._market.heartbeat()

@@ -193,7 +193,7 @@ def level_cells(books: Books, terms: Instrument, side: Side, depth: int) -> list
 def print_books(books: Books, instruments: Iterable[int], depth: int, moment: PastMoment | None = None) -> None:
     """Print one JSON line per instrument."""
     for instrument in instruments:
-        terms, stats, position = books.terms(instrument), books.statistics(instrument), moment or books.standing
+        terms, stats, position = books.terms(instrument), books.statistics(instrument), moment or books.feed_state
         if terms is None or stats is None:
             continue
         sides = (books.levels(instrument, side, depth).tolist() for side in (Side.BUY, Side.SELL))

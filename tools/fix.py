@@ -239,7 +239,7 @@ def responses(client: FixClient, seq_num: int, timeout_s: float, wait_s: float) 
             if not has_response:
                 raise
             break
-        has_response = has_response or not message.is_sent_again
+        has_response = has_response or not message.is_poss_dup
         yield message
     yield from client.log_out()
 
@@ -247,7 +247,7 @@ def responses(client: FixClient, seq_num: int, timeout_s: float, wait_s: float) 
 def is_rejection(response: Message, seq_num: int, cl_ord_id: str | None) -> bool:
     """True if the response rejects message `seq_num` or the request with ClOrdID `cl_ord_id`."""
     if response.kind in (REJECT, BUSINESS_REJECT):
-        return response.whole(45) == seq_num > 0 and not response.is_sent_again
+        return response.unsigned(45) == seq_num > 0 and not response.is_poss_dup
     if response.kind == MARKET_DATA_REJECT:
         return seq_num > 0
     is_reject = response.kind == CANCEL_REJECT or (response.kind == EXECUTION_REPORT and response.get(150) == "8")

@@ -20,7 +20,7 @@ from mkdocs.config.defaults import MkDocsConfig
 from mkdocs.structure.files import File, Files, InclusionLevel
 from mkdocs.structure.pages import Page
 
-from seriatim._aliases import MODULES, NAMES
+from seriatim._aliases import MEMBERS, MODULES, NAMES
 from seriatim.tools.main import cli
 
 API_PAGE = "reference/python-api.md"
@@ -52,8 +52,8 @@ def on_page_markdown(markdown: str, page: Page, **_: object) -> str:
 def alias_table() -> Iterator[str]:
     yield "| Former | Current |\n|---|---|"
     yield from (f"| `{former}` | `{current}` |" for former, current in MODULES.items())
-    for module, names in NAMES.items():
-        yield from (f"| `{former}` | `{module}.{current}` |" for former, current in names.items())
+    for owner, names in (NAMES | MEMBERS).items():
+        yield from (f"| `{former}` | `{owner}.{current}` |" for former, current in names.items())
 
 
 def subcommands(group: click.Group, parent: click.Context) -> Iterator[str]:
@@ -117,7 +117,9 @@ def class_section(cls: type) -> Iterator[str]:
     if any("__init__" in vars(base) for base in owners) and not dataclasses.is_dataclass(cls):
         yield prose(cls.__init__.__doc__)
     yield from (definition(name, text) for name, text in docs.items() if not name.startswith("_"))
-    for name in dict.fromkeys(name for base in owners for name in vars(base) if not name.startswith("_")):
+    former = {name for base in owners for name in MEMBERS.get(f"{base.__module__}.{base.__name__}", ())}
+    public = (name for base in owners for name in vars(base) if not name.startswith("_") and name not in former)
+    for name in dict.fromkeys(public):
         member = getattr(cls, name, None)
         if isinstance(member, property | cached_property):
             yield definition(name, inspect.getdoc(member))

@@ -4,6 +4,7 @@ from collections.abc import Callable
 from decimal import Decimal
 from typing import Self
 
+from seriatim._aliases import with_member_aliases
 from seriatim.engine.bodies import command_body, template_of
 from seriatim.engine.calendar_commands import CalendarCommand
 from seriatim.engine.commands import (
@@ -62,6 +63,7 @@ from seriatim.engine.values import I64, U32, checked_int, tenant_name
 from seriatim.schemas import AssignedKind, CancelReason, RejectReason, SessionEnd
 
 
+@with_member_aliases
 class ReferenceEngine:
     """Test oracle for `seriatim.engine.Engine`, with the same methods, in plain Python."""
 
@@ -186,7 +188,7 @@ class ReferenceEngine:
         template = int.from_bytes(body[2:4], "little") if len(body) >= 4 else 0
         return self._reject(0, session, template, RejectReason.SKIPPED)
 
-    def tell(self, event: Event) -> list[Event]:
+    def emit(self, event: Event) -> list[Event]:
         """Emit and hash the event of a command that the sequencer handles itself."""
         self._state.events = [event]
         return self._hash_events()

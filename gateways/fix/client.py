@@ -211,20 +211,20 @@ class FixClient:
                 self._send(LOGOUT, [])
             self._fail(f"the counterparty has logged out: {message.get(58) or 'no reason given'}")
         if kind == SEQUENCE_RESET and message.get(123) != "Y":  # GapFillFlag
-            self.next_in = max(message.whole(36), 1)  # NewSeqNo
+            self.next_in = max(message.unsigned(36), 1)  # NewSeqNo
             return False
         if kind == RESEND_REQUEST and number >= self.next_in:  # even after a gap, or both sides could deadlock
-            self._resend(message.whole(7), message.whole(16))  # BeginSeqNo, EndSeqNo
+            self._resend(message.unsigned(7), message.unsigned(16))  # BeginSeqNo, EndSeqNo
         if number > self.next_in:
             self._request_resend(number)
             return False
         if number < self.next_in:
-            if not message.is_sent_again:
+            if not message.is_poss_dup:
                 self._fail(f"MsgSeqNum too low, expecting {self.next_in} but received {number}. Reset the session")
             return False
         self.next_in += 1
         if kind == SEQUENCE_RESET:
-            self.next_in = max(message.whole(36), self.next_in)
+            self.next_in = max(message.unsigned(36), self.next_in)
         if kind == TEST_REQUEST:
             self._send(HEARTBEAT, [(112, message.get(112))])
         return kind not in SESSION_KINDS

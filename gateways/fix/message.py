@@ -8,6 +8,7 @@ from decimal import Decimal
 from functools import cached_property
 from typing import cast
 
+from seriatim._aliases import with_member_aliases
 from seriatim.errors import ConfigError
 
 SOH = "\x01"
@@ -30,6 +31,7 @@ Fields = Mapping[int, object] | Iterable[tuple[int, object]]
 """Tags and values. As a sequence of pairs, a tag may repeat."""
 
 
+@with_member_aliases
 @dataclass(frozen=True)
 class Message:
     """A FIX message. `str()` shows it with `|` between the fields, and with passwords masked."""
@@ -63,14 +65,14 @@ class Message:
     @property
     def number(self) -> int:
         """MsgSeqNum (34)."""
-        return self.whole(34)
+        return self.unsigned(34)
 
     @property
-    def is_sent_again(self) -> bool:
+    def is_poss_dup(self) -> bool:
         """True if PossDupFlag (43) is set."""
         return self.get(43) == "Y"
 
-    def whole(self, tag: int) -> int:
+    def unsigned(self, tag: int) -> int:
         """Return the first value of a tag as an unsigned integer, or 0 if it is not one."""
         value = self.get(tag)
         return int(value) if UNSIGNED.fullmatch(value) else 0
@@ -153,4 +155,4 @@ def _parse(raw: bytes) -> Message | None:
         fields.append((int(tag[1]), raw[tag.end() : end].decode("utf-8", "surrogateescape")))
         index = end + 1
     message = Message(tuple(fields))
-    return message if message.whole(34) else None
+    return message if message.unsigned(34) else None

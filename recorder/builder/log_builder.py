@@ -421,7 +421,7 @@ class LogBuilder(ABC):
         try:
             return self._duty_cycle()
         except EventLogDamaged:
-            self._writer.check_place()  # a reader may notice a move first, but this error names the cause
+            self._writer.check_location()  # a reader may notice a move first, but this error names the cause
             raise
         except FileNotFoundError as error:
             missing = next(
@@ -516,7 +516,7 @@ class LogBuilder(ABC):
         return not self._full
 
     def _housekeeping(self, now: float) -> None:
-        self._writer.check_place()
+        self._writer.check_location()
         if (damaged := self._examination.poll()) is not None:
             if self._retention is not None:
                 self._retention.close()

@@ -14,6 +14,7 @@ from typing import Any, ClassVar, NamedTuple, SupportsIndex
 import lmdb
 import numpy as np
 
+from seriatim._aliases import with_member_aliases
 from seriatim._common.closeable import Closeable
 from seriatim.engine import EVENT
 from seriatim.journal.errors import EventLogDamaged, HistoryTruncated, JournalClosed
@@ -57,6 +58,7 @@ class IndexEntry(NamedTuple):
     value: bytes
 
 
+@with_member_aliases
 class EventLog(Closeable):
     """Reads an event log, which a recorder may be writing. Not thread-safe. All results are copies.
 
@@ -103,7 +105,7 @@ class EventLog(Closeable):
         events. Warns if the session has not reached that number. Raises ValueError for an invalid session or number.
         """
         session, number = check_integer("session", session, 0, 2**32 - 1), check_integer("number", number, 0, SEQ_MAX)
-        record = self.holding(session, number) if number else None  # 0 marks events that no command caused
+        record = self.record_of_command(session, number) if number else None  # 0 marks events that no command caused
         if record is not None:
             rows = record.events.rows
             command_seqs = rows["seq"][(rows["session"] == session) & (rows["number"] == number)]
@@ -119,13 +121,13 @@ class EventLog(Closeable):
 
     def _last_number(self, session: int) -> int:
         """The number of the session's last command that caused an event of its own; 0 if there is none."""
-        record = self.holding(session, SEQ_MAX)
+        record = self.record_of_command(session, SEQ_MAX)
         if record is None:
             return 0
         rows = record.events.rows
         return int(rows["number"][rows["session"] == session].max(initial=0))
 
-    def holding(self, session: int, number: int) -> Record | None:
+    def record_of_command(self, session: int, number: int) -> Record | None:
         """The record that would hold a session's command, according to the index."""
         self._scan()
         for segment in reversed(self._first_seqs):
@@ -134,7 +136,7 @@ class EventLog(Closeable):
                 return self._indexed_record(segment, entry[1])
         return None
 
-    def told(self, session: int, event: int, at_once_bytes: int = 0) -> SessionEventBatch | None:
+    def session_events(self, session: int, event: int, at_once_bytes: int = 0) -> SessionEventBatch | None:
         """A session's events from the record that holds event number `event`, and from its later records up to
         `at_once_bytes`. None if the log does not reach that event (yet).
 

@@ -12,6 +12,7 @@ from pathlib import Path
 import lmdb
 import numpy as np
 
+from seriatim._aliases import with_member_aliases
 from seriatim._common.closeable import Closeable
 from seriatim.engine import EVENT
 from seriatim.journal.errors import (
@@ -58,6 +59,7 @@ COMMIT_ATTEMPTS = 3
 _READ_ONLY = (errno.EROFS, errno.EACCES, errno.EPERM)
 
 
+@with_member_aliases
 class EventLogWriter(Closeable):
     """Appends records to an event log. Creates the directory if needed, and sets aside a log in another release's
     format.
@@ -202,7 +204,7 @@ class EventLogWriter(Closeable):
     def _checkpoint_bytes(self) -> int:
         return sum(len(key) + len(value) for key, value in self._checkpoints)
 
-    def check_place(self) -> None:
+    def check_location(self) -> None:
         """Raise `EventLogDamaged` if the directory or the current segment was moved, deleted or replaced, so that
         readers would not find new records.
         """
@@ -224,7 +226,7 @@ class EventLogWriter(Closeable):
             cursor.putmulti(self._checkpoints)
 
     def enter(self) -> None:
-        """Open the last segment for writing, so that `check_place` detects a move. Raises `JournalError`, OSError."""
+        """Open the last segment for writing, so that `check_location` detects a move. Raises `JournalError`, OSError."""
         if self._environment is not None:
             return
         first_seqs = segments(self.folder)

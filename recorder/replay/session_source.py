@@ -82,7 +82,7 @@ class SessionSource(SessionResponse):
 
     def _read_batch(self, event: int, batch_bytes: int = READ_BATCH_BYTES) -> SessionEventBatch | None:
         try:
-            batch = self._log.told(self._session, event, batch_bytes)
+            batch = self._log.session_events(self._session, event, batch_bytes)
         except HistoryTruncated as error:
             raise PositionGone(str(error), error.first_index) from error
         last = self._replica.last_event(self._session)

@@ -16,7 +16,7 @@ CLOCK_WARNING_S = 1.0
 class WatchedJournal(Protocol):
     """The part of a journal writer that the watchdog uses."""
 
-    def check_place(self) -> None: ...
+    def check_location(self) -> None: ...
 
 
 class Watchdog:
@@ -63,7 +63,7 @@ class Watchdog:
 
     def _check_journal(self) -> None:
         try:
-            self._journal.check_place()
+            self._journal.check_location()
         except JournalMoved as moved:
             self._set_intake_stopped(True)
             if self.moved is None:

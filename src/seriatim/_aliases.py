@@ -6,7 +6,9 @@ from importlib import import_module
 from importlib.machinery import ModuleSpec
 from importlib.util import find_spec
 from types import ModuleType
-from typing import Any
+from typing import Any, TypeVar
+
+T = TypeVar("T")
 
 MODULES = {
     "seriatim.admin": "seriatim.client._admin",
@@ -32,6 +34,22 @@ NAMES = {
     "seriatim.simulator": {"Outcome": "RunResult", "PromiseBroken": "InvariantViolation"},
 }
 """By current import path: former name to current name. Each of these modules ends with `add_aliases(globals())`."""
+
+MEMBERS = {
+    "seriatim.engine.reference.engine.ReferenceEngine": {"tell": "emit"},
+    "seriatim.gateways.fix.message.Message": {"is_sent_again": "is_poss_dup", "whole": "unsigned"},
+    "seriatim.journal.writer.JournalWriter": {"check_place": "check_location"},
+    "seriatim.marketdata.base_receiver.BaseReceiver": {"asked": "requests_sent", "standing": "feed_state"},
+    "seriatim.marketdata.books.Books": {
+        "go_in_steps": "enable_stepping",
+        "heard": "received_counts",
+        "standing": "feed_state",
+    },
+    "seriatim.marketdata.replica.MarketReplica": {"place_of": "index_of", "tell": "apply_with_packets"},
+    "seriatim.recorder.event_log.reader.EventLog": {"holding": "record_of_command", "told": "session_events"},
+    "seriatim.recorder.event_log.writer.EventLogWriter": {"check_place": "check_location"},
+}
+"""By class: former method or property to current one. Each of these classes is decorated `with_member_aliases`."""
 
 PICKLED_MODULES = {
     "seriatim.journal": [f"seriatim.journal.{name}" for name in ("block", "meta", "position", "verify")],
@@ -59,6 +77,13 @@ def add_aliases(namespace: dict[str, Any]) -> None:
             setattr(sys.modules[renamed.__module__], former, renamed)
     # Not left to `AliasImporter`: importing `journal.verify` would replace the function of that name with a module.
     sys.modules.update(dict.fromkeys(PICKLED_MODULES.get(path, ()), sys.modules[path]))
+
+
+def with_member_aliases(cls: type[T]) -> type[T]:
+    """Add the former names of its methods and properties to a class."""
+    for former, current in MEMBERS[f"{cls.__module__}.{cls.__name__}"].items():
+        setattr(cls, former, vars(cls)[current])
+    return cls
 
 
 class AliasImporter:

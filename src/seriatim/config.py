@@ -10,7 +10,7 @@ from typing import Annotated, Any
 from seriatim._common.limits import CLIENT_TIMEOUT_S, NODE_SEGMENT_BYTES_MIN, ORDERS_MAX
 from seriatim._common.validation import Range, check_types
 from seriatim.auth._tls import check_server_tls, one_ca
-from seriatim.auth.keys import bare_key, check_channel, check_listening, one_key
+from seriatim.auth.keys import check_channel, check_listening, resolve_key, strip_key
 from seriatim.auth.users import User, check_owned, check_user_name, check_users
 from seriatim.errors import ConfigError
 
@@ -183,14 +183,14 @@ class NodeConfig:
     require_tls: bool = False
 
     def __post_init__(self, key_file: Path | str | None) -> None:
-        object.__setattr__(self, "key", one_key(self.key, key_file))
+        object.__setattr__(self, "key", resolve_key(self.key, key_file))
         object.__setattr__(self, "aeron_dir", driver_folder(self.aeron_dir))
         check_types(self)
         if self.durability not in DURABILITIES:
             raise ConfigError(f"durability is {self.durability!r}; a single node supports {' or '.join(DURABILITIES)}")
         if not self.ingress:
             raise ConfigError("ingress is empty; name at least one Aeron channel, such as aeron:ipc")
-        object.__setattr__(self, "retiring_key", bare_key(self.retiring_key))
+        object.__setattr__(self, "retiring_key", strip_key(self.retiring_key))
         check_users(self.users, self.key, self.retiring_key)
         check_owned(self.users, self.logic_version)  # assigned accounts and groups need a recent logic version
         check_listening(self.ingress, self.key, self.listen_beyond_loopback)
@@ -282,7 +282,7 @@ class ClientConfig:
     def __post_init__(self, key_file: Path | str | None, tls_ca_file: Path | str | None) -> None:
         object.__setattr__(self, "tls_ca", one_ca(self.tls_ca, tls_ca_file))
         object.__setattr__(self, "aeron_dir", driver_folder(self.aeron_dir))
-        object.__setattr__(self, "key", one_key(self.key, key_file))
+        object.__setattr__(self, "key", resolve_key(self.key, key_file))
         if not isinstance(self.fallback, Fallback | None):
             object.__setattr__(self, "fallback", Fallback(self.fallback))
         if self.tls_ca and isinstance(self.fallback, Fallback) and self.fallback.authorities is None:
@@ -368,10 +368,10 @@ class RecorderConfig:
     require_tls: bool = False
 
     def __post_init__(self, key_file: Path | str | None) -> None:
-        object.__setattr__(self, "key", one_key(self.key, key_file))
+        object.__setattr__(self, "key", resolve_key(self.key, key_file))
         object.__setattr__(self, "aeron_dir", driver_folder(self.aeron_dir))
         check_types(self)
-        object.__setattr__(self, "retiring_key", bare_key(self.retiring_key))
+        object.__setattr__(self, "retiring_key", strip_key(self.retiring_key))
         check_users(self.users, self.key, self.retiring_key)
         for channel in self.serve:
             check_channel("serve (--serve)", channel)

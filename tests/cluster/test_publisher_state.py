@@ -46,7 +46,7 @@ def state_of(market: MarketReplica) -> bytes:
 def state_from_the_start(members: Members) -> bytes:
     with MarketReplica(feed_of(members.cluster.cluster_id)) as market:
         for block in members.log:
-            market.tell(block)
+            market.apply_with_packets(block)
         return state_of(market)
 
 

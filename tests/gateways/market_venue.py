@@ -89,7 +89,7 @@ class MarketVenue:
         with JournalBooks(self.deployment.node.journal) as journal:
             while not journal.has_caught_up:
                 journal.poll()
-        last = journal.books.standing.next_number - 1
+        last = journal.books.feed_state.next_number - 1
         wait_for(lambda: self.query("OAK/statistics").body["number"] >= last, 60)
 
     def socket(self, who: str = "viewer") -> AbstractContextManager[ClientConnection]:

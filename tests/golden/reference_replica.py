@@ -89,9 +89,9 @@ class ReferenceReplica:
         if template == Logoff.TEMPLATE_ID:
             return self._closed(session, SessionEnd.LOGOFF)
         if template == DROP_COPY and self._logic_version >= 3:
-            return self.engine.tell(self._drop_copy_response(session, DropCopyBody.wrap(body).session))
+            return self.engine.emit(self._drop_copy_response(session, DropCopyBody.wrap(body).session))
         if template == SetNumbers.TEMPLATE_ID and self._logic_version >= 6:
-            return self.engine.tell(Administered(template, session, session))
+            return self.engine.emit(Administered(template, session, session))
         return self.engine.execute_bytes(session, body)
 
     def _repeat_events(self, now_ns: int, session: int, body: bytes) -> list[Event] | None:
@@ -109,7 +109,7 @@ class ReferenceReplica:
             return []
         order = NewOrder.wrap(body)
         rejected = Rejected(order.cl_ord_id, session, NewOrder.TEMPLATE_ID, RejectReason.KEY_REUSED)
-        return self.engine.tell(rejected)
+        return self.engine.emit(rejected)
 
     def _drop_copy_response(self, session: int, source: int) -> Event:
         """Return the response to a drop copy request."""

@@ -28,5 +28,5 @@ def test_a_publishers_snapshot_continues_with_the_packets_that_were_published(ve
         assert (saved == snapshot) == (version == 2)
         with MarketReplica.load(saved, cluster_id) as market:
             reader.seek(401)
-            packets = b"".join(market.tell(block.data).data.tobytes() for block in reader)
+            packets = b"".join(market.apply_with_packets(block.data).data.tobytes() for block in reader)
             assert (market.next_number, hashlib.sha256(packets).hexdigest()) == (NEXT_NUMBER, PACKETS_SHA256)

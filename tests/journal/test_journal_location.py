@@ -41,19 +41,19 @@ def test_a_writer_reports_a_moved_journal_until_it_is_moved_back(tmp_path: Path)
     folder, elsewhere = tmp_path / "journal", tmp_path / "elsewhere"
     with open_writer(folder) as writer:
         assert writer.wait_prepared(1, 30)  # so that no file is created during the move
-        writer.check_place()
+        writer.check_location()
         folder.rename(elsewhere)
         with pytest.raises(JournalMoved, match=f"{folder} was moved to {elsewhere}"):
-            writer.check_place()
+            writer.check_location()
         elsewhere.rename(folder)
-        writer.check_place()
+        writer.check_location()
         (segment,) = folder.glob("0*.lmdb")
         segment.rename(tmp_path / "segment")
         with pytest.raises(JournalMoved, match=f"{segment} was moved, deleted or replaced"):
-            writer.check_place()
+            writer.check_location()
         shutil.rmtree(folder)
         with pytest.raises(JournalMoved, match=r"was deleted .* copy them from /proc/"):
-            writer.check_place()
+            writer.check_location()
 
 
 def test_closing_a_moved_writer_does_not_touch_a_new_journal_at_the_old_path(tmp_path: Path):

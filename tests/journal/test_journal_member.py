@@ -111,7 +111,7 @@ def test_a_member_without_its_wal_is_refused(folder: Path, wal: MemberWal):
     with open_writer(folder, spares=0) as writer:
         (wal.folder / WAL_NAME).unlink()
         with pytest.raises(JournalMoved, match="A copy cannot replace it"):
-            writer.check_place()
+            writer.check_location()
     (problem,) = verify(folder).problems
     assert "do not restore" in problem
     with pytest.raises(JournalDamaged, match=r"the file wal is missing.*do not restore"):

@@ -224,14 +224,14 @@ def test_a_group_that_may_read_the_journal_may_read_its_wal(folder: Path):
 def test_a_missing_wal_is_detected(folder: Path):
     with wal_writer(folder) as writer:
         fill(writer, 3)
-        writer.check_place()
+        writer.check_location()
         crashed = crash_copy(folder)
         for name in (WAL_NAME, WAL_INDEX_NAME):
             (folder / name).rename(folder / "away")
             with pytest.raises(JournalMoved, match=f"{name} was .* restore it"):
-                writer.check_place()
+                writer.check_location()
             (folder / "away").rename(folder / name)
-            writer.check_place()
+            writer.check_location()
     (crashed / WAL_NAME).unlink()
     assert not verify(crashed).whole
     with pytest.raises(JournalDamaged, match="the file wal is missing"):

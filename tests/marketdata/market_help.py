@@ -59,13 +59,13 @@ class PublishingVenue:
 
         def has_caught_up() -> bool:
             receiver.poll()
-            return receiver.is_current and receiver.standing.next_number == number
+            return receiver.is_current and receiver.feed_state.next_number == number
 
         try:
             wait_for(has_caught_up, bound_s)
         except AssertionError as error:
             error.add_note(
-                f"wanted {number}, silent: {receiver.is_silent}, asked {receiver.asked}, {receiver.standing}"
+                f"wanted {number}, silent: {receiver.is_silent}, asked {receiver.requests_sent}, {receiver.feed_state}"
             )
             raise
         assert_same(receiver.books, self.engine)
@@ -74,7 +74,7 @@ class PublishingVenue:
 def assert_same(books: Books, engine: Engine) -> None:
     """Compare the books level by level and order by order."""
     assert digest_of_books(books, INSTRUMENT) == digest_of_engine(engine, INSTRUMENT)
-    assert books.standing.counts["wrong"] == 0
+    assert books.feed_state.counts["wrong"] == 0
 
 
 def wait_for_old_streams(aeron_dir: str) -> None:
@@ -123,8 +123,8 @@ class Listener:
     def check_complete(self, venue: PublishingVenue) -> None:
         """Wait until the receiver has caught up, and check that no message was skipped or repeated."""
         number = venue.next_number()
-        wait_for(lambda: self.poll() and self.receiver.standing.next_number == number)
+        wait_for(lambda: self.poll() and self.receiver.feed_state.next_number == number)
         published = np.concatenate(self.numbers)
         assert (np.diff(published) == 1).all()
-        assert self.receiver.standing.counts["skipped"] == 0
+        assert self.receiver.feed_state.counts["skipped"] == 0
         venue.check(self.receiver)

@@ -89,8 +89,8 @@ class PublicVenue:
 
     def check(self, instruments: range) -> None:
         """Assert that the public books match the engine's."""
-        assert self.books.standing.is_current
-        assert self.books.standing.counts["wrong"] == 0
+        assert self.books.feed_state.is_current
+        assert self.books.feed_state.counts["wrong"] == 0
         for number in instruments:
             for side in SIDES:
                 levels = self.engine.levels(number, side, 1_000)
@@ -127,6 +127,6 @@ class PublicVenue:
         command = header.encode() + body
         block = Block.build(self._index, self._index, [command], time_ns=self._now_ns, previous_hash=self._hash)
         self._index, self._hash = self._index + 1, block.hash()
-        published = self.market.tell(bytes(block.data))
+        published = self.market.apply_with_packets(bytes(block.data))
         self.books.take(published.data, published.offsets, published.lengths)
         self.books.updates()

@@ -23,12 +23,12 @@ def main() -> None:
     with Receiver(aeron_dir=sys.argv[1]) as receiver:
         receiver.wait_until_current()
         print("current", flush=True)
-        while not (target_numbers and receiver.is_current and receiver.standing.next_number == target_numbers[0]):
+        while not (target_numbers and receiver.is_current and receiver.feed_state.next_number == target_numbers[0]):
             updates = receiver.poll()
             numbers.append(updates["number"][updates["kind"] != UpdateKind.SNAPSHOT])
             if not len(updates):
                 time.sleep(0.001)
-        standing = receiver.standing
+        standing = receiver.feed_state
         result = {
             "next_number": standing.next_number,
             "skipped": standing.counts["skipped"],

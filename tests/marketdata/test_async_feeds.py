@@ -75,9 +75,9 @@ async def check_receives_everything(receiver: AsyncReceiver, venue: PublishingVe
         return venue.next_number()
 
     await receiver.wait_until_current(BOUND_S)
-    first, end = receiver.standing.next_number, asyncio.create_task(asyncio.to_thread(trade_to_the_end))
+    first, end = receiver.feed_state.next_number, asyncio.create_task(asyncio.to_thread(trade_to_the_end))
     batches = await collect_with_cancellations(
-        receiver, lambda _: end.done() and receiver.standing.next_number == end.result()
+        receiver, lambda _: end.done() and receiver.feed_state.next_number == end.result()
     )
     updates = np.concatenate(batches)
     assert updates["number"][updates["kind"] != UpdateKind.SNAPSHOT].tolist() == list(range(first, end.result()))
@@ -229,7 +229,7 @@ def test_a_select_loop_reads_both_feeds_and_sleeps_while_they_are_idle(venue: Pu
         descriptors = receiver.fileno(), follower.fileno()
         venue.trade(100)
         number, seq = venue.next_number(), last_seq(venue)
-        poll_when_readable(receiver, lambda: receiver.is_current and receiver.standing.next_number == number)
+        poll_when_readable(receiver, lambda: receiver.is_current and receiver.feed_state.next_number == number)
         poll_when_readable(follower, lambda: follower.next_seq > seq)
         assert_same(receiver.books, venue.engine)
         for feed in (receiver, follower):

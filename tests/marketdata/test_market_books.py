@@ -45,7 +45,7 @@ def packets_of(journal: Path) -> list[bytes]:
     packets = []
     with MarketReplica(7) as market, JournalReader(journal) as reader:
         for block in reader:
-            published = market.tell(block.data)
+            published = market.apply_with_packets(block.data)
             ends = published.offsets + published.lengths
             packets += [published.data[start:end].tobytes() for start, end in zip(published.offsets, ends, strict=True)]
     return packets
@@ -55,14 +55,14 @@ def test_the_levels_match_the_engines_after_every_block(journal: Path):
     books = Books()
     with MarketReplica(7) as market, JournalReader(journal) as reader:
         for block in reader:
-            published = market.tell(block.data)
+            published = market.apply_with_packets(block.data)
             books.take(published.data, published.offsets, published.lengths)
             books.updates()
             for number in range(1, INSTRUMENTS + 1):
                 for side in (Side.BUY, Side.SELL):
                     assert np.array_equal(books.levels(number, side, 10_000), market.levels(number, side, 10_000))
         live_orders = market.state.live_orders
-    state = books.standing
+    state = books.feed_state
     assert state.is_current
     assert state.orders == live_orders
     assert state.counts["wrong"] == 0
@@ -136,7 +136,7 @@ def test_a_snapshot_restores_the_book_after_any_loss(journal: Path):
     books = Books()
     with MarketReplica(7) as market, JournalReader(journal) as reader:
         for block in reader:
-            published = market.tell(block.data)
+            published = market.apply_with_packets(block.data)
             delivered = np.array([rng.random() > 0.3 for _ in range(len(published))], bool)
             books.take(published.data, published.offsets[delivered], published.lengths[delivered])
             if rng.random() < 0.2:
@@ -150,8 +150,8 @@ def test_a_snapshot_restores_the_book_after_any_loss(journal: Path):
         for index in range(market.listed):
             snapshot = market.snapshot(index)
             books.take(snapshot.data, snapshot.offsets, snapshot.lengths, 1)
-        assert books.standing.is_current
-        assert books.standing.counts["snapshots"] > INSTRUMENTS
+        assert books.feed_state.is_current
+        assert books.feed_state.counts["snapshots"] > INSTRUMENTS
         for number in range(1, INSTRUMENTS + 1):
             assert np.array_equal(books.levels(number, Side.BUY, 10_000), market.levels(number, Side.BUY, 10_000))
 
@@ -160,18 +160,18 @@ def test_a_late_joiner_learns_the_seq_and_time_from_snapshots(journal: Path):
     late_joiner, from_start = Books(), Books()
     with MarketReplica(7) as market, JournalReader(journal) as reader:
         for block in reader:
-            published = market.tell(block.data)
+            published = market.apply_with_packets(block.data)
             from_start.take(published.data, published.offsets, published.lengths)
         join_packets = [market.heartbeat().copy(), *(market.snapshot(index).copy() for index in range(INSTRUMENTS))]
     for packets in join_packets:
         late_joiner.take(packets.data, packets.offsets, packets.lengths)
-    assert late_joiner.standing.is_current
-    assert late_joiner.standing.is_consistent
-    assert (late_joiner.standing.seq, late_joiner.standing.time_ns) == (
-        from_start.standing.seq,
-        from_start.standing.time_ns,
+    assert late_joiner.feed_state.is_current
+    assert late_joiner.feed_state.is_consistent
+    assert (late_joiner.feed_state.seq, late_joiner.feed_state.time_ns) == (
+        from_start.feed_state.seq,
+        from_start.feed_state.time_ns,
     )
-    assert late_joiner.standing.seq > 0
+    assert late_joiner.feed_state.seq > 0
 
 
 @pytest.mark.parametrize(
@@ -190,9 +190,9 @@ def test_no_packet_is_applied_unless_all_lie_within_the_data(offsets: list, leng
     books, heartbeat = Books(), MarketReplica(7).heartbeat()
     with pytest.raises(error):
         books.take(heartbeat.data, np.array(offsets), np.array(lengths))
-    assert books.heard == (0, 0)
+    assert books.received_counts == (0, 0)
     books.take(heartbeat.data, np.zeros(2, np.int32), np.full(4, 32)[::2])
-    assert books.heard == (2, 0)
+    assert books.received_counts == (2, 0)
 
 
 @pytest.mark.parametrize(("side", "depth"), [(0, 1), (3, 1), (Side.BUY, -1)])
@@ -203,12 +203,12 @@ def test_an_invalid_side_or_depth_is_refused(side: Side, depth: int):
 
 def test_packets_outlive_their_replica_which_refuses_calls_once_closed(journal: Path):
     with MarketReplica(7) as market, JournalReader(journal) as reader:
-        published = [market.tell(block.data) for block in reader]
+        published = [market.apply_with_packets(block.data) for block in reader]
     assert b"".join(
         packets.data[start : start + length].tobytes()
         for packets in published
         for start, length in zip(packets.offsets, packets.lengths, strict=True)
     ) == b"".join(packets_of(journal))
-    for call in (market.tell, market.save):
+    for call in (market.apply_with_packets, market.save):
         with pytest.raises(SeriatimError, match="closed"):
             call(bytes(16))

@@ -80,10 +80,10 @@ def test_a_late_joiner_has_the_book_at_once_and_misses_nothing_after(tmp_path: P
         with Receiver(aeron_dir=aeron_dir) as receiver:
             receiver.wait_until_current(20.0)
             venue.check(receiver)
-            assert receiver.standing.counts["snapshots"] == 1
+            assert receiver.feed_state.counts["snapshots"] == 1
             venue.trade(1_000, seed=2)
             venue.check(receiver)
-            assert receiver.standing.counts["gaps"] == 0
+            assert receiver.feed_state.counts["gaps"] == 0
 
 
 def test_an_auction_is_indicated_while_it_runs_and_its_result_is_published(tmp_path: Path, aeron_dir: str):
@@ -126,32 +126,32 @@ def test_the_snapshot_cycle_suffices_without_a_request_channel(tmp_path: Path, a
         venue.trade(3_000)
         with Receiver(channel, aeron_dir=aeron_dir) as receiver:
             venue.check(receiver)
-            assert receiver.asked == 0
+            assert receiver.requests_sent == 0
 
 
 def test_a_publisher_that_is_killed_resumes_with_the_next_number(tmp_path: Path, aeron_dir: str):
     with market(tmp_path, aeron_dir) as venue, Receiver(aeron_dir=aeron_dir) as receiver:
         listener = Listener(receiver)
         wait_for(listener.poll)
-        first = receiver.standing.next_number
+        first = receiver.feed_state.next_number
         for seed in range(4):
             venue.trade(1_500, seed)
             venue.publisher.kill()
             venue.trade(1_500, seed + 10)  # these are not published live
             venue.publisher.start()
             number = venue.next_number()
-            wait_for(lambda number=number: listener.poll() and receiver.standing.next_number == number)
+            wait_for(lambda number=number: listener.poll() and receiver.feed_state.next_number == number)
         published = np.concatenate(listener.numbers)
         assert np.array_equal(published, np.arange(first, first + len(published)))
         assert_same(receiver.books, venue.engine)
-        assert receiver.standing.counts["skipped"] == 0
+        assert receiver.feed_state.counts["skipped"] == 0
 
 
 def test_a_publisher_without_its_log_rebuilds_it_with_the_same_numbers(tmp_path: Path, aeron_dir: str):
     with market(tmp_path, aeron_dir) as venue, Receiver(aeron_dir=aeron_dir) as receiver:
         venue.trade(2_000)
         venue.check(receiver)
-        before = receiver.standing.next_number
+        before = receiver.feed_state.next_number
         venue.publisher.kill()
         for path in venue.publisher.log_folder.iterdir():
             path.unlink()
@@ -159,7 +159,7 @@ def test_a_publisher_without_its_log_rebuilds_it_with_the_same_numbers(tmp_path:
         assert venue.next_number() == before
         venue.trade(500, seed=2)
         venue.check(receiver)
-        assert receiver.standing.counts["skipped"] == 0
+        assert receiver.feed_state.counts["skipped"] == 0
 
 
 def test_a_slow_consumer_delays_no_other_receiver_and_recovers(tmp_path: Path, aeron_dir: str):
@@ -181,7 +181,7 @@ def test_the_first_snapshot_cycle_does_not_wait_for_an_interval_of_uptime():
 def trade_until(venue: PublishingVenue, fast: Receiver, messages: int) -> None:
     """Trade while one receiver reads."""
     seed = 100
-    while fast.standing.next_number < messages:
+    while fast.feed_state.next_number < messages:
         venue.trade(4_000, seed)
         seed += 1
         for _ in range(20):
@@ -229,13 +229,13 @@ def test_wait_until_current_polls_even_if_already_current(
     monkeypatch.setattr("seriatim.marketdata.streams.SILENCE_S", 3_600.0)  # it stays current without a poll
     with market(tmp_path, aeron_dir) as venue, Receiver(aeron_dir=aeron_dir) as receiver:
         venue.check(receiver)
-        before = receiver.standing.next_number
+        before = receiver.feed_state.next_number
         venue.client.call(NewOrder(1, 1, Side.BUY, 3, 100))
         number = venue.next_number()
         assert number > before
         assert receiver.is_current
         receiver.wait_until_current()
-        assert receiver.standing.next_number == number
+        assert receiver.feed_state.next_number == number
 
 
 def test_a_receiver_is_not_current_when_the_feed_is_silent(tmp_path: Path, aeron_dir: str):

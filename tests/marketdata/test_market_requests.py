@@ -38,8 +38,8 @@ def test_a_gap_that_is_being_filled_is_requested_once(tmp_path: Path, aeron_dir:
         venue.trade(40_000)  # one response batch holds a tenth of their messages
         venue.publisher.start()
         venue.check(receiver)
-        assert receiver.standing.counts["skipped"] == 0
-        assert 1 <= receiver.asked <= 5
+        assert receiver.feed_state.counts["skipped"] == 0
+        assert 1 <= receiver.requests_sent <= 5
 
 
 def test_idle_requesters_are_evicted_for_new_ones(tmp_path: Path, aeron_dir: str):
@@ -69,5 +69,5 @@ def test_snapshots_in_flight_are_not_requested_again(tmp_path: Path, aeron_dir: 
         venue.next_number(60.0)
         with Receiver(aeron_dir=aeron_dir) as receiver:
             venue.check(receiver, 60.0)
-            assert receiver.standing.orders * 62 > 3 << 20
-            assert receiver.asked == 1
+            assert receiver.feed_state.orders * 62 > 3 << 20
+            assert receiver.requests_sent == 1

@@ -200,14 +200,14 @@ def test_a_receiver_learns_of_a_restore_although_the_public_log_is_lost(
     with Receiver(aeron_dir=aeron_dir) as receiver:
         with publishing(journal, aeron_dir):
             receiver.wait_until_current(60)
-        applied, number = receiver.standing.counts["applied"], receiver.standing.next_number
+        applied, number = receiver.feed_state.counts["applied"], receiver.feed_state.next_number
         shutil.rmtree(journal.with_name("public"))
         put(days / source, journal)
         trade(journal, aeron_dir, commands)
         with publishing(journal, aeron_dir) as publisher:
             with pytest.raises(FeedChanged, match="restored"):
                 wait_for(lambda: len(receiver.poll()), 60)
-            assert (receiver.is_current, receiver.standing.counts["applied"]) == (False, applied)
+            assert (receiver.is_current, receiver.feed_state.counts["applied"]) == (False, applied)
             assert (publisher.next_number > NEW_FEED_MIN) == (source == "backup")
             assert (publisher.next_number == number) == ((source, commands) == ("copy", 200))
             with Receiver(aeron_dir=aeron_dir) as fresh:

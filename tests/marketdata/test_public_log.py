@@ -51,7 +51,7 @@ def test_the_log_holds_every_packet_by_number(journal: Path, tmp_path: Path):
     with MarketReplica(int.from_bytes(cluster_of(journal)[:8], "little")) as market, JournalReader(journal) as reader:
         published = []
         for block in reader:
-            packets = market.tell(block.data)
+            packets = market.apply_with_packets(block.data)
             ends = packets.offsets + packets.lengths
             published += [packets.data[start:end].tobytes() for start, end in zip(packets.offsets, ends, strict=True)]
         assert market.next_number == messages + 1

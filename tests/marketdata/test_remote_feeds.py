@@ -108,7 +108,7 @@ def test_a_remote_receiver_recovers_every_missed_message(network: Machines, remo
             Receiver(FEED, books=first.books, requests=requests, aeron_dir=driver) as second,
         ):
             Listener(second).check_complete(remote.market)
-            assert second.asked
+            assert second.requests_sent
 
 
 @pytest.mark.parametrize("host", HOSTS)

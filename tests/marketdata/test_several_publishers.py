@@ -88,7 +88,7 @@ def early_books(journal: Path) -> Books:
     with JournalReader(journal) as reader, MarketReplica(feed_of(reader.meta.cluster_id)) as market:
         for block in reader:
             if market.next_number < 100:
-                packets = market.tell(block.data)
+                packets = market.apply_with_packets(block.data)
                 books.take(packets.data, packets.offsets, packets.lengths)
     books.updates()
     return books
@@ -100,7 +100,7 @@ def test_a_gap_is_filled_by_the_other_publisher_if_one_fails(
     publishers: list[Publisher], journal: Path, aeron_dir: str, fault: str, failing: int
 ):
     books, channels, good = early_books(journal), channels_of(publishers), publishers[1 - failing]
-    first_missing = books.standing.next_number
+    first_missing = books.feed_state.next_number
     if fault == "refuses":
         publishers[failing].packets = UncommittedPackets().packets  # as if its log began later
     else:
@@ -112,14 +112,14 @@ def test_a_gap_is_filled_by_the_other_publisher_if_one_fails(
         with patch.object(recovery, "GIVE_UP_S", BOUND_S):
             numbers = run_until(lambda: receiver.is_current, receiver, *publishers)
         assert numbers == list(range(first_missing, good.next_number))
-        assert receiver.standing.counts["skipped"] == 0
+        assert receiver.feed_state.counts["skipped"] == 0
 
 
 def test_a_gap_is_kept_while_no_publisher_is_live(publishers: list[Publisher], journal: Path, aeron_dir: str):
     books, (first, second) = early_books(journal), channels_of(publishers)
-    first_missing = books.standing.next_number
+    first_missing = books.feed_state.next_number
     with Receiver(publishers=[first, second], books=books, aeron_dir=aeron_dir) as receiver:
-        run_until(lambda: receiver.standing.gap, receiver, publishers[0])
+        run_until(lambda: receiver.feed_state.gap, receiver, publishers[0])
         deadline = time.monotonic() + GIVE_UP_S + 0.5
         run_until(lambda: time.monotonic() > deadline, receiver)
         numbers = run_until(lambda: receiver.is_current, receiver, publishers[1])
@@ -158,7 +158,7 @@ def test_a_receiver_follows_its_cluster_file_to_another_publisher(
         run_until(lambda: receiver.live_publishers == 1, receiver, *publishers)
         run_until(lambda: not receiver.is_current, receiver, publishers[0])
         run_until(lambda: receiver.is_current, receiver, publishers[1])
-        assert receiver.standing.counts["snapshots"] == 1
+        assert receiver.feed_state.counts["snapshots"] == 1
 
 
 def test_a_publisher_of_another_feed_is_ignored_until_it_is_the_only_one(publishers: list[Publisher], aeron_dir: str):
@@ -168,8 +168,8 @@ def test_a_publisher_of_another_feed_is_ignored_until_it_is_the_only_one(publish
         run_until(lambda: receiver.live_publishers, receiver, own)
         # A pause of this thread silences both publishers, and the other's packet may be the first to arrive after it.
         with patch.object(streams, "SILENCE_S", BOUND_S), patch.object(line, "SILENCE_S", BOUND_S):
-            run_until(lambda: receiver.is_current and receiver.standing.counts["foreign"] > 2, receiver, own, other)
-            assert (receiver.standing.next_number, receiver.live_publishers) == (own.next_number, 1)
+            run_until(lambda: receiver.is_current and receiver.feed_state.counts["foreign"] > 2, receiver, own, other)
+            assert (receiver.feed_state.next_number, receiver.live_publishers) == (own.next_number, 1)
         with pytest.raises(FeedChanged):
             run_until(lambda: False, receiver, other)
 

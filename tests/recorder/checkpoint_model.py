@@ -104,7 +104,7 @@ class Fields:
 def replayed(log: EventLog, session: int) -> Iterator[Checkpoint]:
     """Yield the session's state after each of its events, from the first. One object is updated in place."""
     state, accounts = Checkpoint(), {}
-    while (batch := log.told(session, state.last_event + 1)) is not None:
+    while (batch := log.session_events(session, state.last_event + 1)) is not None:
         fields = _fields_by_seq(batch.commands)
         for row in batch.rows.tolist():
             event = dict(zip(batch.rows.dtype.names or (), row, strict=True))

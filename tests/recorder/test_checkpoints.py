@@ -205,8 +205,8 @@ def test_each_segment_suffices_without_the_earlier_ones(history: Path, folder: P
                 oldest = session_checkpoint(log, session, 1)
                 assert oldest is not None
                 assert oldest.last_event > 1
-                assert (log.told(session, oldest.last_event + 1) is None) == (
-                    whole.told(session, oldest.last_event + 1) is None
+                assert (log.session_events(session, oldest.last_event + 1) is None) == (
+                    whole.session_events(session, oldest.last_event + 1) is None
                 )
             oldest_state = venue_state(log)
             with pytest.raises(PositionGone):
@@ -379,7 +379,7 @@ def test_a_recorder_serves_the_checkpoint_from_which_its_log_continues(
         for decoded, expected in compared(history, BUSY, {newest.last_event: newest.data}):
             assert decoded == expected
         with EventLog(history / "log") as log:
-            assert log.told(BUSY, newest.last_event + 1) is None
+            assert log.session_events(BUSY, newest.last_event + 1) is None
         assert (
             query_checkpoint(config, BUSY, second + 1, pool)
             == query_checkpoint(config, BUSY, second, pool)

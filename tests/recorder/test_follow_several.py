@@ -27,7 +27,7 @@ def config(journal: Path, log: Path, aeron_dir: str) -> RecorderConfig:
     return RecorderConfig(journal=journal, log=log, aeron_dir=aeron_dir, serve=serve, key=KEY, segment_bytes=1 << 20)
 
 
-def test_a_recorder_whose_log_has_stopped_growing_is_left(
+def test_a_follower_leaves_a_recorder_whose_log_has_stalled(
     venue_folder: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
 ):
     """The stuck recorder keeps sending its position, as it would with a full disk."""

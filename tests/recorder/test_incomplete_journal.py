@@ -179,8 +179,8 @@ def test_after_a_restore_of_a_truncated_journal_only_the_lost_end_is_set_aside(v
     assert np.array_equal(logged(log / "set-aside-0001", first_lost_seq), events[is_lost])
     assert readers(log)[0].claimed.index < first_lost_seq
     with EventLog(log) as kept, EventLog(log / "set-aside-0001") as lost:
-        assert kept.told(lost_session, 1) is None
-        assert lost.told(lost_session, 1) is not None
+        assert kept.session_events(lost_session, 1) is None
+        assert lost.session_events(lost_session, 1) is not None
     make_journal(restored, 100)
     recover(restored, log)
     assert len(logged(log)) == len(events)

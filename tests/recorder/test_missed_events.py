@@ -180,10 +180,10 @@ def test_the_log_returns_the_events_that_the_session_received(tmp_path: Path, ae
                     delivered[client.session].append(client.poll())
         with EventLog(log) as events:
             for session, batches in delivered.items():
-                wait_for(lambda session=session: events.told(session, last[session]) is not None)
+                wait_for(lambda session=session: events.session_events(session, last[session]) is not None)
                 rows, event = [], 1
                 while event <= last[session]:
-                    batch = events.told(session, event)
+                    batch = events.session_events(session, event)
                     assert batch is not None
                     assert batch.first_event <= event
                     rows.append(batch.between(event, last[session]).rows)
@@ -191,7 +191,7 @@ def test_the_log_returns_the_events_that_the_session_received(tmp_path: Path, ae
                 received, read = np.concatenate(batches), np.concatenate(rows)
                 received["flags"] = 0
                 assert received.tolist() == read.tolist()
-                assert events.told(session, last[session] + 1) is None
+                assert events.session_events(session, last[session] + 1) is None
 
 
 def test_a_client_that_passes_its_last_event_gets_the_later_ones(tmp_path: Path, aeron_dir: str):
@@ -303,10 +303,10 @@ def test_a_drop_copy_session_is_notified_of_missed_copies(tmp_path: Path, aeron_
 
 def test_an_unknown_session_has_no_events_and_event_zero_is_refused(recorded: Path):
     with EventLog(recorded / "log") as log:
-        assert log.told(1, 1) is not None
-        assert log.told(99, 1) is None
+        assert log.session_events(1, 1) is not None
+        assert log.session_events(99, 1) is None
         with pytest.raises(ValueError, match="event is 0"):
-            log.told(1, 0)
+            log.session_events(1, 0)
 
 
 def test_sequential_reads_open_each_segment_only_a_few_times(recorded: Path, monkeypatch: pytest.MonkeyPatch):
@@ -320,12 +320,12 @@ def test_sequential_reads_open_each_segment_only_a_few_times(recorded: Path, mon
     monkeypatch.setattr(reader, "OPEN_SEGMENTS_MAX", 1)
     with EventLog(recorded / "log") as log:
         event, first_events = 1, []
-        while delivered := log.told(1, event):
+        while delivered := log.session_events(1, event):
             first_events.append(delivered.first_event)
             event = delivered.next_event
         forward_opens = len(opened)
         for first in reversed(first_events[1:]):
-            delivered = log.told(1, first - 1)
+            delivered = log.session_events(1, first - 1)
             assert delivered is not None
             assert delivered.next_event == first
     segment_count = len(set(opened))
@@ -378,7 +378,7 @@ def test_a_client_of_a_relaxed_node_continues_although_its_last_event_was_trunca
     segment_path(copied / "log", 1).unlink()
     with EventLog(copied / "log") as events, Replica() as replica:
         with pytest.raises(HistoryTruncated) as truncated:
-            events.told(1, 1)
+            events.session_events(1, 1)
         first = truncated.value.first_index
 
         def query(from_event: int) -> SessionSource:

@@ -189,7 +189,7 @@ def test_a_reader_notices_segments_that_are_removed_after_its_scan(venue_folder:
         with pytest.raises(HistoryTruncated):
             list(events.range(1, 10))
         monkeypatch.setattr("seriatim.recorder.event_log.reader.segments", lambda _: first_seqs)
-        assert (events.holding(1, 1), events.told(1, 1)) == (None, None)
+        assert (events.record_of_command(1, 1), events.session_events(1, 1)) == (None, None)
         assert events.first_after_epoch(0) == first_seqs[-2]
 
 

@@ -211,11 +211,11 @@ def test_a_damaged_command_is_never_returned_and_is_rebuilt(tmp_path: Path):
     record_once(journal, log)
     flip_all(segment_path(log, 1), b"unmistakable")
     with EventLog(log) as events, pytest.raises(EventLogDamaged, match=r"checksum.*restart the recorder"):
-        events.told(session, 1)
+        events.session_events(session, 1)
     _, log_lines = record_once(journal, log)
     assert any("event log damaged" in line["event"] for line in log_lines)
     with EventLog(log) as events:
-        received = events.told(session, 1)
+        received = events.session_events(session, 1)
         assert received is not None
         assert b"unmistakable" in received.commands
 
@@ -239,7 +239,7 @@ def test_reading_a_quiet_session_skips_the_records_of_other_sessions(tmp_path: P
             busy.send(flow(1_000 * number, 999, number))
             busy.wait_all()
             record(busy.call(order(number)))
-        batch = log.told(quiet.session, 1, 100 * EVENT.itemsize)
+        batch = log.session_events(quiet.session, 1, 100 * EVENT.itemsize)
     received = Collected()
     received(batch.first_event, memoryview(batch.rows.tobytes()), memoryview(batch.commands))
     assert received.gateway_fields() == [b"1", b"2", b"3", b"4", b"5"]
@@ -316,7 +316,7 @@ def test_a_history_query_without_permission_or_recorder_raises(tmp_path: Path, a
 def test_a_response_is_exempt_from_the_followers_rate_limit(copied: Path, aeron_dir: str):
     with EventLog(copied / "log") as log:
         last = 0
-        while received := log.told(1, last + 1):
+        while received := log.session_events(1, last + 1):
             last = received.next_event - 1
     with RecorderProcess(copied / "journal", copied / "log", aeron_dir, "--follower-mib-per-s", "1") as recorder:
         recorder.wait_for("recorder found the media driver")

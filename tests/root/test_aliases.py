@@ -12,7 +12,7 @@ from pkgutil import resolve_name
 import pytest
 
 from seriatim import journal, marketdata, simulator
-from seriatim._aliases import MODULES, NAMES
+from seriatim._aliases import MEMBERS, MODULES, NAMES
 from seriatim.recorder import event_log
 from seriatim.recorder.follow import Follower
 
@@ -30,6 +30,12 @@ def test_a_former_name_is_the_current_object_and_is_exported():
         exec(f"from {path} import *", exported)
         for former, current in names.items():
             assert exported[former] is exported[current], f"{path}.{former}"
+
+
+def test_a_former_member_is_the_current_one():
+    for path, names in MEMBERS.items():
+        for former, current in names.items():
+            assert resolve_name(f"{path}.{former}") is resolve_name(f"{path}.{current}")
 
 
 def test_every_form_of_import_works_as_the_first_import():
@@ -54,7 +60,7 @@ def test_a_pickle_of_an_earlier_release_loads():
         journal.Report([journal.SegmentReport(1, 4)], ["torn"]),
         event_log.SegmentEnd(1, None, 4, 9, 6),
     ]
-    assert replace(state, counts=state.counts | {"late": 0}) == marketdata.Books().standing  # a later counter
+    assert replace(state, counts=state.counts | {"late": 0}) == marketdata.Books().feed_state  # a later counter
     assert (type(mismatch), type(violation)) == (journal.EventLogMismatch, simulator.InvariantViolation)
     assert classes == [
         *(journal.Block, journal.FrameTable, journal.Meta, journal.HistoryTruncated),

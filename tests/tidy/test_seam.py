@@ -41,8 +41,8 @@ def test_every_native_function_is_declared_once():
         "seriatim_driver_context_set_udp_offload",
         "seriatim_driver_add_resource_thread",
         "seriatim_driver_install_parking",
-        "seriatim_driver_outlast_steps",
-        "seriatim_client_outlast_steps",
+        "seriatim_driver_survive_clock_steps",
+        "seriatim_client_survive_clock_steps",
     }
     assert "seriatim_inbox_new" in exported
     assert sorted(declared) == sorted([*exported, *defined_in_c])

@@ -84,7 +84,7 @@ def build_packets(blocks: list[bytes]) -> tuple[float, tuple[np.ndarray, np.ndar
     with MarketReplica(1) as market:
         for block in blocks:
             start_s = time.perf_counter()
-            packets = market.tell(block)
+            packets = market.apply_with_packets(block)
             elapsed_s += time.perf_counter() - start_s
             padding = np.zeros(-len(packets.data) % 8, np.uint8)
             data += [packets.data.copy(), padding]
@@ -102,7 +102,7 @@ def receive(packets: tuple[np.ndarray, np.ndarray, np.ndarray]) -> int:
     """Nanoseconds for a receiver to apply the packets."""
     books = Books()
     elapsed_ns = books.native().measure(packets)
-    assert books.standing.is_current
+    assert books.feed_state.is_current
     return elapsed_ns
 
 

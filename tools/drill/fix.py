@@ -169,7 +169,7 @@ def _session_events(log: Path, messages: Sequence[SessionMessage]) -> np.ndarray
     with EventLog(log) as events:
         seq_events = np.concatenate([batch.rows for batch in events.range(seq, seq)])
         session = int(seq_events[seq_events["index"] == index]["session"][0])
-        while page := events.told(session, next_event, READ_BATCH_BYTES):
+        while page := events.session_events(session, next_event, READ_BATCH_BYTES):
             rows.append(page.rows[next_event - page.first_event :])
             next_event = page.next_event
     return np.concatenate(rows)

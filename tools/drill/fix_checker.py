@@ -38,7 +38,7 @@ class SessionMessage:
     def of(cls, message: Message) -> "SessionMessage":
         """Reduce a received message to its stable content."""
         if message.kind == SEQUENCE_RESET and message.get(123) == "Y":
-            return cls(message.number, message.whole(36))
+            return cls(message.number, message.unsigned(36))
         if message.kind in SESSION_KINDS:
             return cls(message.number, message.number + 1)
         content = SOH.join(f"{tag}={value}" for tag, value in message.fields if tag not in VOLATILE_TAGS)

@@ -106,7 +106,7 @@ class SampledBooks(Books):
         super().__init__()
         self._instrument, self._loss = instrument, loss
         self.samples: list[BookSample] = []
-        self.go_in_steps()
+        self.enable_stepping()
         self._seen = 0
 
     def take(self, data: np.ndarray, offsets: np.ndarray, lengths: np.ndarray, source: int = 0) -> None:
@@ -120,7 +120,7 @@ class SampledBooks(Books):
                 self._sample()
 
     def _sample(self) -> None:
-        feed_state = self.standing
+        feed_state = self.feed_state
         if feed_state.is_exact and feed_state.is_consistent and feed_state.next_number > self._seen:
             self._seen = feed_state.next_number
             self.samples.append(BookSample(self._seen, feed_state.seq, digest_of_books(self, self._instrument)))
@@ -265,7 +265,7 @@ def catch_up(run: MarketDataRun, aeron_dir: str) -> None:
     last_seq, deadline = int(run.seqs.max(initial=0)), time.monotonic() + TIMEOUT_S
     while True:
         run.poll()
-        feed_state, counters = run.receiver.standing, publisher_counters(aeron_dir)
+        feed_state, counters = run.receiver.feed_state, publisher_counters(aeron_dir)
         number = counters.get("public number", 0) + 1
         is_done = (
             counters.get("public seq", 0) >= last_seq and feed_state.is_current and feed_state.next_number == number
@@ -287,7 +287,7 @@ def check_books(
     options: MarketDataDrillOptions, run: MarketDataRun, checker: BookChecker, state: dict[str, Any], elapsed_s: float
 ) -> dict[str, Any]:
     """Check the recorded books, and return the result for `emit`."""
-    feed_state = run.receiver.standing
+    feed_state = run.receiver.feed_state
     engine_check = checker.check(run.books.samples + run.snapshots.samples)
     snapshot_check = BookCheckResult()
     by_number = {snapshot.number: snapshot for snapshot in run.snapshots.samples}
@@ -303,7 +303,7 @@ def check_books(
         "orders": len(run.seqs),
         "messages_public": feed_state.next_number - 1,
         "gaps": feed_state.counts["gaps"],
-        "requests": run.receiver.asked,
+        "requests": run.receiver.requests_sent,
         "given_up": feed_state.counts["skipped"],
         "snapshots": len(run.snapshots.samples),
         "receiver_at_snapshots": snapshot_check.compared,

@@ -76,7 +76,7 @@ def market_view(
         with progress("reading the journal", market.end_seq) as advance_to:
             while not market.has_caught_up and not (stopped and stopped.is_set()):
                 on_updates(market.books, market.poll())
-                advance_to(market.books.standing.seq)
+                advance_to(market.books.feed_state.seq)
         yield MarketView(market.books, market.poll)
 
 
@@ -94,7 +94,7 @@ def past_books(source: JournalRange, on_updates: Callable[[Books, Any], None] = 
         market = MarketReplica.continuing(replica, FEED)
         books = books_of(market)
         for run in runs:
-            take(books, market.tell(run.data))
+            take(books, market.apply_with_packets(run.data))
             updates = books.updates()
             on_updates(
                 books, updates[updates["seq"] >= source.first_seq] if run.first_seq < source.first_seq else updates

@@ -23,7 +23,7 @@
 /* No conductor idles this long between duty cycles: it was paused, and its peers may have been too. */
 #define PAUSE_MS_MIN 1000
 
-/* Wrappers around a driver's agent and a client's agent, installed by `seriatim_*_outlast_steps`. */
+/* Wrappers around a driver's agent and a client's agent, installed by `seriatim_*_survive_clock_steps`. */
 typedef struct
 {
     aeron_driver_t *driver;
@@ -96,7 +96,7 @@ static void driver_on_close(void *state)
     aeron_free(steady);
 }
 
-int seriatim_driver_outlast_steps(aeron_driver_t *driver)
+int seriatim_driver_survive_clock_steps(aeron_driver_t *driver)
 {
     steady_driver_t *steady;
     if (aeron_alloc((void **)&steady, sizeof(*steady)) < 0)
@@ -151,7 +151,7 @@ static void client_on_close(void *state)
     aeron_free(steady);
 }
 
-int seriatim_client_outlast_steps(aeron_t *client)
+int seriatim_client_survive_clock_steps(aeron_t *client)
 {
     steady_client_t *steady;
     if (aeron_alloc((void **)&steady, sizeof(*steady)) < 0)

@@ -113,7 +113,7 @@ unsafe extern "C" {
     pub fn aeron_context_set_error_handler(context: *mut aeron_context_t, handler: unsafe extern "C" fn(*mut c_void, c_int, *const c_char), clientd: *mut c_void) -> c_int;
     pub fn aeron_context_set_publication_error_frame_handler(context: *mut aeron_context_t, handler: unsafe extern "C" fn(*mut c_void, *mut aeron_publication_error_values_t), clientd: *mut c_void) -> c_int;
     pub fn aeron_init(client: *mut *mut aeron_t, context: *mut aeron_context_t) -> c_int;
-    pub fn seriatim_client_outlast_steps(client: *mut aeron_t) -> c_int;
+    pub fn seriatim_client_survive_clock_steps(client: *mut aeron_t) -> c_int;
     pub fn aeron_start(client: *mut aeron_t) -> c_int;
     pub fn aeron_main_do_work(client: *mut aeron_t) -> c_int;
     pub fn aeron_is_closed(client: *mut aeron_t) -> bool;

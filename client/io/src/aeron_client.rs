@@ -75,7 +75,7 @@ impl AeronClient {
                 && aeron_context_set_error_handler(client.context, ignore_error, null_mut()) >= 0
                 && aeron_context_set_publication_error_frame_handler(client.context, on_rejection, rejections) >= 0
                 && aeron_init(&raw mut client.raw, client.context) >= 0
-                && seriatim_client_outlast_steps(client.raw) >= 0
+                && seriatim_client_survive_clock_steps(client.raw) >= 0
                 && aeron_start(client.raw) >= 0
                 && aeron_async_add_counter(
                     client.adding_word.as_ptr(),

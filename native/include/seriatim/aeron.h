@@ -31,8 +31,8 @@ int seriatim_driver_context_set_udp_offload(aeron_driver_context_t *context, boo
 /* Call right after `aeron_driver_init`, in shared threading mode (aeron/io/c/resource_thread.c). */
 int seriatim_driver_add_resource_thread(aeron_driver_t *driver);
 /* Call between Aeron's `_init` and `_start`. Makes the driver or client survive wall clock steps and suspends. */
-int seriatim_driver_outlast_steps(aeron_driver_t *driver);
-int seriatim_client_outlast_steps(aeron_t *client);
+int seriatim_driver_survive_clock_steps(aeron_driver_t *driver);
+int seriatim_client_survive_clock_steps(aeron_t *client);
 /* Call at the same point, for a shared-mode driver that parks when idle. It calls the next two functions. */
 int seriatim_driver_install_parking(aeron_driver_t *driver);
 /* `SenderParker` in aeron/io/src/sender_parking.rs. */

@@ -118,7 +118,7 @@ def read_retiring_key(key_file: Path | None) -> bytes:
     return read_key(retiring_file(key_file)) if key_file and retiring_file(key_file).exists() else b""
 
 
-def bare_key(key: bytes) -> bytes:
+def strip_key(key: bytes) -> bytes:
     """Strip a text key as `read_key` does, since the caller may have read it from a file. Raises ConfigError if it is
     not bytes, or only whitespace.
     """
@@ -146,11 +146,11 @@ def _as_text(content: bytes) -> str | None:
     return text if all(letter.isprintable() or letter.isspace() for letter in text) else None
 
 
-def one_key(key: bytes, key_file: Path | str | None) -> bytes:
+def resolve_key(key: bytes, key_file: Path | str | None) -> bytes:
     """The key of a configuration, given either as bytes or as a file. Raises ConfigError if both are given, or if the
     key is invalid.
     """
-    key = bare_key(key)
+    key = strip_key(key)
     if key_file is None:
         return key
     if not isinstance(key_file, str | os.PathLike):

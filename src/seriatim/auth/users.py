@@ -20,7 +20,7 @@ from typing import Any
 
 from seriatim._common.validation import check_types, path_in, read_toml
 from seriatim.auth._assignments import RANGES_MAX, Span, check_disjoint, read_numbers, spans
-from seriatim.auth.keys import bare_key, read_key, read_retiring_key
+from seriatim.auth.keys import read_key, read_retiring_key, strip_key
 from seriatim.errors import ConfigError
 from seriatim.schemas import AssignedKind, Roles
 
@@ -65,8 +65,8 @@ class User:
         check_user_name(self.name)
         if not isinstance(self.key, bytes) or not self.key:
             raise ConfigError(f"user {self.name!r} has no key; it must be bytes, such as `seriatim keygen` creates")
-        object.__setattr__(self, "key", bare_key(self.key))
-        object.__setattr__(self, "retiring_key", bare_key(self.retiring_key))
+        object.__setattr__(self, "key", strip_key(self.key))
+        object.__setattr__(self, "retiring_key", strip_key(self.retiring_key))
         check_types(self)
         if not self.roles:
             raise ConfigError(f"user {self.name!r} has no role; choose from {', '.join(ROLES)}")

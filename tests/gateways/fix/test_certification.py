@@ -180,7 +180,7 @@ def test_another_gateway_resends_the_same_report_and_knows_the_account(venue: Ma
         operate(venue, SetKillSwitch(RiskScope.ACCOUNT, int(run_command("fix", "account", "FUND-É")), True))
         killed = second.receive(BOUND_S)
         second.log_out(BOUND_S)
-    assert resent.is_sent_again
+    assert resent.is_poss_dup
     assert str(resent).partition("|1=")[2][:-7] == str(original).partition("|1=")[2][:-7]
     assert [killed[tag] for tag in (39, 1, 54, 526, 523)] == ["4", "FUND-É", "5", "b", "B"]
     assert (len(resent[60]), len(killed[60])) == (24, 21)

@@ -124,7 +124,7 @@ def test_a_firm_that_lost_its_messages_gets_identical_reports_resent(open_firm: 
         assert [original_fields(report) for report in reports[5:10]] == [
             original_fields(report) for report in reports[:5]
         ]
-        assert [report.is_sent_again for report in reports[:10]] == [False] * 5 + [True] * 5
+        assert [report.is_poss_dup for report in reports[:10]] == [False] * 5 + [True] * 5
 
 
 def test_both_sides_request_a_resend_at_the_same_time(open_firm: OpenFirm):

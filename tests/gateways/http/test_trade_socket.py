@@ -137,7 +137,7 @@ def test_orders_are_cancelled_unless_a_cancel_on_disconnect_socket_reconnects_in
     assert live_prices(web, "bob") == ["49.00"]
 
 
-def test_protection_outlives_the_gateway_but_not_its_own_end(http: Deployment, web: HttpClient):
+def test_cancel_on_disconnect_survives_a_gateway_crash_and_spares_later_orders(http: Deployment, web: HttpClient):
     with trading(web, 0, "bob") as client:
         call(client, PLACE)
     wait_for(lambda: not live_prices(web, "bob"), 60)
@@ -155,7 +155,7 @@ def test_protection_outlives_the_gateway_but_not_its_own_end(http: Deployment, w
     web.request("DELETE", "/orders", who="few")
 
 
-def test_a_gateway_that_takes_the_session_over_continues_the_protection(http: Deployment, web: HttpClient):
+def test_a_gateway_that_takes_over_a_session_keeps_cancel_on_disconnect(http: Deployment, web: HttpClient):
     config = "--config", str(http.node.folder / "http.toml")
     with http.another_gateway(*config, protocol="http") as other, trading(web, 1) as client:
         call(client, PLACE)

@@ -263,7 +263,7 @@ class FixTrader:
             self.reports[message[17]] = message
         if len(expected) > 1 and expected[0].outcome == expected[1].outcome == "fill" and expected[1].matches(message):
             expected[0], expected[1] = expected[1], expected[0]  # either side of a self-trade may come first
-        orders = self._model.candidate_orders("", message.whole(37)) + (
+        orders = self._model.candidate_orders("", message.unsigned(37)) + (
             [expected[0], *expected[0].orders] if expected else []
         )
         self._history.add(f"{self._version} < {format_message(message)}", orders)
@@ -274,7 +274,7 @@ class FixTrader:
         matched = expected.popleft()
         self._history.checked[f"FIX {matched.outcome}"] += 1
         if matched.outcome == "new":
-            matched.orders[0].order_id = message.whole(37)
+            matched.orders[0].order_id = message.unsigned(37)
 
     def _ensure_logged_on(self) -> None:
         if self._is_logged_on:

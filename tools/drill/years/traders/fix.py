@@ -77,9 +77,9 @@ class FixTrader(Trader):
         reports = [self._receive()]
         while reports[-1].get(912) != "Y":  # LastRptRequested
             reports.append(self._receive())
-        live = (report for report in reports if report.get(150) == STATUS and report.whole(151))
-        self._statuses = {report.whole(37): report for report in live}
-        return {order_id: report.whole(151) for order_id, report in self._statuses.items()}
+        live = (report for report in reports if report.get(150) == STATUS and report.unsigned(151))
+        self._statuses = {report.unsigned(37): report for report in live}
+        return {order_id: report.unsigned(151) for order_id, report in self._statuses.items()}
 
     def cancel(self, order_id: int) -> None:
         status = self._statuses[order_id]
@@ -122,7 +122,7 @@ class FixTrader(Trader):
         if report[150] not in (TRADE, BUST) or report[17] in self._exec_ids:
             return
         if report[150] == TRADE:
-            lots = signed_lots(report.whole(32), is_buy=report.whole(54) == Side.BUY, is_bust=False)
+            lots = signed_lots(report.unsigned(32), is_buy=report.unsigned(54) == Side.BUY, is_bust=False)
         elif busted := self._exec_ids.get(report[19]):  # ExecRefID
             lots = -busted.lots
         else:  # the trade was in a reported gap
