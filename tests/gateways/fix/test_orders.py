@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from seriatim.gateways.fix.message import SOH, pop_message
+from seriatim.gateways.fix.message import SOH, encode, pop_message
 from seriatim.gateways.fix.quickfix_dictionary import dictionary_text
 from tests.gateways.deployment import TIME, Deployment, deployed, order
 
@@ -20,6 +20,12 @@ def table_fields() -> dict[int, str]:
     """Return the name of each field in the table, by tag."""
     rows = " ".join(re.findall(r"=> \[(.*?)\];", TABLE.read_text().partition("\ntable! {")[2], re.DOTALL))
     return {int(tag): name for tag, name in re.findall(r"(\d+) (\w+)", rows)}
+
+
+def test_the_client_can_send_soh_in_every_data_field():
+    for length_tag in (tag for tag, name in table_fields().items() if name.endswith("Len")):
+        message = pop_message(bytearray(encode("FIXT.1.1", [(35, "D"), (length_tag, "3"), (length_tag + 1, "a\x01b")])))
+        assert message[length_tag + 1] == "a\x01b"
 
 
 def test_the_table_names_each_field_as_quickfix_does():

@@ -167,6 +167,17 @@ mod tests {
     }
 
     #[test]
+    fn every_data_field_of_a_request_may_contain_soh() {
+        use crate::trading::field_rules::FIELDS;
+        for length in FIELDS.iter().filter(|field| field.name.ends_with("Len")) {
+            let bytes = format!("{}=3\x01{}=a\x01b\x01", length.tag, length.tag + 1);
+            let mut parser = Parser::default();
+            let message = parser.read(bytes.as_bytes()).expect(length.name);
+            assert_eq!(message.get(length.tag + 1), Some(&b"a\x01b"[..]));
+        }
+    }
+
+    #[test]
     fn an_invalid_field_garbles_the_message() {
         let mut parser = Parser::default();
         for bytes in [&b"8=FIX.4.4\x01x=1\x01"[..], b"8=FIX.4.4\x0149", b"8=FIX.4.4\x01=1\x01", b"4garbled9=TW\x01"] {

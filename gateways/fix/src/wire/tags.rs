@@ -84,6 +84,7 @@ pub fn data_tag_for(tag: Tag) -> Option<Tag> {
         1184 => 1185,
         1401 => 1402,
         1403 => 1404,
+        2351 => 2352,
         _ => return None,
     })
 }

@@ -51,7 +51,7 @@ fn the_invariants_hold_for_every_stream_of_the_corpus() {
     let rejects = ["30", "31", "32", "34", "35", "36", "39", "310", "311", "313", "314", "316", "318"];
     let others = ["0", "1", "2", "4", "5", "8", "9", "A", "f", "j", "r", "y"];
     let missing: Vec<_> = rejects.iter().chain(&others).filter(|kind| !seen.contains(**kind)).collect();
-    assert!(missing.is_empty(), "no stream produces {missing:?}, only by {seen:?}");
+    assert!(missing.is_empty(), "no stream produces {missing:?}, only {seen:?}");
 }
 
 #[test]
@@ -63,7 +63,7 @@ fn the_corpus_covers_every_market_data_response() {
         seen.extend(kinds(&market_data::exchange(&stream, &[], &profile)));
     }
     let missing: Vec<_> = ["W", "X", "Y", "f", "j", "y"].into_iter().filter(|kind| !seen.contains(*kind)).collect();
-    assert!(missing.is_empty(), "no stream produces {missing:?}, only by {seen:?}");
+    assert!(missing.is_empty(), "no stream produces {missing:?}, only {seen:?}");
 }
 
 #[test]
