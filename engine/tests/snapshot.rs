@@ -83,9 +83,12 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_in_a_section_give_an_error_or_a_state(position in 0usize..8, payload in prop::collection::vec(any::<u8>(), 0..200)) {
+    fn any_bytes_in_a_section_give_an_error_or_a_state(
+        index in any::<prop::sample::Index>(),
+        payload in prop::collection::vec(any::<u8>(), 0..200),
+    ) {
         let mut bytes = Engine::new().snapshot();
-        let section = sections(&bytes)[position].clone();
+        let section = index.get(&sections(&bytes)).clone();
         bytes[section.start - 8..section.start].copy_from_slice(&(payload.len() as u64).to_le_bytes());
         bytes.splice(section, payload);
         let length = bytes.len() as u64;

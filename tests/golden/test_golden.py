@@ -212,19 +212,19 @@ def test_the_reference_engine_reproduces_a_released_snapshot_and_continues_from_
     assert f"{reference.engine.outcome_hash:016x}" == recorded_results(name)["outcome_hash"]
 
 
-def test_the_logic_version_of_a_journal_affects_its_outcome(journal: Path):
+def test_the_logic_version_of_a_journal_affects_its_outcome(tmp_path: Path):
     """Without a command that the versions treat differently, the tests above could not distinguish them."""
-    if journal_info(journal).skipped:
-        oldest, newest = ReferenceEngine(logic_version=1), ReferenceEngine()
-        for frame in frames(journal):
-            data = bytes(frame.body)
-            header = Command.wrap(data)
-            if header.session:
-                for engine in (oldest, newest):
-                    engine.execute_bytes(header.session, data[header.encoded_length :])
-        assert oldest.outcome_hash != newest.outcome_hash
-        with pytest.raises(OverrideRefused):
-            journal_state(journal, key=b"another")
+    journal = unpacked("fsync", tmp_path)
+    oldest, newest = ReferenceEngine(logic_version=1), ReferenceEngine()
+    for frame in frames(journal):
+        data = bytes(frame.body)
+        header = Command.wrap(data)
+        if header.session:
+            for engine in (oldest, newest):
+                engine.execute_bytes(header.session, data[header.encoded_length :])
+    assert oldest.outcome_hash != newest.outcome_hash
+    with pytest.raises(OverrideRefused):
+        journal_state(journal, key=b"another")
 
 
 def test_a_recorder_and_a_follower_produce_the_same_events(name: str, journal: Path, tmp_path: Path):

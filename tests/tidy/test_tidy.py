@@ -37,28 +37,28 @@ def texts() -> list[str]:
     return [name for name in names if b"\0" not in (ROOT / name).read_bytes()]
 
 
-def functions(path: str) -> dict[str, int]:
+def functions(path: str) -> list[tuple[str, int]]:
     """Lines of each function of a Python file, decorators not counted."""
     nodes = [node for node in ast.walk(syntax_tree(path)) if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef)]
-    return {node.name: (node.end_lineno or node.lineno) - node.lineno + 1 for node in nodes}
+    return [(node.name, (node.end_lineno or node.lineno) - node.lineno + 1) for node in nodes]
 
 
-def rust_functions(path: str) -> dict[str, int]:
+def rust_functions(path: str) -> list[tuple[str, int]]:
     """Lines of each function of a Rust file: from `fn` to the brace that closes at its indentation."""
-    lengths: dict[str, int] = {}
+    lengths = []
     lines = text(path).splitlines()
     for index, line in enumerate(lines):
         if start := re.match(r"(\s*)(?:pub(?:\([a-z]+\))? )?(?:const )?(?:unsafe )?(?:extern \"C\" )?fn (\w+)", line):
             ends = (end for end in range(index, len(lines)) if lines[end].rstrip() == start[1] + "}")
-            lengths[start[2]] = 1 if line.rstrip().endswith((";", "}")) else next(ends, index) - index + 1
+            lengths.append((start[2], 1 if line.rstrip().endswith((";", "}")) else next(ends, index) - index + 1))
     return lengths
 
 
 def test_no_function_is_longer_than_70_lines():
-    lengths = {f"{path}::{name}": length for path in written(".py") for name, length in functions(path).items()}
-    lengths |= {f"{path}::{name}": length for path in written(".rs") for name, length in rust_functions(path).items()}
+    lengths = [(f"{path}::{name}", length) for path in written(".py") for name, length in functions(path)]
+    lengths += [(f"{path}::{name}", length) for path in written(".rs") for name, length in rust_functions(path)]
     assert len(lengths) > 1000
-    assert {name for name, length in lengths.items() if length > FUNCTION_LINES_MAX} == set(LONG_FUNCTIONS)
+    assert {name for name, length in lengths if length > FUNCTION_LINES_MAX} == set(LONG_FUNCTIONS)
 
 
 def test_generated_python_is_fresh():
