@@ -30,7 +30,7 @@ BIND_TIMEOUT_S = 10.0
 """Time for which the child of a member that was killed may still hold the address, on a busy machine."""
 RESTART_INTERVAL_S = 1.0
 
-Operate = Callable[[str, int], tuple[str, bool] | None]
+OperatorRequestHandler = Callable[[str, int], tuple[str, bool] | None]
 """See `MemberRun.operate`."""
 
 
@@ -104,7 +104,7 @@ class PeerService(Closeable):
                 command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, pass_fds=fds, process_group=0
             )
 
-    def set_status(self, status: dict[str, Any], operate: Operate | None = None) -> None:
+    def set_status(self, status: dict[str, Any], operate: OperatorRequestHandler | None = None) -> None:
         """Publish the member's status. The progress of its `peers` advances their retention claims. Call it several
         times a second; it never waits for the child.
 
@@ -132,7 +132,7 @@ class PeerService(Closeable):
             latest = {"status": status, "at": time.monotonic(), "names": self._names(), "reloads": self.reloads}
             self._channel.send(json.dumps(latest).encode())
 
-    def _respond(self, request: Fields, operate: Operate | None) -> None:
+    def _respond(self, request: Fields, operate: OperatorRequestHandler | None) -> None:
         result = NOT_RUNNING
         if operate is not None and time.monotonic() < request["until"]:
             reason, is_temporary = operate(request["do"], request["member"]) or (None, False)

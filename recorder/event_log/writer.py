@@ -226,8 +226,7 @@ class EventLogWriter(Closeable):
             cursor.putmulti(self._checkpoints)
 
     def enter(self) -> None:
-        """Open the last segment for writing, so that `check_location` detects a move. Raises `JournalError`, OSError.
-        """
+        """Open the last segment for writing, so that `check_location` detects a move. Raises `JournalError`, OSError."""
         if self._environment is not None:
             return
         first_seqs = segments(self.folder)

@@ -38,7 +38,7 @@ PAUSE_S = 0.001
 RECONNECT_PAUSE_S = 0.25
 CONNECT_POLLS_MIN = 12
 """A connection advances only when it is polled, so an attempt times out after no fewer polls than this."""
-STUCK_POSITIONS = 3
+STALLED_HEARTBEATS_MAX = 3
 """A recorder is stuck after this many `FollowPosition` heartbeats in a row that report data which it does not send."""
 FAILOVER_REASONS = FollowEnd.GONE, FollowEnd.FAILED, FollowEnd.TOO_MANY
 """The refusals that are specific to one recorder, so that another may accept the request."""
@@ -85,7 +85,7 @@ class RemoteSource:
         self._aeron_dir, self._channels, self._response_channel = address
         self._channel = ""
         self._refused_by: set[str] = set()  # since the last progress
-        self._stuck_positions = 0
+        self._stalled_heartbeats = 0
         self._target_seq: int | None = None  # the end of the journal when this connection began
         self._caught_up_seq: int | None = None
         self._content = CONTENTS[content]
@@ -204,13 +204,13 @@ class RemoteSource:
         self._target_seq = position.end_seq if self._target_seq is None else self._target_seq
         if position.next_seq > self._target_seq and self._caught_up_seq is None:
             self._caught_up_seq = self._seq
-        self._stuck_positions = self._stuck_positions + 1 if position.end_seq >= self._seq else 0
-        if self._can_fail_over and self._stuck_positions >= STUCK_POSITIONS:
+        self._stalled_heartbeats = self._stalled_heartbeats + 1 if position.end_seq >= self._seq else 0
+        if self._can_fail_over and self._stalled_heartbeats >= STALLED_HEARTBEATS_MAX:
             self._lost_reason = f"the recorder on {self._channel} makes no progress"
 
     def _append(self, batch: Batch, epoch: int) -> None:
         self._batches.append((batch, self._seq, epoch))
-        self._stuck_positions = 0
+        self._stalled_heartbeats = 0
         self._refused_by.clear()
 
     def _on_blocks(self) -> None:
@@ -275,7 +275,7 @@ class RemoteSource:
 
     def _connecting(self) -> Iterator[str]:
         """Connect step by step. Whenever it must wait, yields the message to report if that wait times out."""
-        self._is_streaming, self._lost_reason, self._stuck_positions, self._target_seq = False, None, 0, None
+        self._is_streaming, self._lost_reason, self._stalled_heartbeats, self._target_seq = False, None, 0, None
         self._attribution_messages, self._attribution = [], b""
         channels = list(self._channels)
         index = channels.index(self._channel) + 1 if self._channel in channels else 0

@@ -15,7 +15,7 @@ from seriatim.config import NodeConfig
 from seriatim.metrics._retention import RetentionCounts
 
 READ_BYTES = 1 << 16
-END_TIMEOUT_S = 5.0
+EXIT_TIMEOUT_S = 5.0
 USAGE = "usage"
 """The `level` of a line that carries the arguments of `RetentionCounts.report` instead of a log entry."""
 
@@ -80,7 +80,7 @@ class Retention(Closeable):
         with suppress(BrokenPipeError):
             self._input.close()
         try:
-            self._child.wait(END_TIMEOUT_S)
+            self._child.wait(EXIT_TIMEOUT_S)
         except subprocess.TimeoutExpired:
             self._child.kill()
             self._child.wait()

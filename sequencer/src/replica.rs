@@ -217,7 +217,7 @@ impl Replica {
     }
 
     /// Returns the first session id that the next epoch may assign.
-    pub fn first_session_after(&self) -> u32 {
+    pub fn next_epoch_first_session(&self) -> u32 {
         self.epoch_settings.sessions_end().max(self.sessions.next_id())
     }
 
@@ -443,7 +443,7 @@ impl Replica {
             (open_epoch_codec::SBE_TEMPLATE_ID, 21..) => {
                 let fields = open_epoch_codec::OpenEpochDecoder::default().wrap(buffer, offset, 0, 0);
                 self.switch_logic_version(fields.logic_version())?;
-                self.open_generation_if_skipped(frame.epoch)?;
+                self.open_generation_on_epoch_jump(frame.epoch)?;
                 let keeps_logons = self.keeps_logons(frame.epoch, fields.durability());
                 self.epoch_settings = EpochSettings {
                     durability: fields.durability(),

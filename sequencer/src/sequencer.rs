@@ -124,7 +124,7 @@ impl Sequencer {
         let position = replica.position();
         let seq = position.seq;
         let generation = replica.planned_generation.take();
-        let first_session = generation.unwrap_or(replica.first_session_after());
+        let first_session = generation.unwrap_or(replica.next_epoch_first_session());
         let ids = match config.durability {
             Durability::Relaxed => SESSIONS_PER_RELAXED_EPOCH,
             _ => u32::MAX,

@@ -224,7 +224,7 @@ def test_equal_orders_of_two_sessions_are_told_apart(tmp_path: Path):
         assert (diff.first.seq, [it.sell_session for it in diff.gone + diff.new]) == (8, [2, 3])
 
 
-def test_aggressors_that_an_import_has_numbered_are_recognised_by_their_time(tmp_path: Path):
+def test_imported_aggressors_with_generated_ids_are_matched_by_time(tmp_path: Path):
     def imported(name: str, seconds: list[int]) -> Path:
         buys = [NewOrder(number, OAK.id, Side.BUY, 1, 100) for number in range(1, len(seconds) + 1)]
         takers = [

@@ -38,7 +38,7 @@ impl Replica {
     pub fn plan_generation(&mut self, created_ns: i64, now_ns: i64) -> Option<u32> {
         let last_id = self.engine.last_order_id().max(self.engine.last_trade_id());
         let used = u32::try_from(last_id / IDS_PER_GENERATION + 1).ok()?;
-        let used = used.max(self.first_session_after()).max(self.position.epoch.saturating_add(1));
+        let used = used.max(self.next_epoch_first_session()).max(self.position.epoch.saturating_add(1));
         let after = |base: u32, since_ns: i64| {
             base.checked_add(RESTORED_GENERATION_MIN)?.checked_add(clock_steps(now_ns.saturating_sub(since_ns)))
         };
@@ -49,7 +49,7 @@ impl Replica {
     }
 
     /// Opens a generation if a new `epoch` skips ahead. Call it before the epoch's first events.
-    pub(super) fn open_generation_if_skipped(&mut self, epoch: u32) -> Result<(), BlockError> {
+    pub(super) fn open_generation_on_epoch_jump(&mut self, epoch: u32) -> Result<(), BlockError> {
         if self.logic_version < GENERATIONS || epoch <= self.position.epoch.saturating_add(1) {
             return Ok(());
         }
