@@ -57,7 +57,7 @@ def command(
     """Print trades as they happen, until Ctrl-C, or those of a past period.
 
     The trades are read from the directory JOURNAL, which a node may be writing. Without JOURNAL they come from the feed
-    of `seriatim marketdata`, which has no past trades. A truncated journal has those after its oldest snapshot.
+    of `seriatim marketdata`, which has no past trades. In a truncated journal, trades begin after the oldest snapshot.
 
     Prices are in the instrument's currency and quantities in lots. A trade that an operator voids is printed again,
     marked "void".

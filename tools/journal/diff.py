@@ -62,8 +62,8 @@ def diff_command(
     recorder of any release has made of A. Order and trade ids that merely shift do not count, nor do the seqs and times
     of different journals. To compare two periods of one journal, omit B and give --b-since or --b-until.
 
-    With --without, later commands are sent as they were, and name the same orders and trades. Traders' reactions are
-    not simulated.
+    --without replays the later commands, with their ids adjusted to refer to the same orders and trades. Traders'
+    reactions are not simulated.
 
     \b
     Examples:

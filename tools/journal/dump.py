@@ -33,7 +33,7 @@ DUMPED_BY_DEFAULT = 50
 @option(
     "--events",
     is_flag=True,
-    help="Print each command's events below it. This replays the journal, a truncated one from its oldest snapshot.",
+    help="Print each command's events below it. This replays the journal, from its oldest snapshot if it is truncated.",
 )
 @option("--ticks", is_flag=True, help="Include Tick messages, which only record the passing of time.")
 @option("--salvage", is_flag=True, help="If blocks are missing, print the remaining ones and report the gaps.")
@@ -61,8 +61,8 @@ def dump_command(
     Fields are decoded with the schema stored in the journal, so any version can be read. An order from a gateway also
     has its client_order_id as text.
 
-    At a damaged or missing block, the dump ends with exit code 1 and names the --from-seq that continues after it. A
-    missing or short file gives that exit code even if it is outside the range, unless --salvage is set.
+    At a damaged or missing block, the dump ends with exit code 1 and names the --from-seq that continues after it.
+    Without --salvage, it also exits with 1 if a journal file outside the requested range is missing or cut short.
 
     \b
     Examples:

@@ -55,7 +55,7 @@ A cluster has these instead of clock-back and old-streams:
   rollback      a follower restarts from an old copy of its disk
   clock-skew    a member's wall clock is wrong by up to 50 s
   diverge       a member's state differs from the others'
-  wipe          a member restarts from a new member's disk
+  wipe          a member restarts with an empty journal
   transfer      an operator moves the leadership
   reconfigure   an operator removes a member, or adds one
   upgrade       members of two logic versions run, and are upgraded
