@@ -107,7 +107,7 @@ class SessionExpired(LogonRefused):
 class VenueRestored(LogonRefused):
     """The venue was restored from a backup that ends before this client's position.
 
-    The session's events after `last_event` have not happened. If that is 0, the session itself may be gone.
+    The session's events after `last_event` are lost. If `last_event` is 0, the session itself may be gone.
     """
 
     def __init__(self, message: str, reason: int, session: int, last_event: int) -> None:

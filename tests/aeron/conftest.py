@@ -1,4 +1,4 @@
-"""One driver and one client for the tests that do not break them."""
+"""A media driver and a client, shared by all non-destructive tests."""
 
 from collections.abc import Iterator
 from itertools import count

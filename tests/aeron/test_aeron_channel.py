@@ -1,4 +1,4 @@
-"""Channel URIs: built, checked, written and read."""
+"""Building, validating, formatting and parsing channel URIs."""
 
 from typing import Any
 
@@ -120,7 +120,7 @@ def test_sizes_and_durations_are_read_with_their_units() -> None:
     }
 
 
-def test_a_channel_can_be_changed_into_another() -> None:
+def test_replace_returns_a_modified_copy() -> None:
     channel = Channel.udp("a:1", ttl=3)
     assert str(channel.replace(ttl=4, eos=False)) == "aeron:udp?endpoint=a:1|ttl=4|eos=false"
     assert channel == Channel.parse("aeron:udp?ttl=3|endpoint=a:1")

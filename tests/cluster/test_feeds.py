@@ -34,8 +34,9 @@ POLL_S = 0.02
 
 
 class Venue:
-    """A cluster with a recorder and a publisher beside each member. Those of member 1 use the clients' media driver, so
-    they stay reachable while it is paused.
+    """A cluster with a recorder and a publisher beside each member.
+
+    Member 1's services use the clients' media driver, so they stay reachable while that member is paused.
     """
 
     def __init__(self, folder: Path, stack: ExitStack) -> None:
@@ -55,7 +56,7 @@ class Venue:
         self.client_config = client_config(self.cluster.config, **settings)
 
     def sink(self, store: StoreReader, beside: int | None = None) -> SupervisedProcess:
-        """A sink of the whole cluster, or one on the machine of a member."""
+        """Create a sink that follows the cluster, or that reads the local event log of the member with id `beside`."""
         source, aeron_dir = self.options, self.aeron_dir
         if beside is not None:
             member = self.cluster.members[beside - 1]
@@ -73,14 +74,14 @@ class Venue:
 
     @contextmanager
     def cut_off(self) -> Iterator[None]:
-        """Member 1's recorder and publisher keep running on a journal that no longer grows."""
+        """Suspend member 1, leaving its recorder and publisher running on a journal that no longer grows."""
         with suspended(self.cluster.members[0]):
             yield
         self.cluster.members[0].start()  # its driver may not have outlasted the pause
 
     @contextmanager
     def dead(self) -> Iterator[None]:
-        """Member 2's machine is lost, and returns."""
+        """Kill member 2 and its services, and restart them on exit."""
         machine = [self.cluster.members[1], *self.services[2]]
         for process in machine:
             process.kill()
@@ -90,7 +91,7 @@ class Venue:
 
     @contextmanager
     def paused(self) -> Iterator[None]:
-        """Member 3's machine is suspended."""
+        """Suspend member 3 and its services."""
         with ExitStack() as stack:
             for process in (self.cluster.members[2], *self.services[3]):
                 stack.enter_context(suspended(process))
@@ -98,7 +99,7 @@ class Venue:
 
 
 class Consumers:
-    """Both kinds of receiver and of follower, each in a thread, and the rows that they have returned."""
+    """Runs blocking and async receivers and followers in background threads, and collects their rows."""
 
     def __init__(self, venue: Venue, stack: ExitStack) -> None:
         self.rows: dict[str, list[np.ndarray]] = {
@@ -113,7 +114,7 @@ class Consumers:
         self.wait(lambda: self.live_publishers == 3 and self._is_async_current)
 
     def wait(self, condition: Callable[[], object]) -> None:
-        """Wait for a condition, and raise the error of any consumer meanwhile."""
+        """Wait for a condition, re-raising the error of any consumer that fails."""
         wait_for(lambda: [run.result() for run in self._runs if run.done()] or condition(), BOUND_S)
 
     def have_reached(self, seq: int) -> bool:
@@ -181,8 +182,13 @@ def test_every_consumer_has_everything_once_although_each_machine_fails_in_turn(
         alone, shared = PostgresReader(postgres, "alone"), PostgresReader(postgres, "shared")
         stores = alone, shared, RedisReader(redis, 0), ParquetReader(tmp_path / "tables")
         stores[3].arguments += ("--interval", "1")
-        pairs = [venue.sink(shared, 1), venue.sink(shared, 2), venue.sink(stores[2], 2), venue.sink(stores[2])]
-        sinks = [venue.sink(alone), venue.sink(stores[3]), *pairs]
+        redundant_sinks = [
+            venue.sink(shared, 1),
+            venue.sink(shared, 2),
+            venue.sink(stores[2], 2),
+            venue.sink(stores[2]),
+        ]
+        sinks = [venue.sink(alone), venue.sink(stores[3]), *redundant_sinks]
         for sink in sinks:
             stack.callback(sink.close)
         start_together(sinks)
@@ -215,5 +221,5 @@ def test_every_consumer_has_everything_once_although_each_machine_fails_in_turn(
             assert store.contents() == expected, store.arguments
         names = stores[3].fetch_all("SELECT DISTINCT user, client_order_id = cl_ord_id::VARCHAR FROM executions")
         assert names == [("operator", True)]
-        assert any(has_logged(sink, "standing by") for sink in pairs[:2])
-        assert any(has_logged(sink, "standing by") for sink in pairs[2:])
+        assert any(has_logged(sink, "standing by") for sink in redundant_sinks[:2])
+        assert any(has_logged(sink, "standing by") for sink in redundant_sinks[2:])

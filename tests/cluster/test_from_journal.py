@@ -47,7 +47,7 @@ def cluster_from_journal(folder: Path, journal: Path, key_file: Path | None = No
 
 
 def wait_all_vote(cluster: SupervisedCluster) -> None:
-    """Wait until every member has stored the full membership. Before that, the cluster cannot lose its leader."""
+    """Wait until every member has stored the full membership. Before that, the cluster cannot fail over."""
     ids = [member.id for member in cluster.members]
 
     def all_vote() -> bool:
@@ -59,7 +59,7 @@ def wait_all_vote(cluster: SupervisedCluster) -> None:
 
 
 def crash_at_each_step(command: str, folder: Path, every: int) -> int:
-    """Return the number of crashes that `conversion_crashes` has survived."""
+    """Run `conversion_crashes` on `command`, and return the number of crash points tested."""
     arguments = [sys.executable, "-m", "tests.cluster.conversion_crashes", command, folder, f"--every={every}"]
     done = subprocess.run(arguments, cwd=ROOT, capture_output=True, text=True, check=False, timeout=240)
     assert done.returncode == 0, done.stderr
@@ -129,13 +129,13 @@ def test_skips_that_had_no_key_are_signed_with_the_new_one(tmp_path: Path):
 
 
 def skip(journal: Path, seq: int, key: bytes) -> None:
-    """Store an override whose checksum is that of the command."""
+    """Store a skip override for the command at `seq`, signed with `key`."""
     with JournalReader(journal) as reader:
         frame = next(frame for block in reader for frame in block.frames() if frame.seq == seq)
         reader.meta.put_skip(seq, seal(key, reader.meta.cluster_id, seq, crc32c(0, bytes(frame.body))))
 
 
-def test_a_backup_opens_a_generation(tmp_path: Path):
+def test_converting_a_backup_starts_a_new_generation(tmp_path: Path):
     run_node(tmp_path / "journal")
     backup(tmp_path / "journal", copy := tmp_path / "copy")
     result = json.loads(output_of("cluster", "init", tmp_path / "cluster", "--from", copy, "--json"))

@@ -72,7 +72,7 @@ def running(tmp_path_factory: pytest.TempPathFactory) -> Iterator[GatewayVenue]:
 
 @pytest.fixture
 def venue(running: GatewayVenue) -> GatewayVenue:
-    """The shared venue, all of whose processes run."""
+    """The shared venue, with any stopped process restarted and the gateway logs cleared."""
     running.start()
     for site in running.sites:
         site.fix.log.clear()
@@ -102,7 +102,7 @@ def drop_copy(venue: GatewayVenue, folder: Path, sender: str, buyer: FixBuyer) -
 
 @contextmanager
 def failed_leader(venue: GatewayVenue, fault: str) -> Iterator[None]:
-    """Kill or pause the leader, run the block once it has a successor, and bring it back."""
+    """Kill or pause the leader, yield once a successor is elected, and then restore the old leader."""
     leader = venue.cluster.leader()
     term = leader.counters()["term"]
     getattr(leader, fault)()
@@ -285,7 +285,7 @@ def test_gateways_that_are_cut_off_send_their_clients_away(venue: GatewayVenue, 
         venue.start()
     assert lost.status == 504
     (path,) = re.findall(r"GET (/outcomes/\S+)", lost.body["message"])
-    assert second.order("buy", 3, "1", who="bob").status == 201  # it has the lost command's number
+    assert second.order("buy", 3, "1", who="bob").status == 201  # reuses the lost command's number
     assert second.request("GET", path, who="bob").body == {"executed": False}
     assert first.request("GET", path, who="bob").status == 410
     assert [entry["quantity"] for entry in first.request("GET", "/orders", who="bob").body] == ["1", "3"]

@@ -1,6 +1,6 @@
 """Readers that are already running when a skip reaches their journal.
 
-No fault is planted, so a reader that misses the skip executes the command, and reaches another state.
+The skipped command is harmless, so a reader that misses the skip executes it and diverges instead of crashing.
 """
 
 import shutil
@@ -97,7 +97,7 @@ def books(members: Members) -> Iterator[Step]:
 
 @contextmanager
 def plain_replay(members: Members) -> Iterator[Step]:
-    """As in `journal state`, `journal snapshot` and the snapshots of an archive."""
+    """A reader that replays the way `journal state`, `journal snapshot` and archive snapshots do."""
     with JournalReader(members.own) as reader, restore_replica(reader, KEY, Log("test")) as replica:
         yield lambda: (replay(remaining_blocks(reader), replica), replica.state)[1]
 

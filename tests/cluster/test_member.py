@@ -1,4 +1,4 @@
-"""Members as real processes: replication, failover, handing over, and journals that must not join."""
+"""Members as real processes: replication, failover, leadership transfer, and journals that must not join."""
 
 import os
 import shutil
@@ -66,7 +66,7 @@ def test_a_member_can_report_before_its_agent_has_run(tmp_path: Path):
 
 
 def test_a_member_waits_for_its_peer_socket_while_the_driver_closes_it(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
-    """After a catch-up, the driver closes the previous run's socket at any moment. A slow receiver prolongs that."""
+    """After a catch-up, the driver closes the old socket asynchronously. A slow receiver thread widens the race."""
     cluster = new_cluster(tmp_path)
     member, create = cluster.members[0], member_run._create
 
@@ -84,7 +84,7 @@ def test_a_member_waits_for_its_peer_socket_while_the_driver_closes_it(tmp_path:
 def test_a_second_stop_waits_for_the_agent_if_the_first_was_interrupted(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):
-    """Otherwise Aeron is closed under the running agent: at the exit after Ctrl-C, for example."""
+    """Otherwise Aeron is closed while the agent still runs, for example on exit after Ctrl-C."""
     cluster = new_cluster(tmp_path)
     files, final_state, interrupted = cluster.members[0], MemberRun.state, threading.Event()
 

@@ -1,4 +1,4 @@
-"""Transfers, changes of the membership and upgrades, on clusters of real processes."""
+"""Leadership transfers, membership changes and upgrades, on clusters of real processes."""
 
 import json
 import shutil
@@ -130,7 +130,7 @@ def test_members_are_replaced_added_and_removed_while_a_client_trades(cluster: S
             )
 
         first.kill()  # from here on, nothing is committed without member 4
-        wait_queried(lambda: is_silent(cluster, first.id))
+        wait_queried(lambda: is_disconnected(cluster, first.id))
         for needed in (second.id, 4):
             assert "no majority of the voters would be running" in refusal(cluster, "remove", needed, timeout_s=4)
         assert not fourth.counters()["leadership transfers"]
@@ -148,7 +148,7 @@ def test_members_are_replaced_added_and_removed_while_a_client_trades(cluster: S
         assert status(cluster)["voters"] == [first.id, second.id, 5]
 
 
-def is_silent(cluster: SupervisedCluster, member_id: int) -> bool:
+def is_disconnected(cluster: SupervisedCluster, member_id: int) -> bool:
     reports = [peer for member in status(cluster)["members"] for peer in member.get("peers", ())]
     return not any(peer["connected"] for peer in reports if peer["id"] == member_id)
 
@@ -194,12 +194,12 @@ def test_a_command_whose_request_or_response_is_lost_reports_only_what_it_knows(
     ca_key, text = cluster.file.with_name("ca.key"), cluster.file.read_text()
     rival, operate_directly = LeaderClient(cluster.config, BOUND_S), Source.operate
 
-    def add_elsewhere(member_id: int) -> None:
+    def add_through_rival(member_id: int) -> None:
         monkeypatch.undo()
         rival.execute("add", member_id, lambda it: member_id in it["learners"] and it["membership_committed"])
 
     def fail_to_connect(*_: object) -> None:
-        add_elsewhere(4)
+        add_through_rival(4)
         raise CopyFailed("Connection refused")
 
     monkeypatch.setattr(operations, "Source", fail_to_connect)
@@ -210,7 +210,7 @@ def test_a_command_whose_request_or_response_is_lost_reports_only_what_it_knows(
 
     def lose_the_race(source: Source, operation: str, member_id: int) -> dict[str, Any]:
         if operation == "add":
-            add_elsewhere(member_id)
+            add_through_rival(member_id)
         return operate_directly(source, operation, member_id)
 
     lost = followers(cluster)[0]
@@ -221,7 +221,7 @@ def test_a_command_whose_request_or_response_is_lost_reports_only_what_it_knows(
     rival.execute("remove", 5, lambda it: not it["learners"])
 
     def lose_the_response(_: Source, __: str, member_id: int) -> None:
-        add_elsewhere(member_id)
+        add_through_rival(member_id)
         raise CopyFailed("the connection was closed")
 
     monkeypatch.setattr(Source, "operate", lose_the_response)

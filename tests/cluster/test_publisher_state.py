@@ -59,7 +59,7 @@ def store_truncated(members: Members, member: int) -> None:
 def test_a_publisher_whose_journal_begins_at_a_snapshot_continues_the_feed_of_another(
     members: Members, snapshot_index: int | None
 ):
-    """The other publisher has no snapshot, one before this journal's beginning, or one after it."""
+    """The other publisher has either no snapshot, or a snapshot from before or after this journal's first block."""
     store_truncated(members, 1)
     if snapshot_index:
         members.store(2, snapshot_index)

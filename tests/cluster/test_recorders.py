@@ -1,4 +1,4 @@
-"""Recorders and publishers on a member's journal that ends before their log, as after a power cut."""
+"""Recorders and publishers whose log is ahead of the member's journal, as after a power cut."""
 
 import os
 import shutil

@@ -1,4 +1,4 @@
-"""Writes a journal without a node, with chosen users, times and FIX ids. The reference engine executes it too."""
+"""Writes a journal without a node, with chosen users, times and FIX ids. The reference engine runs alongside."""
 
 import random
 from collections.abc import Callable
@@ -35,7 +35,7 @@ OPERATOR = 1
 
 
 class Script:
-    """Commands in the order of the log. The operator is logged on and has defined OAK."""
+    """Builds a log command by command, starting with the operator's logon and the definition of OAK."""
 
     def __init__(self, time_ns: int = OPEN_NS) -> None:
         self.time_ns = time_ns

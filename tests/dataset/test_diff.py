@@ -60,9 +60,9 @@ def history_without(entries: list[Entry], omitted: set[int]) -> tuple[list[Entry
     """
     reference, orders, trades, altered, events = ReferenceReplica(omitted), {}, {}, [], []
     for entry, original in zip(entries, timed.reference_events(entries), strict=True):
-        template, named = int.from_bytes(entry.body[2:4], "little"), int.from_bytes(entry.body[8:16], "little")
+        template, original_id = int.from_bytes(entry.body[2:4], "little"), int.from_bytes(entry.body[8:16], "little")
         ids = {CANCEL_BY_ID: orders, REPLACE_BY_ID: orders, BUST: trades}.get(template)
-        new_id = named if ids is None else ids.get(named, NO_SUCH_ID)
+        new_id = original_id if ids is None else ids.get(original_id, NO_SUCH_ID)
         altered.append(
             entry._replace(body=entry.body[:8] + new_id.to_bytes(8, "little") + entry.body[16:])
             if ids is not None
@@ -90,7 +90,7 @@ def order_ids(trade: Filled) -> list[int]:
 
 
 def trades_in(events: list[list[Event]]) -> Counter[tuple]:
-    """Each trade and bust by seq, terms, and the ids that the clients chose."""
+    """Count trades and busts, keyed by seq, symbol, price, quantity and each party's session and client order id."""
     found = Counter()
     for seq, each in enumerate(events, 1):
         for trade in (it for it in each if isinstance(it, Filled | TradeBusted)):
@@ -101,7 +101,7 @@ def trades_in(events: list[list[Event]]) -> Counter[tuple]:
     return found
 
 
-def counted(trades: Iterable[DifferingTrade]) -> Counter[tuple]:
+def trade_counts(trades: Iterable[DifferingTrade]) -> Counter[tuple]:
     def parties(trade: DifferingTrade) -> tuple:
         return (trade.buy_session, trade.buy_cl_ord_id), (trade.sell_session, trade.sell_cl_ord_id)
 
@@ -125,7 +125,7 @@ def test_a_journal_with_omitted_commands_matches_the_reference_engine(folder: Pa
         diff, after = journal.diff(other), trades_in(events)
         assert diff.first is not None
         assert (diff.first.kind, diff.first.seq) == ("events", min(omitted))
-        assert (counted(diff.gone), counted(diff.new)) == (before - after, after - before)
+        assert (trade_counts(diff.gone), trade_counts(diff.new)) == (before - after, after - before)
         changes += len(diff.gone)
     assert changes > 10
 
@@ -200,17 +200,21 @@ def another_day(entries: list[Entry], *, session_shift: int = 0) -> list[Entry]:
 
 
 @pytest.mark.parametrize("session_shift", [0, 3])
-def test_seqs_times_and_ids_that_merely_shift_do_not_count(session_shift: int, folder: Path, tmp_path: Path):
+def test_a_diff_ignores_shifted_seqs_times_and_ids(session_shift: int, folder: Path, tmp_path: Path):
     journal = open_journal(folder)
     assert not journal.diff(write(tmp_path / "same", another_day(ENTRIES, session_shift=session_shift), 7))
     seq = next(it.seq for it in journal.diff(write(tmp_path / "none", ENTRIES[:7])).gone if it.seq > 40)
     altered, _, _ = history_without(ENTRIES, {seq})
-    lacking = write(tmp_path / "lacking", another_day(altered[: seq - 1] + altered[seq:], session_shift=session_shift))
-    diff, expected = journal.diff(lacking), journal.diff(journal.without(seq))
+    incomplete = write(
+        tmp_path / "lacking", another_day(altered[: seq - 1] + altered[seq:], session_shift=session_shift)
+    )
+    diff, expected = journal.diff(incomplete), journal.diff(journal.without(seq))
     assert diff.first is not None
     assert (diff.first.kind, diff.first.seq) == ("command", seq)
-    gone, new = (Counter(key[1:] for key in counted(trades).elements()) for trades in (expected.gone, expected.new))
-    assert Counter(key[1:] for key in counted(diff.gone).elements()) == gone - new
+    gone, new = (
+        Counter(key[1:] for key in trade_counts(trades).elements()) for trades in (expected.gone, expected.new)
+    )
+    assert Counter(key[1:] for key in trade_counts(diff.gone).elements()) == gone - new
     assert len(diff.new) == (new - gone).total()
     assert 0 < len(diff.gone) < diff.a.totals["OAK"].trades
 

@@ -1,4 +1,4 @@
-"""The ids of real FIX and HTTP clients in the tables."""
+"""The tables show the order ids that real FIX and HTTP clients sent."""
 
 from pathlib import Path
 

@@ -126,7 +126,7 @@ def test_stale_lobster_orders_do_not_trade(tmp_path: Path):
         ("AAPL_34200000_37800000.csv", "None"),
     ],
 )
-def test_the_date_comes_from_the_usual_names(name: str, day: str):
+def test_the_date_is_inferred_from_common_file_names(name: str, day: str):
     assert str(date_in_name(name)) == day
 
 
@@ -276,8 +276,8 @@ def test_an_interrupt_leaves_nothing_and_a_second_import_is_refused_meanwhile(tm
 
 
 def test_a_killed_import_leaves_no_journal_and_can_be_repeated(tmp_path: Path, long_file: Path):
-    endless = save(tmp_path, gzip.compress(b"1,3,1,5,100,1\n" * 100_000) * 1_000)
-    with subprocess.Popen([*SERIATIM, "journal", "import", endless, tmp_path / "journal"]) as process:
+    huge_file = save(tmp_path, gzip.compress(b"1,3,1,5,100,1\n" * 100_000) * 1_000)
+    with subprocess.Popen([*SERIATIM, "journal", "import", huge_file, tmp_path / "journal"]) as process:
         deadline = time.monotonic() + 60
         while not (tmp_path / ".journal.importing/meta.lmdb").exists() and time.monotonic() < deadline:
             time.sleep(0.01)

@@ -26,7 +26,7 @@ def phase_at(imported: Imported, time_ns: int) -> int:
         return replica.instruments()["phase"][0]
 
 
-def test_an_itch_halt_collects_a_crossed_book_until_its_cross(tmp_path: Path):
+def test_crossed_itch_orders_do_not_match_during_a_halt(tmp_path: Path):
     halt, quoting, trading = (itch("H", 1, OPEN_NS + at, "8s1s5x", "OAK", state) for at, state in enumerate("HQT"))
     orders = add(1, "B", 10, 102, OPEN_NS + 1) + add(2, "S", 7, 100, OPEN_NS + 1)
     cross = b"".join(itch("C", 1, OPEN_NS + 2, "QIQ1sI", order, 7, 1, "N", 1_010_000) for order in (1, 2))
@@ -47,7 +47,7 @@ def test_itch_orders_that_cross_or_trade_through_invent_no_trade(tmp_path: Path)
     assert (imported.orders(BUY), imported.makers) == ([(1, 100, 3)], [2])
 
 
-def test_itch_has_thousands_of_stocks_and_messages_that_change_no_book(tmp_path: Path):
+def test_an_itch_import_handles_thousands_of_stocks_and_non_book_messages(tmp_path: Path):
     sizes = {"S": 12, "Y": 20, "L": 26, "V": 35, "W": 12, "K": 28, "J": 35, "h": 21, "I": 50, "N": 20, "O": 48, "z": 17}
     others = [itch(kind, 0, OPEN_NS, f"{size - 11}x") for kind, size in sizes.items()]
     orders = [itch_add(65_535 - each, OPEN_NS, each + 1, "B", 1, f"S{each}", 100) for each in range(9_000)]
@@ -81,7 +81,7 @@ def test_a_dbn_modify_keeps_priority_only_if_the_order_shrinks_in_place(tmp_path
 
 
 def test_dbn_fills_change_the_book_once(tmp_path: Path):
-    """As on CME: a modified order sweeps two others, one an iceberg that is refilled, and rests with its remainder."""
+    """As on CME: a modified order sweeps a plain order and a refilling iceberg, and its remainder rests."""
     book = mbo("A", "A", 1, 200, 3), mbo("A", "A", 2, 200, 2), mbo("A", "A", 3, 300, 5), mbo("A", "B", 4, 100, 20)
     fills = mbo("T", "B", 4, 200, 9), mbo("F", "B", 4, 200, 9), mbo("F", "A", 1, 200, 3), mbo("F", "A", 2, 200, 6)
     changes = mbo("C", "A", 1, 200, 3), mbo("M", "A", 2, 400, 2), mbo("M", "B", 4, 200, 11)

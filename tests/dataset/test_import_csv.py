@@ -1,4 +1,4 @@
-"""CSV files with named columns are read as people save them, or refused with the line and the cause."""
+"""CSV files with named columns are read in common dialects, or refused with the line and the cause."""
 
 from decimal import Decimal
 from pathlib import Path
@@ -88,7 +88,7 @@ def test_arriving_orders_are_matched_once_and_compared_with_the_exchanges_trades
         *("2,d,created,bid,10,1", "2,d,deleted,bid,10,1"),  # post-only
         *("3,e,created,bid,12,6", "3,e,changed,bid,10,4", "3,a,deleted,ask,10,0"),
         *("3,e,changed,bid,11,1", "3,b,deleted,ask,11,0", "4,f,created,bid,12,5"),
-        *("5,g,created,ask,0,2", "5,g,deleted,ask,12,0", "5,f,changed,bid,12,3"),  # the exchange passes over e
+        *("5,g,created,ask,0,2", "5,g,deleted,ask,12,0", "5,f,changed,bid,12,3"),  # the exchange skips order e
     ]
     trades = "time,price,amount,buy_order_id,sell_order_id\n3,10,2,e,a\n3,11,3,e,b\n5,12,2,f,g\n"
     imported = Imported(tmp_path, HEADER + "\n".join(rows), "--trades", save(tmp_path, trades, "trades.csv"))
@@ -118,7 +118,7 @@ def test_seconds_after_midnight_take_the_date_of_their_row(tmp_path: Path):
     assert "on the day '01/02/2012' has an ambiguous" in refusal(tmp_path, content.replace("2012-06-22", "01/02/2012"))
 
 
-def test_symbols_may_share_order_ids_and_similar_ones_are_noted(tmp_path: Path):
+def test_order_ids_are_per_symbol_and_similar_symbols_are_reported(tmp_path: Path):
     rows = "OAK,1,1,add,buy,10,1", "oak,1,1,add,buy,10,1", "oak,2,2,add,sell,10,1"
     trades = save(tmp_path, "symbol,time,price,size,maker,taker\noak,2,10,1,1,2", "trades.csv")
     report = Imported(tmp_path, f"symbol,{HEADER}" + "\n".join(rows), "--trades", trades).report

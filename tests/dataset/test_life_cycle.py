@@ -66,7 +66,7 @@ def test_a_report_covers_the_calendar_day_across_an_amendment_and_omits_a_trade_
     ]
 
 
-def test_the_default_day_is_the_last_and_an_earlier_one_has_the_symbols_of_its_time(folder: Path):
+def test_a_report_defaults_to_the_last_day_and_uses_historical_symbols(folder: Path):
     (row,) = map(json.loads, report(folder, "--zone", "UTC", "--json"))
     assert (row["day"], row["open"], row["close"], row["volume"]) == ("2026-11-02", "10.505", "20", "600")
     assert report(folder, "--day", "2026-10-31")[-1].split()[2:] == ["1", "OAK", "5", "5", "5", "5", "1", "1"]
@@ -132,7 +132,7 @@ def test_a_days_report_outlasts_a_delisting_and_a_change_of_calendar(tmp_path: P
 
 @pytest.fixture(scope="module")
 def relisted(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """ELM is delisted, and another instrument takes its symbol under a lower id."""
+    """A journal in which ELM is delisted, and another instrument takes its symbol under a lower id."""
     entries = scripted((1, DelistInstrument(2)), (1, replace(ELM, id=0)))
     return write(tmp_path_factory.mktemp("relisted") / "journal", entries)
 

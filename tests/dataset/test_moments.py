@@ -1,4 +1,4 @@
-"""`open_journal` and `Journal.at`: any moment of any journal, against the reference engine."""
+"""`open_journal` and `Journal.at`: the state at any seq or time, checked against the reference engine."""
 
 import json
 import shutil
@@ -137,7 +137,7 @@ def test_journals_of_earlier_releases_give_the_reference_state(name: str, tmp_pa
 
 
 @pytest.mark.parametrize("name", NAMES)
-def test_the_statistics_of_a_moment_are_the_public_ones(name: str, tmp_path: Path):
+def test_historical_statistics_match_the_public_feed(name: str, tmp_path: Path):
     folder = unpacked(name, tmp_path)
     (tmp_path / "key").write_bytes(KEY)
     source = JournalRange(folder, key=KEY)
@@ -237,7 +237,7 @@ def test_the_zone_of_a_journal_applies_to_typed_times_and_not_to_instants(folder
         open_journal(folder, zone=5)
 
 
-def test_other_mistakes_are_named(folder: Path, tmp_path: Path):
+def test_invalid_ranges_instruments_and_journals_raise_clear_errors(folder: Path, tmp_path: Path):
     for since, until in ((200, 100), ("14:31", "14:30:30")):
         with pytest.raises(InvalidMoment, match="reversed"):
             open_journal(folder, since, until)
@@ -347,7 +347,7 @@ def test_a_truncated_journal_serves_retained_moments_and_reports_earlier_ones_as
                 attempt(moment)
     assert not journal.diff(whole)
     assert json_lines("book", copy, "--at", 333) == json_lines("book", folder, "--at", 333)
-    for index in scan(copy).snapshots:  # as a release without the ledger wrote them
+    for index in scan(copy).snapshots:  # rewrite without the ledger, like an older release
         path, journal_id = snapshot_path(copy, index), journal.source.journal_id
         path.write_bytes(Replica.load(path.read_bytes(), journal_id).save(journal_id))
     assert json_lines("book", copy, "--at", 333)[0]["volume"] is None
@@ -390,7 +390,7 @@ def test_a_read_leaves_snapshots_from_which_later_reads_start(tmp_path: Path, mo
     assert first_reached() < 1_500
 
 
-def test_the_cache_keeps_to_its_limit_and_may_be_unusable(
+def test_the_cache_respects_its_size_limit_and_an_unusable_cache_is_ignored(
     folder: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):
     monkeypatch.setattr(snapshot_store, "HISTORY_INTERVAL_COMMANDS", 10)
@@ -469,7 +469,7 @@ def test_the_engine_of_a_moment_is_a_copy(tmp_path: Path):
 
 
 @pytest.mark.parametrize("seq", [57, 250, 333])
-def test_commands_show_at_a_moment_what_they_show_on_a_journal_that_ends_there(seq: int, folder: Path, tmp_path: Path):
+def test_the_at_option_matches_a_journal_that_ends_at_that_seq(seq: int, folder: Path, tmp_path: Path):
     ended = tmp_path / "ended"
     with timed.writer_of(ended) as writer:
         timed.append(writer, list(timed.frames_of(ENTRIES[:seq])))
@@ -507,7 +507,7 @@ def test_a_bad_moment_is_a_usage_error():
     assert "require JOURNAL" in error_of("trades", "--since", "10:15", code=2)
 
 
-def test_the_empty_blocks_of_a_cluster_are_passed_over(tmp_path: Path):
+def test_the_empty_blocks_of_a_cluster_are_skipped(tmp_path: Path):
     frames = list(timed.frames_of(ENTRIES[:90]))
     with timed.writer_of(tmp_path / "member") as writer:
         for part in ([], frames[:30], [], frames[30:60], frames[60:]):

@@ -28,8 +28,10 @@ def test_every_queue_position_of_a_day_is_that_of_the_reference_engine(tmp_path:
 
     script = trading_day(900, observe)
     journal = open_journal(script.write(tmp_path))
-    everything = _queue_positions(journal, set(range(1, script.engine.last_order_id + 1)), journal.order_events.schema)
-    rows = [tuple(row.values()) for row in everything.drop_columns("time").to_pylist()]
+    all_positions = _queue_positions(
+        journal, set(range(1, script.engine.last_order_id + 1)), journal.order_events.schema
+    )
+    rows = [tuple(row.values()) for row in all_positions.drop_columns("time").to_pylist()]
     assert rows == sorted(row for positions in expected.values() for row in positions)
     assert len(rows) > 1500
     events = journal.order_events.to_arrow().drop_columns(["time", "expire_time"]).to_pylist()
@@ -88,7 +90,7 @@ def test_a_live_order_is_followed_to_the_end_of_the_journal(folder: Path):
     assert open_journal(folder, until=17).order(5).queue["orders_ahead"].to_pylist() == [1]
 
 
-def test_digits_are_either_kind_of_id_and_an_integer_is_an_order_id(folder: Path):
+def test_a_numeric_string_matches_both_kinds_of_id_but_an_int_only_order_ids(folder: Path):
     journal = open_journal(folder)
     assert journal.order("2").order_ids == [1, 2]
     assert journal.order(2).order_ids == journal.order("2", by="order_id").order_ids == [2]
@@ -102,7 +104,7 @@ def test_an_unknown_id_is_an_error(folder: Path, name: str):
     assert "no order has the " in error_of("journal", "order", folder, "--", name)
 
 
-def test_the_command_prints_events_and_moves_in_order(folder: Path):
+def test_the_command_prints_events_and_queue_changes_in_seq_order(folder: Path):
     title, _, _, *lines = output_of("journal", "order", folder, "B").splitlines()
     assert title == "Order 3: buy 10 OAK limit good_till_cancel; user bob, session 3 (DESKB)"
     assert [" ".join(line.split()[2:]) for line in lines] == [

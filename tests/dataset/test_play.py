@@ -1,4 +1,4 @@
-"""`seriatim journal play` repeats a journal in a live venue, even while a strategy trades there."""
+"""`seriatim journal play` replays a journal into a live venue, even while a strategy trades there."""
 
 import json
 import signal
@@ -48,7 +48,7 @@ def short_discovery(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @contextmanager
 def recorder_of(node: SupervisedNode, log: Path, *options: str) -> Iterator[None]:
-    """Run a recorder, which players wait for even if it is slow."""
+    """Run a recorder, with a discovery timeout long enough for a slow machine."""
     arguments = ["recorder", str(node.journal), str(log), "--aeron-dir", node.aeron_dir, *options]
     with (
         SupervisedProcess(arguments, "recorder found the media driver"),
@@ -57,15 +57,16 @@ def recorder_of(node: SupervisedNode, log: Path, *options: str) -> Iterator[None
         yield
 
 
-def published(node: SupervisedNode) -> Path:
-    """The node's journal, once it shows every acknowledged command. A node publishes a block after its acks, but before
-    it writes the next one, such as that of a logon.
+def up_to_date_journal(node: SupervisedNode) -> Path:
+    """Return the node's journal once every acknowledged command is visible in it.
+
+    A node publishes each block before it writes the next, so a new logon acts as a barrier.
     """
     with Client(node.client_config(timeout_s=60)):
         return node.journal
 
 
-def recorded(folder: Path, *rows: str) -> Path:
+def import_rows(folder: Path, *rows: str) -> Path:
     import_file(save(folder, HEADER + "\n".join(rows)), folder / "recorded")
     return folder / "recorded"
 
@@ -114,7 +115,7 @@ def test_a_venue_with_every_kind_of_order_and_rule_is_repeated_exactly(tmp_path:
     journal = write_random_venue(tmp_path / "recorded", seed)
     with SupervisedNode(options=("--segment-mib", "2")) as node:
         result, expected = play(node, journal, "--speed", "max"), trades(journal, 1, "order_id")
-        assert trades(published(node), 1, "cl_ord_id") == expected
+        assert trades(up_to_date_journal(node), 1, "cl_ord_id") == expected
         assert books(node.journal) == books(journal)
     assert (result["trades"], result["trades_with_others"], result["rejected"]) == (len(expected), 0, {})
     assert len(expected) > 100
@@ -126,7 +127,7 @@ def test_a_later_start_sets_up_the_book_and_replaces_the_previous_run(node: Supe
     for since in (1, 200, 400):
         first_seq = JournalRange(node.journal).last_seq + 1
         play(node, journal, "--speed", 10, "--since", since)
-        assert trades(published(node), first_seq, "cl_ord_id") == trades(journal, since, "order_id") != []
+        assert trades(up_to_date_journal(node), first_seq, "cl_ord_id") == trades(journal, since, "order_id") != []
         assert books(journal).items() <= books(node.journal).items()
 
 
@@ -138,7 +139,7 @@ def test_a_strategy_fills_recorded_orders_and_takes_their_fills(node: Supervised
         "2,YEW,1,execute,,,5",
         "2,YEW,3,add,buy,8,1",
     )
-    source, fills = JournalRange(recorded(tmp_path, *rows)), []
+    source, fills = JournalRange(import_rows(tmp_path, *rows)), []
     with Client(node.client_config()) as strategy, Client(node.client_config()) as client:
 
         def trade_once(part: float) -> None:
@@ -153,12 +154,12 @@ def test_a_strategy_fills_recorded_orders_and_takes_their_fills(node: Supervised
         run.run()
     result = run.result()
     assert [result[name] for name in ("trades_with_others", "already_filled", "displaced")] == [2, 1, 1]
-    assert books(published(node))["YEW"][:2] == [[(8, 1, 1)], []]
+    assert books(up_to_date_journal(node))["YEW"][:2] == [[(8, 1, 1)], []]
     assert result["seconds"] >= 0.5
 
 
 def test_ctrl_c_cancels_the_orders_and_a_second_player_needs_its_own_session(node: SupervisedNode, tmp_path: Path):
-    journal = recorded(tmp_path, *(f"1,FIR,{order},add,buy,10,1" for order in range(1, 601)), "9000,FIR,1,delete,,,")
+    journal = import_rows(tmp_path, *(f"1,FIR,{order},add,buy,10,1" for order in range(1, 601)), "9000,FIR,1,delete,,,")
     command = [*SERIATIM, "journal", "play", journal, "--aeron-dir", node.aeron_dir, "--session", "fir", "--json"]
     with subprocess.Popen(command, stdout=subprocess.PIPE) as process:
         try:
@@ -168,11 +169,11 @@ def test_ctrl_c_cancels_the_orders_and_a_second_player_needs_its_own_session(nod
             process.send_signal(signal.SIGINT)
         result = json.loads(process.communicate(timeout=60)[0])
     assert (process.returncode, result["live_orders"]) == (130, 0)
-    assert books(published(node))["FIR"][:2] == [[], []]
+    assert books(up_to_date_journal(node))["FIR"][:2] == [[], []]
 
 
-def test_other_sizes_are_converted_with_a_recorder_and_refused_without(tmp_path: Path):
-    journal = recorded(
+def test_converting_tick_and_lot_sizes_requires_a_recorder(tmp_path: Path):
+    journal = import_rows(
         tmp_path, "1,OAK,1,add,buy,10.5,3", "1,OAK,2,add,buy,10.4,3", "1,OAK,2,delete,,,", "1,ELM,3,add,buy,1,1"
     )
     with SupervisedNode(options=("--segment-mib", "2")) as node:
@@ -181,7 +182,7 @@ def test_other_sizes_are_converted_with_a_recorder_and_refused_without(tmp_path:
         with recorder_of(node, tmp_path / "events"):
             result = play(node, journal, "--symbol", "OAK")
         assert (result["off_grid"], result["already_filled"]) == (1, 0)
-        assert {symbol: book[0] for symbol, book in books(published(node)).items()} == {"OAK": [(42, 30, 1)]}
+        assert {symbol: book[0] for symbol, book in books(up_to_date_journal(node)).items()} == {"OAK": [(42, 30, 1)]}
 
 
 def test_a_truncated_journal_starts_with_the_book_of_its_snapshot(node: SupervisedNode, tmp_path: Path):
@@ -197,7 +198,7 @@ def test_a_truncated_journal_starts_with_the_book_of_its_snapshot(node: Supervis
         venue.send(1, NewOrder(4, 1, Side.BUY, 2, 501))
     remove_segments(venue.folder, 1)
     assert play(node, venue.folder, "--speed", "max", "--session", "ash")["trades"] == 1
-    assert books(published(node))["ASH"][:2] == [[], [(501, 3, 1)]]
+    assert books(up_to_date_journal(node))["ASH"][:2] == [[], [(501, 3, 1)]]
     assert "was truncated" in error_of("journal", "play", venue.folder, "--since", 2, "--aeron-dir", node.aeron_dir)
 
 

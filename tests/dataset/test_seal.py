@@ -90,7 +90,7 @@ def change_an_order(folder: Path, index: int) -> None:
     """Change the price of a block's first order so that the block's CRC stays the same."""
     data = bytearray(blocks_of(folder)[index - 1])
     price = data.index(NewOrder.BLOCK_LENGTH.to_bytes(2, "little") + NewOrder.TEMPLATE_ID.to_bytes(2, "little")) + 16
-    # A CRC does not notice a multiple of its polynomial: here 33 bits, within the price.
+    # XORing the 33-bit CRC-32C polynomial into the price leaves the CRC unchanged.
     change = (0x82F63B78 << 1 | 1).to_bytes(5, "little")
     data[price : price + 5] = bytes(a ^ b for a, b in zip(data[price : price + 5], change, strict=True))
     Block(data).check_crc()
@@ -118,7 +118,7 @@ def test_a_snapshot_of_a_changed_history_breaks_the_seal():
     assert problems() == [f"{snapshot_path(JOURNAL, 120)} does not hold the state that the sealed blocks lead to"]
 
 
-def test_other_positions_in_a_snapshot_break_the_seal():
+def test_altered_positions_in_a_snapshot_break_the_seal():
     path = snapshot_path(JOURNAL, 80)
     with Meta(JOURNAL) as meta, LedgerReplica.load(path.read_bytes(), meta.cluster_id) as replica:
         replica.ledger = Ledger()
@@ -180,7 +180,7 @@ def test_the_seal_of_a_truncated_journal_covers_the_snapshot_that_it_starts_from
     assert "snapshot from which a replay" in problems(seal=Path("late.seal"))[0]
 
 
-def test_a_start_that_hides_sealed_blocks_from_readers_breaks_the_seal():
+def test_hiding_blocks_by_advancing_the_first_segment_breaks_the_seal():
     trades = len(pyarrow.table(open_journal(JOURNAL).trades))
     with Meta(JOURNAL) as meta:
         meta.set_first_segment(41)
@@ -226,7 +226,7 @@ def test_an_added_schema_does_not_change_how_a_sealed_command_is_shown():
         assert problems() == [f"schema version {SCHEMA.version - 1} was added"]
 
 
-def test_a_damaged_journal_or_another_one_does_not_pass_and_is_not_sealed(tmp_path: Path):
+def test_a_different_or_damaged_journal_fails_and_a_damaged_one_cannot_be_sealed(tmp_path: Path):
     assert "the seal is for journal" in problems(folder=unpacked("wal", tmp_path))[0]
     segment_path(JOURNAL, 41).unlink()
     assert problems() == ["blocks 41 to 80 cannot be compared with the seal, because some are damaged"]
@@ -254,7 +254,7 @@ def test_a_seal_and_a_key_survive_being_saved_on_windows(encoding: str):
     assert problems() == []
 
 
-def test_the_wrong_file_is_named_and_nothing_is_overwritten():
+def test_a_file_of_the_wrong_kind_is_reported_and_nothing_is_overwritten():
     output_of("keygen", "venue.key")
     before, seal = file_contents(Path()), ("journal", "seal", JOURNAL, "new.seal", "--signing-key")
     assert PRIVATE.stat().st_mode & 0o777 == 0o600

@@ -65,7 +65,7 @@ def small_batches(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.parametrize("library", LIBRARIES)
-def test_a_library_takes_every_table_as_it_is(library: str, folder: Path):
+def test_each_library_reads_every_table_directly(library: str, folder: Path):
     journal = open_journal(folder)
     for name in TABLE_NAMES:
         table = getattr(journal, name)
@@ -84,17 +84,17 @@ def test_duckdb_finds_a_table_by_its_variable_and_scans_it_twice(folder: Path):
     assert trades.error is None
 
 
-def test_scans_run_at_once_and_move_between_threads(folder: Path):
+def test_scans_run_concurrently_and_move_between_threads(folder: Path):
     events = open_journal(folder).order_events
     expected, batches = events.to_arrow(), events.batches()
     with ThreadPoolExecutor(3) as pool:
         assert list(pool.map(pa.table, [events] * 3)) == [expected] * 3
-    moved = []
-    while not moved or moved[-1] is not None:
+    received = []
+    while not received or received[-1] is not None:
         with ThreadPoolExecutor(1) as pool:
-            moved.append(pool.submit(next, batches, None).result())
-    assert len(moved) > 10
-    assert pa.Table.from_batches(moved[:-1]) == expected
+            received.append(pool.submit(next, batches, None).result())
+    assert len(received) > 10
+    assert pa.Table.from_batches(received[:-1]) == expected
 
 
 def test_a_consumer_that_stops_early_ends_the_scan(folder: Path):
@@ -124,12 +124,12 @@ def damaged(folder: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
 def test_damage_in_mid_stream_reaches_the_library(library: str, damaged: Path):
     trades = open_journal(damaged).trades
     assert len(next(trades.batches()))
-    with pytest.raises(JournalDamaged) as typed:
+    with pytest.raises(JournalDamaged) as direct_error:
         trades.to_arrow()
     trades.error = None
-    with pytest.raises(Exception) as raised:  # noqa: PT011 - each library has its own
+    with pytest.raises(Exception) as raised:  # noqa: PT011 - each library has its own exception type
         LIBRARIES[library](trades)
-    assert str(typed.value) in str(raised.value)
+    assert str(direct_error.value) in str(raised.value)
     assert str(raised.value).count("File ") <= 1
     assert isinstance(trades.error, JournalDamaged)
 

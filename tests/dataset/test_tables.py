@@ -141,7 +141,7 @@ def between(table: pa.Table, since: int, until: int) -> list[dict[str, Any]]:
 
 
 @pytest.mark.parametrize("snapshots", ["none", "with a ledger", "without a ledger"])
-def test_a_range_has_the_rows_of_the_whole_table(snapshots: str, venues: list[Path], tmp_path: Path):
+def test_a_range_matches_the_same_slice_of_the_whole_table(snapshots: str, venues: list[Path], tmp_path: Path):
     folder = Path(shutil.copytree(venues[1], tmp_path / "journal"))
     whole = {table: getattr(open_journal(folder), table).to_arrow() for table in LOG_TABLES}
     for seq in range(300, len(whole["commands"]), 450):
@@ -252,7 +252,7 @@ def test_sessions_have_their_logons_and_outlast_their_expiry(tmp_path: Path):
     assert rows_of(journal.between(until=1).sessions) == rows_of(journal.between(until=3).instruments) == []
 
 
-def traded_once(folder: Path, tick: str, lot: str, ticks: int, lots: int) -> Path:
+def journal_with_one_trade(folder: Path, tick: str, lot: str, ticks: int, lots: int) -> Path:
     with (venue := WrittenVenue(folder / "journal")).epoch():
         venue.log_on(1)
         venue.send(1, Instrument(2**20 - 1, "SIXTEEN-LETTERS!", Decimal(tick), Decimal(lot)))
@@ -272,7 +272,7 @@ def traded_once(folder: Path, tick: str, lot: str, ticks: int, lots: int) -> Pat
     ],
 )
 def test_decimals_are_exact(tick: str, lot: str, ticks: int, lots: int, *, decimals: int, tmp_path: Path):
-    (trade,) = rows_of(open_journal(traded_once(tmp_path, tick, lot, ticks, lots), decimals=decimals).trades)
+    (trade,) = rows_of(open_journal(journal_with_one_trade(tmp_path, tick, lot, ticks, lots), decimals=decimals).trades)
     for column, size, count in (("price", tick, ticks), ("quantity", lot, lots)):
         numerator, denominator = Decimal(size).as_integer_ratio()
         assert (
@@ -286,7 +286,7 @@ def test_decimals_are_exact(tick: str, lot: str, ticks: int, lots: int, *, decim
     [("1e-10", "price of SIXTEEN-LETTERS! has more than 9 decimal"), ("1e18", "more than 38 digits")],
 )
 def test_a_value_that_does_not_fit_fails_only_its_column(tick: str, message: str, tmp_path: Path):
-    journal = open_journal(traded_once(tmp_path, tick, "1", 10**12 - 1, 1))
+    journal = open_journal(journal_with_one_trade(tmp_path, tick, "1", 10**12 - 1, 1))
     for table in LOG_TABLES:
         with pytest.raises(ConfigError, match=message):
             getattr(journal, table).to_arrow()

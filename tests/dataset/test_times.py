@@ -1,4 +1,4 @@
-"""Seqs and times as people type them."""
+"""Parsing of the seqs and times that users enter."""
 
 from datetime import UTC, date, datetime, time, timedelta, tzinfo
 from zoneinfo import ZoneInfo
@@ -98,13 +98,13 @@ class PytzNewYork(tzinfo):
         return "America/New_York"
 
 
-def test_a_zone_of_pytz_has_the_offset_of_the_day():
+def test_a_pytz_zone_uses_the_offset_in_force_on_the_date():
     zone = PytzNewYork()
     assert resolved(time(10, 15, tzinfo=zone))[0] == QUARTER_PAST
     assert parse_zone(zone) == NEW_YORK
 
 
-def test_a_time_of_day_outside_the_journal_is_the_nearest_one():
+def test_a_time_of_day_outside_the_journal_resolves_to_the_nearest_occurrence():
     night = "2026-01-05T22:00Z", "2026-01-06T02:00Z"
     assert (resolved("21:00", night)[0], resolved("03:00", night)[0]) == (
         ns("2026-01-05T21:00Z"),
@@ -128,7 +128,7 @@ def test_a_time_that_the_clocks_repeat_needs_its_offset_unless_the_journal_has_o
     assert resolved("01:30 New York", ("2026-11-01T06:00Z", night[1]))[0] == ns("2026-11-01T06:30Z")
 
 
-def test_a_date_is_its_whole_day_however_long():
+def test_a_date_spans_the_whole_day_even_across_a_dst_change():
     assert resolved(date(2012, 6, 21)) == (ns("2012-06-21T00:00Z"), ns("2012-06-22T00:00Z") - 1)
     start, end = resolved("2026-11-01 New York")
     assert (start, end + 1 - start) == (ns("2026-11-01T04:00Z"), 25 * 3600 * SECOND)

@@ -58,7 +58,7 @@ def entry(time_ns: int, session: int, command: Any) -> Entry:
 
 
 def opening(time_ns: int = START_NS, users: dict[int, str] = USERS) -> list[Entry]:
-    """An epoch, a logon for each session, and two instruments."""
+    """The first entries of a journal: an epoch, a logon for each session, and two instruments."""
     epoch = OpenEpoch(
         epoch=1, logic_version=LOGIC_VERSION, durability=Durability.FSYNC, first_session=1, session_expiry=0
     )
@@ -74,7 +74,7 @@ def opening(time_ns: int = START_NS, users: dict[int, str] = USERS) -> list[Entr
 
 
 def scripted(*commands: tuple[int, Any]) -> list[Entry]:
-    """The opening, and then one command a second from seq 8 on."""
+    """The `opening` entries, followed from seq 8 by `commands` at one-second intervals."""
     return opening() + [entry(START_NS + SECOND * (1 + at), *command) for at, command in enumerate(commands)]
 
 
@@ -100,7 +100,7 @@ def random_entries(seed: int, count: int) -> list[Entry]:
             (1, 1, BustTrade(max(last_trade - rng.randint(-1, 4), 1))),
             (1, 0, Tick()),
         ]
-        with suppress(ValueError):  # a hostile value that no message can hold
+        with suppress(ValueError):  # the command cannot be encoded
             entries.append(entry(time_ns, *rng.choices(choices, [choice[0] for choice in choices])[0][1:]))
             events = engine.execute_bytes(*entries[-1][1:], time_ns) if entries[-1].session else []
             last_trade = max((event.trade_id for event in events if isinstance(event, Filled)), default=last_trade)
@@ -127,7 +127,7 @@ def block_after(end: Position, frames: Sequence[Frame]) -> Block:
 
 
 def writer_of(folder: Path) -> JournalWriter:
-    """A writer, which begins a small segment."""
+    """Open a journal writer on a new 2 MiB segment."""
     schema = {"schema_ir": bundled_ir(), "schema_version": SCHEMA.version}
     return JournalWriter(folder, randomness=os.urandom, segment_bytes=2 << 20, spares=0, **schema)
 

@@ -1,4 +1,4 @@
-"""Journals that are written without a node, with the trailers of both gateways."""
+"""Writes journals without a node, including the trailers that the FIX and HTTP gateways append to commands."""
 
 import hashlib
 import os

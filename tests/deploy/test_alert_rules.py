@@ -16,7 +16,7 @@ FAULT_S, END_S, DAY_S = 660, 1_740, 86_400
 needs_promtool = pytest.mark.skipif(shutil.which("promtool") is None, reason="promtool is not installed")
 
 Series = dict[str, float | Callable[[int], float | None] | None]
-"""By `instance metric [label]`: the value, or a function of the time in seconds. None means absent."""
+"""Maps `instance metric [label]` to a value or to a function of the time in seconds. None means absent."""
 
 # The healthy values are close to the thresholds.
 SINGLE: Series = {
@@ -64,7 +64,7 @@ STANDBY: Series = {"s node_up": 0, 's standby_behind_seconds name="9"': 29, 's s
 DENIED = 'a node_refusals_total reason="LogonDenied"'
 
 
-def gone(venue: Series, prefix: str) -> Series:
+def absent_series(venue: Series, prefix: str) -> Series:
     return {name: None for name in venue if name.startswith(prefix)}
 
 
@@ -72,8 +72,8 @@ FAULTS: list[tuple[str, Series, Series]] = [
     ("", SINGLE, {}),
     ("", CLUSTER, {}),
     ("", STANDBY, {}),
-    ("MetricsDown", SINGLE, {**gone(SINGLE, "a"), "a up": 0}),
-    ("NodeDown", SINGLE, {**gone(SINGLE, "a node"), "a node_up": 0, 'a fix_connected name="fix"': 0}),
+    ("MetricsDown", SINGLE, {**absent_series(SINGLE, "a"), "a up": 0}),
+    ("NodeDown", SINGLE, {**absent_series(SINGLE, "a node"), "a node_up": 0, 'a fix_connected name="fix"': 0}),
     ("NodeRefusingCommands", SINGLE, {"a node_intake_stopped": 1}),
     ("NodeStuck", SINGLE, {"a node_time_seconds": FAULT_S}),
     ("DiskFullSoon", SINGLE, {"a node_disk_free_bytes": lambda t: 1e11 - 2e7 * t}),
@@ -82,12 +82,12 @@ FAULTS: list[tuple[str, Series, Series]] = [
     ("NodeOverloaded", SINGLE, {"a node_blocks_waiting": 17}),
     ("VenueNearCapacity", SINGLE, {"a node_live_orders": 3.8e6}),
     ("VenueNearCapacity", SINGLE, {"a node_sessions": 1e6}),
-    ("RecorderDown", SINGLE, {**gone(SINGLE, "a recorder"), "a recorder_up": 0}),
+    ("RecorderDown", SINGLE, {**absent_series(SINGLE, "a recorder"), "a recorder_up": 0}),
     ("RecorderBehind", SINGLE, {"a recorder_behind_seconds": 11}),
-    ("MarketDataDown", SINGLE, {**gone(SINGLE, "a publisher"), "a publisher_up": 0}),
+    ("MarketDataDown", SINGLE, {**absent_series(SINGLE, "a publisher"), "a publisher_up": 0}),
     ("MarketDataBehind", SINGLE, {"a node_persisted_seq": 220_000}),
     *(("GatewayDisconnected", SINGLE, {f'a {kind}_connected name="{kind}"': 0}) for kind in ("fix", "http")),
-    *(("GatewayOrSinkDown", SINGLE, gone(SINGLE, f"a {kind}")) for kind in ("fix", "http", "grpc", "sink")),
+    *(("GatewayOrSinkDown", SINGLE, absent_series(SINGLE, f"a {kind}")) for kind in ("fix", "http", "grpc", "sink")),
     ("SinkDisconnected", SINGLE, {'a sink_connected name="db"': 0}),
     ("SinkBehind", SINGLE, {"a recorder_seq": 220_000}),
     ("RepeatedLogonFailures", SINGLE, {DENIED: lambda t: t}),
@@ -97,12 +97,12 @@ FAULTS: list[tuple[str, Series, Series]] = [
     ("CertificateExpiring CertificateExpiryImminent", SINGLE, {"a config_certificate_expiry_seconds": DAY_S}),
     ("ClockSkew", SINGLE, {"a node_wall_clock_ahead_seconds": 30, "a node_time_seconds": lambda t: t - 31}),
     ("NoLeader", CLUSTER, {"a node_is_leader": 0}),
-    ("NoLeader", CLUSTER, {**gone(CLUSTER, ""), "a node_up": 0, "b node_up": 0}),
+    ("NoLeader", CLUSTER, {**absent_series(CLUSTER, ""), "a node_up": 0, "b node_up": 0}),
     ("FrequentElections", CLUSTER, {"a node_term": lambda t: t // 60}),
     (
         "MemberDown",
         CLUSTER,
-        {**gone(CLUSTER, "a"), "a node_up": 0, "b node_is_leader": 1, 'b node_peer_connected peer="1"': 0},
+        {**absent_series(CLUSTER, "a"), "a node_up": 0, "b node_is_leader": 1, 'b node_peer_connected peer="1"': 0},
     ),
     ("MemberDown", CLUSTER, {'a node_peer_connected peer="2"': 0, 'a node_peer_commit_index peer="2"': 0}),
     ("MemberBehind", CLUSTER, {'a node_peer_commit_index peer="2"': 100 * FAULT_S, "b node_time_seconds": FAULT_S}),
@@ -110,7 +110,7 @@ FAULTS: list[tuple[str, Series, Series]] = [
     ("MemberClocksDiffer", CLUSTER, {"b node_wall_clock_ahead_seconds": 0.3}),
     ("StandbyBehind", STANDBY, {'s standby_behind_seconds name="9"': 31}),
     ("StandbyBehind", STANDBY, {'s standby_members_reached name="9"': 0}),
-    ("StandbyDown", STANDBY, gone(STANDBY, "s standby")),
+    ("StandbyDown", STANDBY, absent_series(STANDBY, "s standby")),
 ]
 """Cases of (expected alerts, healthy series, changes at FAULT_S). Each case is a job in the same Prometheus."""
 

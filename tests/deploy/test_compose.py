@@ -107,7 +107,7 @@ def test_the_compose_cluster_keeps_trading_after_the_leader_is_killed(tmp_path: 
             stack.callback(container.close)
         start_together([containers["driver"]])
         start_together(container for container in containers.values() if not container.is_running)
-        for _ in range(2):  # as at every `up`
+        for _ in range(2):  # must be idempotent: every `docker compose up` runs it
             defined = run_process(*define, "--timeout", 60, **options)
             assert defined.returncode == 0, defined.stderr
         targets = yaml.safe_load((DEPLOY / "cluster/prometheus.yml").read_text())["scrape_configs"][0]

@@ -1,4 +1,4 @@
-"""The engines that one suite runs on."""
+"""The engine implementations under test."""
 
 from seriatim.engine import Engine
 from seriatim.engine.reference import ReferenceEngine

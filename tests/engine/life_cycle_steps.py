@@ -1,4 +1,4 @@
-"""Random steps among which instruments are amended, delisted and listed again."""
+"""Random steps that also amend, delist and relist instruments."""
 
 from collections.abc import Callable, Iterator
 from dataclasses import replace

@@ -8,7 +8,7 @@ from seriatim.schemas import OrdersRequest
 
 
 def live_orders(config: ClientConfig, session: int, known: LastEvent) -> SessionOrders:
-    """Return a session's live orders as of its event `known` or a later one.
+    """Return a session's live orders as of the event `known` or later.
 
     Raises NoRecorder, NoAnswer or FollowRefused.
     """

@@ -1,4 +1,4 @@
-"""Status files in shared memory, which can be read without disturbing the process. Only its user may read them."""
+"""Status files in shared memory, which the same user can read without disturbing the process that writes them."""
 
 import json
 import os

@@ -34,7 +34,7 @@ class RetentionCounts:
 
 
 def retention_by_log(counters: Iterable[Count]) -> dict[str, dict[str, Any]]:
-    """By log: its `kept_bytes`, and the `held_bytes` of each holder."""
+    """Map each log to its `kept_bytes` and the `held_bytes` of each holder."""
     logs: dict[str, dict[str, Any]] = {}
     for count in counters:
         if count.who == PROCESS:
