@@ -21,7 +21,7 @@ def run_process(*arguments: object, **options: Any) -> subprocess.CompletedProce
 
 
 def run_main(*arguments: object) -> subprocess.CompletedProcess[str]:
-    """Run the command in this process, which saves a child's imports."""
+    """Run the command in this process, which avoids the import time of a child process."""
     command, stdout, stderr, code = ["seriatim", *map(str, arguments)], StringIO(), StringIO(), 0
     # Leaving the patch also removes any handler that the command installs.
     handler = patch.object(Log, "handler", staticmethod(_own_thread_handler()))

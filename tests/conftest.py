@@ -53,7 +53,7 @@ def pytest_configure() -> None:
 
 
 def pytest_sessionstart(session: pytest.Session) -> None:
-    """Give each worker its own session. Linux divides the processors between sessions (autogroup, see sched(7)), and
+    """Give each worker its own process session. Linux divides CPU time between sessions (autogroup, see sched(7)), and
     each supervised child has one, so a dozen children would starve all workers and their compilers together.
     """
     if hasattr(session.config, "workerinput"):

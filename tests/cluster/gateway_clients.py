@@ -1,6 +1,6 @@
 """Clients that trade through the gateways as the guides describe, and a check of each against the journal.
 
-They only buy, and each order has a unique quantity. A seller on the bus fills their orders, even while they are away.
+They only buy, and each order has a unique quantity. A seller on the bus fills their orders, even during outages.
 """
 
 import itertools
@@ -53,7 +53,7 @@ def journal_orders(events: np.ndarray, quantities: Sequence[int]) -> tuple[dict[
 
 
 class FixBuyer:
-    """Stock QuickFIX, with a second host. It sends orders at a steady rate, whether or not it is logged on."""
+    """Stock QuickFIX with a failover host. It sends orders at a steady rate, whether or not it is logged on."""
 
     def __init__(self, folder: Path, ports: Sequence[int], sender: str, heartbeat_s: int = 30) -> None:
         second_host = {"SocketConnectHost1": "127.0.0.1", "SocketConnectPort1": ports[1]}
@@ -177,7 +177,7 @@ class FixSubscriber(FixClient):
 
 
 class WebSubscriber(ExitStack):
-    """Collects the quantities of an instrument's trades over a WebSocket, from the trade after number `after`."""
+    """Collects the quantities of an instrument's trades over a WebSocket, resuming after trade number `after`."""
 
     def __init__(self, site: Site, symbol: str, after: int = 0) -> None:
         super().__init__()
@@ -208,19 +208,19 @@ class Trading:
         self.runs: list[Future[None]] = []
 
     def wait(self, condition: Callable[[], bool]) -> None:
-        """Wait for a condition, and raise the error of any client meanwhile."""
+        """Wait for a condition, re-raising the error of any client that fails."""
         wait_for(lambda: any(run.done() and run.result() for run in self.runs) or condition(), BOUND_S)
 
     def await_new_orders(self) -> None:
-        """Wait until each buyer has the ack of an order that it sends from now on."""
+        """Wait until each buyer has an ack for an order sent after this call."""
         counts = [(buyer, len(buyer.sent)) for buyer in self.buyers]
         self.wait(lambda: all(buyer.acknowledged() > count for buyer, count in counts))
 
 
 def sell_all(seller: Client) -> int:
     """Fill every live order, and return the command's seq."""
-    everything = order(seller.next_number, Side.SELL, PRICE_TICKS, 10**9, time_in_force=TimeInForce.IMMEDIATE_OR_CANCEL)
-    return int(seller.call(everything)["seq"][0])
+    sweep = order(seller.next_number, Side.SELL, PRICE_TICKS, 10**9, time_in_force=TimeInForce.IMMEDIATE_OR_CANCEL)
+    return int(seller.call(sweep)["seq"][0])
 
 
 @contextmanager

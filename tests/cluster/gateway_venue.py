@@ -71,7 +71,7 @@ class GatewayVenue:
             shutil.rmtree(aeron_dir)
 
     def journal_events(self, first_seq: int, last_seq: int) -> np.ndarray:
-        """Replay a member's journal, and return the events of these commands."""
+        """Replay a member's journal, and return the events from `first_seq` to `last_seq`."""
         return journal_events(self.cluster, first_seq, last_seq)
 
 

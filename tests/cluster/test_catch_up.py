@@ -104,7 +104,7 @@ class Members:
         repair(lambda: self.cluster, 1, self.config(1), self.stop)
 
     def assert_recovers(self, first_index: int = 1) -> None:
-        """Check that member 1 opens, holds the log from this block on, and replays to the right state."""
+        """Check that member 1's journal opens, holds the log from `first_index` on, and replays to the right state."""
         open_writer(replace(self.config(1), journal=self.own)).close()
         with JournalReader(self.own) as reader, Replica() as expected:
             assert [bytes(block.data) for block in reader] == self.log[first_index - 1 :]
@@ -138,7 +138,7 @@ def log(tmp_path_factory: pytest.TempPathFactory) -> list[bytes]:
 @pytest.fixture
 def members(tmp_path: Path, log: list[bytes], monkeypatch: pytest.MonkeyPatch) -> Iterator[Members]:
     monkeypatch.setattr(sources, "SNAPSHOT_DELAY_S", 0.0)  # most tests leave a member down
-    monkeypatch.setattr(sources, "STALL_S", BOUND_S)  # a slow source would be passed over for another
+    monkeypatch.setattr(sources, "STALL_S", BOUND_S)  # do not switch sources on a slow machine
     monkeypatch.setattr(copier, "TIMEOUT_S", BOUND_S)
     with ExitStack() as stack:
         yield Members(tmp_path, log, stack)
@@ -269,7 +269,7 @@ def crash_states(members: Members, action: Callable[[], None]) -> list[Path]:
 
 
 def resume(members: Members, state: Path) -> None:
-    """Start member 1 from a crash state, as a member does."""
+    """Replace member 1's journal with a crash state, repair it if needed, and catch up."""
     shutil.rmtree(members.own)
     state.rename(members.own)
     try:
@@ -314,7 +314,7 @@ def test_repair_of_damaged_and_missing_segments_survives_a_crash_at_any_step(mem
     for state in states:
         shutil.rmtree(members.own)
         state.rename(members.own)
-        with suppress(JournalDamaged):  # the last state is whole
+        with suppress(JournalDamaged):  # the last state needs no repair
             members.repair()
         members.assert_recovers()
 
@@ -437,7 +437,7 @@ def test_the_service_has_low_priority_is_restarted_and_ends_with_its_parent(memb
 
 
 @pytest.mark.parametrize(("role", "timeout_s"), [("follower", 2.0), ("candidate", 3600.0)])
-def test_a_member_rejoins_if_no_segment_holds_the_blocks_that_it_needs_and_at_once_if_there_is_no_leader(
+def test_a_catch_up_gives_up_on_unavailable_blocks_after_a_timeout_or_at_once_without_a_leader(
     members: Members, monkeypatch: pytest.MonkeyPatch, role: str, timeout_s: float
 ):
     monkeypatch.setattr(copier, "TIMEOUT_S", timeout_s)

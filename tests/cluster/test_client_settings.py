@@ -1,4 +1,4 @@
-"""The settings by which clients and gateways name a cluster."""
+"""Client and gateway settings for connecting to a cluster."""
 
 import os
 import pickle
@@ -57,7 +57,7 @@ def test_settings_pick_up_new_channels_from_the_cluster_file_unless_they_were_se
     assert (own_recorders.current().members, own_recorders.current().recorders) == (MEMBERS, RECORDERS[:1])
 
 
-def test_a_gateways_file_names_the_cluster_file_or_the_lists(file: Path):
+def test_a_gateway_config_takes_either_a_cluster_file_or_channel_lists(file: Path):
     path = file.with_name("gateway.toml")
     from_file = read_venue(path, {"venue": {"cluster": file.name}}, "driver")
     assert from_file == read_venue(path, {"venue": {"members": list(MEMBERS), "recorders": list(RECORDERS)}}, "driver")

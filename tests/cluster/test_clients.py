@@ -93,7 +93,7 @@ def running(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ClusterVenue]:
 
 @pytest.fixture
 def venue(running: ClusterVenue) -> Iterator[ClusterVenue]:
-    """The shared venue, all of whose processes run before and after the test."""
+    """The shared venue. Paused or stopped members are restored after the test."""
     yield running
     for member in running.cluster.members:
         if member.is_running:
@@ -204,7 +204,7 @@ def test_a_member_whose_channel_aeron_refuses_is_skipped(venue: ClusterVenue):
         assert client.session
 
 
-def test_a_client_that_knows_one_member_retries_until_it_leads_or_says_what_to_do(venue: ClusterVenue):
+def test_a_client_of_one_member_waits_for_it_to_lead_or_times_out_with_advice(venue: ClusterVenue):
     def config_of(member: SupervisedMember, timeout_s: float) -> ClientConfig:
         return replace(venue.config, members=(), ingress=member.ingress[0], timeout_s=timeout_s)
 
@@ -262,7 +262,7 @@ def test_a_client_asks_the_next_recorder_if_one_is_gone_or_lags(venue: ClusterVe
 
 
 def test_consumers_beside_a_paused_member_detect_that_its_journal_is_stale(venue: ClusterVenue):
-    """Its recorder and publisher use the clients' media driver, so they stay reachable and see none of its counters."""
+    """The recorder and publisher use the clients' driver: they stay reachable but cannot see the member's counters."""
     member, config, folder = followers(venue.cluster)[0], venue.config, venue.cluster.file.parent
     channel, key = f"aeron:udp?endpoint=127.0.0.1:{free_port()}", ("--key-file", str(venue.cluster.key_file))
     channels, options = [channel, config.recorders[venue.cluster.leader().id - 1]], (*key, "--serve", channel)

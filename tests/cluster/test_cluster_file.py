@@ -68,7 +68,7 @@ def test_paths_are_relative_to_the_file_and_members_are_sorted(
     ],
     ids=lambda value: value[:20],
 )
-def test_a_mistake_is_refused_with_the_name_of_the_file(tmp_path: Path, old: str, new: str, message: str):
+def test_the_error_for_an_invalid_cluster_file_includes_its_name(tmp_path: Path, old: str, new: str, message: str):
     (tmp_path / "cluster.toml").write_text(TEXT.replace(old, new))
     with pytest.raises(ConfigError, match=rf"cluster\.toml.*{message}"):
         load_cluster(tmp_path / "cluster.toml")
@@ -122,7 +122,7 @@ def test_init_writes_journals_and_private_keys_and_never_overwrites(tmp_path: Pa
         ({"wal_bytes": 16 << 20}, "wal_bytes is 16777216, but must be"),
     ],
 )
-def test_init_with_a_mistake_creates_nothing(tmp_path: Path, options: dict[str, Any], message: str):
+def test_init_with_invalid_options_creates_nothing(tmp_path: Path, options: dict[str, Any], message: str):
     with pytest.raises(ConfigError, match=message):
         init_cluster(tmp_path / "new" / "venue", **options)
     assert list(tmp_path.iterdir()) == []
@@ -131,12 +131,12 @@ def test_init_with_a_mistake_creates_nothing(tmp_path: Path, options: dict[str, 
 def test_init_removes_only_its_own_files_when_the_disk_fills(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     create = init.create_member_journal
 
-    def create_two(folder: Path, **settings: Any) -> None:
+    def fail_on_second_member(folder: Path, **settings: Any) -> None:
         create(folder, **settings)
         if settings["member_id"] == 2:
             raise JournalFull("no space")
 
-    monkeypatch.setattr(init, "create_member_journal", create_two)
+    monkeypatch.setattr(init, "create_member_journal", fail_on_second_member)
     (tmp_path / "notes.txt").touch()
     with pytest.raises(JournalFull):
         init_cluster(tmp_path, 5, **SMALL)

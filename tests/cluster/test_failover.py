@@ -195,7 +195,7 @@ def test_a_member_is_marked_in_sync_again_after_the_settling_time(tmp_path: Path
         assert any(tmp_path.iterdir()) == is_marked
 
 
-def test_a_new_leader_closes_an_instrument_by_the_calendar_that_the_old_one_was_given(venue: Venue):
+def test_a_calendar_still_closes_its_instrument_after_a_failover(venue: Venue):
     cluster, config = venue
     with Client(config) as client:
         now = datetime.now(UTC).replace(microsecond=0)

@@ -1,4 +1,4 @@
-"""`seriatim cluster recover` on the journals that real clusters have left."""
+"""`seriatim cluster recover` on the journals left behind by real clusters."""
 
 import json
 import shutil
@@ -47,11 +47,11 @@ from tests.cluster.test_from_journal import crash_at_each_step, wait_all_vote
 from tests.command_line import error_of, output_of, run_main
 
 LONG_TIMEOUT = "--timeout", BOUND_S
-"""On a loaded machine, a survivor that has just started would otherwise count as lost."""
+"""Options that keep a slow-starting survivor from being counted as lost on a loaded machine."""
 
 
 @dataclass(frozen=True)
-class Remains:
+class LostCluster:
     """The files of a killed cluster. Only its leader has the last order, which is not committed."""
 
     file: Path
@@ -62,9 +62,9 @@ class Remains:
     def journal(self, node: int) -> Path:
         return load_cluster(self.file).node(node).journal
 
-    def copy_to(self, folder: Path) -> "Remains":
+    def copy_to(self, folder: Path) -> "LostCluster":
         file = shutil.copytree(self.file.parent, folder) / self.file.name
-        return Remains(file, self.leader, self.follower, self.last_order_id)
+        return LostCluster(file, self.leader, self.follower, self.last_order_id)
 
     def keep_only(self, survivor: int) -> None:
         for node in load_cluster(self.file).nodes:
@@ -73,7 +73,7 @@ class Remains:
 
 
 @pytest.fixture(scope="module")
-def original(tmp_path_factory: pytest.TempPathFactory) -> Remains:
+def original(tmp_path_factory: pytest.TempPathFactory) -> LostCluster:
     cluster = new_cluster(tmp_path_factory.mktemp("lost"), election_timeout_ms=STABLE_TIMEOUT_MS)
     with standby_process(cluster) as standby, cluster:
         seq = trade(cluster, 1, 200)
@@ -92,7 +92,7 @@ def original(tmp_path_factory: pytest.TempPathFactory) -> Remains:
             client.poll()
             wait_for(lambda: has_order(leader.journal, end.index), BOUND_S)
             cluster.close()
-    return Remains(cluster.file, leader.id, others[0].id, int(event["order_id"]) + 1)
+    return LostCluster(cluster.file, leader.id, others[0].id, int(event["order_id"]) + 1)
 
 
 def has_order(journal: Path, after_index: int) -> bool:
@@ -103,18 +103,18 @@ def has_order(journal: Path, after_index: int) -> bool:
 
 
 @pytest.fixture
-def remains(original: Remains, tmp_path: Path) -> Remains:
+def remains(original: LostCluster, tmp_path: Path) -> LostCluster:
     return original.copy_to(tmp_path / "cluster")
 
 
-def recover(remains: Remains, survivor: int, **options: bool) -> dict:
+def recover(remains: LostCluster, survivor: int, **options: bool) -> dict:
     return recover_cluster(
         remains.file, AddressPlan(), survivor_id=survivor, wal_bytes=WAL_BYTES, timeout_s=BOUND_S, **options
     )
 
 
 def test_a_recovery_keeps_the_uncommitted_end_opens_halted_and_shuts_the_old_members_out(
-    remains: Remains, tmp_path: Path
+    remains: LostCluster, tmp_path: Path
 ):
     old = SupervisedCluster(remains.copy_to(tmp_path / "old").file, SMALL_SEGMENTS)
     del old.members[remains.leader - 1]
@@ -143,7 +143,7 @@ def test_a_recovery_keeps_the_uncommitted_end_opens_halted_and_shuts_the_old_mem
     assert replayed_instruments(journal, new.key)[0].generation > 1
 
 
-def test_a_recovery_refuses_while_the_old_cluster_has_a_leader_or_a_majority(remains: Remains):
+def test_a_recovery_refuses_while_the_old_cluster_has_a_leader_or_a_majority(remains: LostCluster):
     cluster = SupervisedCluster(remains.file, SMALL_SEGMENTS)
     before = remains.file.read_text()
     with closing(cluster):
@@ -164,7 +164,7 @@ def test_a_recovery_refuses_while_the_old_cluster_has_a_leader_or_a_majority(rem
     assert remains.file.read_text() == before
 
 
-def test_a_standby_is_promoted_past_a_newer_survivor_only_by_force(remains: Remains):
+def test_a_standby_is_promoted_past_a_newer_survivor_only_by_force(remains: LostCluster):
     cluster = load_cluster(remains.file)
     own_seq = journal_end(remains.journal(101))
     other_seq = whole_log_end(remains.journal(remains.leader)).next_seq - 1
@@ -185,7 +185,7 @@ def test_a_standby_is_promoted_past_a_newer_survivor_only_by_force(remains: Rema
     assert "Created standby 102" in output_of("cluster", "standby", "add", elsewhere / "cluster.toml", "127.0.0.2:9401")
 
 
-def test_a_member_that_runs_but_refuses_the_query_does_not_count_as_lost(remains: Remains):
+def test_a_member_that_runs_but_refuses_the_query_does_not_count_as_lost(remains: LostCluster):
     cluster = load_cluster(remains.file)
     without_standby = remains.file.with_name("earlier.toml")
     without_standby.write_text(remains.file.read_text().partition("[standby.")[0])
@@ -194,7 +194,7 @@ def test_a_member_that_runs_but_refuses_the_query_does_not_count_as_lost(remains
     assert load_cluster(remains.file) == cluster
 
 
-def test_a_survivors_last_known_leader_blocks_recovery_only_while_connected(remains: Remains):
+def test_a_survivors_last_known_leader_blocks_recovery_only_while_connected(remains: LostCluster):
     learner = {"role": "learner", "state": "running", "leader": 1, "voters": [1], "learners": [2, 3], "last_id": 3}
     with PeerService(load_cluster(remains.file), 3) as service:
         for is_connected in (True, False):
@@ -224,7 +224,7 @@ def stop_in_an_auction(journal: Path, remaining_ns: int) -> int | None:
 
 
 def test_an_auction_that_was_to_end_during_the_outage_does_not_trade(tmp_path: Path):
-    """The cancels of its orders may be among the lost commands."""
+    """Cancels for the orders in the auction may be among the lost commands."""
     journals = ((tmp_path / f"journal-{seconds}", seconds * 10**9) for seconds in (1, 5, 25))
     journal, end_ns = next((path, end) for path, left_ns in journals if (end := stop_in_an_auction(path, left_ns)))
     backup(journal, copy := tmp_path / "copy")
@@ -243,6 +243,6 @@ def test_a_recovered_cluster_takes_no_address_of_the_old_one():
         AddressPlan(hosts=hosts, ingress_ports=[9301, 9302, 9301]).settings(retired)
 
 
-def test_a_recovery_completes_after_a_crash_at_any_step(remains: Remains):
+def test_a_recovery_completes_after_a_crash_at_any_step(remains: LostCluster):
     remains.keep_only(remains.leader)
     assert crash_at_each_step("recover", remains.file.parent, every=17) >= 5

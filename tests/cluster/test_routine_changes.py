@@ -1,6 +1,6 @@
 """Each routine change is made on three members while bus, FIX and HTTP clients trade.
 
-The journal shows that none of them logs on again, and that each of their orders is accepted once and stays live.
+The journal shows that no client logs on again, and that each order is accepted once and stays live.
 """
 
 import json
@@ -53,7 +53,7 @@ def trust(*firms: str) -> None:
 
 
 def tls(firm: str = "firm") -> ssl.SSLContext:
-    """A firm's context, which trusts only the server's current certificate."""
+    """A firm's TLS context, which trusts only the server's current certificate."""
     context = ssl.create_default_context(cafile="server.pem")
     context.load_cert_chain(f"{firm}.pem", f"{firm}.key")
     return context
@@ -122,7 +122,7 @@ def wait_written(file: str, text: str) -> None:
 
 
 @contextmanager
-def revoking_logon(venue: Venue, user: str, key_file: str) -> Iterator[None]:
+def expect_logon_revoked(venue: Venue, user: str, key_file: str) -> Iterator[None]:
     with Client(venue.config(user, key_file)) as client:
         yield
         with pytest.raises(LogonRefused):
@@ -130,7 +130,7 @@ def revoking_logon(venue: Venue, user: str, key_file: str) -> Iterator[None]:
 
 
 @contextmanager
-def revoking_stream(venue: Venue, key: str, firm: str = "firm") -> Iterator[None]:
+def expect_stream_revoked(venue: Venue, key: str, firm: str = "firm") -> Iterator[None]:
     with venue.stream(key, firm) as stream:
         yield
         with pytest.raises(ConnectionClosed):
@@ -138,7 +138,7 @@ def revoking_stream(venue: Venue, key: str, firm: str = "firm") -> Iterator[None
 
 
 @contextmanager
-def revoking_fix(venue: Venue, sender: str, password: str = "", firm: str = "firm") -> Iterator[None]:
+def expect_fix_revoked(venue: Venue, sender: str, password: str = "", firm: str = "firm") -> Iterator[None]:
     options = {"password": password, "tls": tls(firm), "timeout_s": BOUND_S, "heartbeat_s": 600}
     with FixClient("127.0.0.1", venue.fix.port, sender=sender, target="SERIATIM", **options) as client:
         yield
@@ -151,13 +151,13 @@ def revoking_fix(venue: Venue, sender: str, password: str = "", firm: str = "fir
 def change_user(venue: Venue) -> None:
     venue.admin("user add desk desk.key")
     for file, change in (("desk.key", "rotate desk desk-2.key"), ("desk-2.key", "remove desk")):
-        with revoking_logon(venue, "desk", file):
+        with expect_logon_revoked(venue, "desk", file):
             venue.admin(f"user {change}")
 
 
 def change_operator_key(venue: Venue) -> None:
     venue.admin("operator-key rotate venue-2.key --keep-old")
-    with revoking_logon(venue, "", f"{venue.cluster.key_file}.retiring"):
+    with expect_logon_revoked(venue, "", f"{venue.cluster.key_file}.retiring"):
         venue.admin("operator-key revoke-old")
     venue.cluster.key = read_key("venue-2.key")
 
@@ -165,7 +165,7 @@ def change_operator_key(venue: Venue) -> None:
 def change_api_key(venue: Venue) -> None:
     venue.admin("api-key add bot bot.key")
     for file, change in (("bot.key", "rotate bot bot-2.key"), ("bot-2.key", "remove bot")):
-        with revoking_stream(venue, key := read_key(file).decode()):
+        with expect_stream_revoked(venue, key := read_key(file).decode()):
             venue.admin(f"api-key {change}")
         assert venue.web.request("GET", "/orders", headers={"Authorization": f"Bearer {key}"}).status == 401
 
@@ -173,7 +173,7 @@ def change_api_key(venue: Venue) -> None:
 def change_fix_client(venue: Venue) -> None:
     venue.admin("fix-client add ACME acme.key")
     for file, change in (("acme.key", "rotate ACME acme-2.key"), ("acme-2.key", "remove ACME")):
-        with revoking_fix(venue, "ACME", read_key(file).decode()):
+        with expect_fix_revoked(venue, "ACME", read_key(file).decode()):
             venue.admin(f"fix-client {change}")
 
 
@@ -183,7 +183,7 @@ def change_certificates(venue: Venue) -> None:
     trust("firm", "guest")
     venue.admin("reload")
     for firm, successors in (("guest", ["guest-2"]), ("guest-2", [])):
-        with revoking_fix(venue, "GUEST", firm=firm), revoking_stream(venue, KEYS["bob"], firm):
+        with expect_fix_revoked(venue, "GUEST", firm=firm), expect_stream_revoked(venue, KEYS["bob"], firm):
             trust("firm", *successors)
             venue.admin("reload")
 
@@ -245,7 +245,7 @@ def trade_during_changes(venue: Venue, traders: list[Trader]) -> None:
         runs = [pool.submit(trader.run, stopped, aborted, PAUSE_S) for trader in traders]
 
         def await_acks() -> None:
-            """Wait for another ack to each trader, and raise the error of any."""
+            """Wait until each trader receives another ack, re-raising any trader's error."""
             counts = [(trader.accepted, len(trader.accepted)) for trader in traders]
             wait_for(
                 lambda: any(run.done() and run.result() for run in runs) or all(len(acks) > n for acks, n in counts),

@@ -26,8 +26,8 @@ def recorder_config(members: Members, member: int) -> RecorderConfig:
     return RecorderConfig(journal=journal, log=journal.parent / "events", **settings)
 
 
-def jump(members: Members) -> None:
-    """Member 2 continues and truncates, and then member 1 catches up."""
+def catch_up_from_snapshot(members: Members) -> None:
+    """Extend and truncate member 2's journal, so that member 1 catches up from a snapshot."""
     members.store(2, SNAPSHOT_INDEX)
     publish(config(members, 2))
     with Recorder(recorder_config(members, 2)) as recorder:
@@ -40,12 +40,12 @@ def jump(members: Members) -> None:
     members.catch_up()
 
 
-def run_into_jump(members: Members, builder: LogBuilder) -> None:
+def run_until_history_truncated(members: Members, builder: LogBuilder) -> None:
     with builder:
         builder.catch_up()
         if builder.state.index:
             builder.snapshots.take(builder._replica)
-        jump(members)
+        catch_up_from_snapshot(members)
         with pytest.raises(HistoryTruncated, match=f"Start the {builder.who} again"):
             wait_for(builder.turn, 60)
 
@@ -53,7 +53,7 @@ def run_into_jump(members: Members, builder: LogBuilder) -> None:
 @pytest.mark.parametrize("stored", [0, 10])
 def test_a_publisher_exits_and_continues_the_feed_after_a_restart(members: Members, stored: int):
     members.store(1, stored)
-    run_into_jump(members, Publisher(config(members, 1)))
+    run_until_history_truncated(members, Publisher(config(members, 1)))
     for _ in range(2):
         assert publish(config(members, 1)) == state_from_the_start(members)
 
@@ -62,7 +62,7 @@ def test_a_publisher_exits_and_continues_the_feed_after_a_restart(members: Membe
 def test_a_recorder_exits_and_begins_a_new_log_after_a_restart(members: Members, stored: int):
     members.store(1, stored)
     settings = recorder_config(members, 1)
-    run_into_jump(members, Recorder(settings))
+    run_until_history_truncated(members, Recorder(settings))
     for _ in range(2):
         with Recorder(settings) as recorder:
             recorder.catch_up()
@@ -80,7 +80,7 @@ def test_a_recorder_exits_and_begins_a_new_log_after_a_restart(members: Members,
 def test_a_recorder_keeps_its_log_if_no_snapshot_can_begin_a_new_one(members: Members):
     members.store(1, 10)
     settings = recorder_config(members, 1)
-    run_into_jump(members, Recorder(settings))
+    run_until_history_truncated(members, Recorder(settings))
     snapshot_path(members.own, SNAPSHOT_INDEX).unlink()
     with pytest.raises(PositionGone):
         Recorder(settings).start()

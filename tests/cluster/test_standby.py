@@ -56,7 +56,7 @@ def standby_status(file: Path) -> dict[str, Any]:
 def test_a_standby_and_its_recorder_follow_through_failures_and_report_the_lag(tmp_path: Path):
     cluster = new_cluster(tmp_path)
     aeron_dir, journal = str(tmp_path / "no-driver"), cluster.file.parent / "standby-101/journal"
-    recording = "recorder", str(journal), str(tmp_path / "log"), "--aeron-dir", aeron_dir
+    recorder_arguments = "recorder", str(journal), str(tmp_path / "log"), "--aeron-dir", aeron_dir
 
     def metrics() -> dict[str, int]:
         return {count.name: count.value for count in counts(aeron_dir) if count.who == "standby"}
@@ -68,7 +68,7 @@ def test_a_standby_and_its_recorder_follow_through_failures_and_report_the_lag(t
 
     with (
         standby_process(cluster, "--aeron-dir", aeron_dir) as standby,
-        SupervisedProcess(recording, "recorder started") as recorder,
+        SupervisedProcess(recorder_arguments, "recorder started") as recorder,
         cluster,
     ):
         trade_and_wait(1)
@@ -102,7 +102,7 @@ def test_a_standby_and_its_recorder_follow_through_failures_and_report_the_lag(t
 def members(tmp_path: Path, log: list[bytes], monkeypatch: pytest.MonkeyPatch) -> Iterator[Members]:  # noqa: F811
     """The journals of three members and of standby 101. `own` is the standby's journal."""
     monkeypatch.setattr(sources, "SNAPSHOT_DELAY_S", 0.0)
-    monkeypatch.setattr(sources, "STALL_S", BOUND_S)  # a slow source would be passed over for another
+    monkeypatch.setattr(sources, "STALL_S", BOUND_S)  # do not switch sources on a slow machine
     with ExitStack() as stack:
         members = Members(tmp_path, log, stack)
         members.own = add_standby(members.file, f"127.0.0.1:{free_port()}", tmp_path / "ca.key").journal
@@ -129,7 +129,7 @@ def running_standby(members: Members, *services: tuple[PeerService, dict[str, An
         running.result()
 
 
-def serving(members: Members, member: int, last_index: int) -> tuple[PeerService, dict[str, Any]]:
+def start_source(members: Members, member: int, last_index: int) -> tuple[PeerService, dict[str, Any]]:
     members.store(member, last_index)
     status = {"commit": last_index, "seq": Block(members.log[last_index - 1]).next_seq - 1}
     return members.serve(member, leader=1, **status), status
@@ -140,7 +140,7 @@ def wait_copied(members: Members, last_index: int = BLOCKS) -> None:
 
 
 def test_a_standby_leaves_a_member_that_responds_but_is_cut_off(members: Members):
-    with running_standby(members, serving(members, 1, 20), serving(members, 3, BLOCKS)):
+    with running_standby(members, start_source(members, 1, 20), start_source(members, 3, BLOCKS)):
         wait_copied(members)
         assert wait_queried(lambda: standby_status(members.file)["source"]) == 3
     members.assert_recovers()
@@ -149,7 +149,7 @@ def test_a_standby_leaves_a_member_that_responds_but_is_cut_off(members: Members
 def test_a_standby_shows_its_source_before_it_has_caught_up(members: Members, monkeypatch: pytest.MonkeyPatch):
     shown, blocks = threading.Event(), Source.blocks
     monkeypatch.setattr(Source, "blocks", lambda source, first: shown.wait(BOUND_S) and blocks(source, first))
-    with running_standby(members, serving(members, 3, BLOCKS)):
+    with running_standby(members, start_source(members, 3, BLOCKS)):
         try:
             wait_queried(lambda: standby_status(members.file).get("source") == 3, BOUND_S / 2)
         finally:
@@ -157,7 +157,7 @@ def test_a_standby_shows_its_source_before_it_has_caught_up(members: Members, mo
 
 
 def test_a_standby_continues_from_a_snapshot_with_the_journal_s_age_schemas_and_skips(members: Members):
-    source = serving(members, 2, BLOCKS)
+    source = start_source(members, 2, BLOCKS)
     members.truncate(2, 21, 25)
     skip = seal(KEY, members.cluster.cluster_id, 3, 0)
     with Meta(members.journal(2)) as meta:
@@ -173,7 +173,7 @@ def test_a_standby_continues_from_a_snapshot_with_the_journal_s_age_schemas_and_
 
 @pytest.mark.parametrize("is_block_first", [False, True])
 def test_a_running_recorder_applies_the_skip_that_its_standby_copies(members: Members, is_block_first: bool):
-    source = serving(members, 2, BLOCKS)
+    source = start_source(members, 2, BLOCKS)
     if not is_block_first:
         put_skip(members, 2)
     with running_recorder(members) as step, running_standby(members, source), Meta(members.own) as meta:
@@ -185,7 +185,7 @@ def test_a_running_recorder_applies_the_skip_that_its_standby_copies(members: Me
 
 
 def test_a_standby_claims_its_next_blocks_on_every_member_and_repairs_its_own(members: Members):
-    services = serving(members, 2, BLOCKS), serving(members, 3, BLOCKS)
+    services = start_source(members, 2, BLOCKS), start_source(members, 3, BLOCKS)
 
     def claims() -> list[tuple[int, bool]]:
         found = (claim for member in (2, 3) for claim in readers(members.journal(member)))
@@ -207,7 +207,7 @@ def test_a_standby_claims_its_next_blocks_on_every_member_and_repairs_its_own(me
 
 
 def test_a_standby_follows_a_changed_cluster_file_and_ignores_a_broken_one(members: Members):
-    services = serving(members, 1, 20), serving(members, 3, BLOCKS)
+    services = start_source(members, 1, 20), start_source(members, 3, BLOCKS)
     text = members.file.read_text()
     members.file.write_text(text.replace(members.cluster.member(3).peer, f"127.0.0.1:{free_port()}"))
     with running_standby(members, *services):

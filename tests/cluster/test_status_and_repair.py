@@ -72,7 +72,7 @@ def test_status_shows_roles_and_lags_and_exits_with_3_without_a_leader(stable_cl
 
 
 def test_a_damaged_segment_is_fetched_again_and_the_status_shows_the_repair(cluster: SupervisedCluster):
-    """The member begins the repair with wrong addresses, and gets the right ones meanwhile."""
+    """The member begins the repair with wrong addresses, which are corrected while it runs."""
     damaged = followers(cluster)[0]
     wait_executed(damaged, trade(cluster, 1))
     cluster.stop()

@@ -1,4 +1,4 @@
-"""Real members refuse everything but their peers, and keep working meanwhile."""
+"""Members refuse peer traffic from non-members, without disruption to the cluster."""
 
 import os
 import shutil
@@ -21,7 +21,7 @@ STREAMS = (106, 107)
 def copied_member(
     cluster: SupervisedCluster, folder: Path, member_id: int, *edits: tuple[str, str]
 ) -> SupervisedMember:
-    """A member of a copy of the cluster's directory, with its own driver and these edits in its cluster file."""
+    """Copy the cluster's directory, apply `edits` to the cluster file, and return a member with its own driver."""
     file = shutil.copytree(cluster.file.parent, folder) / cluster.file.name
     original = cluster.config.member(member_id)
     text = file.read_text().replace('aeron-dir = "', f'aeron-dir = "{folder.name}-')

@@ -10,7 +10,7 @@ from typing import NamedTuple
 import databento_dbn as dbn
 
 MIDNIGHT_NS = 1_340_251_200 * 10**9
-"""2012-06-21 in New York."""
+"""Start of 2012-06-21 in New York."""
 OPEN_NS = MIDNIGHT_NS + 34_200 * 10**9
 BUY, SELL = 1, 2
 
@@ -115,7 +115,7 @@ def as_csv(day: Day) -> bytes:
 
 
 def itch(kind: str, locate: int, time_ns: int, layout: str = "", *fields: int | str) -> bytes:
-    """An ITCH message with its length. Text fields are padded with spaces."""
+    """An ITCH message with its length prefix. Text fields are padded with spaces."""
     values = [value.ljust(8).encode() if isinstance(value, str) else value for value in fields]
     header = kind.encode() + struct.pack(">HH", locate, 0) + (time_ns - MIDNIGHT_NS).to_bytes(6)
     message = header + struct.pack(">" + layout, *values)
@@ -181,6 +181,6 @@ def as_dbn(day: Day, version: int = 3) -> bytes:
         own, other = "BA" if each.side == BUY else "AB"
         fill = [("T", other, 0), ("F", own, each.order), ("C", own, each.order)]
         steps = {"add": [("A", own, each.order)], "hidden": [("T", "N", 0)], "execute": fill}.get(each.kind, fill[2:])
-        where = {"instrument_id": ids[each.symbol][0], "ts_event": each.time_ns}
-        records += [mbo(*step, each.price, each.quantity, **where) for step in steps]
+        header_fields = {"instrument_id": ids[each.symbol][0], "ts_event": each.time_ns}
+        records += [mbo(*step, each.price, each.quantity, **header_fields) for step in steps]
     return b"".join(records)

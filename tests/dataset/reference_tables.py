@@ -25,7 +25,7 @@ REJECTS |= {13: "replace_rejected", 111: "replace_rejected"}
 
 
 def name(value: Any, kind: type[Enum] | None = None) -> str | None:
-    """The name of an enum, or of a code of this kind; None if it has none."""
+    """The lower-case name of `value` in the enum `kind` (by default its own type); None if it is not a member."""
     return next((each.name.lower() for each in kind or type(value) if each == value), None)
 
 
@@ -89,12 +89,12 @@ class ReferenceTables:
                 book = self.books.get(row.get("instrument"))
                 context = {"event": 2 * index + is_maker, "phase": book and name(book.phase)}
                 self.order_events.append(self._finished({**row, **context, **self.owners[row["session"]]}))
-        named = (getattr(event, "instrument", None) for event in events)
-        for instrument in dict.fromkeys(getattr(each, "id", each) for each in named if each is not None):
+        instruments = (getattr(event, "instrument", None) for event in events)
+        for instrument in dict.fromkeys(getattr(each, "id", each) for each in instruments if each is not None):
             self._quote(instrument)
 
     def _finished(self, row: Row) -> Row:
-        """Add stamp and symbol, convert ticks and lots, and drop the null values."""
+        """Add seq, time and symbol, convert ticks and lots, and drop the null values."""
         row, book = {**self._stamp, **row}, self.books.get(row.get("instrument"))
         row["symbol"] = book and book.terms.symbol
         for column, count in row.items():
