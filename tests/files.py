@@ -7,10 +7,10 @@ from pathlib import Path
 
 
 def open_files(prefix: Path | str = "", pid: int | str = "self") -> dict[int, str]:
-    """The targets of a process's descriptors that begin with `prefix`. Other threads may close some meanwhile."""
+    """Map a process's open file descriptors to their targets, keeping only targets that start with `prefix`."""
     targets: dict[int, str] = {}
     for descriptor in os.listdir(f"/proc/{pid}/fd"):
-        with suppress(FileNotFoundError):
+        with suppress(FileNotFoundError):  # closed since the listing
             targets[int(descriptor)] = os.readlink(f"/proc/{pid}/fd/{descriptor}")
     return {descriptor: target for descriptor, target in targets.items() if target.startswith(str(prefix))}
 

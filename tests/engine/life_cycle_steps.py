@@ -12,7 +12,7 @@ EXTREME_SIZES = ["1E-18", "9E+18", "1E-11", "1E+7", "0"]
 
 
 def life_cycle_steps(c: Chooser, admin_ratio: int, state: Callable[[], EngineState]) -> Iterator[Step]:
-    """Draw steps without end. Instrument ids 1 and 2 are mostly remapped to the two newest listed instruments."""
+    """Yield steps forever. Instrument ids 1 and 2 are mostly remapped to the two newest listed instruments."""
     while True:
         books, listed = state().books, sorted(state().listed(), reverse=True)
         if len(listed) < 2 or c.number(0, 59) == 59:
@@ -25,6 +25,8 @@ def life_cycle_steps(c: Chooser, admin_ratio: int, state: Callable[[], EngineSta
             yield Step(terms if len(listed) < 2 else c.among(changes), c.among([1, 7]))
             continue
         drawn = step_with_users(c, admin_ratio)
-        if (named := getattr(drawn.what, "instrument", None)) in (1, 2):
-            drawn = replace(drawn, what=replace(drawn.what, instrument=mostly(c, [listed[named - 1]], list(books))))
+        if (instrument_id := getattr(drawn.what, "instrument", None)) in (1, 2):
+            drawn = replace(
+                drawn, what=replace(drawn.what, instrument=mostly(c, [listed[instrument_id - 1]], list(books)))
+            )
         yield drawn

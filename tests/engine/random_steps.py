@@ -153,7 +153,7 @@ def numbered(command: Any, repetition: int) -> Any:
 
 
 def mostly(c: Chooser, usual: Sequence[Any], hostile: Sequence[Any]) -> Any:
-    """Choose a usual value, or once in 80 times a hostile one."""
+    """Choose a usual value, or with probability 1/80 a boundary or invalid value from `hostile`."""
     return c.among(hostile) if c.number(0, 79) == 79 else c.among(usual)
 
 
@@ -288,7 +288,7 @@ def replacement(c: Chooser) -> ReplaceOrder:
 
 
 def order_reference(c: Chooser) -> dict[str, Any]:
-    """Draw an order's identification by either id or both, sometimes with an expected instrument or side."""
+    """Draw an order id, a client order id or both, sometimes with an expected instrument or side."""
     order_id = mostly(c, range(1, c.among([6, 20, 60])), [2**64 - 1])
     ids = c.among([(order_id, 0), (order_id, 0), (0, client_id(c)), (order_id, client_id(c))])
     side = mostly(c, [0, 0, 1, 2], [3, 255])
@@ -402,7 +402,7 @@ def step_with_users(c: Chooser, admin_ratio: int) -> Step:
 
 
 def times(c: Chooser, drawn: Command) -> int:
-    """Draw a repetition count: usually 1, rarely enough to need tasks over several frames."""
+    """Draw a repetition count: usually 1, but occasionally so large that a task spans several frames."""
     counts = [20, 255, 256, 257, 300, 520]
     if isinstance(drawn, NewOrder) and c.number(0, 299) == 299:
         return c.among(counts)

@@ -1,4 +1,4 @@
-"""Event rows as objects, and the named accessors of the columns that they reuse."""
+"""Typed event objects, and the named accessors for columns whose meaning depends on the event kind."""
 
 import copy
 import pickle
@@ -31,7 +31,7 @@ from seriatim.schemas import DefineInstrument
 
 
 def rows_of(*kinds: int, **values: int) -> EventArray:
-    """Rows in which all numbers differ, and every enum has the value 1."""
+    """One row per kind. By default each numeric column has a distinct value, and each enum column is 1."""
     rows = np.zeros(len(kinds), EVENT).view(EventArray)
     for index, name in enumerate(EVENT.names or ()):
         rows[name] = values.get(name, 1 if EVENT[name].itemsize <= 2 else 10 + index)
@@ -60,7 +60,7 @@ def test_the_stamp_does_not_affect_equality():
     assert (event, event.seq, unstamped.seq) == (unstamped, 10, 0)
 
 
-def test_an_event_that_an_earlier_release_pickled_loads():
+def test_events_pickled_by_an_earlier_release_still_load():
     stored = b"\x80\x02cseriatim.engine.events\nTriggered\n)\x81](K\x01K\x02K\x03K\x04eb."
     event = pickle.loads(stored)
     assert (event, event.seq) == (Triggered(1, 2, 3, 4), 0)

@@ -141,7 +141,7 @@ def test_a_non_command_is_a_type_error_with_an_example(engine, value):
         ({"lot_size": Decimal(2**63)}, "lot_size"),
     ],
 )
-def test_terms_of_another_type_are_refused_with_their_name(engine, change, field):
+def test_invalid_instrument_terms_are_refused_with_the_field_name(engine, change, field):
     terms = Instrument(**({"id": 9, "symbol": "A", "tick_size": Decimal("0.01"), "lot_size": Decimal(1)} | change))
     with pytest.raises(FieldOutOfRangeError, match=f"{field}.*expected"):
         engine.apply(ME, terms)
@@ -149,7 +149,7 @@ def test_terms_of_another_type_are_refused_with_their_name(engine, change, field
 
 
 @pytest.mark.parametrize("time_ns", [2**63, -(2**63) - 1, 1.5])
-def test_a_time_beyond_64_bits_is_named(engine, time_ns):
+def test_the_error_identifies_a_time_beyond_64_bits(engine, time_ns):
     for call in (engine.set_time, engine.tick, lambda time_ns: engine.apply(ME, order(), time_ns)):
         with pytest.raises(ValueError, match="time_ns"):
             call(time_ns)
@@ -157,7 +157,7 @@ def test_a_time_beyond_64_bits_is_named(engine, time_ns):
 
 
 @pytest.mark.parametrize("depth", [-1, 1.5, None, 2**63])
-def test_an_invalid_depth_is_named(engine, depth):
+def test_the_error_identifies_an_invalid_depth(engine, depth):
     with pytest.raises(ValueError, match="depth"):
         engine.levels(1, 1, depth)
 
@@ -176,7 +176,7 @@ def test_an_invalid_depth_is_named(engine, depth):
         (lambda engine: engine.execute_bytes(-1, b""), "session"),
     ],
 )
-def test_an_argument_that_does_not_fit_is_named(call, argument):
+def test_the_error_identifies_an_argument_that_does_not_fit(call, argument):
     with pytest.raises(ValueError, match=argument):
         call(Engine())
 

@@ -17,7 +17,7 @@ INCLUDE = ROOT / "client/c/include"
 
 
 def build() -> tuple[Path, Path]:
-    """Return the Rust example and the C library.
+    """Build the Rust example and the C library, and return their paths.
 
     The options select the same crate features as `test_cargo.py`, so that each crate is compiled once for both.
     """
@@ -104,7 +104,7 @@ class CClient:
         return result[0]
 
     def rows(self, commands: np.ndarray) -> Any:
-        """Point to COMMAND rows."""
+        """Return a C pointer to an array of COMMAND rows."""
         assert commands.dtype == COMMAND
         return self.ffi.from_buffer("SeriatimCommand[]", commands)
 
@@ -115,7 +115,7 @@ class CClient:
         return events[: self.get(function, "size_t", *arguments, buffer, capacity)]
 
     def send(self, commands: np.ndarray) -> range:
-        """Send rows, and return the numbers of those that were taken."""
+        """Send rows, and return the command numbers of those that were sent."""
         sent = self.ffi.new("size_t *")
         first = self.get("send", "uint64_t", self.rows(commands), len(commands), sent)
         return range(first, first + sent[0])

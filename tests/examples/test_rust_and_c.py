@@ -1,4 +1,4 @@
-"""The Rust and C clients against a real node. Each C function is a call of the Rust client, so this tests both."""
+"""The Rust and C clients against a real node. Each C function wraps the Rust client, so this tests both."""
 
 import os
 import re
@@ -35,13 +35,13 @@ Connect = Callable[..., CClient]
 
 
 @pytest.fixture(scope="module")
-def built() -> tuple[Path, Path]:
+def artifacts() -> tuple[Path, Path]:
     return build()
 
 
 @pytest.fixture(scope="module")
-def library(built: tuple[Path, Path]) -> Library:
-    return Library(built[1])
+def library(artifacts: tuple[Path, Path]) -> Library:
+    return Library(artifacts[1])
 
 
 @pytest.fixture(scope="module")
@@ -71,8 +71,8 @@ def orders(count: int, instrument: int = 2, side: Side = Side.BUY) -> np.ndarray
     return rows
 
 
-def retried(call: Callable[[], Any]) -> Any:
-    """Repeat a call whose short timeout a loaded machine may exceed."""
+def with_retries(call: Callable[[], Any]) -> Any:
+    """Retry a call, because it may time out on a loaded machine."""
     for _ in range(30):
         with suppress(Failure):
             return call()
@@ -80,8 +80,8 @@ def retried(call: Callable[[], Any]) -> Any:
 
 
 @pytest.mark.parametrize("language", ["Rust", "C"])
-def test_the_example_trades(language: str, built: tuple[Path, Path], node: SupervisedNode, tmp_path: Path):
-    program, folder = built[0], built[1].parent
+def test_the_example_trades(language: str, artifacts: tuple[Path, Path], node: SupervisedNode, tmp_path: Path):
+    program, folder = artifacts[0], artifacts[1].parent
     if language == "C":
         program = tmp_path / "trade"
         link = f"-L{folder}", "-lseriatim_c", f"-Wl,-rpath,{folder}", "-o", program
@@ -154,10 +154,10 @@ def test_a_user_logs_on_over_udp_with_a_key_in_any_encoding(connect: Connect, no
 
 
 def test_an_invalid_argument_sends_nothing(connect: Connect, library: Library):
-    ffi, two = library.ffi, orders(2)
-    two["kind"][1] = 99
+    ffi, two_orders = library.ffi, orders(2)
+    two_orders["kind"][1] = 99
     with connect() as client:
-        valid, number, count = client.rows(two), ffi.new("uint64_t *"), ffi.new("size_t *", 7)
+        valid, number, count = client.rows(two_orders), ffi.new("uint64_t *"), ffi.new("size_t *", 7)
         events = ffi.new("SeriatimEvent[2]")
         for function, *arguments in (
             ("submit", ffi.NULL, number),
@@ -176,7 +176,7 @@ def test_an_invalid_argument_sends_nothing(connect: Connect, library: Library):
                 client.run(function, *arguments)
         assert count[0] == 0
         client.run("send", ffi.NULL, 0, count, number)
-        assert client.send(two) == range(1, 2)
+        assert client.send(two_orders) == range(1, 2)
     with CClient(library, ffi.NULL) as null, pytest.raises(Failure, match="`client` is NULL"):
         null.run("close")
 
@@ -202,14 +202,14 @@ def test_close_delivers_every_command(connect: Connect, node: SupervisedNode):
 
 def test_a_node_that_hangs_leaves_outcomes_unknown(connect: Connect, node: SupervisedNode):
     connect_with_short_timeout = partial(connect, timeout_ns=SECOND_NS)
-    with retried(connect_with_short_timeout) as closing, retried(connect_with_short_timeout) as calling:
+    with with_retries(connect_with_short_timeout) as closing, with_retries(connect_with_short_timeout) as calling:
         with suspended(node), ThreadPoolExecutor(1) as pool:
             closing.send(orders(3))
             closed = pool.submit(closing.run, "close")
             with pytest.raises(Failure, match="OUTCOME_UNKNOWN") as unknown:
                 calling.events("call", calling.rows(orders(1)))
             assert (unknown.value.numbers, closed.exception().numbers) == ((1, 1), (1, 3))
-        event = retried(lambda: calling.get("outcome", "SeriatimEvent", 1))
+        event = with_retries(lambda: calling.get("outcome", "SeriatimEvent", 1))
         assert event.outcome in (OutcomeKind.ACCEPTED, OutcomeKind.FORGOTTEN)  # a retry may acknowledge the response
 
 

@@ -1,4 +1,4 @@
-"""The typed trader runs and passes pyright and mypy, and both find typical mistakes that are planted in it."""
+"""The typed trader runs and passes pyright and mypy, and both checkers catch typical mistakes injected into it."""
 
 import json
 import re
@@ -24,7 +24,7 @@ MISTAKES = {
     "a field of another event": ("event.reason.name", "event.price"),
     "a float for conversion": ('to_ticks("100.25")', "to_ticks(100.25)"),
 }
-"""By mistake: the correct text and its replacement. Each mistake must be on a different line of the trader."""
+"""Maps each mistake to the correct text and its replacement. Each must be on a different line of the trader."""
 
 
 def test_it_trades_in_decimal_prices(tmp_path: Path, aeron_dir: str, capsys: pytest.CaptureFixture[str]):

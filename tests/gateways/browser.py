@@ -18,7 +18,7 @@ OPTIONS = (
     *("--headless=new", "--no-sandbox", "--disable-gpu", "--hide-scrollbars", "--no-first-run", "--no-startup-window"),
     *("--remote-debugging-port=0", "--disable-extensions"),
     *("--disable-background-networking", "--disable-component-update", "--disable-sync", "--no-proxy-server"),
-    "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",  # keeps it from contacting its vendor
+    "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",  # blocks requests to other hosts
 )
 TIMEOUT_S = 30.0
 

@@ -33,7 +33,7 @@ def http(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactor
 
 @pytest.fixture
 def web(http: Deployment) -> Iterator[HttpClient]:
-    """A client of that gateway. The book is emptied after each test."""
+    """A client of the HTTP gateway. The book is emptied after each test."""
     web = HttpClient(http.gateway.port)
     yield web
     for who in ("alice", "bob"):

@@ -38,7 +38,7 @@ recorder stalls for two seconds.
 
 
 class LongTimeoutClient(FixClient):
-    """A client whose default timeouts outlast a stalled venue. A logout that times out would confirm no report."""
+    """A client with timeouts long enough for a stalled venue: a timed-out logout leaves reports unconfirmed."""
 
     def __init__(self, host: str, port: int, *, timeout_s: float = TIMEOUT_S, **settings: Any) -> None:
         super().__init__(host, port, timeout_s=timeout_s, **settings)
@@ -94,7 +94,7 @@ class Deployment:
             administer(operator, DefineInstrument(instrument=number, symbol=symbol, tick_size=CENT, lot_size=ONE))
 
     def buy(self, price: str) -> None:
-        """Buy one lot for another firm, which confirms its reports."""
+        """Buy one lot as the firm BUYER, and log out to confirm receipt of the reports."""
         with self.client("BUYER", timeout_s=60) as buyer:
             buyer.send("D", order("buys", BUY, 1, price))
             while buyer.receive(60).get(39) != "2":

@@ -64,7 +64,7 @@ def test_a_replaced_order_may_trade_at_its_new_price(engine):
     assert engine.apply(ME, ReplaceOrder(2, 2, 105, 6)) == [rejected(RejectReason.QUANTITY_NOT_ABOVE_FILLED, 2, 13)]
 
 
-def test_an_order_that_a_replace_fills_is_gone(engine):
+def test_an_order_filled_on_replace_leaves_the_book(engine):
     engine.apply(OTHER, limit(1, SELL, 10, 105))
     engine.apply(ME, limit(1, BUY, 10, 100))
     engine.apply(ME, ReplaceOrder(2, 1, 105, 10))

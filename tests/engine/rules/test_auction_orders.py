@@ -19,7 +19,7 @@ def venue(request: pytest.FixtureRequest) -> EngineHarness:
     return harness
 
 
-def test_only_the_call_phases_of_its_auction_accept_an_order(venue: EngineHarness):
+def test_an_auction_order_is_accepted_only_in_its_own_call_phases(venue: EngineHarness):
     accepted = set()
     for phase in TradingPhase:
         venue.phase(phase)

@@ -93,7 +93,7 @@ def test_a_close_that_was_missed_in_an_outage_still_ends_the_day(harness):
     assert events == ["instrument 1: CLOSED", "instrument 1: CONTINUOUS", "1 cancelled 1: DAY_ENDED"]
 
 
-def test_a_replaced_calendar_overrides_an_operators_phase_only_if_it_changes_the_present(harness):
+def test_a_new_calendar_overrides_a_manual_phase_only_if_the_current_scheduled_phase_changes(harness):
     assign_calendar(harness, LONDON, "03-26T10:00")
     harness.phase(AUCTION)
     assert assign_calendar(harness, replace(LONDON, dates={date(2030, 3, 27): HOLIDAY}), "03-26T11:00") == []

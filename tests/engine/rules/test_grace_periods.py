@@ -144,7 +144,7 @@ def test_a_period_out_of_range_is_rejected_and_changes_nothing(with_grace: Engin
     assert with_grace.engine.next_due == SECOND + GRACE_NS
 
 
-def test_a_period_of_a_day_is_the_longest(harness: EngineHarness):
+def test_the_maximum_period_of_one_day_is_accepted(harness: EngineHarness):
     assert harness.do(ConfigureSession(CancelOn.DISCONNECT, DAY_NS), ME) == [f"done: 16 for {ME}"]
 
 
