@@ -103,30 +103,30 @@ def has_order(journal: Path, after_index: int) -> bool:
 
 
 @pytest.fixture
-def remains(original: LostCluster, tmp_path: Path) -> LostCluster:
+def lost_cluster(original: LostCluster, tmp_path: Path) -> LostCluster:
     return original.copy_to(tmp_path / "cluster")
 
 
-def recover(remains: LostCluster, survivor: int, **options: bool) -> dict:
+def recover(lost_cluster: LostCluster, survivor: int, **options: bool) -> dict:
     return recover_cluster(
-        remains.file, AddressPlan(), survivor_id=survivor, wal_bytes=WAL_BYTES, timeout_s=BOUND_S, **options
+        lost_cluster.file, AddressPlan(), survivor_id=survivor, wal_bytes=WAL_BYTES, timeout_s=BOUND_S, **options
     )
 
 
 def test_a_recovery_keeps_the_uncommitted_end_opens_halted_and_shuts_the_old_members_out(
-    remains: LostCluster, tmp_path: Path
+    lost_cluster: LostCluster, tmp_path: Path
 ):
-    old = SupervisedCluster(remains.copy_to(tmp_path / "old").file, SMALL_SEGMENTS)
-    del old.members[remains.leader - 1]
-    journal = remains.journal(remains.leader)
+    old = SupervisedCluster(lost_cluster.copy_to(tmp_path / "old").file, SMALL_SEGMENTS)
+    del old.members[lost_cluster.leader - 1]
+    journal = lost_cluster.journal(lost_cluster.leader)
     end, committed_seq = whole_log_end(journal), journal_end(journal)
-    remains.keep_only(remains.leader)
-    output = output_of("cluster", "recover", remains.file)
+    lost_cluster.keep_only(lost_cluster.leader)
+    output = output_of("cluster", "recover", lost_cluster.file)
     assert end.next_seq - 1 > committed_seq
     assert f"Any command after seq {end.next_seq - 1} is lost" in output
-    assert (remains.file.parent / "ca.key.replaced-1").read_bytes() == old.file.with_name("ca.key").read_bytes()
+    assert (lost_cluster.file.parent / "ca.key.replaced-1").read_bytes() == old.file.with_name("ca.key").read_bytes()
 
-    new = SupervisedCluster(remains.file, SMALL_SEGMENTS)
+    new = SupervisedCluster(lost_cluster.file, SMALL_SEGMENTS)
     assert [member.id for member in new.members] == [4, 5, 6]
     assert not new.config.addresses() & old.config.addresses()
     with old, new:  # the lost majority returns
@@ -137,71 +137,75 @@ def test_a_recovery_keeps_the_uncommitted_end_opens_halted_and_shuts_the_old_mem
             administer(client, SetHalt(1, on=False))
             event = client.call(order(2))[0]
         assert event["kind"] == EventKind.ACCEPTED
-        assert event["order_id"] > remains.last_order_id + 1_000_000
+        assert event["order_id"] > lost_cluster.last_order_id + 1_000_000
         assert cluster_status(new.config, BOUND_S)["term"] > cluster_status(old.config, BOUND_S)["term"] + 1_000
         assert {state["generation"] for state in old.stop().values()} == {1}
     assert replayed_instruments(journal, new.key)[0].generation > 1
 
 
-def test_a_recovery_refuses_while_the_old_cluster_has_a_leader_or_a_majority(remains: LostCluster):
-    cluster = SupervisedCluster(remains.file, SMALL_SEGMENTS)
-    before = remains.file.read_text()
+def test_a_recovery_refuses_while_the_old_cluster_has_a_leader_or_a_majority(lost_cluster: LostCluster):
+    cluster = SupervisedCluster(lost_cluster.file, SMALL_SEGMENTS)
+    before = lost_cluster.file.read_text()
     with closing(cluster):
         cluster.members[1].start()
         for survivor, refusal in ((1, "members 1, 2 are a majority"), (101, "member 2 has a newer log")):
-            assert refusal in error_of("cluster", "recover", remains.file, "--from", survivor, *LONG_TIMEOUT)
-        assert "stop it first" in error_of("cluster", "recover", remains.file, "--from", 2)
+            assert refusal in error_of("cluster", "recover", lost_cluster.file, "--from", survivor, *LONG_TIMEOUT)
+        assert "stop it first" in error_of("cluster", "recover", lost_cluster.file, "--from", 2)
         two_hosts = "--hosts", "127.0.0.2,127.0.0.3", "--dry-run"
-        assert "three or five members" in error_of("cluster", "recover", remains.file, "--from", 1, *two_hosts)
-        assert "choose one with --from" in error_of("cluster", "recover", remains.file)
+        assert "three or five members" in error_of("cluster", "recover", lost_cluster.file, "--from", 1, *two_hosts)
+        assert "choose one with --from" in error_of("cluster", "recover", lost_cluster.file)
         cluster.members[2].start()
         wait_queried(lambda: cluster_status(cluster.config)["leader"])
-        dry_run = run_main("cluster", "recover", remains.file, "--from", 101, "--dry-run", *LONG_TIMEOUT)
+        dry_run = run_main("cluster", "recover", lost_cluster.file, "--from", 101, "--dry-run", *LONG_TIMEOUT)
         assert dry_run.returncode == 3
         assert "Objection: the cluster still has a leader" in dry_run.stdout
         cluster.start()
         cluster.await_caught_up()
-    assert remains.file.read_text() == before
+    assert lost_cluster.file.read_text() == before
 
 
-def test_a_standby_is_promoted_past_a_newer_survivor_only_by_force(remains: LostCluster):
-    cluster = load_cluster(remains.file)
-    own_seq = journal_end(remains.journal(101))
-    other_seq = whole_log_end(remains.journal(remains.leader)).next_seq - 1
-    with PeerService(cluster, remains.leader):
-        with pytest.raises(RecoveryRefused, match=f"member {remains.leader} has a newer log, through seq {other_seq}"):
-            recover(remains, 101)
+def test_a_standby_is_promoted_past_a_newer_survivor_only_by_force(lost_cluster: LostCluster):
+    cluster = load_cluster(lost_cluster.file)
+    own_seq = journal_end(lost_cluster.journal(101))
+    other_seq = whole_log_end(lost_cluster.journal(lost_cluster.leader)).next_seq - 1
+    with PeerService(cluster, lost_cluster.leader):
+        with pytest.raises(
+            RecoveryRefused, match=f"member {lost_cluster.leader} has a newer log, through seq {other_seq}"
+        ):
+            recover(lost_cluster, 101)
         result = json.loads(
-            output_of("cluster", "recover", remains.file, "--from", 101, "--force", "--json", *LONG_TIMEOUT)
+            output_of("cluster", "recover", lost_cluster.file, "--from", 101, "--force", "--json", *LONG_TIMEOUT)
         )
     assert (result["last_seq"], [other["last_seq"] for other in result["others"]]) == (own_seq, [other_seq])
     assert len(result["unreachable"]) == 2
-    new = load_cluster(remains.file)
+    new = load_cluster(lost_cluster.file)
     assert (new.members[0].journal, new.standbys) == (cluster.node(101).journal, ())
-    assert "has no standby" in error_of("cluster", "standby", "run", remains.file, code=2)
-    (elsewhere := remains.file.parent.with_name("elsewhere")).mkdir()
+    assert "has no standby" in error_of("cluster", "standby", "run", lost_cluster.file, code=2)
+    (elsewhere := lost_cluster.file.parent.with_name("elsewhere")).mkdir()
     for name in ("cluster.toml", "ca.pem", "ca.key"):
-        shutil.copy(remains.file.with_name(name), elsewhere)
+        shutil.copy(lost_cluster.file.with_name(name), elsewhere)
     assert "Created standby 102" in output_of("cluster", "standby", "add", elsewhere / "cluster.toml", "127.0.0.2:9401")
 
 
-def test_a_member_that_runs_but_refuses_the_query_does_not_count_as_lost(remains: LostCluster):
-    cluster = load_cluster(remains.file)
-    without_standby = remains.file.with_name("earlier.toml")
-    without_standby.write_text(remains.file.read_text().partition("[standby.")[0])
+def test_a_member_that_runs_but_refuses_the_query_does_not_count_as_lost(lost_cluster: LostCluster):
+    cluster = load_cluster(lost_cluster.file)
+    without_standby = lost_cluster.file.with_name("earlier.toml")
+    without_standby.write_text(lost_cluster.file.read_text().partition("[standby.")[0])
     with PeerService(load_cluster(without_standby), 1), pytest.raises(RecoveryRefused, match="member 1 runs, but"):
-        recover(remains, 101)
-    assert load_cluster(remains.file) == cluster
+        recover(lost_cluster, 101)
+    assert load_cluster(lost_cluster.file) == cluster
 
 
-def test_a_survivors_last_known_leader_blocks_recovery_only_while_connected(remains: LostCluster):
+def test_a_survivors_last_known_leader_blocks_recovery_only_while_connected(lost_cluster: LostCluster):
     learner = {"role": "learner", "state": "running", "leader": 1, "voters": [1], "learners": [2, 3], "last_id": 3}
-    with PeerService(load_cluster(remains.file), 3) as service:
+    with PeerService(load_cluster(lost_cluster.file), 3) as service:
         for is_connected in (True, False):
             service.set_status(learner | {"peers": [{"id": 1, "connected": is_connected, "checkpointed": 0}]})
 
             def has_leader() -> bool:
-                return any("still has a leader" in text for text in recover(remains, 2, dry_run=True)["objections"])
+                return any(
+                    "still has a leader" in text for text in recover(lost_cluster, 2, dry_run=True)["objections"]
+                )
 
             wait_queried(lambda expected=is_connected: has_leader() == expected)
 
@@ -243,6 +247,6 @@ def test_a_recovered_cluster_takes_no_address_of_the_old_one():
         AddressPlan(hosts=hosts, ingress_ports=[9301, 9302, 9301]).settings(retired)
 
 
-def test_a_recovery_completes_after_a_crash_at_any_step(remains: LostCluster):
-    remains.keep_only(remains.leader)
-    assert crash_at_each_step("recover", remains.file.parent, every=17) >= 5
+def test_a_recovery_completes_after_a_crash_at_any_step(lost_cluster: LostCluster):
+    lost_cluster.keep_only(lost_cluster.leader)
+    assert crash_at_each_step("recover", lost_cluster.file.parent, every=17) >= 5

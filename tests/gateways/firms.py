@@ -212,7 +212,7 @@ class RecordingApplication(fix.Application):
 
 
 def quickfixj_class_path() -> str:
-    """Return the compiled `quickfixj/Firm.java` and its jars. May skip the test."""
+    """Return the class path of the compiled `quickfixj/Firm.java` and its jars. May skip the test."""
     return java_programs.class_path(Path(__file__).with_name("quickfixj"))
 
 

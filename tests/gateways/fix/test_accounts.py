@@ -1,4 +1,4 @@
-"""`seriatim fix account`."""
+"""`seriatim fix account`, which maps account names to numbers."""
 
 import json
 

@@ -49,7 +49,7 @@ def engine(request: pytest.FixtureRequest) -> type[Firm]:
 
 @contextmanager
 def logged_on(engine: type[Firm], folder: Path, port: int, suffix: str = "") -> Iterator[Firms]:
-    """Run a firm in each version. Neither side may reject a message."""
+    """Log on one firm per FIX version. Neither side may reject a message."""
     firms = {version: engine(folder, port, engine.__name__ + suffix, version) for version in VERSIONS}
     for firm in firms.values():
         firm.start()
@@ -133,11 +133,11 @@ def test_a_trading_day(venue: MarketDataVenue, engine: type[Firm], tmp_path: Pat
         firms["FIX.4.4"].send("D", {**order("exempt", 6, 5, "50"), 59: 7})
         expect(firms["FIX.4.4"], {11: "exempt", 54: 6})
         enter_phase(venue, firms, TradingPhase.CLOSED, "3")
-        ends = [expect(firm, {11: "close", 151: 0}) for firm in firms.values()]
-        assert [(report[39], report[14]) for report in ends] == [("2", "2"), ("2", "2"), ("4", "1")]
+        final_reports = [expect(firm, {11: "close", 151: 0}) for firm in firms.values()]
+        assert [(report[39], report[14]) for report in final_reports] == [("2", "2"), ("2", "2"), ("4", "1")]
 
 
-def test_the_market_data_port_has_the_status_and_takes_a_security_id(
+def test_the_market_data_port_serves_session_status_and_accepts_a_security_id(
     venue: MarketDataVenue, engine: type[Firm], tmp_path: Path
 ):
     operate(venue, SetPhase(TradingPhase.CLOSED))

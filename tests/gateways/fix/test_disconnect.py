@@ -89,7 +89,7 @@ def test_only_an_accepted_logon_stops_the_grace_period(tmp_path: Path):
             assert status(reconnected) == "0"
             deployment.node.kill()
             deployment.node.start()
-            with deployment.client("LOST") as marker:  # its grace period ends after any that the restart began
+            with deployment.client("LOST") as marker:  # outlasts any grace period started by the restart
                 marker.send("D", order("2", 1, 5, "1"))
                 while marker.receive(timeout_s=30)[11] != "2":
                     pass

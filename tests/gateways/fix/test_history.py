@@ -33,7 +33,7 @@ BOUND_S = 120
 
 @pytest.fixture(scope="module")
 def deployment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Deployment]:
-    """A venue whose recorder keeps as little as it may."""
+    """A venue whose recorder truncates its log as early as possible."""
     with deployed(tmp_path_factory.mktemp("history"), recorder_options=TRUNCATING) as deployment:
         yield deployment
 
@@ -153,18 +153,18 @@ def test_a_logon_reads_none_of_a_long_history(deployment: Deployment, monkeypatc
     await_recorded(deployment)
     counts: list[int] = []
 
-    def counting(config: ClientConfig, session: int, first: int, last: int, *more: Any, **options: Any):
+    def counting_history(config: ClientConfig, session: int, first: int, last: int, *more: Any, **options: Any):
         counts.append(last + 1 - first)
         return SessionHistory(config, session, first, last, *more, **options)
 
-    monkeypatch.setattr(session_queries, "SessionHistory", counting)
+    monkeypatch.setattr(session_queries, "SessionHistory", counting_history)
     with gateway_in_thread(deployment.aeron_dir) as port:
         numbers = {"next_out": firm.next_out, "next_in": firm.next_in}
         firm = FixClient("127.0.0.1", port, sender="BUSY", target="SERIATIM", timeout_s=BOUND_S, reset=False, **numbers)
         log_on(firm)
         assert cancel(firm)[39] == "4"
         firm.log_out(BOUND_S)
-    assert sum(counts) < 10, "of more than 5,000"
+    assert sum(counts) < 10, "the logon replayed too many of the 5,000 earlier events"
 
 
 def restore_on_empty_disk(deployment: Deployment, copy: Path) -> None:
@@ -177,7 +177,7 @@ def restore_on_empty_disk(deployment: Deployment, copy: Path) -> None:
         process.start()
 
 
-def test_orders_outlive_a_truncation_and_two_restores_that_repeat_no_id(deployment: Deployment, tmp_path: Path):
+def test_orders_survive_a_truncation_and_two_restores_and_no_id_is_reused(deployment: Deployment, tmp_path: Path):
     journal, firm = deployment.node.journal, leave_with_order(deployment, "DESK", "30")
     deployment.buy("30")
     log_on(firm)

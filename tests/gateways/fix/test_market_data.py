@@ -48,7 +48,7 @@ class MarketDataVenue:
         return LongTimeoutClient("127.0.0.1", self.port, sender=sender, target="SERIATIM", **settings)
 
     def await_listed(self, symbol: str) -> None:
-        """Wait until the gateway has the instrument from its feed. A request waits for that only briefly."""
+        """Wait until the gateway has received the instrument from its feed; an earlier request could be rejected."""
         with self.client("PROBE") as probe:
 
             def is_listed() -> bool:

@@ -1,4 +1,4 @@
-"""Unmodified QuickFIX engines trade through a real gateway, in scenarios that their users report from other venues."""
+"""Unmodified QuickFIX engines trade through a real gateway, in scenarios that cause problems at other venues."""
 
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
