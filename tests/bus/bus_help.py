@@ -34,9 +34,7 @@ T = TypeVar("T")
 SMALL_SEGMENTS = ("--segment-mib", "2")
 MID_TICKS = 10_000
 COMMAND_HEADER = struct.Struct("<8xQ8xI12x")
-"""The number and session of a `Command`. The generated decoder would take seconds for a journal that fills a test
-disk.
-"""
+"""Unpacks the number and session of a `Command`. The generated decoder is too slow for large journals."""
 
 
 def wait_for(condition: Callable[[], T | None], bound_s: float = 20.0) -> T:

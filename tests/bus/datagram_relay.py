@@ -24,7 +24,7 @@ def udp(port: int) -> str:
 
 
 class Direction:
-    """Forwards one stream to a port, and its status messages back."""
+    """Forwards one Aeron stream to a port, and relays its status messages back to the sender."""
 
     def __init__(self, target_port: int) -> None:
         self.socket = socket.socket(type=socket.SOCK_DGRAM)
@@ -38,7 +38,7 @@ class Direction:
         self._seen: set[bytes] = set()
 
     def forward(self, old: bytes, new: bytes) -> None:
-        """Forward one datagram, with `old` replaced."""
+        """Forward one datagram, replacing `old` with `new` if it is bound for the target."""
         datagram, source = self.socket.recvfrom(1 << 16)
         self.captured += datagram
         if source != self.target:

@@ -15,8 +15,8 @@ from tests.bus.bus_help import instrument, small_node
 class Awaiting:
     """A blocking adapter for `AsyncClient`: runs each coroutine to completion on a private event loop."""
 
-    def __init__(self, *arguments: Any, **named: Any) -> None:
-        self._client = AsyncClient(*arguments, **named)
+    def __init__(self, *arguments: Any, **options: Any) -> None:
+        self._client = AsyncClient(*arguments, **options)
         self._loop = asyncio.new_event_loop()
 
     def __del__(self) -> None:
@@ -33,9 +33,9 @@ class Awaiting:
     def __getattr__(self, name: str) -> Any:
         member = getattr(self._client, name)
         if inspect.iscoroutinefunction(member):
-            return lambda *arguments, **named: self._loop.run_until_complete(member(*arguments, **named))
+            return lambda *arguments, **options: self._loop.run_until_complete(member(*arguments, **options))
         if inspect.isasyncgenfunction(member):
-            return lambda *arguments, **named: self._iterate(member(*arguments, **named))
+            return lambda *arguments, **options: self._iterate(member(*arguments, **options))
         return member
 
     def _iterate(self, batches: AsyncIterator[Any]) -> Iterator[Any]:

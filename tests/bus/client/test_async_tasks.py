@@ -22,7 +22,9 @@ def node(journal: Path, aeron_dir: str) -> Iterator[SupervisedNode]:
         yield node
 
 
-def test_tasks_that_end_together_share_one_check_of_the_others(node: SupervisedNode, monkeypatch: pytest.MonkeyPatch):
+def test_waiter_checks_are_coalesced_when_many_tasks_end_together(
+    node: SupervisedNode, monkeypatch: pytest.MonkeyPatch
+):
     checks, wake_finished = [], Waiters.wake_finished
     monkeypatch.setattr(Waiters, "wake_finished", lambda waiters: checks.append(1) or wake_finished(waiters))
 

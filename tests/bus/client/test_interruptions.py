@@ -48,7 +48,7 @@ def book(config: ClientConfig) -> int:
     return number
 
 
-def crossing(book: int, cl_ord_id: int) -> NewOrder:
+def crossing_order(book: int, cl_ord_id: int) -> NewOrder:
     """Build a buy for an odd id and a matching sell for an even id, so that calls also cause passive fills."""
     return NewOrder(cl_ord_id, book, Side.BUY if cl_ord_id % 2 else Side.SELL, 1, 100)
 
@@ -57,15 +57,17 @@ def keys(batches: list[EventArray]) -> list[tuple[int, int, int]]:
     return [key for rows in batches for key in rows[["seq", "index", "order_id"]].tolist()]
 
 
-def check_stream(config: ClientConfig, session: int, polled: list[EventArray], called: list[EventArray]) -> None:
+def check_stream(
+    config: ClientConfig, session: int, poll_batches: list[EventArray], call_batches: list[EventArray]
+) -> None:
     """Assert that each recorded event was returned once, by a call or a poll, and that polls kept the order."""
     with Client(config, session=session, last_event=0) as replayer:
         last = replayer.orders().last_event.number
         recorded = keys(list(replayer.events(until=lambda _: replayer.last_event.number == last)))
-    from_calls = keys(called)
-    assert sorted(from_calls + keys(polled)) == sorted(recorded)
+    from_calls = keys(call_batches)
+    assert sorted(from_calls + keys(poll_batches)) == sorted(recorded)
     taken = set(from_calls)
-    assert keys(polled) == [key for key in recorded if key not in taken]
+    assert keys(poll_batches) == [key for key in recorded if key not in taken]
 
 
 class Interrupted(BaseException):
@@ -73,7 +75,7 @@ class Interrupted(BaseException):
 
 
 @contextmanager
-def signalled(handler: Callable[..., None]) -> Iterator[None]:
+def random_signals(handler: Callable[..., None]) -> Iterator[None]:
     """Run `handler` at random moments. A child sends the signals, because a thread would need the GIL for that."""
     previous, parent = signal.signal(signal.SIGUSR1, handler), os.getpid()
     if (child := os.fork()) == 0:
@@ -91,7 +93,7 @@ def signalled(handler: Callable[..., None]) -> Iterator[None]:
 
 def test_interrupts_forks_and_closes_lose_no_event(config: ClientConfig, book: int):
     rng, ids = random.Random(1), count(1)
-    polled, called, interruptions, is_armed = [], [], 0, False
+    poll_batches, call_batches, interruptions, is_armed = [], [], 0, False
 
     def interrupt(*_: object) -> None:
         nonlocal is_armed
@@ -99,9 +101,9 @@ def test_interrupts_forks_and_closes_lose_no_event(config: ClientConfig, book: i
             is_armed = False
             raise Interrupted
 
-    with Client(config) as client, signalled(interrupt):
+    with Client(config) as client, random_signals(interrupt):
         while interruptions < INTERRUPTIONS:
-            order, action, own, others = crossing(book, next(ids)), rng.random(), None, None
+            order, action, own, others = crossing_order(book, next(ids)), rng.random(), None, None
             try:
                 is_armed = True
                 if action < 0.6:
@@ -119,11 +121,11 @@ def test_interrupts_forks_and_closes_lose_no_event(config: ClientConfig, book: i
                     client.connect()
                 elif interruptions % 500 == 250:
                     check_unusable_in_a_child(client)
-            called += [] if own is None else [own]
-            polled += [] if others is None else [others]
-        called.append(client.call(crossing(book, next(ids))))
-        polled += client.events(timeout_s=0.2)
-    check_stream(config, client.session, polled, called)
+            call_batches += [] if own is None else [own]
+            poll_batches += [] if others is None else [others]
+        call_batches.append(client.call(crossing_order(book, next(ids))))
+        poll_batches += client.events(timeout_s=0.2)
+    check_stream(config, client.session, poll_batches, call_batches)
 
 
 def check_unusable_in_a_child(client: Client) -> None:
@@ -155,22 +157,22 @@ def test_a_forked_child_of_a_link_exits_cleanly(config: ClientConfig):
 
 def test_cancellations_lose_no_event(config: ClientConfig, book: int):
     rng, ids = random.Random(2), count(1)
-    polled, called, cancellations = [], [], 0
+    poll_batches, call_batches, cancellations = [], [], 0
 
     async def call(client: AsyncClient) -> None:
-        order = crossing(book, next(ids))
+        order = crossing_order(book, next(ids))
         own = await client.call(order)
         assert own["cl_ord_id"].tolist() == [order.cl_ord_id] * len(own) != []
-        called.append(own)
+        call_batches.append(own)
 
     async def read(client: AsyncClient) -> None:
         async for batch in client.events():
-            polled.append(batch)
+            poll_batches.append(batch)
 
     async def run() -> int:
         nonlocal cancellations
         async with AsyncClient(config) as client:
-            while cancellations < INTERRUPTIONS or not called:
+            while cancellations < INTERRUPTIONS or not call_batches:
                 tasks = [asyncio.create_task(work(client)) for work in (read, *[call] * 8)]
                 for task in rng.sample(tasks, len(tasks)):
                     for _ in range(rng.randrange(3)):
@@ -180,19 +182,19 @@ def test_cancellations_lose_no_event(config: ClientConfig, book: int):
                 assert {type(result) for result in results} <= {asyncio.CancelledError, type(None)}
                 cancellations += sum(result is not None for result in results)
             await call(client)
-            polled.extend([batch async for batch in client.events(timeout_s=0.2)])
+            poll_batches.extend([batch async for batch in client.events(timeout_s=0.2)])
             return client.session
 
-    check_stream(config, asyncio.run(run()), polled, called)
-    assert len(called) > 1
+    check_stream(config, asyncio.run(run()), poll_batches, call_batches)
+    assert len(call_batches) > 1
 
 
 def test_iteration_gives_typed_events_beside_calls_and_ends_at_close(config: ClientConfig, book: int):
     async def run() -> list[str]:
         async with AsyncClient(config) as client:
             iteration = asyncio.create_task(names(client))
-            await client.submit(crossing(book, 1))
-            await client.call(crossing(book, 2))
+            await client.submit(crossing_order(book, 1))
+            await client.call(crossing_order(book, 2))
             with pytest.raises(TimeoutError):  # a task that is always answered at once can still be cancelled
                 await asyncio.wait_for(keep_calling(client), 0.05)
             await client.wait_all()
@@ -213,7 +215,7 @@ def test_threads_and_signal_handlers_each_get_their_own_responses(config: Client
 
     def trade(client: Client, calls: int) -> None:
         for cl_ord_id in (next(ids) for _ in range(calls)):
-            assert set(client.call(crossing(book, cl_ord_id))["cl_ord_id"].tolist()) == {cl_ord_id}
+            assert set(client.call(crossing_order(book, cl_ord_id))["cl_ord_id"].tolist()) == {cl_ord_id}
             assert client.answered < client.next_number
 
     def interrupt(client: Client) -> None:

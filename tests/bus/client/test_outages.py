@@ -67,7 +67,7 @@ def test_queued_commands_are_sent_in_the_background_and_close_flushes_the_rest(n
     node.stop()
     assert max(command.number for command in stamped(node.journal)) == 60_001
     assert client.last_event.number == 1
-    assert client.poll(1)["kind"].tolist() == [EventKind.ACCEPTED], "what close has read is still there"
+    assert client.poll(1)["kind"].tolist() == [EventKind.ACCEPTED], "events read during close can still be polled"
 
 
 def test_the_commands_of_a_client_that_is_dropped_without_close_are_delivered(node: SupervisedNode):

@@ -65,7 +65,7 @@ def poll_for(client: Client, bound_s: float) -> None:
         time.sleep(0.01)
 
 
-def test_a_driver_that_is_still_starting_is_waited_for(tmp_path: Path):
+def test_an_incomplete_cnc_file_is_reported_as_a_missing_driver(tmp_path: Path):
     """Aeron's own error for an incomplete CnC file never reaches the caller."""
     directory = tmp_path / "begun"
     directory.mkdir()

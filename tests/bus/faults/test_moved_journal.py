@@ -18,8 +18,9 @@ NOTICED_WITHIN_S = 1.0
 
 
 def logged_error(venue: SupervisedNode, event: str, times: int = 1) -> str:
-    """Return the error of the node's last log line for `event` (`event` itself if the line has none), or "" until it
-    has been logged `times` times.
+    """Return the `error` field of the node's latest log line for `event`, defaulting to `event` itself.
+
+    Return "" if the event has been logged fewer than `times` times.
     """
     lines = [json.loads(line) for line in list(venue.log) if f'"event": "{event}"' in line]
     return lines[-1].get("error", event) if len(lines) >= times else ""

@@ -26,7 +26,7 @@ pytestmark = pytest.mark.serial
 
 BOUND_S = 5.0
 LIVENESS_NS = 2_000_000_000
-"""The driver's client liveness timeout. Each test waits this long for the end of a killed neighbour."""
+"""The driver's client liveness timeout. Each test waits this long for a killed neighbour to time out."""
 LOAD_S = 4.0
 """The duration of each load; longer than the driver's client liveness timeout."""
 

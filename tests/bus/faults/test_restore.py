@@ -107,7 +107,7 @@ def test_a_client_that_is_ahead_is_refused_until_it_continues_from_the_backup(jo
 def test_the_instance_id_ties_a_saved_position_to_its_history(
     journal: Path, copy: Path, config: ClientConfig, tmp_path: Path
 ):
-    """The saved session and event number also exist in the other two journals, so they alone prove nothing."""
+    """The saved session and event number also exist in the other two journals, so only the instance id differs."""
 
     def trade_on(folder: Path, trades: int, **position: Any) -> dict[str, Any]:
         with Node(small_config(folder, config.aeron_dir)), Client(config, **position) as client:
@@ -127,7 +127,7 @@ def test_the_instance_id_ties_a_saved_position_to_its_history(
         trade_on(copy, 0, **saved)
 
 
-def test_restore_reports_both_ends_and_keeps_the_journal_with_its_permissions(
+def test_restore_reports_both_last_seqs_keeps_the_old_journal_and_preserves_permissions(
     journal: Path, copy: Path, config: ClientConfig
 ):
     with Node(small_config(journal, config.aeron_dir)), Client(config) as client:
