@@ -1,4 +1,4 @@
-"""Runs a program under libfaketime, so that it can step its wall clock. Its other clocks are the machine's."""
+"""Runs a program under libfaketime, so that it can step its wall clock. Monotonic clocks are unaffected."""
 
 import os
 import subprocess

@@ -12,7 +12,7 @@ from seriatim.tools.supervisor.node import SupervisedNode
 from tests.bus.bus_help import instrument, small_node
 
 
-class Awaiting:
+class BlockingAdapter:
     """A blocking adapter for `AsyncClient`: runs each coroutine to completion on a private event loop."""
 
     def __init__(self, *arguments: Any, **options: Any) -> None:
@@ -46,7 +46,7 @@ class Awaiting:
             yield batch
 
 
-@pytest.fixture(autouse=True, scope="module", params=[Client, Awaiting], ids=["blocking", "asyncio"])
+@pytest.fixture(autouse=True, scope="module", params=[Client, BlockingAdapter], ids=["blocking", "asyncio"])
 def client_class(request: pytest.FixtureRequest) -> Iterator[type]:
     """Replaces the importing module's `Client`."""
     with pytest.MonkeyPatch.context() as monkeypatch:

@@ -29,17 +29,15 @@ from tests.command_line import output_of, run_main, run_process
 T = TypeVar("T")
 
 WAL_BYTES = 20 << 20
-"""A small WAL size. A record may take an eighth of the WAL, which still holds two blocks of the largest size."""
+"""A small WAL size. The record limit, an eighth of the WAL, still fits two maximum-size blocks."""
 BOUND_S = 60.0
 STABLE_TIMEOUT_MS = 4_000
-"""The election timeout of a test that needs its leader to stay, even if a member stalls for seconds."""
+"""Election timeout for tests in which the leader must not change, even if a member stalls for seconds."""
 QUERY_INTERVAL_S = 0.1
 
 
 def new_cluster(folder: Path, nodes: int = 3, options: tuple[str, ...] = (), **settings: Any) -> SupervisedCluster:
-    """A cluster with small files that is not started yet. Its timeouts are long, so that a loaded machine seldom causes
-    an election.
-    """
+    """Create an unstarted cluster with small files, and long timeouts that avoid spurious elections under load."""
     defaults = {"election_timeout_ms": 1_000, "stall_timeout_ms": 5_000, "wal_bytes": WAL_BYTES}
     file = init_cluster(folder / "cluster", nodes, segment_bytes=2 << 20, **defaults | settings)
     return SupervisedCluster(file, (*SMALL_SEGMENTS, *options))
@@ -64,7 +62,7 @@ def cluster_client(cluster: SupervisedCluster) -> Client:
 
 
 def wait_queried(query: Callable[[], T | None], bound_s: float = BOUND_S) -> T:
-    """Like `wait_for`, with pauses: each query of the peer services costs several TLS handshakes."""
+    """Like `wait_for`, but polls less often: each query of the peer services costs several TLS handshakes."""
     return wait_for(lambda: query() or time.sleep(QUERY_INTERVAL_S), bound_s)
 
 
@@ -124,14 +122,14 @@ def trade(cluster: SupervisedCluster, first_id: int, count: int = 2_000) -> int:
 
 
 def logons(journal: Path, sessions: Container[int]) -> list[int]:
-    """The session of each logon to one of `sessions`."""
+    """Return the session id of each logon in the journal, limited to `sessions`."""
     with JournalReader(journal) as reader:
         commands = [decode(bytes(frame.body[COMMAND_HEADER.size :])) for block in reader for frame in block.frames()]
     return [each.session for each in commands if isinstance(each, OpenSession) and each.session in sessions]
 
 
 def journal_events(cluster: SupervisedCluster, first_seq: int, last_seq: int) -> np.ndarray:
-    """Replay the leader's journal, and return the events of these commands."""
+    """Replay the leader's journal, and return the events from `first_seq` to `last_seq`."""
     batches = []
     with follow(first_seq, "events", journal=cluster.leader().journal, key=cluster.key) as follower:
 

@@ -18,6 +18,6 @@ def cluster(tmp_path: Path) -> Iterator[SupervisedCluster]:
 
 @pytest.fixture
 def stable_cluster(tmp_path: Path) -> Iterator[SupervisedCluster]:
-    """Like `cluster`, for a test that needs the leader to stay."""
+    """Like `cluster`, with a long election timeout so that the leader does not change."""
     with new_cluster(tmp_path, election_timeout_ms=STABLE_TIMEOUT_MS) as running:
         yield running

@@ -66,7 +66,7 @@ def in_child(action: Callable[[], object]) -> int:
 
 
 class Case:
-    """One copy of the directory, and what its journal held before the command."""
+    """One crash trial: a copy of the directory, and its journal's end position before the command runs."""
 
     def __init__(self, folder: Path, *, is_recovery: bool) -> None:
         self.file, self.is_recovery = folder / "cluster.toml", is_recovery

@@ -14,7 +14,7 @@ from seriatim.errors import ConfigError, Disconnected, LogonRefused, NoAnswer
 from seriatim.schemas import CancelOrder, DefineInstrument, RejectReason, Side
 from seriatim.tools.supervisor.node import SupervisedNode
 from tests.bus.bus_help import flow, instrument, order, send_all, wait_for
-from tests.bus.either_client import Awaiting, client, client_class, venue  # noqa: F401
+from tests.bus.either_client import BlockingAdapter, client, client_class, venue  # noqa: F401
 
 UNKNOWN_SESSION = 900_000
 OTHER_PROCESS = """
@@ -173,7 +173,7 @@ def test_passive_fills_add_little_work_to_a_call_and_the_next_poll_returns_them_
         client.call(order(2, Side.SELL))
     finally:
         sys.setprofile(None)
-    assert profile_events.count("call") < 30 or client_class is Awaiting
+    assert profile_events.count("call") < 30 or client_class is BlockingAdapter
     for number in range(3, 201):
         client.call(order(number, Side.BUY if number % 2 else Side.SELL))
     assert client.last_event.number == position.number + 1, "the first passive fill follows an Accepted"

@@ -56,7 +56,7 @@ def test_a_udp_client_wakes_its_parked_driver(standalone: tuple[SupervisedProces
 def test_a_driver_finishes_sending_to_a_killed_receiver_and_notices_its_loss(
     standalone: tuple[SupervisedProcess, str], sizes: list[int]
 ):
-    """Datagrams of growing length cannot be offloaded as one run, and the kernel refuses every second send."""
+    """Datagrams of growing length cannot be offloaded as one GSO batch, and the kernel refuses every second send."""
     (driver, folder), peer_folder = standalone, fresh_aeron_dir()
     channel = f"aeron:udp?endpoint=127.0.0.1:{free_port()}|term-length=256k|mtu=1408"
     with ExitStack() as stack:

@@ -15,7 +15,7 @@ from tests.bus.bus_help import small_config
 THREADS = 4
 
 
-def test_one_of_several_threads_stops_a_node(journal: Path, aeron_dir: str):
+def test_exactly_one_of_several_concurrent_stops_succeeds(journal: Path, aeron_dir: str):
     node, start = Node(small_config(journal, aeron_dir)), threading.Barrier(THREADS)
     node.start()
 
@@ -35,7 +35,7 @@ def test_one_of_several_threads_stops_a_node(journal: Path, aeron_dir: str):
 def test_the_failure_of_a_stopped_node_holds_no_view_of_its_blocks(
     journal: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
 ):
-    """Debuggers and error reporters read the variables of a traceback."""
+    """Debuggers and error reporters read a traceback's local variables, which must not refer to freed blocks."""
 
     def fail(*_: object) -> None:
         raise JournalFailed("the disk has failed")

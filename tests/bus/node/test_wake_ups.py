@@ -55,17 +55,17 @@ def test_a_parked_node_stops_promptly(journal: Path, aeron_dir: str):
 
 
 def test_wait_returns_on_an_event_or_a_timeout(journal: Path, aeron_dir: str):
-    with parking_node(journal, aeron_dir) as config, Client(config) as resting, Client(config) as trading:
-        trading.call(instrument())
-        resting.call(order(1, Side.SELL))
+    with parking_node(journal, aeron_dir) as config, Client(config) as maker, Client(config) as taker:
+        taker.call(instrument())
+        maker.call(order(1, Side.SELL))
         start_s = time.monotonic()
-        assert not resting.wait(0.05)
+        assert not maker.wait(0.05)
         assert 0.05 <= time.monotonic() - start_s < 5
-        trading.call(order(1, Side.BUY))
-        assert resting.wait(5)
-        assert resting.wait(0)
-        assert resting.poll()["kind"].tolist() == [EventKind.FILLED]
-        assert not resting.wait(0)
+        taker.call(order(1, Side.BUY))
+        assert maker.wait(5)
+        assert maker.wait(0)
+        assert maker.poll()["kind"].tolist() == [EventKind.FILLED]
+        assert not maker.wait(0)
 
 
 def test_a_node_without_wake_up_support_is_served_by_polling(

@@ -56,7 +56,7 @@ ORDER_IDS = count(0x1122334455660000)
 
 
 class Venue:
-    """A node and its recorder on UDP. Clients share their driver."""
+    """A node and its recorder on UDP. Clients use the node's media driver."""
 
     def __init__(self, stack: ExitStack, folder: Path, *options: str) -> None:
         self.tls, self.port, self.recorder_port = write_tls_files(folder / "tls"), free_port(), free_port()
@@ -156,7 +156,7 @@ def test_an_altered_datagram_ends_the_connection_and_each_order_is_executed_once
         wait_for(lambda: counters(strict.node.aeron_dir)["tls failures"] > failures)
 
 
-def test_a_burst_is_executed_caught_up_and_followed_despite_a_changed_datagram(strict: Venue):
+def test_a_burst_can_be_sent_replayed_and_followed_despite_a_corrupted_datagram(strict: Venue):
     with Client(strict.config()) as client:
         start = client.last_event
         events = send_all(client, flow(1, 20_000), TIMEOUT_S)
@@ -283,7 +283,7 @@ def test_an_encrypted_client_rides_through_a_transfer_and_a_failover(strict: Ven
     assert numbers_by_session(stamped(journal))[client.session] == list(range(1, 2_002))
 
 
-def test_a_link_that_waits_for_its_node_drops_the_old_authority(strict: Venue, tmp_path: Path):
+def test_a_reconnecting_link_stops_trusting_a_replaced_ca(strict: Venue, tmp_path: Path):
     old, new, ingress = write_tls_files(tmp_path / "old"), write_tls_files(tmp_path / "new"), udp(free_port())
     with small_node(tmp_path / "journal", None, *old.server_options, ingress=ingress) as node:
         config = node.client_config(aeron_dir=strict.node.aeron_dir, tls_ca_file=old.ca, timeout_s=TIMEOUT_S)
@@ -320,7 +320,7 @@ def test_gateways_adopt_a_new_authority_without_a_restart(tmp_path: Path):
         for gateway in gateways:
             popen(gateway).send_signal(signal.SIGHUP)
             wait_for(lambda gateway=gateway: has_logged(gateway, "settings reloaded"), TIMEOUT_S)
-        for server in (venue.node, venue.recorder):  # ends the connections that the old authority has vouched for
+        for server in (venue.node, venue.recorder):  # ends the connections verified with the old CA
             server.stop()
             server.start()
 

@@ -1,4 +1,4 @@
-"""Cancel on disconnect with a grace period: orders stay live until it expires, unless the client reconnects."""
+"""Cancel on disconnect with a grace period: orders are cancelled only if the client does not reconnect in time."""
 
 import subprocess
 import sys
@@ -27,7 +27,7 @@ for grace_ns in map(int, graces):
     print(client.session, flush=True)
 os.kill(os.getpid(), signal.SIGKILL)
 """
-"""A program that opens one session with one order per grace period, and then kills itself."""
+"""A program that opens a session and enters an order for each grace period given, and then kills itself."""
 
 
 def test_a_killed_clients_orders_stay_live_only_during_the_grace_period(journal: Path):
