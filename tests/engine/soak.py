@@ -59,8 +59,8 @@ def replayed(lines: list[str]) -> list[Step]:
 def report_difference(steps: list[Step], orders_max: int, target: Path) -> None:
     """Shrink the failing steps, print them and save them to a file.
 
-    A snapshot after every step exposes most differences earlier. A difference that a restore hides needs the original
-    snapshot interval.
+    A snapshot after every step exposes most differences earlier. If restoring that often hides the difference,
+    the original snapshot interval is used.
     """
     options = {"orders_max": orders_max, "save_every": 1}
     if first_difference(steps, **options) is None:

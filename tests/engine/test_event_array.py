@@ -145,7 +145,7 @@ UNCONVERTIBLE_KINDS = {
     EventKind.INSTRUMENT_DEFINED,
     EventKind.EVENTS_MISSED,
 }
-"""Kinds without an event class, and one whose terms do not fit a row."""
+"""Client-only kinds, and `INSTRUMENT_DEFINED`, whose terms do not fit a row."""
 COLUMN_OF_FIELD = {"shown": "quantity", "volume": "quantity", "template_id": "command", "expire_time_ns": "expire_time"}
 
 

@@ -12,8 +12,8 @@ CLOSED, PRE_OPEN, AUCTION, CONTINUOUS, HALT, CLOSING = TradingPhase
 LIFT_HALT, LIFT_ALL_HALTS = SetHalt(1, on=False), SetHalt(on=False)
 
 
-def settings(harness: EngineHarness, instrument: int = 1) -> tuple[TradingPhase, TradingPhase | None]:
-    """Return the effective phase and the phase under a halt."""
+def phases_of(harness: EngineHarness, instrument: int = 1) -> tuple[TradingPhase, TradingPhase | None]:
+    """Return the effective phase and, if the instrument is halted, the phase that resumes afterwards."""
     instrument_settings = settings_of(harness.engine.snapshot()).instrument(instrument)
     assert instrument_settings is not None
     return instrument_settings.phase, instrument_settings.under_halt
@@ -24,9 +24,9 @@ def test_lifting_a_halt_resumes_the_previous_phase(harness: EngineHarness, phase
     harness.phase(phase)
     effective = CLOSED if phase == CLOSED else HALT
     assert harness.do(SetHalt(1)) == [f"instrument 1: {effective.name}"]
-    assert settings(harness) == (effective, phase)
+    assert phases_of(harness) == (effective, phase)
     assert harness.do(LIFT_HALT) == [f"instrument 1: {phase.name}"]
-    assert settings(harness) == (phase, None)
+    assert phases_of(harness) == (phase, None)
 
 
 def test_a_phase_set_during_a_halt_takes_effect_when_it_is_lifted(harness: EngineHarness):
@@ -94,7 +94,7 @@ def test_a_day_ends_during_a_halt_and_the_next_one_begins_halted(harness: Engine
     harness.buy(2, 5, 99)
     harness.do(SetHalt(1))
     assert harness.phase(CLOSED) == ["instrument 1: CLOSED", "1 cancelled 5: DAY_ENDED"]
-    assert settings(harness) == (CLOSED, CLOSED)
+    assert phases_of(harness) == (CLOSED, CLOSED)
     assert harness.phase(PRE_OPEN) == ["instrument 1: HALT"]
     assert harness.cancel(2) == ["2 cancelled 5: REQUESTED"]
     assert harness.do(LIFT_HALT) == ["instrument 1: PRE_OPEN"]
@@ -125,7 +125,7 @@ def test_redundant_halts_and_resumes_are_acknowledged_and_change_nothing(harness
     assert harness.do(SetHalt(3)) == [f"rejected: {RejectReason.UNKNOWN_INSTRUMENT.name}"]
 
 
-def many_halted(new_harness) -> EngineHarness:
+def halted_harness(new_harness) -> EngineHarness:
     """Return a harness with 300 halted instruments, of which the second is closed."""
     harness = new_harness()
     for instrument in range(3, 301):
@@ -137,7 +137,7 @@ def many_halted(new_harness) -> EngineHarness:
 
 
 def test_lifting_all_halts_spans_frames_and_closed_instruments_stay_closed(new_harness):
-    harness = many_halted(new_harness)
+    harness = halted_harness(new_harness)
     phases = harness.do(LIFT_ALL_HALTS)
     assert phases[:3] == ["instrument 1: CONTINUOUS", "instrument 2: CLOSED", "instrument 3: CONTINUOUS"]
     assert len(phases) == 256
@@ -146,7 +146,7 @@ def test_lifting_all_halts_spans_frames_and_closed_instruments_stay_closed(new_h
 
 
 def test_changing_one_instrument_supersedes_a_pending_change_of_all_instruments(new_harness):
-    harness = many_halted(new_harness)
+    harness = halted_harness(new_harness)
     harness.do(LIFT_ALL_HALTS)
     harness.phase(AUCTION, None)  # queued after the first task
     assert harness.do(SetHalt(300)) == ["instrument 300: HALT"]
@@ -157,9 +157,9 @@ def test_changing_one_instrument_supersedes_a_pending_change_of_all_instruments(
     for at in (3, 4):
         emitted += harness.tick(at)
     assert "instrument 300: CONTINUOUS" not in emitted
-    assert settings(harness, 300) == (HALT, AUCTION)
-    assert settings(harness, 299) == (CLOSED, None)
-    assert settings(harness, 298) == (AUCTION, None)
+    assert phases_of(harness, 300) == (HALT, AUCTION)
+    assert phases_of(harness, 299) == (CLOSED, None)
+    assert phases_of(harness, 298) == (AUCTION, None)
     assert harness.engine.next_due is None
 
 

@@ -15,7 +15,7 @@ DAILY, WEEKLY = 24 * HOUR, 7 * 24 * HOUR
 DAILY_PHASES = [(8, PRE_OPEN), (9, OPENING), (10, CONTINUOUS), (17, CLOSING), (18, CLOSED)]
 
 
-def scheduled(harness: EngineHarness, *, days: int = 0) -> EngineHarness:
+def with_schedule(harness: EngineHarness, *, days: int = 0) -> EngineHarness:
     """Schedule five phases per day: daily, or weekly on the first `days` days of the week."""
     for day in range(days or 1):
         for hour, phase in DAILY_PHASES:
@@ -31,14 +31,14 @@ def phase_of(harness: EngineHarness) -> TradingPhase:
 @pytest.mark.parametrize("stop_hour", [16, 20], ids=["from Friday afternoon", "from Friday evening"])
 def test_a_node_that_was_down_over_the_weekend_enters_the_current_phase(new_harness, days, stop_hour):
     for hour, phase in [(7, CLOSED), *DAILY_PHASES]:
-        harness = scheduled(new_harness(), days=days)
+        harness = with_schedule(new_harness(), days=days)
         harness.tick(4 * DAILY + stop_hour * HOUR)
         harness.tick(WEEKLY + hour * HOUR + HOUR // 2)
         assert phase_of(harness) == phase
 
 
 def test_a_missed_close_still_ends_the_day(harness):
-    scheduled(harness).tick(16 * HOUR)
+    with_schedule(harness).tick(16 * HOUR)
     harness.buy(1, 5, 100, time_in_force=DAY)
     harness.buy(2, 5, 99)
     events = harness.tick(DAILY + 12 * HOUR)
@@ -46,12 +46,12 @@ def test_a_missed_close_still_ends_the_day(harness):
 
 
 def test_a_closed_instrument_is_not_closed_again(harness):
-    scheduled(harness).tick(18 * HOUR)
+    with_schedule(harness).tick(18 * HOUR)
     assert harness.tick(3 * DAILY + 12 * HOUR) == ["instrument 1: CONTINUOUS"]
 
 
 def test_day_orders_of_a_missed_close_never_trade_however_many_there_are(harness):
-    scheduled(harness).tick(16 * HOUR)
+    with_schedule(harness).tick(16 * HOUR)
     for cl_ord_id in range(1, 301):
         harness.buy(cl_ord_id, 1, 100, time_in_force=DAY)
     harness.tick(DAILY + 12 * HOUR)
@@ -63,14 +63,14 @@ def test_day_orders_of_a_missed_close_never_trade_however_many_there_are(harness
 
 
 def test_an_auction_whose_end_was_missed_is_uncrossed_at_the_next_tick(harness):
-    scheduled(harness).tick(17 * HOUR)
+    with_schedule(harness).tick(17 * HOUR)
     harness.buy(1, 5, 100, time_in_force=DAY)
     harness.sell(2, 5, 100)
     assert harness.tick(19 * HOUR)[:2] == ["uncrossed 5 @ 100", "1 buys 5 @ 100 with 2, auction"]
 
 
 def test_an_auction_whose_day_is_over_does_not_trade_after_hours(harness):
-    scheduled(harness).tick(9 * HOUR)
+    with_schedule(harness).tick(9 * HOUR)
     harness.buy(1, 5, 100, time_in_force=DAY)
     harness.buy(2, 5, 100)
     harness.sell(3, 10, 100)
@@ -83,7 +83,7 @@ def test_an_auction_whose_day_is_over_does_not_trade_after_hours(harness):
 
 
 def test_a_halt_survives_missed_phases_and_the_day_still_ends(harness):
-    scheduled(harness).tick(12 * HOUR)
+    with_schedule(harness).tick(12 * HOUR)
     harness.buy(1, 5, 100, time_in_force=DAY)
     harness.do(SetHalt(1))
     events = harness.tick(DAILY + 12 * HOUR)

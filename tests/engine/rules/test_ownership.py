@@ -20,7 +20,7 @@ COLLEAGUE = 17
 
 @pytest.fixture
 def shared(harness: EngineHarness) -> EngineHarness:
-    """Two users, one of whom has two sessions."""
+    """A harness with two users, one of whom has two sessions."""
     for session, user in ((ME, "desk"), (COLLEAGUE, "desk"), (OTHER, "other")):
         harness.engine.session_opened(session, user)
     return harness

@@ -118,8 +118,8 @@ SELF_TRADES = [
 
 @pytest.mark.parametrize("case", SELF_TRADES, ids=lambda case: case.scenario)
 def test_binance_self_trade_prevention_faq(harness: EngineHarness, case: SelfTrade):
-    """Source: Binance, Spot API documentation, "Self Trade Prevention (STP) FAQ", scenarios A to G, in tenths where
-    the source has tenths. EXPIRE_MAKER is our cancel oldest, EXPIRE_TAKER cancel newest, EXPIRE_BOTH cancel both.
+    """Source: Binance, Spot API documentation, "Self Trade Prevention (STP) FAQ", scenarios A to G, with fractions
+    scaled by ten. EXPIRE_MAKER is our cancel oldest, EXPIRE_TAKER cancel newest, EXPIRE_BOTH cancel both.
     """
     for cl_ord_id, (quantity, price) in enumerate(case.book, 1):
         harness.buy(cl_ord_id, quantity, price, ME, self_trade_prevention=case.makers_mode)
@@ -130,7 +130,7 @@ def test_binance_self_trade_prevention_faq(harness: EngineHarness, case: SelfTra
 
 
 def test_tmx_decrements_the_largest_and_cancels_the_smallest(harness: EngineHarness):
-    """Source: TMX, "Self Trade Prevention". Orders of equal size are both cancelled; a larger active order trades on up
+    """Source: TMX, "Self Trade Prevention". Orders of equal size are both cancelled; a larger active order continues up
     to its limit and rests; a larger passive one stays.
     """
     harness.sell(1, 300, 1002, ME)
@@ -178,8 +178,8 @@ def test_tsx_hidden_quantity_trades_after_all_displayed_quantity(harness: Engine
 
 
 def test_coinbase_a_refill_goes_to_the_end_of_the_queue(harness: EngineHarness):
-    """Source: Coinbase Exchange, FIX order entry, "Iceberg Orders", sample message flow: a buy of 1 that shows 0.3, in
-    tenths; 0.3 are taken, then all that is left.
+    """Source: Coinbase Exchange, FIX order entry, "Iceberg Orders", sample message flow: a buy of 1 displays 0.3.
+    The displayed quantity trades first, then the remainder. One lot here is 0.1.
     """
     harness.buy(123, 10, 25_000, OTHER, display_quantity=3)
     harness.buy(124, 1, 25_000, OTHER)

@@ -71,7 +71,7 @@ def test_the_position_limit_counts_trades_and_open_orders_on_the_same_side(harne
     assert harness.buy(6, 10, 99, instrument=2) == ["6 accepted"]
 
 
-def test_a_replace_counts_instead_of_the_original_order(harness):
+def test_a_replace_is_not_double_counted_against_the_position_limit(harness):
     set_limits(harness, position_max=10)
     harness.buy(1, 6, 99)
     harness.buy(2, 4, 99)
@@ -82,7 +82,7 @@ def test_a_replace_counts_instead_of_the_original_order(harness):
     assert harness.replace(1, 6, 97) == ["1 replaced, 5 @ 97, priority lost"]
 
 
-def test_positions_start_at_zero_with_the_risk_entry_and_can_be_set(harness):
+def test_a_position_starts_at_zero_when_limits_are_first_set_and_can_be_overridden(harness):
     harness.sell(1, 50, 100)
     harness.buy(2, 20, 100)
     set_limits(harness, position_max=10)
@@ -111,7 +111,7 @@ def test_the_rate_is_counted_in_windows_that_start_at_their_first_message(harnes
     assert harness.buy(5, 1, 100, at=6 * SECOND) == ["rejected: RATE_EXCEEDED"]
 
 
-def test_rejects_after_the_rate_check_count_and_earlier_ones_do_not(harness):
+def test_only_orders_that_reach_the_rate_check_count_against_the_rate(harness):
     set_limits(harness, rate_interval_ns=SECOND, messages_max=2, order_quantity_max=1)
     assert harness.buy(1, 1, 0) == ["rejected: INVALID_PRICE"]
     assert harness.buy(1, 2, 100) == ["rejected: QUANTITY_ABOVE_MAXIMUM"]

@@ -80,7 +80,7 @@ def test_a_buy_may_trigger_a_sell_stop(harness):
     assert harness.buy(7, 1, 105) == ["7 accepted", "7 buys 1 @ 91 with 5", "2 triggered", "2 sells 1 @ 90 with 1"]
 
 
-def test_only_the_last_price_after_all_of_a_commands_trading_counts(harness):
+def test_stops_are_checked_only_against_the_final_price_of_a_sweep(harness):
     harness.trade(100)
     harness.sell(1, 1, 104)
     harness.sell(2, 1, 105)

@@ -67,7 +67,7 @@ def test_a_disabled_user_keeps_its_orders_and_may_only_cancel_them(users):
     assert users.cancel(1) == ["1 cancelled 5: REQUESTED"]
 
 
-def test_enable_lifts_disable_kill_and_removal(users):
+def test_enabling_restores_a_disabled_killed_or_removed_user(users):
     for listed in (True, False):
         assert users.engine.set_listed("desk", listed=listed)
     assert users.buy(1, 1, 100) == DISABLED
