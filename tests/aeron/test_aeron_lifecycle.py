@@ -1,4 +1,4 @@
-"""Nothing aborts, hangs or crashes: each program ends by itself, in time, with the given code and a clean stderr."""
+"""Closing, forking and exiting never crash or hang. Each test checks the exit code and stderr of a subprocess."""
 
 import pytest
 from aeron_help import run_program

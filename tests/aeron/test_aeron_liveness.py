@@ -1,4 +1,4 @@
-"""Ownership of a driver's directory: by a live driver, a dead one, or another user's."""
+"""Detecting whether a directory's media driver is alive, dead or owned by another user."""
 
 import os
 import signal

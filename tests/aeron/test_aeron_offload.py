@@ -1,4 +1,4 @@
-"""The kernel's UDP offloads: the same bytes arrive, in fewer packets, whichever end uses them."""
+"""UDP offloads (GSO and GRO) reduce the packet count, and data arrives intact whichever end enables them."""
 
 import json
 import random
@@ -82,7 +82,7 @@ def test_a_sender_falls_back_to_single_datagrams_if_they_exceed_the_path_mtu():
     assert counts["packets"] > counts["fragments"]
 
 
-def test_joined_datagrams_of_an_odd_length_are_taken_apart():
+def test_coalesced_datagrams_of_an_odd_length_are_split():
     with MediaDriver(udp_offload=True) as driver, Aeron(driver) as aeron, socket.socket(type=socket.SOCK_DGRAM) as peer:
         subscription = aeron.add_subscription(Channel.udp("127.0.0.1:0"), 1)
         host, port = wait_for(lambda: subscription.resolved_endpoint).split(":")

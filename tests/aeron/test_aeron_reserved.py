@@ -48,7 +48,7 @@ def stream(request: pytest.FixtureRequest, aeron: Aeron, kind: str, stream_id: i
     return Stream(aeron, request.param, kind, stream_id)
 
 
-def test_an_offer_carries_its_value_and_the_next_one_zero(stream: Stream) -> None:
+def test_a_reserved_value_applies_only_to_its_own_offer(stream: Stream) -> None:
     for value in VALUES:
         offer_until_sent(lambda value=value: stream.publication.offer(b"x", reserved_value=value))
         offer_until_sent(lambda: stream.publication.offer(b"x"))

@@ -49,7 +49,7 @@ class SeededChooser:
         return minimum + int(self._rng.random() * (maximum - minimum + 1))
 
 
-def replayed(lines: list[str]) -> list[Step]:
+def parse_steps(lines: list[str]) -> list[Step]:
     """Parse saved steps. The lines are evaluated, so they must be trusted."""
     names = {kind.__name__: kind for kind in (Step, SessionEnd, Decimal, Opened, Assign, Tenant, Listed, Epoch)}
     names |= {name: getattr(engine_api, name) for name in engine_api.__all__}
@@ -111,7 +111,7 @@ def main() -> int:
     parser.add_argument("--orders-max", type=int, default=1 << 22, help="limit of live orders in a replay")
     options = parser.parse_args()
     if options.replay:
-        steps = replayed(options.replay.read_text().splitlines())
+        steps = parse_steps(options.replay.read_text().splitlines())
         difference = first_difference(steps, orders_max=options.orders_max, save_every=1)
         print("No difference." if difference is None else f"After step {difference[0] + 1}:\n{difference[1]}")
         return int(difference is not None)

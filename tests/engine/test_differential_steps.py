@@ -13,7 +13,7 @@ from seriatim.engine import LOGIC_VERSION, Event, Triggered
 from seriatim.engine.reference import ReferenceEngine
 from tests.engine.differential import DifferentialChecker, first_difference, shrink
 from tests.engine.random_steps import ADMIN_RATIOS, Step, perform, source, step
-from tests.engine.soak import SeededChooser, replayed
+from tests.engine.soak import SeededChooser, parse_steps
 
 
 class HypothesisChooser:
@@ -112,6 +112,6 @@ def test_a_faulty_engine_is_detected_and_the_steps_are_shrunk():
 def test_saved_steps_can_be_replayed():
     chooser = SeededChooser(random.Random(6))
     steps = [step(chooser, 8) for _ in range(300)]
-    assert replayed([source(drawn) for drawn in steps]) == steps
+    assert parse_steps([source(drawn) for drawn in steps]) == steps
     engine = ReferenceEngine()
     assert perform(engine, Step(None), 5) == []

@@ -1,4 +1,4 @@
-"""Incremental tasks: at most 256 steps per frame and the rest in ticks, due work first, then tasks in rotation."""
+"""Incremental tasks run at most 256 steps per frame. Each tick runs due work, then resumes tasks in rotation."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""The hash of the events added in logic version 3. `engine/tests/events.rs` has the same test in Rust."""
+"""Outcome hash of the event kinds added in logic version 3. `engine/tests/events.rs` has the same test in Rust."""
 
 from seriatim.engine import (
     AcceptedExtended,

@@ -1,4 +1,4 @@
-"""Other engines on the published flow: installed for the measurement, removed afterwards, and reported if missing."""
+"""Benchmarks of third-party engines (peers), which are installed temporarily and reported if unavailable."""
 
 import itertools
 import json

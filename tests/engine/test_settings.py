@@ -244,7 +244,7 @@ def expected_settings(state: EngineState) -> Settings:
 
 
 def expected_owners(state: EngineState) -> set[tuple[RiskScope, int, str]]:
-    """Return the sessions and accounts with a risk entry; an account once per user who has used it."""
+    """Return the sessions and accounts that have a risk entry. An account appears once for each of its users."""
     owners = set()
     for (scope, number), risk in state.risks.items():
         users = {user for user, counters in risk.counters.items() if any(counters.traded.values())}

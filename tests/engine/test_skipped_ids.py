@@ -1,4 +1,4 @@
-"""After a restore ids skip ahead. Earlier trades can still be busted, and both engines agree on every snapshot."""
+"""Ids skip ahead after a restore. Earlier trades can still be busted, and both engines agree on every snapshot."""
 
 from decimal import Decimal
 
@@ -14,7 +14,7 @@ def trade(engine):
     return next(event for event in engine.apply(1, NewOrder(2, 1, Side.BUY, 1, 100)) if isinstance(event, Filled))
 
 
-def started(kind, logic_version=7):
+def engine_with_instrument(kind, logic_version=7):
     engine = kind()
     engine.follow_logic(logic_version)
     engine.define_instrument(1, "OAK", tick_size=Decimal(1), lot_size=Decimal(1))
@@ -24,7 +24,7 @@ def started(kind, logic_version=7):
 def test_both_engines_skip_the_same_ids_and_bust_only_real_trades():
     snapshots = []
     for kind in (Engine, ReferenceEngine):
-        engine, trade_ids = started(kind), []
+        engine, trade_ids = engine_with_instrument(kind), []
         for last in (TRADES_RETAINED + 1, 1 << 40, 1 << 41):
             trade_ids.append(trade(engine).trade_id)
             assert engine.skip_ids(last)
@@ -41,5 +41,5 @@ def test_both_engines_skip_the_same_ids_and_bust_only_real_trades():
 
 @pytest.mark.parametrize("kind", [Engine, ReferenceEngine])
 def test_ids_are_not_skipped_out_of_range_or_under_older_logic(kind):
-    assert not started(kind).skip_ids(2**61 + 1)
-    assert not started(kind, 6).skip_ids(1 << 40)
+    assert not engine_with_instrument(kind).skip_ids(2**61 + 1)
+    assert not engine_with_instrument(kind, 6).skip_ids(1 << 40)
