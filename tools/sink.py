@@ -39,7 +39,7 @@ class _SinkGroup(click.Group):
 
 
 class _LogPath(NonEmptyPath):
-    """The event log's directory. An address is refused, because later errors would quote it."""
+    """The event log's directory. A database address is refused, because later errors could expose its password."""
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
         if "://" in str(value) or "password=" in str(value):

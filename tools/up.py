@@ -41,7 +41,7 @@ from seriatim.tools.venue.settings_files import (
 )
 
 FIRST_INSTRUMENT = Instrument(1, "OAK", Decimal("0.01"), Decimal(1))
-"""The instrument that a new venue without a venue file lists."""
+"""The default instrument, listed in a new venue that has no venue file."""
 
 
 @click.command("up")

@@ -99,7 +99,7 @@ def test_a_number_that_rounds_to_a_thousand_has_no_exponent():
     assert [human(value) for value in (999.4, 999.6, -999.6)] == ["999", "1,000", "-1,000"]
 
 
-def test_the_hash_of_the_last_header_can_be_copied_in_one_piece(written: Written):
+def test_the_header_hash_is_not_wrapped(written: Written):
     lines = run_in_a_pipe("journal", "state", written.folder.name, folder=written.folder.parent)
     assert f"header hash: {written.state['header_hash']}" in lines
 

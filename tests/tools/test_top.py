@@ -54,7 +54,7 @@ def test_rates_latencies_and_positions_follow_the_venue(tmp_path: Path):
     assert top_json(aeron_dir)["node"] == "none"
 
 
-def test_a_percentile_lies_in_the_bucket_that_holds_it():
+def test_a_percentile_is_interpolated_within_its_bucket():
     buckets = {1_000.0: 50, 2_000.0: 40, 5_000.0: 9, float("inf"): 1}
     assert percentile_ns(buckets, 0.5) == 1_000
     assert percentile_ns(buckets, 0.7) == 1_500

@@ -118,7 +118,7 @@ def test_a_misspelt_user_is_reported(folder: Path):
     assert [entry["user"] for entry in logs] == ["Alice"]
 
 
-def test_an_outdated_table_undoes_no_amendment_or_delisting_but_an_edited_one_amends():
+def test_an_edited_table_amends_an_instrument_but_a_stale_table_reverts_nothing():
     first, second = (InstrumentEntry("OAK", Decimal(tick), Decimal(1), "") for tick in ("0.01", "0.05"))
 
     def commands(previous: Listing | None, retired: dict[int, int | None]) -> list[object]:
@@ -163,7 +163,7 @@ def test_a_running_venue_applies_routine_changes_and_refuses_a_bad_file_as_a_who
         with pytest.raises(CommandRejected, match=r"not allowed|role"):
             administer(bob, AssignCalendar(1))
         bob.close()
-        file.write_text(re.sub(r"\[fix.client.*\n(user.*)?", "", changed))  # only the running gateway objects
+        file.write_text(re.sub(r"\[fix.client.*\n(user.*)?", "", changed))  # only the running gateway rejects this
         with pytest.raises(ConfigError, match="fix: without any"):
             control.request("reload", BOUND_S)
         assert web.request("GET", "/orders", who="added").status == 401

@@ -125,7 +125,7 @@ def assignments(config: ClientConfig, name: str, *, instruments: Sequence[int], 
 
 
 def send(config: ClientConfig, changes: list[Change], as_json: bool) -> None:
-    """Make the changes in order, and print those that were made. Raises CommandRejected or a client error."""
+    """Apply the changes in order, and print those that succeeded. Raises CommandRejected or a client error."""
     done: list[str] = []
     try:
         with operator_client(config) as client, warn_on_interrupt():

@@ -55,7 +55,7 @@ def _read_calendar(name: str, table: Mapping[str, Any]) -> Calendar:
     *entries, last = calendar.commands()
     command_body(last)  # checks the names
     if len(entries) > CALENDAR_ENTRIES_MAX:
-        raise ConfigError(f"it has {len(entries):,} entries, of at most {CALENDAR_ENTRIES_MAX:,}; remove past dates")
+        raise ConfigError(f"it has {len(entries):,} entries (limit {CALENDAR_ENTRIES_MAX:,}); remove past dates")
     return calendar
 
 

@@ -24,7 +24,7 @@ def calendar_rows(settings: Settings) -> Iterator[tuple[str, ...]]:
 
 
 def hours_rows(settings: Settings) -> Iterator[tuple[str, ...]]:
-    """A row for each set of hours, with its weekdays and its next dates."""
+    """A row for each set of hours, with its weekdays and its upcoming dates."""
     yesterday = EPOCH + timedelta(days=-1, microseconds=settings.time_ns // 1_000)
     for calendar in settings.calendars:
         days: dict[str, list[str]] = {}

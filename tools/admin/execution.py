@@ -132,7 +132,7 @@ def print_result(command: Command, rows: np.ndarray, session: SessionStatus | No
         return command
 
     if isinstance(command, AmendInstrument | DelistInstrument):
-        rows = rows[rows["kind"] != EventKind.INSTRUMENT_DEFINED]  # rows lack the terms
+        rows = rows[rows["kind"] != EventKind.INSTRUMENT_DEFINED]  # cannot be decoded without the definition
     events = events_of(rows[~np.isin(rows["kind"], (EventKind.OUTCOME, EventKind.SESSION_CLOSED))], terms)
     sentences = [*describe_result(command, events), *session_warning(command, session)]
     if not as_json:

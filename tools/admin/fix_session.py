@@ -11,7 +11,7 @@ from seriatim.errors import ConfigError, SeriatimError
 from seriatim.tools.options.shared import driver_option, option
 
 SET_TIMEOUT_S = 60.0
-"""Longer than the sum of the gateway's own timeouts."""
+"""Timeout for setting sequence numbers. It exceeds the sum of the gateway's own timeouts."""
 
 gateway_driver_option = driver_option("Directory of the FIX gateway's media driver")
 session_argument = click.argument("session")
@@ -128,7 +128,7 @@ def disconnect(*, session: str, as_json: bool, aeron_dir: str) -> None:
             report(closed, "disconnected")
         return names
 
-    closed = close(session)  # first, because it needs no recorder
+    closed = close(session)  # done before the lookup, which needs a recorder
     try:
         others = [fields for fields, _ in _matching(session, aeron_dir) if fields["name"] not in closed]
     except ConfigError:

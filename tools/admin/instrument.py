@@ -137,7 +137,7 @@ def rules_command(
 def set_checked_rules(
     rules: SetInstrumentRules, tick_size: Decimal, lot_size: Decimal | None, config: ClientConfig, as_json: bool
 ) -> None:
-    """Send rules for a symbol. Raises ConfigError if the given tick or lot size is not its current one."""
+    """Send rules for a symbol. Raises ConfigError if the given tick or lot size differs from the instrument's."""
     terms = resolve_terms(rules.instrument, fetch_instruments(config))
     if tick_size != terms.tick_size or lot_size not in (None, terms.lot_size):
         raise ConfigError(

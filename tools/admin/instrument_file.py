@@ -97,8 +97,8 @@ def _id(numbers: Numbers, cell: str) -> int | None:
 def plan_listing(rows: Sequence[InstrumentRow], table: InstrumentTable, relist: bool = False) -> list[Instrument]:
     """The definitions of the rows that are missing from `table`. Raises ConfigError for a conflict.
 
-    A row with the terms of a retired id is skipped, so that an old file undoes no amendment or delisting. With `relist`
-    such a row is not skipped.
+    A row with the terms of a retired id is skipped, unless `relist` is set, so that importing an old file cannot undo
+    an amendment or a delisting.
     """
     _check_unique(rows)
     retired = {(it.symbol, it.tick_size, it.lot_size) for it in (table[each] for each in table.retired)}

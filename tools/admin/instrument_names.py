@@ -60,7 +60,7 @@ def resolve_terms(instrument: int, table: InstrumentTable) -> Instrument:
 
 
 def resolve_history(names: Iterable[int], table: InstrumentTable) -> frozenset[int]:
-    """The named IDs. A symbol stands for all IDs of the instrument that currently or last had it."""
+    """Resolve names to IDs. A symbol expands to every ID, past and present, of the instrument that last used it."""
     ids: set[int] = set()
     for name in names:
         if not isinstance(name, BySymbol):

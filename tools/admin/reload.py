@@ -20,7 +20,7 @@ from seriatim.tools.options.shared import FILE, driver_option, is_given, json_op
 
 CONNECT_TIMEOUT_S = 10.0
 MEMBER_TIMEOUT_S = 4 * TIMEOUT_S
-"""Longer than a member's own timeout for its processes, so that its response can name those that hang."""
+"""Exceeds the time that a member waits for its processes, so that the member can report which ones hang."""
 RELOAD_GATEWAYS = Change("reload", "gateways")
 READERS = {"http": "HTTP gateway with --config", "fix": "FIX gateway with --config"}
 

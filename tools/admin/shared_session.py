@@ -1,6 +1,6 @@
 """The session that successive `seriatim admin` commands share.
 
-Each command is a separate process, and every opened session stays in the log, which has a limited number of them. So a
+Each command is a separate process, and a log can only ever hold a limited number of sessions. To conserve them, a
 command saves its session in a file in the media driver's directory, and the next command resumes it. This never takes
 the session from another client: the node accepts the saved `instance` only if no other client has logged on since. The
 file disappears with the driver.

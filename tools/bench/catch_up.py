@@ -71,7 +71,7 @@ def _measure_absence(
 
 
 def _load_until(client: Client, window: int, flow: CyclicFlow, is_done: Callable[[int], bool]) -> dict[str, Any]:
-    """Send slices of load until `is_done(seq)`, where `seq` is the leader's at the start of the last slice."""
+    """Send slices of load until `is_done(seq)`, passing the leader's seq from the start of the latest slice."""
     latencies_ns, commands, seconds = [], 0, 0.0
     while True:
         seq = node_counts(client.config.aeron_dir).get("executed seq", 0)

@@ -65,7 +65,7 @@ def curves(flow: NDArray[np.void], deadline: float, step: Callable[[], None]) ->
 
 
 def repeated(cost: Cost, deadline: float) -> Iterator[float]:
-    """Yield up to `RUNS` measurements, at least one, while another fits before `deadline`."""
+    """Yield 1 to `RUNS` measurements, stopping early if the next one would end after `deadline`."""
     for _ in range(RUNS):
         start = time.monotonic()
         yield cost()

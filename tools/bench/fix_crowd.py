@@ -12,7 +12,7 @@ from seriatim.gateways.fix.message import encode
 from seriatim.tools.bench.percentiles import percentiles_us
 
 IDLE, LOGONS_PER_S, SLOW_CONSUMERS = 889, 100, 10
-"""Together with the measured client they add up to 1,000."""
+"""Number of clients of each kind. With the measured client, the total is 1,000."""
 LOGON_TIMEOUT_S = 30.0
 SEND_TIMEOUT_S = 0.5
 HEARTBEAT_S = "3600"

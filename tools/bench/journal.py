@@ -156,12 +156,12 @@ def measure_read(folder: Path, messages: int, total_bytes: int) -> dict[str, Any
 
 
 def read_sizes(mib: int) -> list[tuple[int, int]]:
-    """Pairs of messages per block and bytes to read. Small blocks are slower, so less is read of them."""
+    """Pairs of messages per block and bytes to read. Small blocks are slower, so their runs read fewer bytes."""
     return [(messages, min(mib, mib_max) << 20) for messages, mib_max in READ_MIB_MAX.items()]
 
 
 def commits_table(rows: list[dict[str, Any]]) -> Table:
-    """Two rows for each block size: the journal, and plain py-lmdb; the ratio is that of p50."""
+    """Two rows for each block size: the journal and plain py-lmdb. The ratio compares their medians."""
     table = plain_table("messages", "commit", "p50, µs", "p99, µs", "p99.9, µs", "max, µs", "ratio")
     table.columns[0].justify = "right"
     for row in rows:

@@ -31,7 +31,7 @@ SAMPLES_MIN = 100
 
 
 def measure(durability: str, session_count: int, seconds: float, folder: Path) -> dict[str, Any]:
-    """Run the benchmark with its journal in `folder`. It loads one session for `seconds`, then all for as long."""
+    """Run the benchmark with its journal in `folder`. One session sends orders, then all do, for `seconds` each."""
     with (
         progress("measuring", 3) as advance_to,
         SupervisedNode(folder / "journal", durability=durability) as venue,

@@ -37,7 +37,7 @@ class LoadResult:
     fills: int
     seconds: float
     latencies_ns: np.ndarray
-    """Latencies until each command's last event. Without a rate, only those of the last 4 million commands."""
+    """Time until each command's last event. A closed-loop run keeps only the last `LATENCIES_MAX` samples."""
 
     @property
     def per_second(self) -> float:
@@ -113,7 +113,7 @@ def load(
 ) -> LoadResult:
     """Send the flow for `seconds`, with up to `window` commands in flight.
 
-    With a `rate` per second the loop is open, and latency counts from the time at which a command was due. A hot client
+    With a `rate` per second, the run is open-loop: latency counts from each command's scheduled time. A hot client
     spins when idle; `is_hot` defaults to true if `window` is 1.
     """
     rows, is_hot = flow.next_cycle(), window == 1 if is_hot is None else is_hot

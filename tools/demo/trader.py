@@ -103,7 +103,7 @@ class Trader:
 def main(
     *, connection: dict[str, Any], stats_file: str, index: int, instruments: int, rate: int, parent_pid: int
 ) -> None:
-    """Trade until a stop signal, then wait for the outstanding responses. `index` is its row in `stats_file`."""
+    """Trade until a stop signal, then wait for the outstanding responses. `index` selects a row of `stats_file`."""
     stats = demo_stats.attach(Path(stats_file))[index : index + 1]
     config = venue_config(**connection, timeout_s=30)
     with stop_signals() as stopped, Client(config) as client:

@@ -82,7 +82,7 @@ class ClusterVenue:
         return self._leader.counters() if self._leader else {}
 
     def advance(self, elapsed_s: float, seconds: float) -> str | None:
-        """Kill the leader, or restart it, if that is due. Returns a line about what has happened, if anything."""
+        """Kill the leader, or restart it, when due. Returns a status message if anything changed."""
         kill_s = min(KILL_SHARE * seconds, KILL_S_MAX)
         previous, self._leader = self._leader, self.cluster.current_leader()
         if self._leader not in (None, previous):

@@ -28,7 +28,7 @@ DEPTH_COMPARED = 65_536
 
 
 def digest_of_engine(engine: Engine, instrument: int) -> bytes:
-    """The digest of an engine's book, comparable with that of a receiver's."""
+    """The digest of an engine's book, comparable with `digest_of_books`."""
     digest = hashlib.blake2b(digest_size=16)
     for side in SIDES:
         levels = engine.levels(instrument, side, DEPTH_COMPARED)
@@ -69,7 +69,7 @@ class BookCheckResult:
 
 
 class BookChecker:
-    """An engine that executes one session's commands, whose seqs are known, up to a given seq."""
+    """Replays one session's commands in a private engine, to get the book at any seq. `seqs` has one per command."""
 
     def __init__(self, session: int, terms: DefineInstrument, commands: np.ndarray, seqs: np.ndarray) -> None:
         self.engine = Engine()

@@ -33,7 +33,7 @@ OPTIONS = ("--segment-mib", str(SEGMENT_MIB))
 
 @dataclass(frozen=True, slots=True)
 class TracedCluster:
-    """The trace of a cluster's run. Each cut replaces its journals with images."""
+    """The trace of a cluster's run. Each power cut replaces the members' journals with disk images."""
 
     file: Path
     records: list[TraceRecord]
@@ -46,7 +46,7 @@ class TracedCluster:
 
 
 def trace_cluster(nodes: int, seed: int, folder: Path, batches: int = BATCHES) -> TracedCluster:
-    """Trade on a traced cluster whose leader is killed and restarted, and which is then stopped and started again."""
+    """Trace a cluster that trades through a leader kill and then a full restart."""
     file = init_cluster(folder.resolve() / "cluster", nodes, segment_bytes=SEGMENT_MIB << 20, wal_bytes=WAL_BYTES)
     cluster, trace, rng = SupervisedCluster(file), folder / "trace", np.random.default_rng(seed)
     initial = {member.id: Disk() for member in cluster.members}

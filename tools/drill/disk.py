@@ -1,8 +1,10 @@
 """Model of what a disk may hold after a power cut, built from a trace of writes and syncs.
 
-Only a sync makes anything durable: a file's sync its bytes and size, a directory's sync its entries, and the parent's
-sync the directory's existence. Each unsynced write or directory change may independently be on the disk or not, and a
-write may be torn between sectors. POSIX allows this, although most file systems are stricter.
+Only a sync makes anything durable. Syncing a file persists its bytes and size, syncing a directory persists its
+entries, and syncing the parent persists the directory itself.
+
+Each unsynced write or directory change may independently be on the disk or not, and a write may be torn between
+sectors. POSIX allows this, although most file systems are stricter.
 
 A failed sync leaves its writes uncertain permanently: Linux marks their pages clean, so no later sync covers them. That
 does not apply to directory entries and file sizes, because a journaling file system either commits them later or

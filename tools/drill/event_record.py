@@ -46,7 +46,7 @@ LAST_FLAG, REPEATED_FLAG = 1, 2
 
 
 class TraderRecord(NamedTuple):
-    """The history of one client process, in the order of time."""
+    """The history of one client process, in chronological order."""
 
     sent: np.ndarray
     """A SENT_COMMAND array."""

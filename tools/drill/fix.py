@@ -162,7 +162,7 @@ def _await_log(journal: Path, log: Path) -> None:
 
 
 def _session_events(log: Path, messages: Sequence[SessionMessage]) -> np.ndarray:
-    """All events of the session that received these messages. It is found by the log position in an ExecID (17)."""
+    """All events of the session that received these messages, identified by the log position in an ExecID (17)."""
     exec_ids = (fields_of(message.content).get("17", "") for message in messages)
     seq, index = next(map(int, exec_id[1:].split("-")) for exec_id in exec_ids if exec_id.startswith("E"))
     rows, next_event = [np.zeros(0, EVENT)], 1

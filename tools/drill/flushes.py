@@ -1,4 +1,4 @@
-"""The failed flushes of `drill power`: fails one flush, restarts the node, trades on, and cuts the power.
+"""The failed flushes of `drill power`: fails one flush, restarts the node, resumes trading, and cuts the power.
 
 The scenario has a few steps, each a real process under the I/O tracer. A first run counts the flushes of every step
 and keeps the files that the step began with. A case repeats one step on those files with one of its flushes failing.
@@ -57,7 +57,7 @@ write-ahead log enough for a checkpoint; several in one block go directly to a s
 """
 SEGMENT_FILLING = (48, 48, 48, 0, 0)
 CLIENT_TIMEOUT_S = 5.0
-"""Bounds the wait for a node that has died; a logon is tried again while the node lives."""
+"""Bounds the wait for a node that has died; a logon is retried as long as the node is running."""
 POLL_S = 0.001
 
 
@@ -166,7 +166,7 @@ STEPS: tuple[tuple[str, Callable[[FlushRun, str], None]], ...] = (
 NO_FAULT = "0:0:"
 CHECKPOINT_FLUSH = Flush(0, SEGMENT_FILES, 2)
 """The flush that ends the first stop's checkpoint, after which the write-ahead log is deleted. It is the most critical,
-so it comes first.
+so the drill tests it first.
 """
 
 

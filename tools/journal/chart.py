@@ -20,7 +20,7 @@ BID, ASK, INK, GREY = "#1f6fb2", "#d1495b", "#1b1b1b", "#8a8f98"
 PRICE_ROWS_MAX = 240
 """Rows of the heat map. A row holds a whole number of ticks."""
 MARGIN_STEPS = 10
-"""The heat map extends at least this many price levels beyond the best ones, if the book does."""
+"""Minimum number of price levels that the heat map shows beyond the best prices, if the book is that deep."""
 UNITS = (("d", 86_400 * SECOND_NS), ("h", 3600 * SECOND_NS), ("min", 60 * SECOND_NS), ("s", SECOND_NS))
 UNITS += (("ms", 10**6), ("µs", 10**3))
 PAGE = """<!doctype html>

@@ -1,4 +1,4 @@
-"""`seriatim journal diff`: compare a journal with another, with its event log, or with itself without one command."""
+"""`seriatim journal diff`: compare a journal with another, with its event log, or with a replay that omits commands."""
 
 import json
 import sys
@@ -91,7 +91,7 @@ def compare(
     b_until: Moment | None,
     key_file: Path | None,
 ) -> "Diff":
-    """Open both sides as the options say, and compare them."""
+    """Open the two sides that the options select, and compare them."""
     from seriatim.dataset.diff import diff_event_log, diff_journals, is_event_log  # noqa: PLC0415 - loads NumPy
     from seriatim.dataset.omission import RangeWithout  # noqa: PLC0415
     from seriatim.dataset.source import JournalRange  # noqa: PLC0415
@@ -145,7 +145,7 @@ def print_trades(log: "ComparedLog", count: int) -> None:
 
 
 def print_totals(diff: "Diff", count: int) -> None:
-    """Print the totals of the instruments in which they differ."""
+    """Print the totals of each instrument whose totals differ between A and B."""
     from rich.text import Text  # noqa: PLC0415
 
     from seriatim.dataset.diff import InstrumentTotals  # noqa: PLC0415

@@ -97,8 +97,8 @@ def dump_command(
 
 
 def print_lines(lines: JsonLines, selected: Selected, *, as_json: bool) -> None:
-    """Print the messages. A dump into a file shows its progress; in a pipe, the bar would overwrite the next program's
-    output.
+    """Print the messages. The progress bar is shown only when dumping to a file: in a pipe, it would overwrite the
+    next program's output.
     """
     seqs, header = selected.seqs, f"{LINE_HEADER}\n"
     has_bar = selected.end_seq is not None and is_output_a_file()

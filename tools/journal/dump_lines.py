@@ -25,7 +25,7 @@ UNLIMITED = 2**64 - 1
 
 
 class JsonLines:
-    """Writes up to `count` of the messages in `seqs` as JSON lines. Ticks without events are left out, unless one is
+    """Writes up to `count` of the messages in `seqs` as JSON lines. A tick without events is omitted, unless it is
     the first message or `ticks` is set. `raw` writes bytes instead of fields.
     """
 
@@ -50,7 +50,7 @@ class JsonLines:
         return self._native.last_written
 
     def of(self, runs: Iterable[Run], replica: Replica | None = None) -> Iterator[str]:
-        """Yield the lines of each run, with the events that `replica` computes, up to any error."""
+        """Yield the lines of each run, with events from `replica`. Lines before an error are still yielded."""
         for run in () if self.is_full else runs:
             self._add_layouts(run)
             failure = None

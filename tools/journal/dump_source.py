@@ -31,7 +31,7 @@ class Selected:
 
 @contextmanager
 def intact(folder: Path, since: Moment | None, until: Moment | None, key: bytes, *, events: bool) -> Iterator[Selected]:
-    """Select a range whose runs raise `JournalDamaged` at the first block that is lost."""
+    """Select a range without salvaging. Iterating its runs raises `JournalDamaged` at the first lost block."""
     source = _range(folder, since, until, key)
     stop, end_seq = source.last_seq + 1, source.end.next_seq - 1
     if events:
@@ -69,7 +69,7 @@ def _runs_through(reader: JournalReader, last_seq: int) -> Iterator[Run]:
 
 
 def seq_after_damage(folder: Path, seq: int) -> int | None:
-    """The first readable seq after the first damage from `seq` on; None if there is none."""
+    """Scan from `seq` to the first damage, and return the next readable seq; None if there is none."""
     with JournalReader(folder) as reader:
         try:
             reader.seek_seq(seq)

@@ -136,11 +136,11 @@ def import_command(
 
 @contextmanager
 def _json_lines(path: Path | None) -> Iterator[Any]:
-    """Yield a function that writes a line to a new file, or None. The file is removed after an exception."""
+    """Yield a function that writes JSON lines to a new file; None without a `path`. An exception removes the file."""
     if path is None:
         yield None
         return
-    with path.open("xb", buffering=0) as file:  # so that a full disk stops the import before its journal appears
+    with path.open("xb", buffering=0) as file:  # unbuffered, so that a full disk fails the import before it completes
 
         def write(value: dict[str, Any]) -> None:
             line = json.dumps(value).encode() + b"\n"

@@ -75,7 +75,7 @@ def order_command(
 
 
 def by_order(events: Iterator[Row], queue: Iterator[Row]) -> list[Row]:
-    """Group the rows by order. A rejected request without an order stands alone."""
+    """Group the rows by order. A rejected request without an order id forms its own group."""
     orders: dict[object, Row] = {}
     for event in events:
         key = event["order_id"] or (event["seq"], event["event"])
@@ -96,7 +96,7 @@ def title(events: list[Row]) -> str:
 
 
 def print_history(events: list[Row], queue: list[Row]) -> None:
-    """Print events and moves in the queue in order. A command's last event shows the position after it."""
+    """Print events and queue moves in seq order. Each command's last event shows the resulting queue position."""
     from seriatim.tools.output.rows import print_table  # noqa: PLC0415 - needs pyarrow
 
     last_of_seq = {event["seq"]: event for event in events}

@@ -1,4 +1,4 @@
-"""`seriatim journal plot`: a picture of an instrument's day."""
+"""`seriatim journal plot`: chart an instrument's trading day."""
 
 from datetime import UTC
 from pathlib import Path

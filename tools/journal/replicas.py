@@ -26,8 +26,8 @@ class ReplicaComparison(NamedTuple):
 def compare_replicas(journals: Mapping[int, Path], final_states: Mapping[int, Mapping[str, Any]]) -> ReplicaComparison:
     """Replay each member's journal from its start. Both arguments are by member id.
 
-    Members stop a few blocks apart. They agree if each replay passes through the final state of every member that
-    stopped no later, its own included.
+    Members stop a few blocks apart. They agree if each member's replay reproduces its own final state and, along the
+    way, the final state of every member that stopped earlier.
     """
     in_log_order = sorted(final_states, key=lambda member_id: final_states[member_id]["index"])
     shortest = in_log_order[0]

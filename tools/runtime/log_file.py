@@ -18,7 +18,7 @@ STDERR = 2
 
 @contextmanager
 def logging_to(file: Path) -> Iterator[None]:
-    """Redirect standard error permanently, so that the file also gets a final error. Raises ConfigError."""
+    """Redirect standard error permanently, so that a fatal error also reaches the file. Raises ConfigError."""
 
     def reopen() -> None:
         try:

@@ -110,7 +110,7 @@ class Reloader:
         log.info("settings reloaded")
 
     def _read_expiries(self) -> None:
-        """Read the certificates' expiry times. Call it only on a load, because a renewed file is unused until then."""
+        """Read the certificates' expiry times. Called at startup and on reload, when renewed files take effect."""
         for file in self._expiries:
             del self._counts[_expiry_counter(file)]
         self._expiries, self._warn_at = {}, 0.0

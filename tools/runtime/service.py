@@ -20,8 +20,8 @@ from seriatim.tools.runtime.parent import continue_without_parent
 def service(state_title: str = "") -> Callable[[Callable[..., Any]], Callable[..., None]]:
     """Add `--with-parent`, `--parent-pid`, `--log-file` and `--json` to a command, and set up its logs.
 
-    The command receives `parent_exited`, a function that is true once `--with-parent` asks it to stop. With
-    `state_title` it returns its final state, which is printed.
+    The command receives `parent_exited`, a function that returns True if `--with-parent` is set and the parent has
+    exited. With `state_title`, the command returns its final state, which is printed.
     """
     json_help = "Print logs and the final state as JSON lines." if state_title else "Log as JSON lines."
 

@@ -55,7 +55,7 @@ def stop_signals() -> Iterator[threading.Event]:
     had_terminal = has_terminal() and not is_nohup
 
     def stop(*_: object) -> None:
-        # Set it from another thread: the handler may interrupt this one while it holds the event's lock in `wait`.
+        # Set the event from another thread: the interrupted thread may hold the event's lock in `wait`.
         _thread.start_new_thread(stopped.set, ())
 
     def hang_up(*_: object) -> None:
@@ -108,7 +108,7 @@ def _hangup_blocked_in_children() -> Iterator[None]:
 
 
 def has_terminal() -> bool:
-    """True if this process has a controlling terminal (credentials(7)). It loses it when the terminal is closed."""
+    """True if this process has a controlling terminal (credentials(7)); False once that terminal is closed."""
     try:
         os.close(os.open("/dev/tty", os.O_RDWR | os.O_NOCTTY))
     except OSError:

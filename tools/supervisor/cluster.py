@@ -152,7 +152,7 @@ class SupervisedCluster:
         return {"cluster_file": str(self.file), "aeron_dir": aeron_dir, "key_file": str(self.key_file)}
 
     def recorders(self, *options: str) -> dict[int, SupervisedProcess]:
-        """A recorder, not started yet, for each member that has a channel for one; by member id."""
+        """Unstarted recorders by member id, for the members that have a recorder channel."""
         recorders = {}
         for member in self.members:
             if channel := self.config.member(member.id).recorder:
@@ -164,7 +164,7 @@ class SupervisedCluster:
         return recorders
 
     def publishers(self, *options: str) -> dict[int, SupervisedProcess]:
-        """A publisher, not started yet, for each member that has channels for one; by member id."""
+        """Unstarted publishers by member id, for the members that have a market data channel."""
         publishers = {}
         for member in self.members:
             if self.config.member(member.id).market_channel:

@@ -25,7 +25,7 @@ def supervised_driver(
     environment: Mapping[str, str] | None = None,
 ) -> Iterator[str]:
     """Run `seriatim driver` and yield its directory. It drops the fraction `loss` of incoming UDP packets.
-    `launcher` is a prefix for its command, and `environment` is added to this process's.
+    `launcher` is a prefix for its command, and `environment` holds extra environment variables.
     """
     aeron_dir = fresh_aeron_dir()
     arguments = ("driver", "--aeron-dir", aeron_dir, "--liveness-s", str(liveness_s))

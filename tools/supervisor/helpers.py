@@ -27,7 +27,7 @@ def python_process(*arguments: object, launcher: Sequence[str] = (), **options: 
 def trader_process(
     module: str, launcher: Sequence[str] = (), **settings: Any
 ) -> AbstractContextManager[subprocess.Popen[str]]:
-    """Run a trader module, out of reach of Ctrl-C. It receives `settings` and `parent_pid` as a JSON object."""
+    """Run a trader module, shielded from Ctrl-C. It receives `settings` and `parent_pid` as a JSON object."""
     argument = json.dumps({**settings, "parent_pid": os.getpid()})
     return python_process("-m", module, argument, launcher=launcher, start_new_session=True)
 

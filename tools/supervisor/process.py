@@ -25,8 +25,8 @@ class SupervisedProcess:
     """A long-running `seriatim` command in a child process, which exits when this process does.
 
     Entering the context starts it and leaving kills it; `start` also restarts it. It is ready once it logs the event
-    `ready_event`. `program` is the Python command line before `arguments`, and `environment` is added to this
-    process's.
+    `ready_event`. `program` is the Python command line before `arguments`, and `environment` holds extra
+    environment variables.
     """
 
     def __init__(
@@ -44,7 +44,7 @@ class SupervisedProcess:
         self.log: deque[str] = deque(maxlen=LOG_LINES_KEPT)
         """The latest lines of standard error, across restarts."""
         self.on_log: Callable[[str], None] | None = None
-        """Receives each of those lines as plain text, in another thread."""
+        """Receives each line of standard error as plain text, in another thread."""
         self.ready_fields: dict[str, Any] = {}
         """The fields of the latest ready event."""
         self._name = f"`seriatim {arguments[0]}`"

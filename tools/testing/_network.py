@@ -30,7 +30,7 @@ class Network(Closeable):
     """Controls the child process from the test. Its methods raise NodeFailed if the child has failed."""
 
     def __init__(self) -> None:
-        # Its own session shields it from Ctrl-C, so that it outlasts the members.
+        # A new session shields the child from Ctrl-C, so that it outlasts the members.
         self._child = subprocess.Popen(
             [sys.executable, "-m", __name__],
             stdin=subprocess.PIPE,
@@ -63,7 +63,7 @@ class Network(Closeable):
     def _request(self, kind: str, argument: object) -> Any:
         assert self._child.stdin is not None
         assert self._child.stdout is not None
-        with suppress(BrokenPipeError):  # then there is no response either
+        with suppress(BrokenPipeError):  # reported below, as a missing response
             print(json.dumps([kind, argument]), file=self._child.stdin, flush=True)
         result, error = json.loads(self._child.stdout.readline() or '[null, "its process has exited"]')
         if error:
@@ -138,7 +138,7 @@ def _udp_socket(port: int) -> socket.socket:
 
 
 def _bind_both() -> tuple[socket.socket, socket.socket]:
-    """A TCP listener and a UDP socket on the same port, as a member's peer address has."""
+    """A TCP listener and a UDP socket on the same port, because a member's peer address serves both."""
     for _ in range(BIND_ATTEMPTS):
         listener = socket.create_server((LOOPBACK, 0))
         with suppress(OSError):

@@ -1,4 +1,4 @@
-"""Reduces a failing test's faults to those that it needs (delta debugging, Zeller and Hildebrandt 2002)."""
+"""Reduces a failing test's faults to a minimal failing set (delta debugging, Zeller and Hildebrandt 2002)."""
 
 from collections.abc import Callable, Sequence
 

@@ -116,7 +116,7 @@ class ClusterProcesses(FailoverVenue):
         return client_config(self._cluster.config, **defaults | {"reconnect_s": TIMEOUT_S} | settings)
 
     def client(self, **arguments: Any) -> Client:
-        """Return a logged-on client of the operator, which ends with the cluster. The arguments select its session as
+        """Return a logged-on operator client that is closed with the cluster. The arguments select its session as
         in `seriatim.Client`; by default it is a new one.
         """
         client = _LoggedOnClient(self.client_config(), **arguments)
@@ -126,7 +126,7 @@ class ClusterProcesses(FailoverVenue):
         return client
 
     def receiver(self, *, books: Books | None = None) -> Receiver:
-        """Return a receiver of the market data of all members, which ends with the cluster."""
+        """Return a receiver of the market data of all members. It is closed with the cluster."""
         self._start_publishers()
         return self._stack.enter_context(Receiver(cluster=self.cluster_file, aeron_dir=self.aeron_dir, books=books))
 
@@ -156,7 +156,7 @@ class ClusterProcesses(FailoverVenue):
         return state
 
     def timeline(self) -> list[str]:
-        """Return the test's faults and the last log lines of each process, in the order of their UTC times."""
+        """Return the test's faults and the last log lines of each process, sorted by UTC time."""
         entries = list(self._actions)
         for name, process in self._processes.items():
             lines = MEMBER_LOG_LINES if isinstance(process, SupervisedMember) else LOG_TAIL_LINES
@@ -267,7 +267,7 @@ class ClusterProcesses(FailoverVenue):
         self._paused_at.clear()
 
     def _restart(self, members: list[SupervisedMember]) -> None:
-        """Start the members that are not running, once their peer services, which have a low priority, have exited."""
+        """Restart stopped members once their ports are free. A low-priority peer service may be slow to exit."""
         stopped = [member for member in members if not member.is_running]
         addresses = [self._cluster.config.member(member.id).address for member in stopped]
         self.run_until(lambda: all(map(_is_free, addresses)), "the port of a killed member was not released")
@@ -300,7 +300,7 @@ class ClusterProcesses(FailoverVenue):
             return replica.state
 
     def _check_running(self) -> None:
-        _ = self._cluster  # raises if it has ended
+        _ = self._cluster  # raises if the cluster is not running
         for name, process in self._processes.items():
             if not process.is_running and process not in self._killed and process not in self._paused_at:
                 raise NodeFailed(f"{name} has exited: {process.exit_reason()}\n{process.log_tail()}")

@@ -8,8 +8,8 @@
 
 `simulated_venue` is a SimulatedVenue. The marker is optional: `seeds` is the number of seeds to run, and its other
 arguments go to SimulatedVenue. Without `clients` there is no background trading. A test's marker overrides those of its
-class and module. A failing test reports its seed and a timeline. It is then run again with fewer faults, to find those
-that it needs; `--seriatim-shrink 0` turns that off.
+class and module. A failing test reports its seed and a timeline. It is then run again with fewer faults, to find a
+minimal failing set; `--seriatim-shrink 0` turns that off.
 
 `node_process` is a NodeProcess: a real node with `kill()`, `pause()` and `fill_disk()`. It uses only the marker's
 `durability`.

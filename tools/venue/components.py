@@ -41,7 +41,7 @@ class Component:
         self.supervised.on_log = self._show_expiry
 
     def _show_expiry(self, line: str) -> None:
-        """Pass on the warnings of `Reloader`, because a component's log is not shown."""
+        """Print certificate expiry warnings from the component's log, which is otherwise hidden."""
         if re.match(r"\S+ (warning|error): a certificate ", line):
             warn(f"{self.name}: {line}")
 

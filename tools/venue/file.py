@@ -27,7 +27,7 @@ SUPPLIED |= {"json", "log-file", "with-parent", "parent-pid"}
 
 @dataclass(frozen=True, slots=True)
 class VenueFile:
-    """The content of a venue file. The embedded tables are checked by the readers of their own files."""
+    """The content of a venue file. Each embedded table is validated later, as a standalone settings file."""
 
     exists: bool = False
     top_level: Mapping[str, Any] = field(default_factory=dict)

@@ -80,8 +80,8 @@ def _read_instrument(symbol: str, table: Mapping[str, Any], calendars: list[str]
 
 
 def plan_steps(listing: Listing, previous: Listing | None, table: InstrumentTable) -> list[Step]:
-    """Return the commands for the tables that differ from `previous`, which is None at a start. They are tried on an
-    empty engine with the venue's instruments, so that a rejection raises ConfigError before the venue gets any.
+    """Return the commands for the tables that differ from `previous`, which is None at startup. They first run on a
+    scratch engine with the venue's instruments, so that a rejection raises ConfigError before anything is sent.
     """
     steps = list(_instrument_steps(listing, previous, table))
     engine = Engine()

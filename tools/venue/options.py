@@ -31,7 +31,7 @@ def arguments_of(
 def _option_arguments(option: click.Option, key: str, setting: Any, name: str, folder: Path) -> Iterator[str]:
     values = setting if option.multiple and isinstance(setting, list) else [setting]
     if option.default == [IPC] and IPC not in values:
-        values = [IPC, *values]  # the venue's own processes use it
+        values = [IPC, *values]  # the venue's own processes connect over IPC
     kind = _kind_of(option)
     for value in values:
         if not (type(value) is kind or (kind is float and type(value) is int)) or "\0" in str(value):

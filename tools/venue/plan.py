@@ -74,8 +74,8 @@ def plan_components(
     retention: RetentionPolicy = KEEP_ALL,
     files: SettingsFiles | None = None,
 ) -> Iterator[Component]:
-    """Yield all components in start order. Unless a cluster file names publishers, there is one, which reads the
-    journal `published`, by default the first. Raises ConfigError for invalid gateway settings.
+    """Yield all components in start order. Unless the cluster file names publishers, a single publisher reads the
+    journal `published` (default: the first node's). Raises ConfigError for invalid gateway settings.
     """
 
     def component(name: str, arguments: tuple[str, ...], ready: str, location: str) -> Component:
@@ -113,7 +113,7 @@ def plan_components(
 
 
 def _check_gateways(directory: Path, files: SettingsFiles, aeron_dir: str, cluster: SupervisedCluster | None) -> None:
-    """Raise ConfigError unless the gateways' files point to this venue. Creates a missing one if it is needed."""
+    """Raise ConfigError unless the gateways' files point to this venue. Creates the FIX file if needed."""
     if not (table := venue_table(directory)):
         return
     if not files.paths["fix"].exists():
@@ -144,7 +144,7 @@ def add_options(components: list[Component], venue: VenueFile, files: SettingsFi
 def sink_component(
     name: str, arguments: tuple[str, ...], directory: Path, aeron_dir: str, cluster: SupervisedCluster | None
 ) -> Component:
-    """A sink of the venue file. Its location is only its kind, because an address may hold a password."""
+    """A sink of the venue file. It shows its kind instead of its address, which may hold a password."""
     source = [f"--cluster={cluster.file}", f"--key-file={cluster.key_file}"] if cluster else [str(directory / "log")]
     process = SupervisedProcess(("sink", *arguments, *source, "--aeron-dir", aeron_dir), "sink started")
     return Component(f"sink {name}", process, arguments[0])

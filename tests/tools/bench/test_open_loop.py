@@ -21,7 +21,7 @@ from tests.command_line import error_of
 
 
 @pytest.mark.serial
-def test_a_stall_counts_in_every_order_that_was_due_meanwhile(tmp_path: Path):
+def test_a_stall_adds_to_the_latency_of_every_order_due_during_it(tmp_path: Path):
     with small_node(tmp_path / "journal") as node, Client(node.client_config(timeout_s=60)) as client:
         client.call(terms())
         flow = trading()

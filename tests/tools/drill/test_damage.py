@@ -53,7 +53,7 @@ def in_scratch() -> Iterator[None]:
 
 @pytest.mark.usefixtures("in_scratch")
 @pytest.mark.parametrize("seed", [1362, 1365, 2385, 2447, 3292])
-def test_a_seed_that_has_found_a_fault_passes(seed: int):
+def test_regression_seeds_pass(seed: int):
     assert check_seed(seed, SINGLE_NODES).failures == []
 
 

@@ -88,7 +88,7 @@ def faulty_records(record: FailoverRecord, other_journal: Path) -> list[tuple[st
         ("readers", with_event(trader.events[first_makers_fill:][:1])),
         ("readers", replace(record, readers={"http": {"orders_not_once": 1}})),
         ("hashes_agree", replace(record, final_states={**record.final_states, 2: diverged})),
-        (  # a member that agrees with itself, but has another history
+        (  # a member whose state matches its own journal, but whose history differs
             "hashes_agree",
             replace(
                 record,
@@ -135,7 +135,7 @@ def test_a_failover_lasts_until_each_waiting_session_has_a_response_from_the_new
     assert client.longest_wait_ms(kill) == 180
 
 
-def test_steady_latency_leaves_out_the_commands_that_met_a_fault():
+def test_steady_latency_excludes_commands_that_overlap_an_outage():
     client = latencies((1, 10, 11), (1, 99, 250), (1, 150, 250), (1, 299, 305), (1, 310, 312))
     timeline = Timeline(0, 999 * MS, [client], [outage(Fault.LEADER_KILL, 100, 300)], [])
     assert timeline.steady_latencies_ns().tolist() == [MS, 2 * MS]

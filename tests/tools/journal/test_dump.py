@@ -125,7 +125,7 @@ def test_sizes_are_written_as_python_writes_decimals(tmp_path: Path):
     assert dump(folder, "--events", "--json") == lines_by_python(folder, events_by_seq(folder, b""))
 
 
-def test_a_gateway_s_ids_are_shown_as_text_and_cannot_drive_a_terminal(tmp_path: Path):
+def test_gateway_ids_are_shown_as_text_with_control_characters_escaped(tmp_path: Path):
     script, name = Script(), 'Müller "😀"\x1b[2J\n'
     session = script.log_on("bob", "DESK")
     script.send(session, NewOrder(2**63, 1, Side.BUY, 1, 100), {11: name, 554: "secret"})
@@ -151,7 +151,7 @@ def test_since_and_until_are_inclusive_and_exact_to_the_command(tmp_path: Path, 
     assert "give only one" in error_of("journal", "dump", folder, "--since", 1, "--from-seq", 1, code=2)
 
 
-def test_a_dump_ends_where_the_journal_stood_when_it_began(tmp_path: Path):
+def test_a_dump_omits_blocks_appended_after_it_started(tmp_path: Path):
     with open_writer(tmp_path) as writer:
         fill(writer, 4)
         with intact(tmp_path, None, None, b"", events=False) as selected:

@@ -49,7 +49,7 @@ class Outcome(NamedTuple):
 
 
 def run_command(line: str) -> Outcome:
-    """Run a command. An error that would show the user a traceback is raised."""
+    """Run a command. Unexpected errors, which would show the user a traceback, propagate."""
     output, exit_code = io.TextIOWrapper(io.BytesIO(), write_through=True), 0
     with redirect_stdout(output), redirect_stderr(io.StringIO()):
         try:

@@ -25,7 +25,7 @@ class Copy(NamedTuple):
 
 
 class Model:
-    """The locations of an original's blocks, found by searching for their bytes."""
+    """The locations of the blocks in an undamaged journal, found by searching for their bytes."""
 
     def __init__(self, original: Original) -> None:
         self.original = original
@@ -39,7 +39,7 @@ class Model:
             ]
 
     def surviving(self, files: Files) -> set[int]:
-        """The blocks of which a copy is unchanged."""
+        """The blocks that have at least one undamaged copy."""
         return {
             index for index, copies in self.copies.items() if any(self._is_unchanged(files, *copy) for copy in copies)
         }
@@ -99,7 +99,7 @@ def _occurrences(content: bytes, needle: bytes) -> list[int]:
 
 
 def damage(model: Model, rng: random.Random) -> tuple[Files, list[str]]:
-    """An original's files after one to three faults, and a description of each."""
+    """The journal's files after one to three faults, and a description of each."""
     files, descriptions = dict(model.original.files), []
     for _ in range(rng.choice((1, 1, 2, 3))):
         names = [name for name in files if name != RUNNING_NAME and files[name].content]

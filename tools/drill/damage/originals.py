@@ -1,4 +1,4 @@
-"""The journals that the damage drill damages: one log in every format, written without a node."""
+"""The damage drill's undamaged journals: the same log in every format, written without a node."""
 
 import os
 import random
@@ -151,8 +151,8 @@ def _write_tail(writer: JournalWriter, blocks: list[Block]) -> None:
 
 
 def _follow_leaders(folder: Path, blocks: list[Block]) -> None:
-    """Make the journal a follower's. It learns of each commit with the next block, some of its blocks are replaced, and
-    the last are not committed.
+    """Convert to a follower's journal and append `blocks`. Each record commits the previous block, some records
+    replace uncommitted blocks, and the log ends with an uncommitted tail.
     """
     convert_to_member(folder, member_id=2, learners=(), wal_bytes=SEGMENT_BYTES, skipped_terms=0, skips={}, note=b"{}")
     wal, never_committed = RecordWriter(folder), [_frame(b"never committed", 1, 1, 1)]
@@ -179,7 +179,7 @@ def _leave_failed_commit(folder: Path, blocks: list[Block], format_version: int)
 
 
 class _Log:
-    """Orders of one session, in blocks of one command up to several pages."""
+    """Orders of one session, in blocks that range from one command to several pages."""
 
     def __init__(self) -> None:
         self._random = random.Random(0)
@@ -204,7 +204,7 @@ class _Log:
         for remaining in range(BLOCKS_PER_EPOCH - 3, 0, -1):
             count = 1 if remaining <= TAIL_BLOCKS else self._random.choice((1, 1, 1, 1, 2, 5, 20, 90))
             frames = [self._command(self._order(), epoch) for _ in range(count)]
-            if remaining % 5 == 0:  # a client sends the image of a block, which a raw scan must not mistake for one
+            if remaining % 5 == 0:  # a command that contains a forged block, which a raw scan must ignore
                 after = Position(self._end.index + 1, bytes(32), self._end.next_seq + count + 1, 1, self._end.time_ns)
                 frames.append(self._command(bytes(_block(after, [_frame(b"forged")], epoch).data), epoch))
             yield frames

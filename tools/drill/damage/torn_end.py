@@ -15,7 +15,7 @@ from seriatim.tools.drill.damage.faults import PAGE_BYTES, WAL_HEADER_BYTES, Fil
 from seriatim.tools.drill.damage.originals import File
 
 SLOT = struct.Struct("<4I")
-"""A slot of `wal-index`, whose header has the same size."""
+"""A slot of `wal-index`. The file's header is the size of one slot."""
 
 
 def without_torn_end(model: Model, files: Files) -> Model:
@@ -38,7 +38,7 @@ def without_torn_end(model: Model, files: Files) -> Model:
 
 
 def recent_records(model: Model) -> dict[int, slice]:
-    """The position of the record of each block that is in no segment, by index."""
+    """Map the index of each block that is not yet in a segment to the byte range of its record."""
     return {
         index: slice(copies[0].start // PAGE_BYTES * PAGE_BYTES, copies[0].end)
         for index, copies in model.copies.items()

@@ -1,6 +1,6 @@
 """`seriatim drill failover`: kills, pauses and partitions the members of a cluster under load, then checks the result.
 
-Members, a recorder beside each, the clients and their media driver are child processes. The clients use UDP.
+The members, their recorders, the clients and the clients' media driver are child processes. The clients use UDP.
 """
 
 from pathlib import Path
@@ -46,7 +46,7 @@ def _check_settings(settings: FailoverSettings) -> None:
 
 
 def _check_outputs(files: list[Path]) -> None:
-    """Fail before the run if a file cannot be written, and leave no empty one in case the run fails."""
+    """Fail before the run if a file cannot be written, without leaving empty files behind."""
     if len({file.resolve() for file in files}) < len(files):
         raise click.UsageError("--report and --plot need different files")
     for file in files:

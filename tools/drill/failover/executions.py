@@ -1,4 +1,4 @@
-"""Compares the executions that a client or a store has with those in the journal."""
+"""Compares the executions received by a client or a store against those in the journal."""
 
 from collections import Counter
 from collections.abc import Iterable
@@ -38,7 +38,7 @@ def executions_of(events: np.ndarray) -> np.ndarray:
 
 
 def read_trades(journal: Path) -> JournalTrades:
-    """Replay a journal, as far as it reaches now."""
+    """Replay a journal up to its current end."""
     kept = [np.zeros(0, EVENT)]
     with JournalReader(journal) as reader, RecordingReplica() as replica:
         for blocks in remaining_blocks(reader):

@@ -39,7 +39,7 @@ class Outage(NamedTuple):
     signalled_ns: int
     """The time just after the fault's first signal was sent."""
     end_ns: int
-    """A time at which every client was served again."""
+    """The time by which every client had received a response again."""
 
 
 def plan_faults(settings: FailoverSettings, rng: random.Random, network_problem: str | None) -> list[Fault]:
@@ -118,7 +118,7 @@ class FaultInjector:
         self._cluster.leader()
 
     def _sustain_fault(self) -> None:
-        """Let a fault last: either for about an election timeout, or until the clients are served despite it."""
+        """Keep a fault active, either for about an election timeout, or until the clients are served despite it."""
         if self._rng.getrandbits(1):
             time.sleep(self._rng.uniform(0.2, 2) * self._election_timeout_s)
         else:

@@ -33,7 +33,7 @@ FILL = np.dtype([("maker", "<i8"), ("price", "<i8"), ("quantity", "<i8")])
 
 
 class ClientHistory(NamedTuple):
-    """An OPERATION array in the order of the seqs, and the FILL array of those operations."""
+    """An OPERATION array in seq order, and the FILL array of those operations."""
 
     operations: np.ndarray
     fills: np.ndarray

@@ -10,7 +10,7 @@ from typing import Any
 
 from seriatim.errors import NodeFailed
 from seriatim.tools.drill.event_record import TraderRecord
-from seriatim.tools.drill.failover.attached import Attached
+from seriatim.tools.drill.failover.attached import AttachedReaders
 from seriatim.tools.drill.failover.faults import FaultInjector, Outage, plan_faults
 from seriatim.tools.drill.failover.settings import FailoverSettings, Fault
 from seriatim.tools.drill.failover.site import Site
@@ -24,7 +24,7 @@ BASELINE_S = 2.0
 STEADY_S_MAX = 0.3
 """Longest time between a recovery and the next fault."""
 TIMED_FAULTS = Fault.LEADER_KILL, Fault.MACHINE_LOSS, Fault.TRANSFER
-"""Faults whose duration is measured. They always wait until restarted members have caught up."""
+"""Faults whose duration is measured. They are injected only after restarted members have caught up."""
 OVERLAP_SHARE = 0.5
 """Fraction of the untimed faults that are injected without waiting for members to catch up."""
 
@@ -63,7 +63,7 @@ def run_faults(
         site.repair()
         cluster.administer(definition(1, "OAK"))
         aeron_dir = stack.enter_context(supervised_driver(launcher=site.launcher(CLIENTS)))
-        attached = Attached(stack, folder, settings, site, aeron_dir)
+        attached = AttachedReaders(stack, folder, settings, site, aeron_dir)
         traders = Traders(stack, folder, lambda: f"the members' logs:\n{cluster.log_tails()}")
         for index in range(settings.clients):
             flow = {"seed": settings.seed + index, "rate": settings.rate, "sessions": settings.sessions_of(index)}

@@ -12,7 +12,7 @@ class Fault(StrEnum):
     MAJORITY_KILL = "majority_kill"
     """Kills the leader, and then so many followers that no majority is left."""
     MACHINE_LOSS = "machine_loss"
-    """The leader and everything beside it fall silent, as in a power cut: no socket closes, no packet is refused."""
+    """All processes on the leader's machine go silent, as in a power cut: no socket closes, no packet is refused."""
     TRANSFER = "transfer"
     """A planned change of leader, as by `seriatim cluster transfer`."""
     PAUSE = "pause"
@@ -37,7 +37,7 @@ class FailoverSettings:
     postgres: str | None = None
 
     def summary(self) -> dict[str, float]:
-        """The settings that head the drill's result."""
+        """The settings printed at the top of the drill's result."""
         return {
             "nodes": self.nodes,
             "clients": self.clients,

@@ -65,11 +65,11 @@ class Site:
             self.add_service(member_id, recorder)
 
     def launcher(self, host: int) -> list[str]:
-        """The prefix that runs a command on a member's machine, or on that of the `CLIENTS`."""
+        """The prefix that runs a command on a member's machine, or on the clients' machine if `host` is `CLIENTS`."""
         return self.network.launcher(host) if self.network else []
 
     def add_service(self, member_id: int, service: SupervisedProcess, *, needs_services: bool = False) -> None:
-        """Put a process on a member's machine. `repair` starts it; if it `needs_services`, after the others."""
+        """Add a process to a member's machine, for `repair` to start. Processes with `needs_services` start last."""
         service.command[:0] = self.launcher(member_id)
         self._stack.callback(service.close)
         self._services[member_id].append(service)

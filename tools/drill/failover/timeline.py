@@ -13,7 +13,7 @@ from seriatim.tools.drill.failover.settings import Fault
 from seriatim.tools.drill.journal_checker import JournalHistory
 
 LATE_ELECTION_TIMEOUTS = 2
-"""A pause or partition of the leader explains an election until this many election timeouts after its end."""
+"""An election within this many election timeouts after a leader's pause or partition is attributed to that fault."""
 
 
 class Latencies(NamedTuple):

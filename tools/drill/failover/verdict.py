@@ -14,7 +14,7 @@ from seriatim.tools.drill.journal_checker import check_events, read_history
 from seriatim.tools.journal.replicas import compare_replicas
 
 VIOLATIONS = "missing", "surplus", "orders_not_once"
-"""The counts of a reader that must be 0."""
+"""The fields of a reader's tally that must be 0."""
 
 
 def check_record(record: FailoverRecord) -> tuple[dict[str, Any], Timeline]:

@@ -11,7 +11,7 @@ MIB = 1 << 20
 MEASURES = "disk_mib", "venue_memory_mib", "logon_ms"
 CHECKED_DAYS_MIN = 30
 SAMPLES_MIN = 3
-"""A kind of logon with fewer samples in either third is not checked."""
+"""Minimum samples that a series needs, in both the first and the last third of the run, to be checked."""
 GROWTH_MAX = 1.5
 TOLERANCES = {"disk_mib": 2.0, "venue_memory_mib": 0.0, "logon_ms": 100.0}
 """Growth that is allowed beyond `GROWTH_MAX`: one segment on disk, and scheduling delays in a logon."""
@@ -25,8 +25,8 @@ class Day:
     disk_mib: Mapping[str, float]
     venue_memory_mib: Mapping[str, float]
     logon_ms: Mapping[str, float]
-    """The slowest logon, until the response to its first order. `cold` ones follow a crash, and `restored` ones a
-    restore, which adds a refused logon and a resend.
+    """The longest time from a logon to the first order's response. `cold` logons follow a crash. `restored` logons
+    follow a restore, which adds a refused logon and a resend.
     """
 
 

@@ -46,7 +46,7 @@ class History:
         )
 
     def of_venue(self) -> Holdings:
-        """Everything that a store may hold."""
+        """The venue's trades, live orders, positions and price levels, for comparison with a store."""
         levels: Counter[int] = Counter()
         for order in self.orders.values():
             levels[order.signed_price] += order.leaves

@@ -29,10 +29,10 @@ from seriatim.tools.synthetic import MID_TICKS, definition
 ONE_DAY_ACCOUNT_BASE = 1_000
 """Each day a new session sends an order, with this account number plus the day."""
 ABSENCE_PROBABILITY = 0.4
-"""Probability that the second client of a protocol stays away for a day. The first one comes every day."""
+"""Probability that the second client of a protocol skips a day. The first client trades every day."""
 BATCH_ORDERS = 200
 GOOD_TILL_CANCEL_ORDERS = 4
-"""Good-till-cancel orders per client and half day. The others last for the day."""
+"""Good-till-cancel orders per client and half day. The rest are day orders."""
 ORDERS_KEPT = 8
 """Each morning a client cancels its orders, except the oldest and this many of the newest."""
 BUSTABLE_MAX = 10_000
@@ -61,7 +61,7 @@ class YearsDrill:
         self._logon_ms: dict[str, float] = {}
 
     def warm_up(self) -> None:
-        """Trade for an unmeasured day, until the venue holds as many bustable trades as it ever will. Snapshots and
+        """Trade for an unmeasured day, until the venue retains its maximum number of bustable trades. Snapshots and
         memory grow until then.
         """
         self._log_on(self.traders)
@@ -218,7 +218,7 @@ class YearsDrill:
             trader.log_off()
 
     def check_stores(self, timeout_s: float = TIMEOUT_S) -> None:
-        """Compare each store with the journal. One that differs has `timeout_s` to catch up."""
+        """Compare each store with the journal. A store that differs gets `timeout_s` to catch up."""
         history = self.oracle.catch_up()
         self._await(lambda: self._sinks_have_reached(history.seq), timeout_s)
         readers = {kind: store.read for kind, store in self.venue.stores.items()} | {"market data": self._read_book}

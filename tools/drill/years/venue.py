@@ -1,4 +1,4 @@
-"""A complete venue in child processes, whose logs keep as little as their readers allow."""
+"""A complete venue in child processes. Its logs are truncated as early as their readers allow."""
 
 import subprocess
 import sys
@@ -68,7 +68,7 @@ class DrillVenue(Closeable):
             administer(operator, command)
 
     def start(self, *, take_back: bool = False) -> None:
-        """Start the processes that are not running. With `take_back`, sinks remove what a restore has lost."""
+        """Start the processes that are not running. With `take_back`, sinks roll back data lost in a restore."""
         for sink in self.sinks.values():
             sink.command = [word for word in sink.command if word != TAKE_BACK] + [TAKE_BACK] * take_back
         for stage in (["node"], ["recorder", "marketdata"], self.processes):  # gateways and sinks need the recorder

@@ -34,7 +34,7 @@ Rows = list[tuple[int, ...]]
 
 
 class Reader(NamedTuple):
-    """A reader of executions: `read` returns those that it has now, and it must end with `expected`."""
+    """A reader of executions: `read` returns those received so far, which must eventually match `expected`."""
 
     read: Callable[[], Rows]
     expected: Rows
@@ -48,7 +48,7 @@ def check_attachable(settings: FailoverSettings) -> None:
         postgres.check_database(settings.postgres)
 
 
-class Attached:
+class AttachedReaders:
     """Starts the readers that `settings` ask for, before anything trades. `aeron_dir` is the clients' media driver."""
 
     def __init__(self, stack: ExitStack, folder: Path, settings: FailoverSettings, site: Site, aeron_dir: str) -> None:
@@ -108,7 +108,7 @@ class Attached:
         return tallies
 
     def _complete_journal(self) -> Path:
-        """A journal whose segments have everything that was executed until now."""
+        """Wait until the first member's journal holds every command executed so far, and return its path."""
         time.sleep(2 * POLL_S)  # a member's counters lag
         self._cluster.await_caught_up()
         member, deadline = self._cluster.members[0], time.monotonic() + CATCH_UP_S
@@ -147,7 +147,7 @@ def _order_ids(trades: JournalTrades, client: str) -> np.ndarray:
 
 
 def tally_orders(sent: Rows, accepted: Rows, order_ids: list[int]) -> dict[str, int]:
-    """Compare a client's lines with the ids of its orders in the journal, where they must be in the same order."""
+    """Compare a client's sent and accepted orders with its order ids in the journal. The sequences must match."""
     differences = tally([(number, order_id) for number, _, order_id in accepted], enumerate(order_ids, 1))
     longest_wait_ns = max(time_ns - sent[number - 1][1] for number, time_ns, _ in accepted)
     return {

@@ -1,7 +1,7 @@
-"""Attached readers in child processes: the child's side and the drill's.
+"""Runs attached readers in child processes. The child calls `run_child`, and the drill controls it through `Child`.
 
-A child is started as `python -m MODULE SETTINGS`, with the arguments of its `main` as JSON. It appends lines of a word
-and values to a file. On SIGTERM it sends no more orders, and goes on reading until it is killed.
+A child is started as `python -m MODULE SETTINGS`, with the arguments of its `main` as JSON. It reports to a file, with
+a keyword and its values on each line. On SIGTERM it stops sending orders, but keeps reading until it is killed.
 """
 
 import json
@@ -88,7 +88,7 @@ class Child:
         self.process = stack.enter_context(trader_process(module, launcher, record=str(record), **settings))
 
     def lines(self, line: Line) -> list[tuple[int, ...]]:
-        """The values of all such lines so far. Raises NodeFailed if the child has exited or was refused."""
+        """The values of all lines of this kind so far. Raises NodeFailed if the child has exited or was refused."""
         *complete, self._partial_line = (self._partial_line + self._file.read()).split("\n")
         for word, *values in map(str.split, complete):
             if word == Line.REFUSED:
@@ -99,7 +99,7 @@ class Child:
         return self._lines[line]
 
     def wait_for(self, line: Line, count: int = 1) -> None:
-        """Wait until there are `count` such lines. Raises NodeFailed."""
+        """Wait until there are `count` lines of this kind. Raises NodeFailed."""
         deadline = time.monotonic() + TIMEOUT_S
         while len(self.lines(line)) < count:
             if time.monotonic() > deadline:

@@ -32,7 +32,7 @@ key = "member-{id}/{member.key.name}"
 
 
 class GatewayAccess(NamedTuple):
-    """The gateways' addresses, the leader's first, and the password or API key for all of them."""
+    """The gateways' addresses, starting with the leader's machine, and the secret used as password and API key."""
 
     fix: list[tuple[str, int]]
     http: list[tuple[str, int]]

@@ -24,7 +24,7 @@ from seriatim.tools.drill.failover.attached.child import (
 )
 
 TIMEOUT_S = 3.0
-"""Initial request timeout. It doubles on each expiry, or slow gateways would keep taking over each other's session."""
+"""Initial request timeout. It doubles on each expiry, so that the session does not bounce between slow gateways."""
 RETRIED = HTTPStatus.SERVICE_UNAVAILABLE, HTTPStatus.GATEWAY_TIMEOUT
 
 
@@ -39,7 +39,7 @@ class Gateways:
         self._write_line, self._headers = write_line, {"Authorization": f"Bearer {secret}"}
 
     def request(self, method: str, path: str, body: object = None, key: str | None = None) -> Any:
-        """Repeat a request until it has a final response, and return that; None if it was refused."""
+        """Retry a request until it gets a final response. Return the JSON body, or None if the request was refused."""
         headers = self._headers | ({"Idempotency-Key": key} if key else {})
         timeout_s = TIMEOUT_S
         while True:

@@ -9,7 +9,7 @@ HAS_TABLES = "SELECT to_regclass('seriatim.trades') IS NOT NULL"
 
 
 def check_database(address: str) -> None:
-    """Raise ConfigError unless the sink can reach the database, and it is new."""
+    """Raise ConfigError unless the database is reachable by the sink and has no sink tables yet."""
     try:
         import psycopg  # noqa: PLC0415 - optional
     except ImportError:

@@ -1,7 +1,7 @@
 // Checks a history of the drill's clients for linearizability with porcupine. linearizability.py builds and runs it.
 //
-// Standard input has little-endian 64-bit integers: the number of sessions, and then parts of the history. A part is
-// its numbers of operations and of fills, its operations, and their fills. The parts must be linearizable one after the
+// Standard input has little-endian 64-bit integers: the number of sessions, and then parts of the history. Each part
+// holds an operation count, a fill count, the operations, and the fills. The parts must be linearizable one after the
 // other. Standard output has the result, and the number of operations in the parts that passed.
 package main
 

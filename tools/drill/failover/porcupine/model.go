@@ -18,7 +18,7 @@ type request struct {
 	Kind, ClOrdID, Side, TimeInForce, Price, Quantity int64
 }
 
-// An outcome is what a client learnt of its command, apart from the fills. It has no seq.
+// An outcome is a command's result as seen by its client, excluding fills. It has no seq.
 type outcome struct {
 	RejectReason, OrderID, CancelledQuantity int64
 }
@@ -53,7 +53,7 @@ func (v venue) equal(other venue) bool {
 }
 
 // step executes a command, and reports whether the venue would give this response. Order ids may skip, so a new order
-// gets the lowest of the sorted orderIDs that is above the last.
+// gets the lowest id in the sorted orderIDs that exceeds lastOrderID.
 func (v venue) step(in request, out response, orderIDs []int64) (venue, bool) {
 	if in.Number != v.lastNumbers[in.Session]+1 {
 		return v, false

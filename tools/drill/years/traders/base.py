@@ -27,7 +27,7 @@ class Order(NamedTuple):
 
 
 BARRIER = Order(Side.BUY, 1, MID_TICKS - 100, TimeInForce.IMMEDIATE_OR_CANCEL)
-"""An order that never trades. A client that has its response has all earlier events."""
+"""An order that never trades. Its response proves that the client has received all earlier events."""
 
 
 class Fill(NamedTuple):

@@ -63,7 +63,7 @@ class HttpTrader(Trader):
         self._checker.check_holdings("clients", f"{self.name}, GET /positions", found, expected)
 
     def book(self) -> Holdings:
-        """The price levels, as the gateway has them from the publisher."""
+        """The price levels that the gateway has received from the publisher."""
         book = self._request("GET", f"/instruments/{SYMBOL}/book?depth=100")
         sides = (1, book["bids"]), (-1, book["asks"])
         return Holdings(levels={sign * int(Decimal(p) * 100): int(lots) for sign, side in sides for p, lots in side})

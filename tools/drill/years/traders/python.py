@@ -39,7 +39,7 @@ class PythonTrader(Trader):
 
     def log_off(self) -> None:
         if self._client is not None:
-            with suppress(SeriatimError):  # a barrier that a restore has left unanswered
+            with suppress(SeriatimError):  # a restore may have left the `BARRIER` order unacknowledged
                 self._client.close()
             self._client = None
 
