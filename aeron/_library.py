@@ -9,7 +9,7 @@ _native = importlib.import_module("seriatim._native")
 ffi: Any = _native.ffi
 lib: Any = _native.lib
 
-# Aeron's threads do not exist in the child of a fork, so there our gates refuse every call.
+# Aeron's threads do not exist in the child of a fork, so our gates refuse every call in the child.
 os.register_at_fork(after_in_child=lib.seriatim_gate_forked)
 
 

@@ -26,9 +26,9 @@ class ClientResource(Closeable):
 
     @property
     def closed(self) -> bool:
-        """True if it was closed, directly or with its client."""
+        """True if the resource was closed, directly or with its client."""
         return self._gate.closed
 
     def close(self) -> None:
-        """Close it. Idempotent, and safe inside a handler."""
+        """Close the resource. Idempotent, and safe inside a handler."""
         self._gate.close()

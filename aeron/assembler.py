@@ -41,7 +41,7 @@ class _Assembler:
 
 
 class FragmentAssembler(_Assembler):
-    """``subscription.poll(FragmentAssembler(handler))`` delivers whole messages. Reuse it: it holds partial ones."""
+    """A fragment handler that passes whole messages to `handler`. Reuse it across polls: it buffers fragments."""
 
     def __init__(self, handler: FragmentHandler) -> None:
         super().__init__()

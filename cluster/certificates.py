@@ -1,4 +1,4 @@
-"""Creates a cluster's certificates, and loads a member's for TLS over TCP."""
+"""Creates a cluster's certificates, and loads a member's certificate for TLS over TCP."""
 
 import codecs
 import ssl

@@ -12,11 +12,11 @@ from seriatim.errors import ConfigError
 
 
 def client_config(cluster: ClusterConfig, **settings: Any) -> ClientConfig:
-    """Return the settings of a client of `cluster`, with its members and their recorders. The client also uses those
+    """Return the settings of a client of `cluster`, with its members and their recorders. The client also picks up any
     that are added to the cluster's file later. Raises ConfigError.
 
     `settings` are other fields of `ClientConfig`. The media driver in `aeron_dir` should not be embedded in a member,
-    or the client loses it with that member.
+    or the client loses its driver when that member stops.
     """
     if settings.get("recorder") is None:
         settings.setdefault("recorders", _recorders(cluster))
@@ -29,8 +29,8 @@ def venue_config(cluster_file: Path | str | None = None, **settings: Any) -> Cli
 
 
 def recorders_of(cluster: ClusterConfig | Path | str) -> Sequence[str]:
-    """Return the channels of the recorders of a cluster, or of the cluster in a file. The result changes with that
-    file. Raises ConfigError if it names none.
+    """Return the channels of the recorders of a cluster, or of the cluster in a file. The result tracks changes to the
+    file. Raises ConfigError if the cluster has no recorder.
     """
     config = cluster if isinstance(cluster, ClusterConfig) else load_cluster(cluster)
     if channels := ClusterView(ClusterFileWatch(config), _recorders):
@@ -81,5 +81,5 @@ def _recorders(cluster: ClusterConfig) -> tuple[str, ...]:
 
 
 def _ingress(member: MemberConfig) -> str:
-    """The member's first network channel, because IPC reaches it only through its own media driver."""
+    """The member's first network channel, because IPC works only for clients that share its media driver."""
     return next((channel for channel in member.ingress if not channel.startswith(IPC)), member.ingress[0])

@@ -41,8 +41,8 @@ class MemberConfig:
         certificate: PEM file of its certificate.
         key: PEM file of that certificate's private key.
         aeron_dir: Directory of its media driver; None for the default.
-        recorder: Aeron channel on which a recorder beside it serves clients; None if there is none.
-        market_channel: Aeron channel on which a publisher beside it sends market data; None if there is none.
+        recorder: Aeron channel on which its co-located recorder serves clients; None if there is none.
+        market_channel: Aeron channel on which its co-located publisher sends market data; None if there is none.
         market_requests: Aeron channel on which that publisher receives requests for gaps and snapshots.
     """
 
@@ -86,7 +86,7 @@ class StandbyConfig:
     """Settings of a standby, which copies the committed log without a vote.
 
     Attributes:
-        id: The standby's id, which its journal and its certificate also hold. No member has it.
+        id: The standby's id, which its journal and its certificate also hold. It differs from all member ids.
         peer: Address at which it responds to status queries, as HOST:PORT, over TCP.
         journal: Directory of its journal.
         certificate: PEM file of its certificate.
@@ -148,7 +148,7 @@ class ClusterConfig:
         return *self.members, *self.standbys
 
     def addresses(self) -> set[tuple[str, int]]:
-        """The host and port of everything that listens."""
+        """The host and port of every listening socket in the cluster."""
         return {address for node in self.nodes for address in _addresses(node)}
 
     def node(self, node_id: int) -> MemberConfig | StandbyConfig:
@@ -176,7 +176,7 @@ def check_size(members: int) -> None:
 
 
 def split_address(address: str, what: str) -> tuple[str, int]:
-    """Split HOST:PORT, with an IPv6 host in brackets. Raises ConfigError, which calls the setting `what`."""
+    """Split HOST:PORT, with an IPv6 host in brackets. Raises ConfigError; `what` names the setting in it."""
     match = ADDRESS.fullmatch(address)
     if not match or not 0 < int(match["port"]) <= PORT_MAX:
         raise ConfigError(f"{what} is {address!r}; it must be HOST:PORT, such as 10.0.0.1:9401 or [::1]:9401")
@@ -214,7 +214,7 @@ class _TopLevel:
 
 
 def read_cluster(table: dict[str, Any], file: Path) -> ClusterConfig:
-    """The settings in the parsed content of a cluster file with this absolute path. Raises ConfigError."""
+    """Build the settings from `table`, the parsed TOML of `file` (an absolute path). Raises ConfigError."""
     folder = file.parent
     top = from_table(_TopLevel, table, "the file", folder, tables=["member", "standby"])
     return ClusterConfig(

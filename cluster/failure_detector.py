@@ -37,7 +37,8 @@ RETRY_S = 0.2
 class FailureDetector(Closeable):
     """Watches the peers of a member, each on a thread. A context manager.
 
-    It calls `suspect` with a peer that seems dead, and the time without a Raft message that would confirm it.
+    It calls `suspect(peer, silence_ns)` when a peer seems dead. The suspicion is confirmed if no Raft message has come
+    from that peer for `silence_ns`.
     """
 
     def __init__(self, cluster: ClusterConfig, member_id: int, suspect: Callable[[int, int], None]) -> None:
@@ -69,7 +70,7 @@ class FailureDetector(Closeable):
 
     def _run(self, cluster: ClusterConfig, peer: int, stop: threading.Event) -> None:
         while not stop.is_set():
-            # A refused connection is no evidence: a firewall refuses in the same way.
+            # A refused connection does not prove that the peer is dead: a firewall refuses in the same way.
             with suppress(CopyFailed, Stopped, OSError):
                 with Source(
                     cluster, peer, self.tls, RESPONSE_TIMEOUT_S, stop, connect_timeout_s=CONNECT_TIMEOUT_S
@@ -80,7 +81,9 @@ class FailureDetector(Closeable):
             stop.wait(RETRY_S)
 
     def _watch(self, connection: socket.socket, peer: int, stop: threading.Event) -> None:
-        """Probe until the connection ends. Probes are counted, not timed, so a pause of this process is no evidence."""
+        """Probe until the connection ends. Probes are counted, not timed, so that a pause of this process cannot make
+        the peer look dead.
+        """
         closing = select.poll()
         closing.register(connection, select.POLLIN)
         while not stop.is_set():

@@ -17,7 +17,7 @@ POLL_INTERVAL_S = 0.25
 
 
 class ClusterFileWatch:
-    """The newest valid content of the file from which `cluster` was read, optionally for the node `node_id`."""
+    """Tracks the newest valid version of `cluster`'s file. A version that changes the node `node_id` is ignored."""
 
     def __init__(self, cluster: ClusterConfig, node_id: int | None = None) -> None:
         self.cluster = cluster
@@ -62,7 +62,7 @@ class ClusterFileWatch:
 
 
 class ClusterView(Sequence[T]):
-    """The items that `select` finds in a watched cluster file. It keeps the last ones while the file has none."""
+    """A live view of the items that `select` extracts from a cluster file. It keeps the last non-empty result."""
 
     def __init__(self, watch: ClusterFileWatch, select: Callable[[ClusterConfig], tuple[T, ...]]) -> None:
         self._watch, self._select = watch, select

@@ -102,7 +102,7 @@ class ClusterMember(NodeLifecycle):
                  ingress=list(self.config.ingress), aeron_dir=self.config.aeron_dir)  # fmt: skip
 
     def stop(self) -> State:
-        """Hand over if it leads, stop, and return the final state. Raises the member's failure, if it had one."""
+        """Stop the member, after a handover if it is the leader, and return its final state. Raises any failure."""
         self._check_not_forked()
         with self._stop_lock:
             if (supervisor := self._supervisor) is None:
@@ -138,7 +138,7 @@ class ClusterMember(NodeLifecycle):
 
     @contextmanager
     def _activated(self, run: MemberRun) -> Iterator[None]:
-        """Pass reloads to `run`, including one that came while it was recovering."""
+        """Forward reloads to `run` within this context, including any reload made during its recovery."""
         with self._reload_lock:
             if self._reloaded_credentials is not None:
                 run.reload(self.config, self._reloaded_credentials, 0)

@@ -33,7 +33,7 @@ log = Log("seriatim.node")
 CHECKPOINT_INTERVAL_S = 0.2
 """Time between checkpoints. The write-ahead log and its index hold several intervals' worth of blocks."""
 SETTLE_TIMEOUTS = 4
-"""Election timeouts after a pause until a member knows whether it is in sync. A peer's report expires after three."""
+"""Election timeouts to wait after a pause before trusting the in-sync status. Peer reports expire after three."""
 RETAINED_BYTES = 64 << 20
 """Memory for recent blocks, about nine million orders. A follower that is further behind copies segments."""
 
@@ -41,8 +41,8 @@ RETAINED_BYTES = 64 << 20
 class MemberRun(Closeable):
     """A native member with its journal writer and Aeron client. A context manager; use it from one thread at a time.
 
-    `replica` is that of an earlier run, which saves replaying the journal from its start. `certificate` is the one for
-    encrypted clients.
+    Pass an earlier run's `replica` to avoid replaying the journal from its start. `certificate` is the server
+    certificate for encrypted client connections.
     """
 
     def __init__(
@@ -108,7 +108,7 @@ class MemberRun(Closeable):
         return agent.result
 
     def set_cluster(self, cluster: ClusterConfig) -> None:
-        """Use these members' addresses."""
+        """Update the peer addresses from `cluster`."""
         if (addresses := _addresses(cluster)) != self._addresses:
             self._addresses = addresses
             self._native.set_members(addresses)

@@ -34,7 +34,7 @@ class PeerAddresses:
             log.warning(FILE_LACKS_MEMBERS, members=[member.id for member in kept])
 
     def _merged(self, listed: ClusterConfig, kept: list[MemberConfig]) -> ClusterConfig:
-        """Add `kept` to `listed`. If two members share an address, the higher id has replaced the other."""
+        """Add `kept` to `listed`. If two members share an address, keep the higher id, which is the replacement."""
         merged = replace(listed, members=(listed.member(self._node_id),))
         for member in sorted((*listed.members, *kept), key=lambda member: -member.id):
             with suppress(ConfigError):

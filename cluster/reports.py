@@ -28,7 +28,7 @@ OWN_COUNTERS = (
     "leadership transfers",
 )
 PEER_COUNTERS = ("peer connected", "peer commit index")
-"""Each exists once per peer, with the label `peer`."""
+"""Per-peer counters, distinguished by the label `peer`."""
 OWN_FIELDS = ("term", "leader", "last_index", "commit", "checkpointed", "seq", "healthy", "logic_version_max")
 CLUSTER_FIELDS = (
     "serving", "logic_version", "voters", "learners", "last_id", "membership_version", "membership_committed",
@@ -37,7 +37,7 @@ PEER_FIELDS = ("id", "connected", "healthy", "checkpointed", "logic_version_max"
 
 
 class MemberReports:
-    """The counters of one run of a member."""
+    """Publishes the log events, counters and status of one run of a member."""
 
     def __init__(self, aeron: Aeron, cluster_id: bytes, member_id: int) -> None:
         self._aeron, self._cluster_id, self._member_id = aeron, cluster_id, member_id

@@ -15,14 +15,14 @@ from seriatim.errors import ConfigError
 
 TIMEOUT_S = 2.0
 STALE_MS = 2_000
-"""Age after which a running member's status means that it is paused or hung, although its peer service responds."""
+"""A running member whose status is older than this is paused or hung, even though its peer service responds."""
 LEADER = "leader"
 
 Status = dict[str, Any]
 
 
 def local_tls(cluster: ClusterConfig, nodes: Sequence[MemberConfig | StandbyConfig]) -> ssl.SSLContext:
-    """A client's context with the first key of `nodes` that this user can read. Raises ConfigError if there is none."""
+    """A TLS client context using the first readable key among `nodes`. Raises ConfigError if there is none."""
     own = next((node for node in nodes if os.access(node.key, os.R_OK)), None)
     if own is None:
         raise ConfigError(
@@ -40,7 +40,7 @@ def serving_leader(members: Sequence[Status]) -> Status | None:
 
 
 def query_members(cluster: ClusterConfig, ids: Sequence[int], tls: ssl.SSLContext, timeout_s: float) -> list[Status]:
-    """Query these members or standbys at once. One that does not respond has `responds` false, and an `error`."""
+    """Query these members or standbys in parallel. A failed query yields `responds: False` and an `error`."""
 
     def query(member_id: int) -> Status:
         identity = {"id": member_id, "peer": cluster.node(member_id).peer}
@@ -70,7 +70,7 @@ def cluster_status(cluster: ClusterConfig, timeout_s: float = TIMEOUT_S) -> Stat
     for report in reports:
         report |= {"lag_blocks": commit - report["commit"], "lag_commands": seq - report["seq"]}
     for standby in standbys:
-        if "seq" in standby:  # one that is cut off from the members does not know its whole lag
+        if "seq" in standby:  # a standby that is cut off from the members does not know its whole lag
             standby["lag_commands"] = max(standby["lag_commands"], seq - standby["seq"])
     leaders = (report for report in reports if (report["role"], report["state"]) == (LEADER, "running"))
     leader = next((report["id"] for report in leaders if report["term"] == term), None)

@@ -1,6 +1,6 @@
 """The snapshots from which a past moment is replayed: the journal's own, and those that earlier reads have cached.
 
-A journal without a recorder has none, and a reader may not be allowed to write to it. So the cache is per user:
+A journal without a recorder has no snapshots, and a reader may not be allowed to write to it. So the cache is per user:
 `$XDG_CACHE_HOME/seriatim/snapshots`, limited to `$SERIATIM_CACHE_MIB`. It may be deleted at any time.
 """
 
@@ -56,7 +56,7 @@ class SnapshotCache:
         return {}
 
     def start_at(self, replica: Replica) -> None:
-        """Count the commands to the next snapshot from this replica's position."""
+        """Schedule the next snapshot relative to this replica's position."""
         self._due_seq = replica.state.seq + history_interval(0)
 
     def offer(self, replica: Replica, position: Position) -> None:
@@ -105,7 +105,9 @@ def _build_id() -> tuple[int, int]:
 
 
 def oldest_replica(reader: JournalReader, key: bytes, kind: type[R]) -> R | None:
-    """An empty replica, or that of a truncated journal's oldest snapshot, if any. Positions the reader after it."""
+    """The oldest available state: an empty replica or, after a truncation, the oldest usable snapshot (None if there is
+    none). Positions the reader at the next block.
+    """
     if reader.meta.first_segment == 1:
         reader.seek(1)
         return kind(authenticated_skips(reader.meta, key))

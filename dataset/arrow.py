@@ -14,7 +14,7 @@ DIGITS = 38
 """Total precision of a decimal column: the most that DuckDB, Polars and Parquet readers support."""
 
 Exported = tuple[int, Any, list[tuple[str, int, list[tuple[int, int]]]]]
-"""The number of rows, their memory, and each column's name, null count, and buffers' offsets and sizes."""
+"""A native batch: (row count, memory, columns). Each column is (name, null count, [(buffer offset, size)])."""
 
 
 def schema_of(columns: Iterable[tuple[str, str]], decimals: int) -> pa.Schema:

@@ -83,7 +83,7 @@ def _ids_by_zone(source: JournalRange, day: date | None, latest: Settings) -> di
     table = latest.instrument_table()
     names = {each.terms.id: each.zone for each in latest.instruments}
     if len(shared := {calendar.zone for calendar in latest.calendars}) == 1:
-        names |= dict.fromkeys(table.retired, shared.pop())  # for those that are listed in none of the states below
+        names |= dict.fromkeys(table.retired, shared.pop())  # fallback for ids not listed in any state below
     for settings in _settings_around(source, day, latest):
         listed = (each for each in settings.instruments if each.terms.id not in settings.retired)
         names |= {table.current(each.terms.id).id: each.zone for each in listed}
@@ -95,8 +95,9 @@ def _ids_by_zone(source: JournalRange, day: date | None, latest: Settings) -> di
 
 
 def _settings_around(source: JournalRange, day: date | None, latest: Settings) -> Iterator[Settings]:
-    """The settings at the end of `day` in the last time zone. A delisting removes an instrument's calendar, so if there
-    was one, the settings at the start of `day` in the first time zone precede them. Truncated moments are omitted.
+    """The settings at the end of `day` in the last time zone. A delisting removes an instrument's calendar, so after
+    any delisting this first yields the settings at the start of `day` in the first time zone. Truncated moments are
+    omitted.
     """
     last_s = source.end.time_ns // SECOND_NS
     end_s = last_s if day is None else min(last_s, int(datetime.combine(day, time.max, _LAST_ZONE).timestamp()))

@@ -40,7 +40,7 @@ _HEADLINES: dict[DifferenceKind, str] = {
 
 
 class DifferingTrade(NamedTuple):
-    """A trade, or the bust of one, that only one log has. Its ids are that log's."""
+    """A trade or trade bust that appears in only one log, with the ids from that log."""
 
     seq: int
     time_ns: int
@@ -129,7 +129,7 @@ class FirstDifference(NamedTuple):
 
     @property
     def seq(self) -> int:
-        """Its seq in A, or in B if A has ended."""
+        """The command's seq in A, or in B if A has ended."""
         return next(side.command.seq for side in (self.a, self.b) if side is not None)
 
     def __str__(self) -> str:
@@ -165,12 +165,12 @@ class Diff:
 
 
 def is_event_log(folder: Path) -> bool:
-    """True if the directory is a recorder's or a publisher's, and not a journal."""
+    """True if the directory holds a recorder's or publisher's event log rather than a journal."""
     return (folder / LOG_META_NAME).exists()
 
 
 def diff_journals(a: JournalRange, b: JournalRange) -> Diff:
-    """Compare two ranges. If they are copies of one log, and one is truncated, only what both have is compared."""
+    """Compare two ranges. If they are copies of one log, and one is truncated, only their overlap is compared."""
     starts = [_first_executed(source) for source in (a, b)]
     are_copies = a.journal_id == b.journal_id and (a.first_seq == b.first_seq or not (a.has_since or b.has_since))
     if are_copies:

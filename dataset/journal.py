@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 class Journal:
     """The commands of a journal, or of a range of it, and their effects. Returned by `open_journal`.
 
-    Its end is where the journal stood when it was opened. It holds no file open, so it need not be closed.
+    Commands appended after opening are not included. The object holds no file open, so it need not be closed.
     """
 
     def __init__(self, source: JournalRange, decimals: int = DECIMALS) -> None:
@@ -77,7 +77,7 @@ class Journal:
 
     @property
     def instruments(self) -> Table:
-        """The table of the instruments at the end."""
+        """The table of the instruments as of the last command."""
         return Table(self.source, "instruments", decimals=self._decimals)
 
     def between(self, since: MomentLike | None = None, until: MomentLike | None = None) -> "Journal":
@@ -101,7 +101,7 @@ class Journal:
         """An order's events and its queue position over time. An integer is an OrderID. A string is a ClOrdID that the
         order has had, or that of a FIX cancel; if it is all digits, it may also be an OrderID, unless `by` decides.
 
-        All orders with the id are found, or those of a `user`, or of a `session` with this id or name. Raises
+        Finds all orders with the id, optionally filtered by `user` or `session` (an id or a name). Raises
         OrderNotFound.
         """
         with optional_extra("query"):
@@ -110,7 +110,7 @@ class Journal:
         return find_order(self, id, by, user, session)
 
     def without(self, seq: SupportsIndex) -> "Journal":
-        """This journal as it would have been had the command `seq` been rejected. All other commands are the same, and
+        """This journal replayed as if the command `seq` had been rejected. All other commands are the same, and
         name the same orders and trades, even though ids shift. Raises InvalidMoment unless a client sent that command.
         """
         if not isinstance(seq, SupportsIndex):
@@ -121,7 +121,7 @@ class Journal:
         """Compare with another journal, given as an object or a directory, or with this journal's event log.
 
         Order and trade ids that merely shift do not count, nor do the seqs and times of different journals. If the
-        directory holds a copy of this journal, such as a backup, it is limited to the same range.
+        directory holds a copy of this journal, such as a backup, the copy is limited to the same range.
         """
         if isinstance(other, Journal):
             return diff_journals(self.source, other.source)

@@ -60,7 +60,7 @@ class MarketSeries:
 
 def market_series(journal: "Journal", symbol: str | None = None) -> MarketSeries:
     """The series of an instrument, by default the one whose quote changed most often, from its first change to its
-    last. Raises ConfigError if there is none, and InstrumentLookupError for an unknown symbol.
+    last. Raises ConfigError if no quote changed, and InstrumentLookupError for an unknown symbol.
     """
     activity = _activity(journal)
     if not activity and symbol is None:
@@ -88,7 +88,7 @@ def market_series(journal: "Journal", symbol: str | None = None) -> MarketSeries
 
 
 def _activity(journal: "Journal") -> dict[int, tuple[int, int, int]]:
-    """By instrument: the number of changes of its quote while it had an order, and the times of the first and last."""
+    """Map each instrument to the count, first time and last time of its quote changes, from its first order on."""
     activity: dict[int, tuple[int, int, int]] = {}
     for batch in journal.quotes.select("time", "instrument", "bid_orders", "ask_orders").batches():
         ids, times_ns = batch["instrument"].to_numpy(), batch["time"].cast(pa.int64()).to_numpy()

@@ -38,7 +38,7 @@ class RangeWithout(JournalRange):
     def replay(self, from_seq: int | None = None, kind: type[R] = Replica) -> Iterator[tuple[R, Iterator[Run]]]:
         if from_seq is None:
             from_seq = self.first_seq if self.has_since else 0
-        # No snapshot after the omitted command applies.
+        # Snapshots taken after the omitted command include its effects, so they cannot be used.
         with self._base_range(self.first_seq).replay(min(from_seq, self._skip.seq), kind) as (replica, original):
             replica.add_skips([self._skip])
             runs = self._rewritten(original)

@@ -36,11 +36,11 @@ QUEUE_ROW = np.dtype(
 
 @dataclass(frozen=True, slots=True)
 class OrderLife:
-    """The life of the order with an id. If several orders have had that id, it holds them all."""
+    """The history of an order, or of all matching orders if the id was reused."""
 
     events: pa.Table
     """The orders' rows of `order_events`, under every id in a chain of replaces. Here a rejected request has
-    the `order_id` of the order that it meant, even if it came too late; null if its session had no such order.
+    the `order_id` of the order that it targeted, even if it came too late; null if its session had no such order.
     """
     queue: pa.Table
     """A row for each command after which an order rested at a different position: `seq`, `time`, `order_id`,
@@ -58,7 +58,7 @@ class OrderLife:
 
 @dataclass(frozen=True, slots=True)
 class _Search:
-    """The values that a row of `order_events` must have: one of `ids`, and all of `owner`. Both are by column."""
+    """A filter on `order_events`: a row must match any of `ids` and all of `owner`. Both map columns to values."""
 
     ids: dict[str, pa.Scalar]
     owner: dict[str, pa.Scalar]
@@ -86,7 +86,7 @@ class _Locator:
     def __init__(self, search: _Search) -> None:
         self.order_ids = set[int]()
         self.rows: dict[tuple[int, int], int | None] = {}
-        """The order of each row, by seq and event."""
+        """Maps each row's (seq, event) to its order id."""
         self._search, self._requested = search, set[_Address]()
         self._order_by_address: dict[_Address, int] = {}
         self._needs_scan = bool(search.ids)

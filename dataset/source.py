@@ -53,7 +53,8 @@ data ends with its last order.
 
 class JournalRange:
     """The commands of a journal from `since` to `until`, both inclusive. The journal may be live, truncated or an
-    archive. Its end is fixed here, and no file stays open between reads, so reads may run concurrently in any threads.
+    archive. Its end is fixed at construction, and no file stays open between reads, so reads may run concurrently in
+    any threads.
 
     `key` authenticates skip overrides, and `zone` applies to times that name no zone. With `allow_gaps`, lost blocks
     raise only when a read reaches them.
@@ -91,7 +92,7 @@ class JournalRange:
         self.start_ns = int(first.frame_table().time_ns[0]) if first else self.end.time_ns
         """The time of the journal's oldest command."""
         self.start_seq = (first.first_seq if first else self.end.next_seq) - has_gap if self._is_truncated else 1
-        """The seq of that command. If the oldest blocks are lost, it is their last seq, so that a read raises."""
+        """The seq of the oldest command. If the oldest blocks are lost, the last lost seq, so that a read raises."""
         self.first_seq: int = self.start_seq
         self.last_seq: int = self.end.next_seq - 1
         """The range is empty if this is below `first_seq`."""
@@ -129,7 +130,7 @@ class JournalRange:
             raise InvalidMoment(f"the range is reversed: {start} is after {stop}")
         self.first_seq, self.last_seq = max(self.first_seq, first_seq), min(self.last_seq, last_seq)
         self.has_since, self.has_until = self.has_since or start is not None, self.has_until or stop is not None
-        if isinstance(stop, int) and stop < self.end.next_seq:  # unlike a time, it cannot mean a lost command
+        if isinstance(stop, int) and stop < self.end.next_seq:  # unlike a time, a seq cannot mean a lost command
             self._ends_before_damage = True
         if (start, stop) != (None, None) and self.first_seq <= self.last_seq:
             with suppress(JournalDamaged):  # a read will report it
@@ -219,7 +220,7 @@ class JournalRange:
 
     @contextmanager
     def reader(self) -> Iterator[JournalReader]:
-        """Open the journal again. Raises `JournalError` if it no longer has the end that it had."""
+        """Open the journal again. Raises `JournalError` if it was replaced or restored in the meantime."""
         with JournalReader(self._location) as reader:
             try:
                 if reader.meta.cluster_id != self.journal_id:
@@ -265,7 +266,7 @@ class JournalRange:
 
     def replica_at(self, seq: int, kind: type[R] = Replica) -> R:
         """A new replica that has executed exactly the commands up to `seq`, which is from `seq_at`. In the middle of a
-        block it cannot continue the log, and its `header_hash` is that of no block.
+        block it cannot continue the log, and its `header_hash` matches no stored block.
         """
         with self.with_seqs(seq + 1, seq).replay(kind=kind) as (replica, runs):
             for run in runs:
@@ -273,7 +274,9 @@ class JournalRange:
             return replica.detach()
 
     def replica_from(self, snapshot: Path, seq: int) -> Replica:
-        """Like `replica_at`, but starting from a snapshot file. Raises SnapshotRefused, also if that is after `seq`."""
+        """Like `replica_at`, but starting from a snapshot file. Raises SnapshotRefused if the snapshot is invalid or
+        was taken after `seq`.
+        """
         with self.reader() as reader, load_snapshot(snapshot, reader, self.key) as replica:
             if (start := replica.state.seq) > seq:
                 raise SnapshotRefused(

@@ -21,7 +21,7 @@ BATCH_ROWS = 8_192
 SETTINGS = {"autoinstall_known_extensions": False, "python_enable_replacements": False, "threads": 1}
 """DuckDB's settings. More threads would each hold a batch, although a replay feeds only one at a time."""
 INTERRUPT_INTERVAL_S = 0.05
-NAMELESS_USES = {"STAR", "POSITIONAL_REFERENCE", "NATURAL", "PIVOT", "SHOW_REF", "TABLE_FUNCTION"}
+IMPLICIT_COLUMN_NODES = {"STAR", "POSITIONAL_REFERENCE", "NATURAL", "PIVOT", "SHOW_REF", "TABLE_FUNCTION"}
 """Kinds of nodes in DuckDB's syntax tree that can use a column without naming it."""
 NO_USER = """CREATE TEMP MACRO "user"() AS error('the table has no column user; trades has buy_user and sell_user')"""
 """Overrides DuckDB's `user`. Otherwise `WHERE user = 'alice'` silently matches nothing if there is no such column."""
@@ -31,7 +31,7 @@ NO_USER = """CREATE TEMP MACRO "user"() AS error('the table has no column user; 
 def run_query(source: JournalRange, query: str, decimals: int = DECIMALS) -> Iterator[pa.RecordBatchReader | None]:
     """Yield the rows of the query's last statement as a stream; None if it has no result, like `COPY`.
 
-    Raises QueryFailed, or the error of a table's scan; both also while the stream is read.
+    Raises QueryFailed, or the error of a table's scan. Reading the stream may raise them too.
     """
     with ExitStack() as stack:
         spill = stack.enter_context(tempfile.TemporaryDirectory(prefix="seriatim-sql-"))
@@ -77,7 +77,7 @@ class _Execution:
         self._connection.execute(NO_USER)
         self._register()
         if (names := _named_columns(self._connection, query)) is not None:
-            self._connection.sql(query)  # only binds it, so that an error suggests among all columns
+            self._connection.sql(query)  # bind before pruning columns, so that an error can suggest any column
             self._tables = [
                 table.select(*[name for name in table.schema.names if name in names] or table.schema.names[:1])
                 for table in self._tables
@@ -125,7 +125,7 @@ def _named_columns(connection: duckdb.DuckDBPyConnection, query: str) -> set[str
     by_all = [keys[0]["expression"] for keys in sort_keys if len(keys) == 1 and _is_all(keys[0]["expression"])]
     for node in nodes:
         kinds = {str(node.get(key)) for key in ("class", "type", "ref_type")}
-        if NAMELESS_USES & kinds and not any(node is each for each in by_all):
+        if IMPLICIT_COLUMN_NODES & kinds and not any(node is each for each in by_all):
             return None
         if node.get("type") == "BASE_TABLE":
             name = node["table_name"].lower()

@@ -42,7 +42,7 @@ impl Goal {
     }
 }
 
-/// A call that waits.
+/// The state of a waiting call: its goal and its timeout.
 #[derive(Clone, Copy, Debug)]
 pub struct Wait {
     /// The condition that ends the wait.

@@ -22,7 +22,7 @@ class AddressPlan:
 
     `hosts` and the lists of ports have one value per member, or one for all; members that share a host then get
     consecutive ports. Without `hosts` all members are on loopback, by default on ports that are free now. Members get
-    recorders only if `recorder_ports` or `with_recorders` (default ports) is set; clients then wait for them.
+    recorders only if `recorder_ports` or `with_recorders` (default ports) is set; clients then expect recorders.
     Publishers are enabled in the same way, and each takes two consecutive ports.
     """
 
@@ -41,7 +41,7 @@ class AddressPlan:
 
     def settings(self, retired: Collection[tuple[str, int]] = ()) -> list[Settings]:
         """The address keys of each member's table. No `retired` address is reused: a port that is given for all
-        members is incremented past them. Raises ConfigError.
+        members is incremented until it is not retired. Raises ConfigError.
         """
         hosts = [host.strip("[]") for host in _per_member(self.hosts or [LOOPBACK], self.nodes, "hosts")]
         taken = {*self.peer_ports, *self.ingress_ports, *self.recorder_ports, *(port for _, port in retired)}

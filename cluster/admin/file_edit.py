@@ -17,7 +17,7 @@ from seriatim.journal.format.layout import sync_parent, unfinished_path
 
 
 def table_text(name: str, settings: Mapping[str, str | list[str]]) -> str:
-    """The lines of one table."""
+    """Format one TOML table."""
     return f"[{name}]\n" + "".join(
         f"{key} = {json.dumps(value, ensure_ascii=False)}\n" for key, value in settings.items()
     )
@@ -63,12 +63,12 @@ def without_member(file: Path, member_id: int) -> str:
 
 
 def check_text(file: Path, text: str) -> ClusterConfig:
-    """The settings that `file` would have with this text. Raises ConfigError."""
+    """Validate `text` as the new content of `file`, and return its settings. Raises ConfigError."""
     return read_cluster(tomllib.loads(text), file.absolute())
 
 
 def load_draft(draft: Path) -> ClusterConfig:
-    """Read a cluster file that is being written. Raises ConfigError, without the draft's name."""
+    """Read a cluster file that is being written. Raises ConfigError, whose message omits the draft's path."""
     try:
         return load_cluster(draft)
     except ConfigError as error:

@@ -1,4 +1,4 @@
-"""Creates a cluster that continues a journal. Its first member is the only voter, and uses that journal where it is;
+"""Creates a cluster that continues a journal. Its first member is the only voter, and uses that journal in place;
 the others are learners with empty journals.
 
 1. The cluster's files are written to a staging directory, from which nothing can start.
@@ -77,7 +77,7 @@ def init_from_journal(
 
 
 class Conversion:
-    """The steps by which `journal` becomes that of the first member of the cluster in `file`."""
+    """Converts `journal` into the first member's journal for the cluster defined in `file`."""
 
     def __init__(self, file: Path, journal: Path, plan: AddressPlan, key_file: Path | None) -> None:
         self.journal = Path(os.path.abspath(journal))
@@ -131,7 +131,7 @@ class Conversion:
 
     def resume(self) -> dict[str, Any] | None:
         """Complete an attempt that was interrupted after its `commit` had changed the journal, and return its result.
-        None if there is none.
+        Return None if there was no such attempt.
         """
         if not self._is_committed():
             return None
@@ -210,7 +210,7 @@ class Conversion:
 
 
 def _keep_replaced(path: Path) -> None:
-    """Keep a file that is about to be replaced under a second name."""
+    """Back up a file before it is replaced, as a hard link named `NAME.replaced-N`."""
     if path.is_file():
         names = (path.with_name(f"{path.name}.replaced-{number}") for number in itertools.count(1))
         os.link(path, next(name for name in names if not name.exists()))

@@ -36,7 +36,8 @@ def replayed_instruments(journal: Path, key: bytes) -> tuple[State, tuple[Instru
 
 def open_generation(journal: Path, key: bytes, aeron_dir: Path, *, halt: bool) -> State:
     """Open a generation by briefly running a single node on a backup, with a private media driver. With `halt` it
-    halts every instrument. The logic version is raised only if it predates generations. Raises as `Node`.
+    halts every instrument. The logic version is raised only if it predates generations. Raises the same errors as
+    `Node`.
     """
     state, instruments = replayed_instruments(journal, key)
     with Meta(journal) as meta:

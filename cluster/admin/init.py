@@ -125,7 +125,9 @@ def make_folders(folder: Path, undo: contextlib.ExitStack) -> None:
 
 
 def cluster_text(cluster_id: bytes, members: Mapping[int, Settings], timeouts_ms: tuple[int, int]) -> str:
-    """A cluster file with these election and stall timeouts. `members` have their addresses, and may have a journal."""
+    """The text of a new cluster file. `members` maps each id to its addresses and an optional journal path.
+    `timeouts_ms` holds the election timeout and the stall timeout.
+    """
     lines = [
         "# A Seriatim cluster. All members use the same file; paths start at its directory.",
         f'id = "{cluster_id.hex()}"',
@@ -152,7 +154,7 @@ def write_certificates(cluster: ClusterConfig, undo: contextlib.ExitStack) -> No
 
 
 def write_identity(node: MemberConfig | StandbyConfig, identity: Identity, undo: contextlib.ExitStack) -> None:
-    """Create the directory of a member's or standby's key, which must not exist, with the certificate and the key."""
+    """Write a member's or standby's certificate and key. The key's directory must not exist yet."""
     node.key.parent.mkdir()
     undo.callback(shutil.rmtree, node.key.parent, ignore_errors=True)
     write_new_file(node.certificate, identity.certificate, undo)
@@ -169,8 +171,8 @@ def create_journal(
     segment_bytes: int,
     wal_bytes: int,
 ) -> None:
-    """Create an empty journal. `voters` are those of a new cluster, whose other members are learners. A member that is
-    added later, or a standby, has none.
+    """Create an empty journal. For a new cluster, `voters` lists the initial voters, and the other members are
+    learners. Leave it empty for a standby, or for a member that is added later.
     """
     first_ids = [member.id for member in cluster.members] if voters else []
     create_member_journal(

@@ -36,7 +36,7 @@ def replace(
 ) -> MemberConfig:
     """Remove a member, and add one with a new id. Without a `plan`, the new one takes the old one's addresses.
 
-    The removal comes first, because a member that is down only raises the majority while it counts as a voter.
+    The removal comes first, because a voter that is down still counts towards the quorum size.
     Raises OperationIncomplete if the addition then fails.
     """
     with editing(file) as cluster:
@@ -148,8 +148,8 @@ def _plan_addresses(cluster: ClusterConfig, plan: AddressPlan) -> Settings:
         with_recorders=any(member.recorder for member in cluster.members),
         with_publishers=any(member.market_channel for member in cluster.members),
     )
-    named = {*plan.peer_ports, *plan.ingress_ports, *plan.recorder_ports, *plan.publisher_ports}
-    return plan.settings({(host, port) for host, port in cluster.addresses() if port not in named})[0]
+    explicit_ports = {*plan.peer_ports, *plan.ingress_ports, *plan.recorder_ports, *plan.publisher_ports}
+    return plan.settings({(host, port) for host, port in cluster.addresses() if port not in explicit_ports})[0]
 
 
 def _next_id(file: Path, cluster: ClusterConfig, leader: Status) -> int:
@@ -186,7 +186,7 @@ def _create(cluster: ClusterConfig, member: MemberConfig, ca_key: Path) -> None:
 
 
 def _sizes(cluster: ClusterConfig) -> tuple[int, int]:
-    """The sizes of segments and write-ahead log: those of a member on this machine, or else the defaults."""
+    """The segment and write-ahead log sizes of a member on this machine, or else the defaults."""
     for member in cluster.members:
         with contextlib.suppress(JournalError, OSError), Meta(member.journal) as meta:
             return meta.segment_bytes, meta.wal_bytes

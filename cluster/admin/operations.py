@@ -29,13 +29,13 @@ class _Result(Enum):
     ACCEPTED = auto()
     REFUSED = auto()
     TRY_AGAIN = auto()
-    """It was not sent, or refused for the moment."""
+    """The request was not sent, or was temporarily refused."""
     LOST = auto()
-    """It was sent, but there was no response. Whatever the status shows afterwards may be another command's work."""
+    """The request was sent but got no response, so a later status change may be due to another command."""
 
 
 class LeaderClient:
-    """Makes requests of whichever member leads. Each call may take `timeout_s`."""
+    """Sends requests to the current leader. Each call may take up to `timeout_s`."""
 
     def __init__(self, cluster: ClusterConfig, timeout_s: float = TIMEOUT_S) -> None:
         self._cluster, self._timeout_s = cluster, timeout_s
@@ -60,7 +60,7 @@ class LeaderClient:
     def execute(
         self, operation: str, member_id: int, is_done: Callable[[Status], bool], *, was_accepted: bool = False
     ) -> Status:
-        """Make a request until a leader has accepted it and its status satisfies `is_done`. Return that status."""
+        """Retry a request until it is accepted and the leader's status satisfies `is_done`. Return that status."""
         deadline, accepted_term, repeat_at = time.monotonic() + self._timeout_s, 0, 0.0
         was_lost, reason = False, "the time has run out"
         while time.monotonic() < deadline:

@@ -1,7 +1,7 @@
 """Continues a cluster that has lost its majority, from the journal of one surviving member or standby.
 
 That journal becomes a backup with its whole write-ahead log. A single node opens a generation in it and halts trading.
-Then a new cluster continues it, whose certificate authority, member ids and addresses all differ from the old one's.
+A new cluster then continues the journal, with a new certificate authority, new member ids and new addresses.
 """
 
 import json
@@ -89,7 +89,7 @@ def recover_cluster(
             raise RecoveryRefused(f"{'; '.join(result['objections'])}. Nothing was changed; --force overrides this")
         timeouts_ms = old.election_timeout_ns // 1_000_000, old.stall_timeout_ns // 1_000_000
         conversion.stage(_first_id(old, plan.nodes), timeouts_ms, wal_bytes, old.addresses())
-        kept = kept or _become_backup(own.journal, conversion.old_key, is_member=is_member)
+        kept = kept or _make_backup_in_place(own.journal, conversion.old_key, is_member=is_member)
         state = open_generation(own.journal, conversion.old_key, conversion.driver_folder, halt=True)
         result |= _end_fields(Position(**kept["end"]))
         result |= {"generation": state.generation, "halted_before": kept["halted"]}
@@ -115,7 +115,7 @@ def _check_survivor(cluster: ClusterConfig, own: MemberConfig | StandbyConfig) -
 def _survey(
     cluster: ClusterConfig, own: MemberConfig | StandbyConfig, end: Position, *, can_vote: bool, timeout_s: float
 ) -> dict[str, Any]:
-    """Compare the log that ends at `end` with those of the others that run."""
+    """Compare the log that ends at `end` with the logs of the other running members and standbys."""
     tls = tls_context(own.certificate, own.key, cluster.ca, is_server=False)
     others = [node for node in cluster.nodes if node is not own]
     with ThreadPoolExecutor(len(cluster.nodes)) as pool:
@@ -180,7 +180,7 @@ def _log_objections(survivors: list[Survivor], end: Position) -> Iterator[str]:
             yield f"{survivor.name} has a newer log, through seq {survivor.end.next_seq - 1}: recover on its machine"
 
 
-def _become_backup(journal: Path, key: bytes, *, is_member: bool) -> dict[str, Any]:
+def _make_backup_in_place(journal: Path, key: bytes, *, is_member: bool) -> dict[str, Any]:
     """Convert the journal to a backup. Return the end of the old history and the instruments that were halted there.
     Both are stored in the journal, because a retry cannot derive them once commands have been appended.
     """
@@ -200,7 +200,7 @@ def _become_backup(journal: Path, key: bytes, *, is_member: bool) -> dict[str, A
 
 
 def _first_id(cluster: ClusterConfig, count: int) -> int:
-    """The first of `count` consecutive ids above the old members', which no standby has either."""
+    """The first of `count` consecutive ids that are above all old member ids and unused by standbys."""
     first_id = cluster.members[-1].id + 1
     for standby in cluster.standbys:
         if first_id <= standby.id < first_id + count:

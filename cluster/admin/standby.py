@@ -20,7 +20,7 @@ def add_standby(file: Path, peer: str, ca_key: Path, *, segment_bytes: int = SEG
     """Create the directory `standby-ID` beside the cluster file, and add the standby to that file. `peer` is its
     address, as HOST:PORT. The members need not be running.
 
-    Raises ConfigError, and then leaves nothing behind.
+    Raises ConfigError. A failed call leaves no files behind.
     """
     with editing(file) as cluster:
         return _add(file, cluster, peer, ca_key, segment_bytes)

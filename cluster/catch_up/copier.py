@@ -43,10 +43,10 @@ def catch_up(
 ) -> None:
     """Append blocks from the other members to this member's journal, whose writer must be closed.
 
-    Returns once the segments reach block `through_index` and are close to the end of a source's, or once `stop` is set.
+    Returns once the segments reach block `through_index` and are nearly level with a source, or once `stop` is set.
     It also returns after `TIMEOUT_S` without a block, or sooner if the others need this member's vote for an election.
-    `on_progress` gets the index of the last block several times a second. After a crash the journal opens, or `repair`
-    completes it.
+    `on_progress` gets the index of the last block several times a second. After a crash the journal is either valid or
+    can be fixed by `repair`.
 
     Raises the errors of `JournalWriter`, OSError, and ConfigError if the certificate cannot be used.
     """
@@ -61,7 +61,7 @@ def catch_up(
 
 
 class Copier:
-    """Appends the blocks of one source after another to a journal, whose writer it holds until `close`."""
+    """Appends blocks from successive sources to a journal. Holds the journal's writer until `close`."""
 
     def __init__(self, config: NodeConfig, through_index: int, on_progress: Callable[[int], object]) -> None:
         self._config = config

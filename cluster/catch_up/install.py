@@ -89,7 +89,7 @@ def set_aside(path: Path) -> None:
 
 def copy_snapshot(source: Source, inventory: Inventory, meta: Meta, from_index: int) -> tuple[int, list[bytes]]:
     """Store the source's newest valid snapshot taken after block `from_index` or a later one. Return the first index
-    and the values of a segment that links it to the source's journal. Raises CopyFailed.
+    and the values of a segment that links the snapshot to the source's journal. Raises CopyFailed.
     """
     folder = meta.path.parent
     for index in reversed(inventory.snapshots):
@@ -115,8 +115,8 @@ def copy_snapshot(source: Source, inventory: Inventory, meta: Meta, from_index: 
 
 
 def begin_at(meta: Meta, first_index: int) -> None:
-    """Make the segment that starts at `first_index` the journal's first, and set the older ones aside. After an
-    interrupted call the journal does not open, because of the gap before that segment, until `repair` has completed it.
+    """Make the segment that starts at `first_index` the journal's first, and set the older ones aside. An interrupted
+    call leaves a gap before that segment, so the journal cannot be opened until `repair` has run.
     """
     folder = meta.path.parent
     meta.set_first_segment(first_index)

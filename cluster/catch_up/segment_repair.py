@@ -30,12 +30,12 @@ from seriatim.journal.storage.wal import WalDamaged, recoverable_wal
 SEGMENT_BYTES_MAX = 32 << 20
 """Size of a replacement segment, which is assembled in memory."""
 BEYOND_ALL = Position(index=1 << 62)
-"""A position after every block. With it as the end of the segments, no block of the write-ahead log is needed."""
+"""A position after every block. Used to check the write-ahead log without requiring it to continue the segments."""
 
 
 @dataclass(slots=True)
 class Hole:
-    """Blocks to fetch again. It shrinks from the front as they arrive."""
+    """A range of damaged or missing blocks. The range shrinks from the front as they are fetched."""
 
     first_index: int
     end_index: int
@@ -59,7 +59,7 @@ def repair(
     `on_progress` gets the index of the next block needed, also while it waits.
 
     Raises `JournalDamaged` if the damage is in the write-ahead log or the metadata; the member then cannot
-    rejoin. Otherwise raises as `catch_up`.
+    rejoin. Otherwise raises the same errors as `catch_up`.
     """
     folder, sources = config.journal, Sources(cluster, member_id, stop)
     with contextlib.closing(WriterLock(folder)), preventing_truncation(folder), Meta(folder) as meta:
@@ -105,7 +105,7 @@ def find_holes(folder: Path, meta: Meta) -> tuple[list[Hole], Position]:
 
 
 def _wal_problem(folder: Path, end: Position) -> str | None:
-    """The reason why the write-ahead log cannot continue segments that end here, if there is one."""
+    """The reason why the write-ahead log cannot continue segments that end at `end`; None if it can."""
     try:
         recoverable_wal(folder, end)
     except WalDamaged as damage:
@@ -153,7 +153,7 @@ class _Filler:
                 return False
             if hole.end_hash is None:
                 if _wal_problem(self._folder, hole.before or START):
-                    return False  # this member had more blocks in segments, and has since reused their records
+                    return False  # this member had more blocks in segments, and has since reused their WAL records
                 self._set_aside_unusable()
                 self._meta.set_newest_segment(max(scan(self._folder).segments, default=0))
         return True
@@ -167,9 +167,9 @@ class _Filler:
             store_skips(self._meta, skips, self._key, check_values(values, first_index, None).next_seq)
 
     def _begin_at_snapshot(self, first_index: int, values: list[bytes]) -> None:
-        """Make the journal begin after the hole's start, because the sources have truncated it. A snapshot has been
-        copied, and `values` are the source's blocks from `first_index` on, which link to it. Intact later segments are
-        kept.
+        """Make the journal begin after the hole's start, because the sources have truncated those blocks. A snapshot
+        has been copied, and `values` are the source's blocks from `first_index` on, which link to it. Intact later
+        segments are kept.
         """
         hole = self._hole
         if hole.end_hash is not None and first_index >= hole.end_index:
@@ -201,7 +201,7 @@ class _Filler:
         position = check_values(values, hole.first_index, hole.before)
         if position.index + 1 == hole.end_index and hole.end_hash not in (None, position.hash):
             raise CopyFailed(f"its block {position.index} is not the one that this member's next block follows")
-        if hole.end_hash is None:  # names a segment that does not exist, so a crash leads to another repair
+        if hole.end_hash is None:  # record a nonexistent segment, so that a crash triggers another repair
             self._meta.set_newest_segment(max(position.index + 1, hole.end_index))
         self._set_aside_unusable()
         write_segment(self._folder, hole.first_index, values)

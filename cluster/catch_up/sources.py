@@ -13,7 +13,7 @@ from seriatim.cluster.peer_service.protocol import CopyFailed
 from seriatim.cluster.peer_service.source import Source, Stopped
 
 STALL_S = 3.0
-"""Time without progress after which a source is given up."""
+"""Time without progress after which a source is abandoned."""
 RETRY_S = 0.2
 """Pause after all sources were tried."""
 SNAPSHOT_DELAY_S = 10.0
@@ -23,7 +23,7 @@ instead, which leaves a gap in this member's history.
 
 
 class Sources:
-    """The other members of a cluster, as sources of a copy. Each round of attempts asks `cluster` for them again."""
+    """The other members of a cluster, as sources of a copy. `cluster` is called each round to refresh the list."""
 
     def __init__(self, cluster: Callable[[], ClusterConfig], member_id: int, stop: threading.Event) -> None:
         self._current_cluster, self._cluster, self._member_id = cluster, cluster(), member_id
@@ -41,7 +41,7 @@ class Sources:
         this member's vote to elect a leader. Raises Stopped.
 
         `next_index()` is the index of the next block wanted. Members that still have it come first; among them the
-        leader comes last, to spare it.
+        leader comes last, to keep load off it.
         """
         needed, progress_at = next_index(), time.monotonic()
         while (waited_s := time.monotonic() - progress_at) < timeout_s:

@@ -1,4 +1,4 @@
-"""Other members' and standbys' claims on this member's journal, so that truncation keeps what they have not stored."""
+"""Retention claims that stop this member from truncating blocks that other members and standbys still need."""
 
 import threading
 import time

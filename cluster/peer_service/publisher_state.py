@@ -1,4 +1,4 @@
-"""The snapshots of the publisher beside a member, which the peer service offers to the other members' publishers."""
+"""Finds the snapshots of a member's co-located publisher. The peer service offers them to the other publishers."""
 
 from contextlib import suppress
 from pathlib import Path

@@ -31,7 +31,7 @@ class RequestRelay:
             self._parent.send(json.dumps(request).encode(), socket.MSG_DONTWAIT)
             return results.get(timeout=TIMEOUT_S)
         except queue.Empty:
-            return {"error": "the member does not respond"}  # it may be carrying the request out just now
+            return {"error": "the member does not respond"}  # the member may still be executing the request
         finally:
             del self._waiting[number]
 

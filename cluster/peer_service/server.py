@@ -156,7 +156,7 @@ class PeerServer:
         return [name for kind, name in names if kind == "DNS"]
 
     def _authorize(self, names: list[str]) -> bool:
-        """Return True for a member, and False for a standby. Raises CopyFailed unless the cluster file lists it now."""
+        """Return True for a member, and False for a standby. Raises CopyFailed if it is not in the cluster file."""
         listed = self._latest["names"]
         if not any(name in listed for name in names):
             raise CopyFailed("its certificate is not that of a member of this cluster")

@@ -1,5 +1,5 @@
 """Runs a member's peer service in a child process, so that serving a peer never competes for the member's
-interpreter, and a corrupt page cannot crash it.
+interpreter, and a corrupt page cannot crash the member.
 """
 
 import contextlib
@@ -25,9 +25,9 @@ from seriatim.cluster.peer_service.watchers import Watchers
 from seriatim.errors import ConfigError
 
 MESSAGE_BYTES_MAX = 1 << 16
-"""Limit of a message between member and child."""
+"""Maximum size of a message between the member and its child process."""
 BIND_TIMEOUT_S = 10.0
-"""Time for which the child of a member that was killed may still hold the address, on a busy machine."""
+"""How long to retry the bind: on a busy machine, a killed member's child may still hold the address."""
 RESTART_INTERVAL_S = 1.0
 
 OperatorRequestHandler = Callable[[str, int], tuple[str, bool] | None]
@@ -43,7 +43,7 @@ class ServerSettings:
     certificate: str
     key: str
     names: dict[str, bool]
-    """The certificate names in the cluster file, mapped to True for members, which may also make requests."""
+    """The certificate names in the cluster file, mapped to True for members and False for standbys."""
     listener_fd: int
     parent_fd: int
 
@@ -142,7 +142,7 @@ class PeerService(Closeable):
         self._channel.send(json.dumps({"response": request["request"], "result": result}).encode())
 
     def close(self) -> None:
-        """Stop the child. It writes nothing that a kill could tear."""
+        """Stop the child. Killing it is safe, because none of its writes can be torn."""
         self._child.kill()
         self._child.wait()
         self._channel.close()

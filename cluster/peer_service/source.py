@@ -39,7 +39,7 @@ class Inventory:
 
 class Source(Closeable):
     """A connection to one member's peer service. Every call raises CopyFailed on an error or after `timeout_s` without
-    progress, and Stopped once `stop` is set. `connect_timeout_s` sets another limit for the TCP connection alone.
+    progress, and Stopped once `stop` is set. `connect_timeout_s` overrides the timeout for the TCP connect.
     """
 
     def __init__(
@@ -82,7 +82,7 @@ class Source(Closeable):
         return fields["created_ns"], dict(zip(fields["schemas"], split_values(payload), strict=True))
 
     def operate(self, operation: str, member_id: int) -> Fields:
-        """Make an operator's request. Return `refused`, a reason or None, and `temporary`, true if a retry may work."""
+        """Send an operator's request. The result has `refused` (a reason or None) and `temporary` (worth a retry)."""
         return self._request(do=operation, member=member_id)[0]
 
     def change(self, fields: Fields) -> list[list[Any]]:
@@ -93,7 +93,7 @@ class Source(Closeable):
         return response["outcomes"]
 
     def log_end(self) -> Position:
-        """The end of the member's log, with the blocks that it does not know to be committed. It has no hash."""
+        """The end of the member's log, including blocks not known to be committed. The position has no hash."""
         return Position(**self._request(get="end")[0])
 
     def claim(self, standby_id: int, index: int) -> None:
@@ -116,7 +116,7 @@ class Source(Closeable):
         return bytes(data)
 
     def watch(self, member_id: int) -> socket.socket:
-        """Turn this connection into a failure detector's, held by the peer's main process. Return a plain socket."""
+        """Hand this connection to the peer's main process, for failure detection. Return a plain socket."""
         self._request(get="watch", member=member_id)
         return socket.socket(fileno=os.dup(self._connection.fileno()))
 

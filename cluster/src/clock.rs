@@ -24,7 +24,7 @@ impl LogClock {
         self.time.at(steady_ns)
     }
 
-    /// Returns the time to send to peers, if it derives from a leader's.
+    /// Returns the time to send to peers, or `None` if this clock has never been synchronised with a leader.
     pub fn known(&self, steady_ns: i64) -> Option<i64> {
         self.source_term.map(|_| self.at(steady_ns))
     }
@@ -39,7 +39,7 @@ impl LogClock {
         }
     }
 
-    /// Adopts the time in another member's message, unless this clock already derives from a leader's.
+    /// Adopts the time in another member's message, unless this clock is already synchronised with a leader.
     pub fn follow_peer(&mut self, steady_ns: i64, time_ns: i64) {
         if self.source_term.is_none() {
             self.follow_leader(steady_ns, time_ns, 0);
@@ -50,7 +50,7 @@ impl LogClock {
         self.wall_ahead_ns = self.time.follow(now.steady_ns, now.wall_ns);
     }
 
-    /// Makes this the clock of the leader of `term`, not earlier than the log's last timestamp.
+    /// Takes over as the time source for `term`, starting no earlier than the log's last timestamp.
     pub fn lead(&mut self, steady_ns: i64, last_stamp_ns: i64, term: u64) {
         self.time = SteadyTime::new(steady_ns, self.at(steady_ns).max(last_stamp_ns));
         self.source_term = Some(term);

@@ -6,7 +6,7 @@ use sequencer::session::users::{Assigned, UserName};
 
 /// Id of a member, never 0.
 pub type MemberId = u64;
-/// Id of a cluster, which is that of its journal.
+/// Id of a cluster, which is also the id of its journal.
 pub type ClusterId = [u8; 16];
 
 /// Raft ticks in an election timeout.
@@ -23,7 +23,7 @@ pub struct ClusterConfig {
     pub id: MemberId,
     /// The other members whose addresses are known at the start, whether or not the membership names them.
     pub peers: Vec<MemberId>,
-    /// The membership with which the journal was created. It applies until the hard state has one.
+    /// The membership with which the journal was created. It applies until the hard state stores a membership.
     pub first_membership: Membership,
     /// Time without a leader after which a follower is willing to vote. The first voter campaigns after 1.1 times
     /// this, the second after 1.3 times, and so on. Fixed timeouts make a simulation repeatable.
@@ -46,8 +46,8 @@ impl ClusterConfig {
 /// Settings with which a leader opens its epoch.
 #[derive(Clone, Debug)]
 pub struct EpochConfig {
-    /// Its durability is always `Quorum`. Its logic version is the highest that this member supports; a leader keeps
-    /// the log's version until an upgrade, because the other members may not know a newer one.
+    /// The sequencer's settings. The durability is always `Quorum`. The logic version is the highest that this member
+    /// supports; a leader keeps the log's version until an upgrade, because the other members may not know a newer one.
     pub sequencer: SequencerConfig,
     /// Accounts and self-trade groups of users.
     pub assigned: Vec<Assigned>,

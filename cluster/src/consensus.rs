@@ -24,7 +24,7 @@ use raft::{RawNode, StateRole};
 use sequencer::log::end::LogEnd;
 use suspicion::Suspicion;
 
-/// Uncommitted blocks that a leader may have: one is being flushed while the next is on its way.
+/// Limit on a leader's uncommitted blocks: one is being flushed while the next is on its way.
 const UNCOMMITTED_BLOCKS_MAX: u64 = 2;
 /// Limit on unacknowledged blocks per follower. A lagging follower thus writes up to this many with one flush.
 const UNACKNOWLEDGED_BLOCKS_MAX: usize = 256;
@@ -34,8 +34,8 @@ const COMMIT_RECORD_TICKS: i64 = 2;
 const COMMIT_NOTICE_NS: i64 = 500_000;
 /// Ticks by which each voter campaigns later than the one with the next lower id, so that their votes do not split.
 const RANK_DELAY_TICKS: usize = 2;
-/// Ticks by which a member with an unhealthy disk delays its campaign, so that any other can win first. It must
-/// campaign in the end: if it has the longest log of the remaining majority, no other can win.
+/// Ticks by which a member with an unhealthy disk delays its campaign, so that a healthy member can win first. It must
+/// campaign eventually: if it has the longest log of the remaining majority, no one else can win.
 const UNHEALTHY_DELAY_TICKS: usize = 3 * ELECTION_TICKS;
 
 /// The durable state from which a member starts.
@@ -68,7 +68,7 @@ pub struct ConsensusCounts {
     pub transfers: u64,
 }
 
-/// One member's Raft.
+/// One member's Raft state machine, with its log and persistence.
 pub struct Consensus {
     config: ClusterConfig,
     raft: RawNode<BlockLog>,
@@ -393,7 +393,7 @@ impl Consensus {
     }
 
     /// Starts a transfer to a healthy follower. It prefers one that could commit, then the longest log, and then the
-    /// latest report, because another may have died since. Returns false if there is none.
+    /// latest report, because a follower with an older report may have died. Returns false if no follower is healthy.
     pub(crate) fn transfer_leadership(&mut self) -> bool {
         let reported_ns = |id| Some(self.report(id)?.status?.1);
         let successor =
@@ -407,7 +407,7 @@ impl Consensus {
         self.raft.transfer_leader(successor);
     }
 
-    /// Frees the memory of old blocks, but of none after `executed`.
+    /// Frees the memory of old blocks, up to index `executed` at most.
     pub(crate) fn compact(&mut self, executed: u64) {
         let index = executed.min(self.persistence.checkpointed).min(self.raft.raft.raft_log.applied);
         self.raft.mut_store().compact(index, self.config.retained_bytes);

@@ -7,7 +7,7 @@ use journal::membership::MemberSet;
 use sequencer::replica::Replica;
 use std::collections::VecDeque;
 
-/// Number of own hashes kept for the reports of peers that lag.
+/// Number of past hashes kept for comparison with lagging peers.
 const HISTORY_MAX: usize = 1 << 16;
 
 struct PeerHash {
@@ -49,7 +49,8 @@ impl StateHashes {
     }
 
     /// Takes a peer's report, or `None` if it has gone silent: a member that has stopped must not count against the
-    /// others. An older report that is still pending has priority, or a member that lags would never compare any.
+    /// others. An older report that is still pending has priority; otherwise a lagging member would never reach a
+    /// report to compare.
     pub fn on_report(&mut self, id: MemberId, report: Option<(u64, u64)>) {
         match self.peers.iter_mut().find(|peer| peer.id == id) {
             _ if report.is_none() => self.peers.retain(|peer| peer.id != id),

@@ -42,7 +42,7 @@ struct Follower<A> {
 }
 
 enum Role<A> {
-    /// Also a candidate, and an elected leader that has not yet executed the whole log.
+    /// A follower, a candidate, or an elected leader that has not yet executed the whole log.
     Follower(Box<Follower<A>>),
     Leader(Box<Leader<A>>),
     /// A change of role has failed.
@@ -178,7 +178,7 @@ impl<A: ResponseStreams> Member<A> {
         }
     }
 
-    /// Returns true once a graceful stop has finished, or has taken longer than a drain and a transfer may.
+    /// Returns true once a graceful stop has finished, or has exceeded the time allowed for a drain and a transfer.
     pub fn has_stopped(&self, now: Now) -> bool {
         let Some(stop_ns) = self.stop_ns else { return false };
         let config = self.consensus.config();
@@ -231,7 +231,7 @@ impl<A: ResponseStreams> Member<A> {
         }
     }
 
-    /// Returns true if a duty cycle that has panicked was in Raft, and so no command is to blame.
+    /// After a panic, returns true if it occurred in Raft rather than while executing a command.
     pub fn is_polling_raft(&self) -> bool {
         self.is_polling_raft
     }

@@ -11,7 +11,8 @@ pub enum Request {
     Transfer(MemberId),
     /// Add a learner, which the leader promotes once it has caught up.
     Add(MemberId),
-    /// Remove a voter or a learner. The leader itself only hands over, and its successor must be asked again.
+    /// Remove a voter or a learner. A leader asked to remove itself only hands over; resend the request to its
+    /// successor.
     Remove(MemberId),
     /// Raise the log's logic version to the highest that all members support.
     Upgrade,
@@ -30,7 +31,7 @@ pub enum Refusal {
     NotReady(MemberId),
     /// The member with this id is a learner, or not in the cluster.
     NotAVoter(MemberId),
-    /// The id is out of range, or not above the highest id ever used, which is given here.
+    /// The id is out of range, or not above the highest id ever used. The field holds that highest id.
     InvalidId(MemberId),
     /// The cluster has [`MEMBERS_MAX`] members.
     Full,

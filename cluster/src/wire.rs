@@ -34,7 +34,7 @@ const KINDS: [(RaftKind, MessageType); 11] = [
     (RaftKind::CatchUp, MessageType::MsgSnapshot),
 ];
 
-/// A member's progress, as it reports it to its peers.
+/// A member's progress, as reported to its peers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Status {
     /// Its role.
@@ -71,11 +71,11 @@ pub struct Status {
 pub enum Received<'a> {
     /// A message for Raft. Sender and receiver are not set.
     Raft {
-        /// The message. An append has an entry without data for its block.
+        /// The message. In an append, an empty entry stands in for the block.
         message: Message,
         /// The block of an append, as stored; otherwise empty.
         block: &'a [u8],
-        /// The log's time at the sender, if it knows it.
+        /// The log's time at the sender, if known.
         time_ns: Option<i64>,
         /// Version of the sender's membership.
         membership: MembershipVersion,

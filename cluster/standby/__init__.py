@@ -1,1 +1,1 @@
-"""Standbys: copies of a cluster's committed log in another site, which have no vote."""
+"""Standbys: non-voting copies of a cluster's committed log at another site."""

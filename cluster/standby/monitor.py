@@ -62,5 +62,5 @@ class Monitor(Closeable):
             self._stop.wait(RECONNECT_S)
 
     def close(self) -> None:
-        """Let the threads end. It does not wait for one that is connecting."""
+        """Signal the threads to stop, without waiting for them."""
         self._stop.set()

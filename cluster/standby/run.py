@@ -1,4 +1,4 @@
-"""A running standby: the copier of a member's catch-up, run continuously.
+"""A running standby: it runs the catch-up copier continuously.
 
 main thread        reports the status and the counters five times a second
 copier thread      appends one member's blocks to the journal, and changes to another if that one fails or falls behind
@@ -42,11 +42,11 @@ REPORT_INTERVAL_S = 0.2
 COPY_INTERVAL_S = 0.1
 """Pause after a source has run out of blocks. A member adds to its segments five times a second."""
 SOURCE_BEHIND_S = 1.5
-"""Time for which a source may supply nothing although the cluster has more."""
+"""Time after which a source is abandoned if it supplies no blocks while the cluster is ahead."""
 
 
 class Standby(Closeable):
-    """A standby of a cluster, whose file it rereads to follow changes of the members. A context manager.
+    """A standby. It rereads the cluster file to follow membership changes. A context manager.
 
     `config` has its journal, the operator's key and the retention policy. Raises ConfigError if the journal is not this
     standby's or its address cannot be used, and `JournalLocked`.
@@ -100,14 +100,14 @@ class Standby(Closeable):
             return status
         seq = position.next_seq - 1
         self._known_seq = max(seq, self._known_seq, *(report.seq for report in reports))
-        has_all = seq == self._known_seq and any(report.has_leader for report in reports)
+        is_caught_up = seq == self._known_seq and any(report.has_leader for report in reports)
         return status | {
             "source": self._source_id or None,
             "last_index": position.index,
             "checkpointed": position.index,
             "seq": seq,
             "lag_commands": self._known_seq - seq,
-            "lag_ns": 0 if has_all or not position.time_ns else max(0, time.time_ns() - position.time_ns),
+            "lag_ns": 0 if is_caught_up or not position.time_ns else max(0, time.time_ns() - position.time_ns),
         }
 
     def _report(self) -> None:

@@ -25,9 +25,9 @@ REQUIRED = ("ts_event", "action", "side", "price", "size", "order_id")
 INTEGERS = ("publisher_id", "instrument_id", "size", "flags")
 COLUMN_NAMES = {field: (name_key(field),) for field in (*REQUIRED, *INTEGERS, "ts_recv", "symbol")}
 FIXED_TICK = 10**4
-"""Integer prices that are all multiples of this are fixed-point (10^-9): no market has so large a tick."""
+"""If all prices are multiples of this value, they are taken as fixed-point (10^-9): no real tick is that large."""
 FIXED_PRICE_MIN = 10**8
-"""An integer price of at least this is fixed-point: no market has so high a price."""
+"""Integer prices at or above this value are taken as fixed-point: no real price is that high."""
 
 
 class CsvMboFeed(MboFeed):

@@ -44,12 +44,12 @@ AMOUNT_MAX = 10**12
 """The engine's highest price in ticks and quantity in lots."""
 DECIMALS_MAX = 18
 GENERATED_ID_BASE = 1 << 63
-"""A new order without an id gets this plus its line number. Hashed ids are all lower."""
+"""A new order without an id is assigned this base plus its line number. Hashed ids are all lower."""
 UNITS = {"price": "tick_size", "quantity": "lot_size"}
 
 
 class CsvFeed(Feed):
-    """Orders as they arrive, and their changes. The first pass finds the tick and lot sizes."""
+    """A feed of incoming orders and their updates. The first pass finds the tick and lot sizes."""
 
     name = "csv"
     crossing = Crossing.MATCH
@@ -74,13 +74,13 @@ class CsvFeed(Feed):
             self.messages += len(block.lines)
             rows = np.concatenate((held, self._rows(block)))
             _mark_untraded(rows)
-            held = rows[-1:]  # the next row may remove it
+            held = rows[-1:]  # held back, because the next block's first row may delete its order
             yield rows[:-1]
         yield held
         self._add_notes()
 
     def _find_instruments(self) -> Iterator[np.ndarray]:
-        """Infer each symbol's tick and lot size. Yields empty batches, so that the progress shows."""
+        """Infer each symbol's tick and lot size. Yields empty batches, so that progress is reported."""
         decimals: dict[str, dict[str, int]] = {}
         has_symbols = "symbol" in self._table.header.columns
         for block in self._table.blocks(self.on_open):
@@ -161,9 +161,9 @@ class CsvFeed(Feed):
     def _add_notes(self) -> None:
         header = self._table.header
         for name in ("date", "zone"):
-            if getattr(self.options, name) and name not in self.times.lacking:
+            if getattr(self.options, name) and name not in self.times.missing_parts:
                 raise ConfigError(f"the times in {self.path} have their own {name}: omit --{name}")
-        if "zone" in self.times.lacking and self.options.zone is None:
+        if "zone" in self.times.missing_parts and self.options.zone is None:
             self.notes.append("times without a zone were read as UTC; --zone names another")
         if self.times.has_seconds_of_day:
             self.notes.append("times were read as seconds after midnight")
@@ -207,7 +207,7 @@ def _side(word: str) -> int:
 
 
 def _mark_untraded(rows: np.ndarray) -> None:
-    """Mark the orders that the next row deletes whole at the same time, like a post-only order that crosses."""
+    """Mark orders that the next row fully deletes with the same timestamp, such as a crossing post-only order."""
     first, second = rows[:-1], rows[1:]
     is_untraded = (first["action"] == Action.ADD) & (second["action"] == Action.DELETE)
     for field in ("time_ns", "instrument", "order", "quantity"):

@@ -18,7 +18,7 @@ from seriatim.errors import ConfigError
 K = TypeVar("K")
 T = TypeVar("T")
 Names = Mapping[str, Sequence[str]]
-"""By field: the names that its column may have, as `name_key` gives them, the preferred one first."""
+"""Maps each field to its accepted column names, normalised by `name_key`, in order of preference."""
 
 TITLE_LINES_MAX = 50
 BLOCK_ROWS = 2_048
@@ -35,7 +35,7 @@ def name_key(name: str) -> str:
 
 
 def first_lines(path: Path) -> list[str]:
-    """The lines among which the header must be."""
+    """The leading lines of the file, which are searched for the header."""
     with open_text(path, errors="replace", wanted="message") as file:
         return [file.readline(LINE_CHARACTERS_MAX).rstrip("\n") for _ in range(TITLE_LINES_MAX)]
 
@@ -52,7 +52,7 @@ class Header:
 
 
 def find_header(lines: list[str], names: Names, chosen: Mapping[str, str]) -> Header:
-    """The first of the lines that name the most fields. `chosen` has the user's column names by field."""
+    """Find the line that names the most fields; the first wins a tie. `chosen` maps fields to the user's names."""
     wanted = {**names, **{field: (name_key(name),) for field, name in chosen.items()}}
     taken = {name_key(name) for name in chosen.values()}
     headers = []
@@ -117,7 +117,7 @@ class TimeOrder:
 
 
 class CsvTable:
-    """A CSV file whose header names the `required` fields. Raises ConfigError, also while it is read."""
+    """A CSV file whose header names the `required` fields. Both opening and reading may raise ConfigError."""
 
     def __init__(self, path: Path, names: Names, required: Sequence[str], chosen: Mapping[str, str]) -> None:
         self.path = path

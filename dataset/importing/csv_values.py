@@ -98,8 +98,8 @@ class Times:
         self._zone, self._day = zone, lru_cache(1)(day)
         self._whole_seconds = lru_cache(1 << 10)(self._parse_text)
         self.has_seconds_of_day = False
-        self.lacking: set[str] = set()
-        """The parts, `date` and `zone`, that any time so far has lacked."""
+        self.missing_parts: set[str] = set()
+        """The parts (`date`, `zone`) that were missing from at least one parsed time."""
 
     def parse(self, cell: str, day: str = "") -> int:
         """A time in nanoseconds since 1970. `day` is the row's date, if any; it applies to seconds after midnight."""
@@ -123,7 +123,7 @@ class Times:
         self.has_seconds_of_day = True
         if day:
             return self._whole_seconds(f"{day} 12:00:00") + int((number - DAY_S // 2) * SECOND_NS)
-        self.lacking |= {"date", "zone"}
+        self.missing_parts |= {"date", "zone"}
         return midnight_ns(self._day(), self._zone) + int(number * SECOND_NS)
 
     def _parse_text(self, text: str) -> int:
@@ -135,7 +135,7 @@ class Times:
             typed = None
         if not isinstance(typed, PartialTime) or typed.clock is None or isinstance(typed.day, int):
             raise ValueError("is not a time such as 2012-06-21T14:15:00.25Z, 14:15:00.25 or 1340288100250")
-        self.lacking |= {name for name, part in (("date", typed.day), ("zone", typed.zone)) if part is None}
+        self.missing_parts |= {name for name, part in (("date", typed.day), ("zone", typed.zone)) if part is None}
         try:
             return replace(typed, day=typed.day or self._day()).in_zone(self._zone).resolve(0, 0)[0]
         except InvalidMoment:

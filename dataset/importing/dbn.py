@@ -1,7 +1,7 @@
 """A Databento Binary Encoding (DBN) file as a feed.
 
 Databento's library decodes the metadata and the rare records, whose layouts depend on the version. MBO records have one
-layout, and are viewed as arrays: the library would make an object of each.
+layout, and are viewed as arrays: the library would allocate an object per record.
 """
 
 import io
@@ -19,7 +19,7 @@ from seriatim.dataset.importing.mbo import HALT, MBO_BYTES, RESUME, MboFeed, mbo
 from seriatim.errors import ConfigError
 
 PRELUDE_BYTES = 8
-"""The text DBN, the version, and the length of the metadata."""
+"""Size of the file's prelude: the magic `DBN`, the version byte and the metadata length."""
 METADATA_BYTES_MAX = 1 << 30
 HEADER_BYTES = 16
 LENGTH_UNIT_BYTES = 4
@@ -47,7 +47,7 @@ class DbnFeed(MboFeed):
             import databento_dbn  # noqa: PLC0415 - optional
         self._library: Any = databento_dbn
         self._intervals: dict[int, list[tuple[range, str]]] = {}
-        """By instrument id: its symbols, each with its days."""
+        """Maps each instrument id to its symbols and the range of days on which each applies."""
 
     def symbol_of(self, instrument_id: int, day: int) -> str:
         intervals = self._intervals.get(instrument_id, [(range(0), str(instrument_id))])

@@ -22,7 +22,7 @@ from seriatim.errors import ConfigError
 
 SYMBOL_BYTES = 16
 YEARS = range(1990, 2100)
-"""Years of market data. The range is narrow enough to tell a number's unit of time, and the order of a date's parts."""
+"""Plausible years for market data: narrow enough to infer a timestamp's unit and the order of a date's parts."""
 DATES_IN_NAMES = (
     (r"(?<!\d)\d{4}([-_.])\d\d\1\d\d(?!\d)", ("%Y-%m-%d",)),
     (r"(?<!\d)\d{8}(?!\d)", ("%Y%m%d", "%m%d%Y")),
@@ -48,16 +48,16 @@ class ImportOptions:
 
 
 class Feed(ABC):
-    """A file of market data. Raises ConfigError, also while it is read, if the file or an option is invalid."""
+    """A file of market data. Opening or reading it raises ConfigError if the file or an option is invalid."""
 
     name: ClassVar[str]
     crossing: ClassVar[Crossing]
     supported: ClassVar[tuple[str, ...]]
     """The options that apply to the format, besides `format` and `symbol`."""
     passes: ClassVar[int] = 1
-    """How often the file is read."""
+    """The number of passes over the file."""
     member: ClassVar[str] = "message"
-    """Part of the name of the file to read in a zip archive of several."""
+    """Name fragment that selects the file to read when a zip archive holds several."""
 
     def __init__(self, path: Path, options: ImportOptions) -> None:
         for name in ImportOptions.__slots__:
@@ -68,7 +68,7 @@ class Feed(ABC):
         """The instruments of the rows read so far. Their ids count from 1."""
         self.messages = 0
         self.skipped: Counter[str] = Counter()
-        """Messages that have no row although they concern a book, by cause."""
+        """Counts of order book messages that produced no row, by cause."""
         self.notes: list[str] = []
         self._symbols: set[str] = set()
         self._files: list[BinaryIO] = []
@@ -107,19 +107,19 @@ class Feed(ABC):
             return Path(getattr(file, "name", "") or self.path).name, self.path.name
 
     def only_symbol(self) -> str:
-        """The symbol for a file that has none: that of the options, or else the first word of its name."""
+        """The symbol to use for a file without symbols: `--symbol`, or else the first word of the file's name."""
         if len(self.options.symbol) > 1:
             raise ConfigError(f"{self.path} holds one instrument, so --symbol can only name it: give it once")
         word = re.match(r"[A-Za-z][A-Za-z0-9]*(\.[A-Z](?=_))?", self.file_names[0])
         return next(iter(self.options.symbol), word[0].upper()[:SYMBOL_BYTES] if word else "UNKNOWN")
 
     def check_symbols(self, found: set[str]) -> None:
-        """Raise ConfigError unless the file has every symbol of the options."""
+        """Raise ConfigError unless the file has every symbol given with `--symbol`."""
         if missing := [symbol for symbol in self.options.symbol if symbol not in found]:
             raise ConfigError(f"{self.path} has no symbol {', '.join(missing)}: check its spelling and case")
 
     def day(self) -> date:
-        """The day for times that have none: that of the options, or else the one in the file's name."""
+        """The date to use for times without a date: `--date`, or else the date in the file's name."""
         if (day := self.options.date or next(filter(None, map(date_in_name, self.file_names)), None)) is None:
             raise ConfigError(f"{self.path} has only times of day, and no date in its name: add --date YYYY-MM-DD")
         return day

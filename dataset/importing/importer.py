@@ -43,7 +43,7 @@ AHEAD_MAX_NS = 60 * SECOND_NS
 
 
 def detect_format(path: Path) -> str:
-    """The name of a file's format, from its content. Raises ConfigError if it is none of them."""
+    """Detect a file's format from its content, and return its name. Raises ConfigError if it is unsupported."""
     with open_binary(path, wanted=Feed.member) as file:
         head = file.read(HEAD_BYTES)
     if is_dbn(head) or is_itch(head):
@@ -90,7 +90,7 @@ def import_file(
 ) -> dict[str, Any]:
     """Import a file of market data as a new journal in `folder`, and return the report.
 
-    Raises ConfigError for an invalid file or option, `JournalError` and OSError. No journal exists then.
+    Raises ConfigError for an invalid file or option, `JournalError` and OSError. A failed import leaves no journal.
     """
     options, start = options or ImportOptions(), time.monotonic()
     for each in filter(None, (path, options.trades)):
@@ -166,7 +166,7 @@ class _Import:
             raise ConfigError(f"{feed.path} has no orders among its {feed.messages:,} messages")
         self._importer.finish()
         (data, state), trades = self._snapshot(), self._importer.trades
-        del self._importer  # before the snapshot is loaded as a check
+        del self._importer  # free its memory before the snapshot is loaded for verification
         self._journal.add_last_snapshot(data, state)
         exchange_trades = None
         if self._comparison is not None:

@@ -17,7 +17,7 @@ END_OF_SESSION = b"\0\0"
 
 
 def is_itch(head: bytes) -> bool:
-    """True if a file begins with ITCH messages, with or without their lengths."""
+    """True if a file begins with ITCH messages, with or without length prefixes."""
     if len(head) < 12:
         return False
     if head[0] == 0:
@@ -30,7 +30,7 @@ def is_itch(head: bytes) -> bool:
 
 
 class ItchFeed(Feed):
-    """Every visible order of all stocks on one day."""
+    """An ITCH feed: one day's visible orders for all stocks."""
 
     name = "itch"
     crossing = Crossing.SUSPEND

@@ -13,12 +13,12 @@ ACTIONS = np.array(
     [0, Action.ADD, Action.REDUCE, Action.DELETE, Action.EXECUTE, Action.HIDDEN_TRADE, Action.CROSS_TRADE, Action.HALT]
 )
 """The action for each LOBSTER message type."""
-RESUMES = 1
+RESUME_PRICE = 1
 """The price of a halt message when trading resumes. It is -1 at the halt, and 0 when only quoting resumes."""
 
 
 class LobsterFeed(Feed):
-    """The changes to the best levels of one stock's book on one day."""
+    """A LOBSTER feed: one day's changes to the best levels of one stock's book."""
 
     name = "lobster"
     crossing = Crossing.REMOVE_STALE
@@ -34,6 +34,8 @@ class LobsterFeed(Feed):
             rows["time_ns"] = np.rint(time * SECOND_NS).astype(np.int64) + self.new_york_midnight_ns()
             rows["order"], rows["quantity"], rows["price"] = order.clip(0), size.clip(0), price
             rows["side"] = np.where(direction > 0, BUY, SELL)
-            rows["action"] = np.where((kind == HALT) & (price == RESUMES), Action.RESUME, ACTIONS[kind.astype(int)])
+            rows["action"] = np.where(
+                (kind == HALT) & (price == RESUME_PRICE), Action.RESUME, ACTIONS[kind.astype(int)]
+            )
             self.messages += len(rows)
             yield rows

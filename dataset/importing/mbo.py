@@ -58,7 +58,7 @@ class MboFeed(Feed):
 
     @abstractmethod
     def records(self) -> Iterator[tuple[np.ndarray, np.ndarray]]:
-        """Read the file as arrays of MBO records and of their numbers, and count `messages` from 0."""
+        """Yield arrays of MBO records with their record numbers. Each call restarts the `messages` count."""
 
     @abstractmethod
     def symbol_of(self, instrument_id: int, day: int) -> str:
@@ -94,7 +94,7 @@ class MboFeed(Feed):
         return [(self.symbol_of(key & 0xFFFFFFFF, key >> 48), key >> 32 & 0xFFFF) for key in distinct.tolist()], indices
 
     def _tick_size(self, symbol: str, divisor: int) -> Decimal:
-        """The options' tick size, or else the last decimal place that the prices, all multiples of `divisor`, use."""
+        """Return `--tick-size`, or else the smallest decimal place in use. `divisor` is the GCD of the prices."""
         step = Decimal(divisor).scaleb(-PRICE_DECIMALS).normalize()
         if (given := self.options.tick_size) is None:
             return Decimal(1).scaleb(min(int(step.as_tuple().exponent), 0)) if divisor else Decimal("0.01")

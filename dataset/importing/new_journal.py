@@ -45,9 +45,9 @@ class NewJournal:
 
 @contextmanager
 def new_journal(folder: Path) -> Iterator[NewJournal]:
-    """Yield a journal that moves to `folder` if the block ends without an exception, and is removed otherwise.
+    """Yield a journal that moves to `folder` if the `with` block succeeds, and is removed otherwise.
 
-    Raises ConfigError unless `folder` is missing or empty, `JournalError` and OSError.
+    Raises ConfigError unless `folder` is missing or empty. May also raise `JournalError` or OSError.
     """
     schema = {"schema_ir": bundled_ir(), "schema_version": SCHEMA.version}
     with _staged(folder) as staging, JournalWriter(staging, randomness=os.urandom, spares=0, **schema) as writer:

@@ -1,4 +1,4 @@
-"""Parses numeric tables in the forms that programs save them.
+"""Parses numeric tables as saved by spreadsheets and data frame libraries.
 
 Cells may be separated by commas, semicolons, tabs or spaces, and may be quoted. There may be header lines. Numbers may
 be written as 12, 12.0, 1.2E+01 or 12,0.
@@ -26,7 +26,7 @@ SCIENTIFIC = re.compile(r"[+-]?\d(?:\.(\d*))?[eE]\+?(\d+)")
 
 
 def blocks(file: TextIO) -> Iterator[list[str]]:
-    """Yield the lines of a file in blocks, so that it is never in memory at once."""
+    """Yield the lines of a file in blocks, so that the whole file is never in memory."""
     while block := file.read(BLOCK_CHARACTERS):
         yield (block + file.readline(LINE_CHARACTERS_MAX)).removesuffix("\n").split("\n")
 
@@ -76,7 +76,7 @@ class Layout:
     exact: int
     """Index in `columns` of the column that must not be rounded."""
     width: int
-    """Number of cells after which all must be empty."""
+    """Maximum number of cells in a line, not counting trailing empty ones."""
     usual_width: int
     """Number of cells in the first data line, for the fast path."""
 

@@ -70,7 +70,7 @@ class ImportReport:
         }
 
     def as_dict(self) -> dict[str, Any]:
-        """The report for JSON."""
+        """The report as a JSON-serialisable dict."""
         feed = self._feed
         skipped = {
             name: {"count": count, "description": SKIPPED[name]} for name, count in feed.skipped.items() if count

@@ -5,7 +5,7 @@ from enum import IntEnum, StrEnum, auto
 import numpy as np
 
 ABSENT = -(2**63)
-"""The price or quantity of a message that has none."""
+"""Sentinel for a missing price or quantity."""
 BUY, SELL = 1, 2
 
 MARKET_ROW = np.dtype(

@@ -1,4 +1,4 @@
-"""Compares the engine's trades with a CSV file of the exchange's."""
+"""Compares the engine's trades with the exchange's trades, read from a CSV file."""
 
 from collections import defaultdict
 from collections.abc import Hashable
@@ -52,8 +52,8 @@ class TradeComparison:
                 count, volume = count + 1, volume + quantity
                 terms = self._feed.instruments[instrument - 1]
                 ticks, lots = price / terms.tick_size, quantity / terms.lot_size
-                if same := unmatched.get(self._key(instrument, time_ns, orders, ticks, lots)):
-                    same.pop()
+                if candidates := unmatched.get(self._key(instrument, time_ns, orders, ticks, lots)):
+                    candidates.pop()
                     reproduced += 1
                 else:
                     ticks, lots = (max(0, min(int(amount), 2**62)) for amount in (ticks, lots))

@@ -29,12 +29,13 @@ LAG_WARNING_S = 1.0
 TEMPLATE_ID = slice(2, 4)
 """The bytes of the template id in an SBE header."""
 ALREADY_FILLED = RejectReason.UNKNOWN_ORDER, RejectReason.QUANTITY_NOT_ABOVE_FILLED
-"""The rejects that a change gets after another trader has filled its order."""
+"""Reject reasons expected for a cancel or amend after another trader has filled the order."""
 
 
 class Playback:
     """Plays a range of a journal in a client's session, after cancelling the orders that the session has. `speed` may
-    be infinite, and no `symbols` means all. `on_progress` receives the fraction of the recorded time that has passed.
+    be infinite, and an empty `symbols` selects all instruments. `on_progress` receives the fraction of the recorded
+    time that has passed.
     """
 
     def __init__(
@@ -156,7 +157,7 @@ class Playback:
         return self._client.next_number - 1 - self._client.answered
 
     def _poll(self) -> np.ndarray:
-        """Process and return the events that have arrived. Raises NoAnswer if commands get none in time."""
+        """Process and return the events that have arrived. Raises NoAnswer if commands get no response in time."""
         client, now = self._client, time.monotonic()
         events = np.asarray(client.poll())
         if len(events) or not self._in_flight():

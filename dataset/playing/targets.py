@@ -14,7 +14,7 @@ from seriatim.errors import CommandRejected, ConfigError, NoRecorder
 from seriatim.schemas import RejectReason
 
 PROBED_IDS = 64
-"""Ids to try for a new instrument. Without a recorder, only a rejected definition shows that an id is in use."""
+"""Number of ids to try for a new instrument. Without a recorder, only a reject reveals that an id is in use."""
 INSTRUMENTS_MAX = 1 << 20
 IN_USE = (
     RejectReason.INSTRUMENT_EXISTS,
@@ -34,9 +34,9 @@ class Target(NamedTuple):
 
 
 def find_targets(client: Client, recorded: list[Instrument]) -> dict[int, Target]:
-    """By recorded id: the venue's instrument with the same symbol, which is defined if it is missing.
+    """Map each recorded instrument id to the venue's instrument with the same symbol, defining any that is missing.
 
-    Raises ConfigError if one cannot be defined, and a client's errors.
+    Raises ConfigError if an instrument cannot be defined. Client errors propagate.
     """
     try:
         rows = instruments(client.config)

@@ -50,7 +50,7 @@ def check_statement(
 
 
 class _Check:
-    """One comparison with a statement. `readers` are the archive's, if there is one, and then the journal's."""
+    """One comparison with a statement. `readers` holds the archive's reader, if any, then the journal's."""
 
     def __init__(
         self, readers: list[JournalReader], statement: Statement, on_progress: Callable[[int], object]
@@ -141,7 +141,7 @@ class _Check:
         with replica:
             for index, path in snapshots:
                 if (stored := self._load(path)) is None:
-                    continue  # no reader starts from it
+                    continue  # a snapshot that does not load cannot mislead a reader
                 with stored:
                     for run in self._runs(range(replica.state.index + 1, index + 1)):
                         replica.apply(run.data)

@@ -15,7 +15,7 @@ from seriatim.errors import ConfigError
 
 KEY_BYTES = 32
 FILE_BYTES_MAX = 1 << 20
-"""A larger file is neither a key nor a seal."""
+"""Maximum size of a key or seal file."""
 PUBLIC_SUFFIX = ".pub"
 _PRIVATE_PREFIX = bytes.fromhex("302e020100300506032b657004220420")
 _PUBLIC_PREFIX = bytes.fromhex("302a300506032b6570032100")

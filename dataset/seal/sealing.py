@@ -1,4 +1,4 @@
-"""Makes the statement about a journal that a seal signs."""
+"""Builds a journal's statement: the description that a seal signs."""
 
 import hashlib
 import struct
@@ -28,10 +28,10 @@ def describe_journal(
     key: bytes = b"",
     on_progress: Callable[[int], object] = lambda _: None,
 ) -> Statement:
-    """The statement about all blocks that the journal has committed by now; it may be live. `key` authenticates its
+    """Build the statement for all blocks committed so far. The journal may be live. `key` authenticates its
     overrides, and `on_progress(seq)` is called along the way.
 
-    Raises `ConfigError` if it has no block, `JournalError`, `OverrideRefused`.
+    Raises `ConfigError` if the journal is empty. May also raise `JournalError` or `OverrideRefused`.
     """
     with JournalReader(folder) as reader, preventing_truncation(folder):
         reader.check_complete()

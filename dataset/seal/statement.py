@@ -11,7 +11,7 @@ from seriatim.errors import ConfigError
 
 TITLE, VERSION = "seriatim seal", 1
 PARTS_MAX = 64
-"""A seal lists this many subtrees at most. They locate a change, and keep the file at a few KiB."""
+"""Maximum number of subtrees in a seal: enough to locate a change, while keeping the file at a few KiB."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,7 +67,7 @@ def parts(blocks: range) -> list[range]:
 
 
 def read_seal(path: Path, key: PublicKey) -> Statement | str:
-    """The statement of a seal, or the problem if this key has not signed it. Raises ConfigError if the file is not a
+    """Return a seal's statement, or an error message if `key` did not sign it. Raises ConfigError if the file is not a
     seal of a known version, and OSError.
     """
     lines = [line.strip() for line in read_small_text(path).strip().splitlines()]

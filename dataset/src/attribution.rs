@@ -1,5 +1,6 @@
 //! Attribution: the users, session names and client order ids that event rows lack. A recorder stores them with each
-//! record, so that a sink needs no state to name them as the tables do. See `docs/internals/event-log-format.md`.
+//! record, so that a sink can output the same values as the tables without keeping state. See
+//! `docs/internals/event-log-format.md`.
 
 use crate::batch::Batch;
 use crate::client_ids::{ClientId, ClientIds};
@@ -131,7 +132,7 @@ pub struct OrderEvent {
 /// The decoded attribution of any number of records.
 #[derive(Default)]
 struct Attribution {
-    /// The last seq of each record, by its first.
+    /// Maps each record's first seq to its last seq.
     records: BTreeMap<u64, u64>,
     identities: Identities,
     ids: BTreeMap<(u64, u32), ClientId>,
@@ -172,7 +173,7 @@ impl Attribution {
 }
 
 /// Returns the columns `user`, `session_name` and `client_order_id` of events, given the concatenated attribution of
-/// their records. Returns `None` if that is malformed.
+/// their records. Returns `None` if `bytes` is malformed.
 pub fn attribute(bytes: &[u8], events: impl Iterator<Item = OrderEvent>) -> Option<Batch> {
     let attribution = Attribution::decode(bytes)?;
     let rows = Vec::from_iter(events.map(|event| attribution.row(event)));

@@ -125,7 +125,7 @@ pub struct Batch {
 }
 
 impl Batch {
-    /// Returns the column at `index`, which is added if it is the next one; `None` if it is not selected.
+    /// Returns the column at `index`, creating it on first use; `None` if it is not selected.
     #[inline]
     pub fn column(&mut self, index: usize, name: &'static str, kind: Type) -> Option<&mut Column> {
         if index == self.columns.len() {
@@ -139,7 +139,7 @@ impl Batch {
         self.rows += count;
     }
 
-    /// Leaves out all columns but these. The batch must be empty.
+    /// Keeps only the named columns. The batch must be empty.
     pub fn select(&mut self, names: &[String]) {
         for column in &mut self.columns {
             column.is_selected = names.iter().any(|name| name == column.name);
@@ -164,14 +164,15 @@ impl Batch {
     /// Moves the rows to `memory`, and returns each column's name, null count and buffers.
     pub fn take(&mut self, memory: &mut [u8]) -> Vec<(&'static str, usize, Vec<Span>)> {
         let mut end = 0_usize;
-        let mut place = |buffer: &[u8]| {
+        let mut copy_aligned = |buffer: &[u8]| {
             let start = end.next_multiple_of(ALIGNMENT);
             end = start + buffer.len();
             memory[start..end].copy_from_slice(buffer);
             (start, buffer.len())
         };
-        let layout =
-            self.columns().map(|column| (column.name, column.null_count, column.buffers().map(&mut place).collect()));
+        let layout = self
+            .columns()
+            .map(|column| (column.name, column.null_count, column.buffers().map(&mut copy_aligned).collect()));
         let layout = layout.collect();
         self.columns.iter_mut().for_each(Column::clear);
         self.rows = 0;

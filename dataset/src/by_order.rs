@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::hash::{BuildHasherDefault, Hasher};
 
-/// A map by order id. Nothing iterates over it, so its order does not matter.
+/// A map by order id. Nothing iterates over it, so iteration order cannot affect results.
 pub type ByOrder<T> = HashMap<u64, T, BuildHasherDefault<OrderIdHasher>>;
 
 /// Fibonacci hashing. The engine assigns order ids, so the hash needs no secret.

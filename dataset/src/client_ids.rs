@@ -20,7 +20,7 @@ use web::trading::client_order_id::from_trailer;
 /// An order's id as its client knows it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum ClientId {
-    /// There is none, or its command is no longer available.
+    /// The order has no id, or its command is no longer available.
     #[default]
     Unknown,
     /// The engine's client order id.
@@ -55,7 +55,7 @@ impl ClientId {
 /// The id of a live order.
 struct LiveId {
     id: ClientId,
-    /// True for HTTP's id, which the order keeps when a replace changes its number.
+    /// True for an id from the HTTP gateway, which the order keeps when a replace changes its number.
     is_permanent: bool,
 }
 
@@ -65,7 +65,7 @@ pub struct ClientIds {
     live: ByOrder<LiveId>,
     /// The taker's and the maker's id in the latest trades, by ascending trade id. A bust may outlive both orders.
     trades: VecDeque<(u64, [ClientId; 2])>,
-    /// The last trade before the start.
+    /// The id of the last trade before tracking started.
     unseen_trade_id: u64,
     /// The ledger's text ids of the orders in trades up to `unseen_trade_id`. The key is the order id and the text's
     /// numeric id, which is `None` for a permanent id.
@@ -204,7 +204,7 @@ pub fn may_be_named(session: u32, replica: &Replica) -> bool {
     replica.sessions().get(session).is_none_or(|session| session.name.is_some())
 }
 
-/// Returns the current id of an order in the ledger, which has the fields of the command that entered it.
+/// Returns the current id of an order in the ledger. The ledger keeps the fields of the order's original command.
 fn id_in_ledger(order: &LiveOrder, fix_session: Option<&SessionState>) -> ClientId {
     let LiveOrder { now, entered, seq, fields, .. } = order;
     if from_trailer(fields).is_none() && entered.as_ref().is_some_and(|entered| entered.cl_ord_id != now.cl_ord_id) {

@@ -32,7 +32,7 @@ pub enum DifferenceKind {
     Command,
     /// The same command has different events.
     Events,
-    /// One has ended.
+    /// One log ends before the other.
     End,
 }
 
@@ -127,7 +127,7 @@ pub struct Comparison {
     sessions: HashMap<u32, u32>,
     /// The offset from the second log's session ids to the first's, for sessions that are not in `sessions`.
     session_shift: u32,
-    /// True if the first commands have the same time, as in two imports of one day. Times then count.
+    /// True if the first commands have the same time, as in two imports of one day. Times are then compared too.
     shares_clock: Option<bool>,
 }
 
@@ -153,8 +153,8 @@ impl Comparison {
                 let (own, later) = events.split_at(events.iter().take_while(|row| row.seq == frame.seq).count());
                 events = later;
                 self.logs[side].newest_session = self.logs[side].newest_session.max(opened_session(&frame.command));
-                let counts = self.relation == Relation::Copies || frame.command.sender() != 0 || !own.is_empty();
-                if frame.seq >= first_seq && counts {
+                let is_compared = self.relation == Relation::Copies || frame.command.sender() != 0 || !own.is_empty();
+                if frame.seq >= first_seq && is_compared {
                     self.add_command(side, &frame);
                     own.iter().for_each(|row| self.add_event(side, row));
                 }

@@ -1,4 +1,4 @@
-//! The link and the members of a cluster, through a change of leader.
+//! Tests of the link during leader failover, against scripted cluster members.
 
 use super::*;
 use sequencer::ingress::claim_fields::ClaimFields;
@@ -163,7 +163,7 @@ fn the_owner_of_a_session_without_catch_up_takes_the_resent_events_before_the_lo
     open(&leader, 1, 1, None);
     script.run(1);
     script.link.take_logon(slot).expect("a logon");
-    leader.borrow_mut().responses.push_back(cancelled(1, 0)); // unread, so it is asked for again
+    leader.borrow_mut().responses.push_back(cancelled(1, 0)); // unread, so the link requests it again
     announce(&successor, 2, 6, 2);
     script.run(1);
     resend(&successor, Boolean::True);

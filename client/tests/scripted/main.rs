@@ -1,4 +1,4 @@
-//! The link against servers that the test scripts, for situations that a real or simulated venue does not produce.
+//! Tests of the link against scripted servers, for situations that a real or simulated venue does not produce.
 
 mod failover;
 
@@ -284,7 +284,7 @@ fn the_old_path_stays_open_until_the_logon_has_moved_and_its_last_events_are_rea
 }
 
 #[test]
-fn the_sessions_of_a_link_ask_a_recorder_a_few_at_a_time() {
+fn a_link_limits_its_concurrent_recorder_connections() {
     let mut script = Script::new(Config { is_shared: true, recorders: 1, ..Config::default() });
     let wire = script.accept(NODE, None);
     (1..=30).for_each(|session| _ = script.log_on(&wire, session, 5, None));
@@ -293,7 +293,7 @@ fn the_sessions_of_a_link_ask_a_recorder_a_few_at_a_time() {
 }
 
 #[test]
-fn a_session_reuses_the_recorder_connection_of_another_once_that_response_has_ended() {
+fn sessions_reuse_a_recorder_connection_once_the_previous_response_has_ended() {
     let mut script = Script::new(Config { is_shared: true, recorders: 1, ..Config::default() });
     let node = script.accept(NODE, None);
     let first = script.log_on(&node, 1, 1, None);
@@ -333,7 +333,7 @@ fn a_session_reuses_the_recorder_connection_of_another_once_that_response_has_en
 }
 
 #[test]
-fn a_recorder_that_makes_no_progress_is_given_up() {
+fn catch_up_abandons_a_recorder_that_makes_no_progress() {
     let mut script = Script::new(Config { recorders: 1, ..Config::default() });
     let node = script.accept(NODE, None);
     let slot = script.log_on(&node, 1, 5, None);
@@ -398,7 +398,7 @@ fn drop_copies_that_are_never_polled_do_not_pile_up_over_reconnects() {
 }
 
 #[test]
-fn a_call_does_not_take_a_drop_copy_that_has_its_number() {
+fn a_drop_copy_with_the_same_command_number_is_not_mistaken_for_the_response() {
     let mut script = Script::new(Config::default());
     let wire = script.accept(NODE, None);
     let slot = script.log_on(&wire, 1, 0, None);

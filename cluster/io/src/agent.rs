@@ -82,8 +82,8 @@ impl Agent {
         Self { member, ingress, peers, reporter, warnings: Warnings::default(), idle, driver, sender }
     }
 
-    /// Runs the member in this thread, and its disk in another, until it has stopped, fallen behind or failed. Only
-    /// this thread is pinned to `core`.
+    /// Runs the member in this thread, and its disk I/O in another, until the member has stopped, fallen behind or
+    /// failed. Only this thread is pinned to `core`.
     pub fn run(&mut self, files: &WalFiles, control: &Control, core: Option<usize>) -> Result<Ended, Error> {
         let (mut disk, disk_thread) = disk::connect(&control.disk);
         let agent = control.agent;

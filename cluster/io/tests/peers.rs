@@ -1,4 +1,4 @@
-//! The peer protocol between real TLS sessions, over a network in memory and under a virtual clock.
+//! The peer protocol between real TLS sessions, over an in-memory network and under a virtual clock.
 
 use cluster::config::{ClusterId, MemberId};
 use cluster::ports::Lane;
@@ -62,9 +62,9 @@ struct Process {
     mesh: Mesh,
     wire: Wire,
     id: MemberId,
-    /// The member whose address it listens on.
+    /// The member whose address this process listens on.
     address: MemberId,
-    /// The sender's id in its envelopes.
+    /// The sender id that this process writes in its envelopes.
     claims: MemberId,
     session: i32,
     inbox: Vec<(i32, Vec<u8>)>,
@@ -222,7 +222,7 @@ fn back_pressure_drops_whole_messages_and_spares_the_control_lane() {
 }
 
 #[test]
-fn a_restarted_member_is_connected_within_a_second_and_is_not_called_a_duplicate() {
+fn a_restarted_member_reconnects_within_a_second_and_is_not_reported_as_a_duplicate() {
     for down_ms in [0, 100, 400, 600, 2_000] {
         let mut network = Network::new(2);
         network.start(&network.authority.config(2)).address = 9; // a stray process, long before
@@ -268,7 +268,7 @@ fn a_paused_member_reconnects_at_once() {
 }
 
 #[test]
-fn a_member_that_seldom_runs_is_connected_and_loses_no_message() {
+fn a_cpu_starved_member_stays_connected_and_loses_no_message() {
     for period_ms in [300, 700, 1_500] {
         let mut network = Network::new(1);
         network.start(&network.authority.config(2));
@@ -320,7 +320,7 @@ fn another_cluster_is_refused_and_reported_once_in_ten_seconds() {
 fn a_certificate_from_another_authority_is_refused_by_dialer_and_acceptor() {
     let stranger = Authority::new(CLUSTER).config(3);
     let mut network = Network::new(2);
-    // It trusts the cluster's authority too, so that only the members' checks stand in its way.
+    // The stranger also trusts the cluster's authority, so only the members' checks can fail the handshake.
     let ca_pem = [stranger.ca_pem.clone(), network.authority.config(3).ca_pem].concat();
     network.start(&PeersConfig { ca_pem, ..stranger });
     network.assert_undisturbed(1_000);
@@ -396,7 +396,7 @@ fn a_member_does_not_start_with_files_that_its_peers_would_refuse() {
 }
 
 #[test]
-fn members_change_their_authority_while_connected_and_shut_out_one_that_keeps_the_old() {
+fn ca_rotation_keeps_members_connected_and_rejects_a_member_with_an_old_certificate() {
     let (mut network, new) = (Network::new(3), Authority::new(CLUSTER));
     let both = [network.authority.config(1).ca_pem, new.config(1).ca_pem].concat();
     let mut steps = Vec::from([1, 2, 3].map(|id| PeersConfig { ca_pem: both.clone(), ..network.authority.config(id) }));

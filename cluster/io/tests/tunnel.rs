@@ -29,16 +29,16 @@ fn send(tunnel: &mut Tunnel, messages: &[impl AsRef<[u8]>]) -> Vec<Vec<u8>> {
     packets
 }
 
-/// Returns the messages in `packets`. Each is refused once before it is taken, as by a saturated node.
+/// Returns the messages in `packets`. Each is refused once before it is taken, to simulate back pressure.
 fn receive(tunnel: &mut Tunnel, packets: &[Vec<u8>]) -> Result<Vec<Vec<u8>>, Error> {
     let (mut messages, mut is_ready) = (Vec::new(), true);
-    let mut take = |message: &[u8]| {
+    let mut on_message = |message: &[u8]| {
         is_ready = !is_ready;
         messages.extend(is_ready.then(|| message.to_vec()));
         is_ready
     };
     for packet in packets {
-        while !tunnel.receive(packet, &mut take)? {}
+        while !tunnel.receive(packet, &mut on_message)? {}
     }
     Ok(messages)
 }
@@ -47,7 +47,7 @@ fn assert_refused(tunnel: &mut Tunnel, packet: &[u8]) {
     assert!(tunnel.receive(packet, &mut |_| panic!("it was delivered")).is_err());
 }
 
-/// Returns client and server, and the client's packets: its hello, the same again, and the end of the handshake.
+/// Returns client and server, and the client's packets: its hello, a repeated hello, and the end of the handshake.
 fn connect((authorities, certificate): &(Authorities, ServerCertificate)) -> (Tunnel, Tunnel, Vec<Vec<u8>>) {
     let mut client = Tunnel::connect(authorities, "aeron:ipc", 7).unwrap();
     let mut packets = [send(&mut client, &["superseded"]), send(&mut client, &["connect"])].concat();

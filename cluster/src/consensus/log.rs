@@ -12,7 +12,7 @@ use std::collections::VecDeque;
 pub struct LogBlock {
     /// The block as stored.
     pub bytes: Box<[u8]>,
-    /// The end of the log after it.
+    /// The end of the log after this block.
     pub end: LogEnd,
     /// Its position in the write-ahead log, once it is durable there.
     pub location: Option<Location>,
@@ -98,7 +98,7 @@ impl raft::Storage for BlockLog {
         Ok(self.initial_state.clone())
     }
 
-    /// Raft asks with a size limit only for an append, which carries one block.
+    /// Returns the entries in `low..high`. Raft passes a size limit only for an append, which carries one block.
     fn entries(
         &self,
         low: u64,

@@ -5,7 +5,7 @@
 //!
 //! 1. Only a leader changes the membership, by one member at a time, so that successive majorities overlap.
 //! 2. It does so only once a majority of the current voters has stored the current membership, in the leader's term.
-//! 3. That majority must also hold all committed blocks, one of the leader's term among them.
+//! 3. That majority must also hold all committed blocks, including one from the leader's term.
 //! 4. No member votes for a candidate whose membership is older than its own.
 //! 5. A new leader confirms its membership with its term, which supersedes the unfinished changes of earlier leaders.
 
@@ -28,7 +28,7 @@ impl Consensus {
     }
 
     /// Returns true if this member leads and may change the membership (rules 2 and 3). No later leader can then have
-    /// an older one.
+    /// an older membership.
     pub fn is_membership_committed(&self) -> bool {
         let Membership { version, voters, .. } = self.membership;
         let has_stored = |id: &MemberId| match self.last_status(*id) {

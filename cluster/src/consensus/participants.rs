@@ -10,14 +10,14 @@ use crate::error::MemberError;
 use journal::membership::MemberSet;
 
 impl Consensus {
-    /// Returns true once this member's disk shows that it takes part.
+    /// Returns true once this member has durably recorded itself as a participant.
     pub(super) fn has_joined(&self) -> bool {
         self.persistence.durable_state.participants.contains(self.config.id)
     }
 
-    /// Returns the set to send to peers. It names this member only once that is durable, or a crash would make it look
-    /// wiped. While a membership change is not durable, the durable set is sent to match the durable membership: the
-    /// set in memory may already lack a removed member.
+    /// Returns the set to send to peers. The set includes this member only once its join is durable; otherwise a crash
+    /// would make the member look wiped. While a membership change is not durable, the durable set is sent to match the
+    /// durable membership: the set in memory may already lack a removed member.
     pub(crate) fn reported_participants(&self) -> MemberSet {
         if self.durable_membership().version != self.membership.version {
             return self.persistence.durable_state.participants;
@@ -25,7 +25,7 @@ impl Consensus {
         if self.has_joined() { self.participants } else { self.participants.without(self.config.id) }
     }
 
-    /// Returns true if `participants` may hold this id. A removed member is forgotten, because its id never returns.
+    /// Returns true if `participants` may hold this id. A removed member is forgotten, because ids are never reused.
     pub(super) fn is_remembered(&self, id: MemberId) -> bool {
         id == self.config.id || self.membership.contains(id)
     }

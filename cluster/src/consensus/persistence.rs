@@ -11,9 +11,9 @@ use std::collections::VecDeque;
 /// One of Raft's `Ready` batches, from its creation until its effects are durable.
 pub struct Batch {
     pub number: u64,
-    /// Index of the log's last block after it.
+    /// Index of the log's last block after this batch.
     pub last_index: u64,
-    /// The messages to send once it is durable.
+    /// The messages to send once this batch is durable.
     pub messages: Vec<Message>,
     pub created_ns: i64,
 }
@@ -21,9 +21,9 @@ pub struct Batch {
 /// The record being written.
 struct Write {
     state: HardState,
-    /// Number of the last batch that it makes durable; `None` if it only advances the commit index.
+    /// Number of the last batch that this record makes durable; `None` if it only advances the commit index.
     batch: Option<u64>,
-    /// True if it moves durable blocks; see [`Ring::rewrite`].
+    /// True if this record moves durable blocks; see [`Ring::rewrite`].
     moves_blocks: bool,
 }
 
@@ -133,7 +133,7 @@ impl Persistence {
         }
     }
 
-    /// Returns true if blocks, or a part of `state` other than the commit index, are in no record yet.
+    /// Returns true if blocks, or a part of `state` other than the commit index, have not been written to a record yet.
     fn has_changes(&self, state: HardState, log: &BlockLog) -> bool {
         HardState { commit: self.written_state.commit, ..state } != self.written_state
             || self.written_index < log.end().index
@@ -166,7 +166,7 @@ impl Persistence {
         storage.write(record);
     }
 
-    /// Publishes the durable blocks through `commit`. Returns their number.
+    /// Publishes the durable blocks through `commit`. Returns how many were published.
     pub fn publish(&mut self, commit: u64, log: &BlockLog, storage: &mut impl Storage) -> usize {
         if self.writing.as_ref().is_some_and(|write| write.moves_blocks) {
             return 0;

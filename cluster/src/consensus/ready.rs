@@ -42,7 +42,7 @@ impl Consensus {
         self.raft.advance_append_async(ready);
         self.raft.advance_apply();
         // Raft holds all of a follower's messages until its disk has synced, so a stall of the followers' disks would
-        // depose the leader. A heartbeat response claims nothing but the term, so it is sent at once if that is
+        // depose the leader. A heartbeat response claims nothing but the term, so it is sent at once if the term is
         // durable.
         let durable_term = self.persistence.durable_state.term;
         let is_safe = |message: &mut Message| {

@@ -79,8 +79,9 @@ impl Consensus {
             }
             MessageType::MsgSnapshot if !is_current => return Ok(()),
             // A snapshot has no data. It names the last block that has left the leader's memory; a member without that
-            // block is behind. One that has it responds as to an empty append: under load the leader sends nothing but
-            // snapshots, because the block with which it would probe leaves its memory before the next heartbeat.
+            // block is behind. A member that has the block treats the snapshot as an empty append: under load the
+            // leader sends nothing but snapshots, because the block with which it would probe leaves its memory before
+            // the next heartbeat.
             MessageType::MsgSnapshot => {
                 if message.index > log.committed && !log.match_term(message.index, message.log_term) {
                     return Err(MemberError::Behind { leader: message.from, index: message.index });
@@ -91,9 +92,9 @@ impl Consensus {
                 self.reject(message.from, Rejection::Malformed);
                 return Ok(());
             }
-            // The sender rejects blocks that it has acknowledged: either the message is stale, or it has lost them. It
-            // is ignored, because Raft would resend those blocks and so hide the loss, which the next heartbeat
-            // otherwise exposes.
+            // The sender rejects blocks that it has acknowledged: either the message is stale, or the sender has lost
+            // them. The message is ignored, because Raft would resend those blocks and so hide the loss, which the next
+            // heartbeat otherwise exposes.
             MessageType::MsgAppendResponse
                 if self.leads(message.term) && message.reject && message.reject_hint < self.matched(message.from) =>
             {

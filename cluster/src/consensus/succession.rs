@@ -1,7 +1,7 @@
 //! Finds out from the peers' reports which voters could commit blocks as the leader.
 //!
-//! A follower whose disk hangs still responds to heartbeats. Raft therefore keeps a leader that reaches a majority only
-//! with such followers, although it commits nothing, and although another voter may reach enough healthy ones.
+//! A follower whose disk hangs still responds to heartbeats. If the leader's majority depends on such followers, Raft
+//! keeps that leader even though it commits nothing, while another voter may be able to reach a healthy majority.
 
 use super::Consensus;
 use crate::config::{ELECTION_TICKS, HEARTBEAT_TICKS, MemberId};

@@ -14,7 +14,7 @@ use std::cmp::Reverse;
 pub(super) struct Suspicion {
     leader: MemberId,
     term: u64,
-    /// The leader's silence that confirms it.
+    /// How long the leader must be silent to confirm the suspicion.
     silence_ns: i64,
     expiry_ns: i64,
 }

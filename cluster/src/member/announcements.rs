@@ -1,4 +1,4 @@
-//! A member's announcements to its clients: at once when the leader changes, and periodically as a sign of life.
+//! A member's announcements to its clients: at once when the leader changes, and periodically as a heartbeat.
 
 use super::{Member, Role};
 use crate::ports::Now;
@@ -7,7 +7,8 @@ use sequencer::node::responses::ResponseStreams;
 
 /// The longest interval between two announcements.
 const INTERVAL_MAX_NS: i64 = 200_000_000;
-/// The interval after a change, which then doubles. It is short because a connecting client misses an announcement.
+/// The initial interval after a change of leader; it doubles each time. It is short because a client that is still
+/// connecting may miss an announcement.
 const INTERVAL_MIN_NS: i64 = 10_000_000;
 
 /// The last announcement, and the time of the next.

@@ -66,7 +66,7 @@ impl<A: ResponseStreams> Member<A> {
         (self.epoch_config.users, self.epoch_config.assigned) = (users, assigned);
     }
 
-    /// Returns the logic version of an empty log: the highest that all members which have reported support.
+    /// Returns the logic version of an empty log: the highest supported by every member that has reported.
     fn first_logic_version(&self) -> u32 {
         let statuses = self.consensus.reports().iter().filter_map(|report| report.status);
         statuses.map(|(status, _)| status.logic_version_max).fold(self.epoch_config.sequencer.logic_version, u32::min)

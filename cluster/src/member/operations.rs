@@ -111,7 +111,7 @@ impl<A: ResponseStreams> Member<A> {
         }
     }
 
-    /// Takes the planned step, once the node has drained. A leader that may not lead hands over instead.
+    /// Takes the planned step, once the node has drained. An ineligible leader hands over instead.
     pub(super) fn follow_plan(&mut self, observer: &mut impl NodeObserver) -> Result<(), MemberError> {
         let Role::Leader(leader) = &mut self.role else { return Ok(()) };
         let Some(plan) = leader.plan else { return Ok(()) };
