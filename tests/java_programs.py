@@ -13,7 +13,7 @@ BUILD = Path(__file__).parents[1] / "build" / "java"
 
 
 def class_path(folder: Path) -> str:
-    """Return the class path of the programs in `folder`, which has a pom.xml. Each version of them is compiled once for
+    """Return the class path of the programs in `folder`, which has a pom.xml. The compiled classes are cached for
     all workers and runs. Skips the test if the JDK, Maven or the jars are missing.
     """
     for tool in ("java", "javac", "mvn"):

@@ -1,4 +1,4 @@
-"""A venue with an HTTP gateway, and a client of it for tests."""
+"""A venue with an HTTP gateway, and an HTTP client for tests."""
 
 import json
 import ssl

@@ -34,7 +34,7 @@ def open_socket(port: int, path: str, who: str, buffer_bytes: int = 0) -> Iterat
 
 @dataclass
 class InstrumentState:
-    """A subscriber's state of one instrument."""
+    """A subscriber's view of one instrument."""
 
     bids: dict[str, str] = field(default_factory=dict)
     asks: dict[str, str] = field(default_factory=dict)

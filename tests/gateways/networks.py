@@ -25,7 +25,7 @@ class Cable:
         self._process = process
 
     def inject_udp(self, *, lost: float = 0.0, delay_s: float = 0.0, swapped: float = 0.0) -> None:
-        """Inject faults into UDP: drop the fraction `lost`, delay the rest, and double the delay of `swapped`."""
+        """Drop the fraction `lost` of UDP packets and delay the rest. The fraction `swapped` gets twice the delay."""
         self.inject(ALL_UDP, Fault(lost, delay_s, swapped))
 
     def inject(self, port: int, fault: Fault) -> None:

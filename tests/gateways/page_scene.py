@@ -1,6 +1,6 @@
-"""A market with real magnitudes for the page: BTC/USD at 67,000 with eight-decimal lots, next to OAK.
+"""A market with realistically long numbers for the web page: BTC/USD at 67,000 with eight-decimal lots, next to OAK.
 
-`python -m tests.gateways.page_scene FOLDER` writes screenshots of it, on a desktop and a phone, also during a halt.
+`python -m tests.gateways.page_scene FOLDER` saves desktop and phone screenshots, before and during a halt.
 """
 
 import math

@@ -41,7 +41,7 @@ class MockVenue(fix.Application):
         """Send the message unchanged."""
 
     def toApp(self, message: fix.Message, session: fix.SessionID) -> None:  # noqa: N802
-        """Send the message unchanged, also in a resend."""
+        """Send the message unchanged, even in a resend."""
 
     def fromAdmin(self, message: fix.Message, _: fix.SessionID) -> None:  # noqa: N802
         """Reject a logon with a wrong password."""

@@ -33,7 +33,7 @@ def rows(events: np.ndarray) -> list[list[int]]:
 
 
 def main() -> None:
-    """Trade with itself: each buy order matches a sell order."""
+    """Send alternating buy and sell orders that match each other."""
     structlog.configure(logger_factory=structlog.PrintLoggerFactory(sys.stderr))
     settings, fallback = json.loads(sys.argv[1])
     config = ClientConfig(**settings, fallback=Fallback(**fallback))

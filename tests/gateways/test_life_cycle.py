@@ -27,13 +27,13 @@ def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[MarketVenue]:
 
 def admin(venue: MarketVenue, line: str) -> str:
     """Run `seriatim admin instrument`, and return its output or error."""
-    words = ["instrument", *line.split(), "--aeron-dir", venue.deployment.aeron_dir, "--timeout", "60"]
-    result = CliRunner().invoke(admin_commands.command, words)
+    arguments = ["instrument", *line.split(), "--aeron-dir", venue.deployment.aeron_dir, "--timeout", "60"]
+    result = CliRunner().invoke(admin_commands.command, arguments)
     return result.output + str(result.exception or "")
 
 
 def trade(venue: MarketVenue, desk: FixClient, symbol: str, quantity: int, price: str) -> None:
-    """Offer 100 over FIX and buy some over HTTP, each as soon as its gateway knows the terms."""
+    """Offer 100 over FIX and buy `quantity` over HTTP, retrying until each gateway knows the instrument's terms."""
     wait_for(lambda: request(desk, "D", order(next(IDS), SELL, 100, price, symbol))[39] == "0", 60)
     body = {"instrument": symbol, "side": "buy", "quantity": quantity, "price": price}
     wait_for(lambda: venue.web.request("POST", "/orders", body).status == 201, 60)
@@ -79,7 +79,7 @@ def test_clients_trade_through_a_new_tick_size_a_rename_and_a_delisting(venue: M
         wait_for(lambda: venue.web.request("GET", "/instruments/OAKS/book").status == 404, 60)
 
 
-def test_a_file_is_listed_once_and_its_symbols_name_the_instruments(venue: MarketVenue, tmp_path: Path):
+def test_an_import_is_idempotent_and_commands_accept_its_symbols(venue: MarketVenue, tmp_path: Path):
     (file := tmp_path / "instruments.csv").write_text("Symbol;Tick size;Lot size;ISIN\nELM;0,01;1;\n7203;0,5;100;\n")
     assert "'ISIN' is not used\n2 would be listed" in admin(venue, f"import {file} --dry-run")
     assert "2 listed, 0 unchanged" in admin(venue, f"import {file}")
@@ -92,7 +92,7 @@ def test_a_file_is_listed_once_and_its_symbols_name_the_instruments(venue: Marke
     assert "delisted" in shown
 
 
-def test_digits_that_are_a_symbol_never_retire_the_instrument_with_that_id(venue: MarketVenue):
+def test_a_numeric_symbol_is_never_mistaken_for_an_instrument_id(venue: MarketVenue):
     for line in ("define 700 FIR", "define 701 0700"):
         admin(venue, f"{line} --tick-size 1 --lot-size 1")
     for line in ("delist 0700 --yes", "amend 0700 --lot-size 100", "rename 700 YEW"):

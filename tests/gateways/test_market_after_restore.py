@@ -29,7 +29,7 @@ def test_subscribers_are_notified_and_get_the_restored_history(tmp_path: Path):
     port = free_port()
     with market(tmp_path) as venue, venue.deployment.another_gateway("--market-data", f"127.0.0.1:{port}"):
 
-        def day() -> dict[str, str]:
+        def high_and_close() -> dict[str, str]:
             response = venue.web.request("GET", "/instruments/OAK/bars?interval=86400")
             bars = response.body["bars"] if response.status == 200 else []
             return {"high": max(bar["high"] for bar in bars), "close": bars[-1]["close"]} if bars else {}
@@ -40,7 +40,7 @@ def test_subscribers_are_notified_and_get_the_restored_history(tmp_path: Path):
         trade(venue.deployment.node, 5_000)
         backup(venue.deployment.node.journal, tmp_path / "restored" / "journal")
         trade(venue.deployment.node, 9_000)
-        wait_for(lambda: day().get("high") == "90.00", 60)
+        wait_for(lambda: high_and_close().get("high") == "90.00", 60)
         with NodeProcess(tmp_path / "restored") as restored:
             aeron_dir = venue.deployment.aeron_dir
             publisher = PublisherProcess(restored.journal, venue.publisher.log_folder, aeron_dir)
@@ -54,17 +54,17 @@ def test_subscribers_are_notified_and_get_the_restored_history(tmp_path: Path):
                         wait_for(lambda: not web.receive(60), 60)
                     with pytest.raises(Disconnected, match="restored"):
                         wait_for(lambda: not fix.receive(60), 60)
-                    with venue.subscriber() as again, fix_subscriber("AFTER") as fix_again:
-                        after = again.receive(60)
+                    with venue.subscriber() as new_web, fix_subscriber("AFTER") as new_fix:
+                        after = new_web.receive(60)
                         assert after["feed"] != before["feed"]
                         assert (after["number"] > before["number"], after["statistics"]["high"]) == (True, "50.00")
-                        fix_again.send("V", TRADES_REQUEST)
-                        assert fix_again.receive(60).kind == "W"
+                        new_fix.send("V", TRADES_REQUEST)
+                        assert new_fix.receive(60).kind == "W"
                         trade(restored, 5_100)
-                        trade_id = wait_for(lambda: again.receive(60).get("trades"), 60)[0]["trade_id"]
+                        trade_id = wait_for(lambda: new_web.receive(60).get("trades"), 60)[0]["trade_id"]
                         assert trade_id > 2**40
-                        assert wait_for(lambda: fix_again.receive(60).get(278), 60) == str(trade_id)
-                    wait_for(lambda: day() == {"high": "51.00", "close": "51.00"}, 60)
+                        assert wait_for(lambda: new_fix.receive(60).get(278), 60) == str(trade_id)
+                    wait_for(lambda: high_and_close() == {"high": "51.00", "close": "51.00"}, 60)
                     with restored.client() as operator:
                         administer(operator, BustTrade(trade_id))
-                    wait_for(lambda: day() == {"high": "50.00", "close": "50.00"}, 60)
+                    wait_for(lambda: high_and_close() == {"high": "50.00", "close": "50.00"}, 60)

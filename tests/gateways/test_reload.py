@@ -1,4 +1,4 @@
-"""A node and its gateways reload keys and certificates, and all TLS ports agree on a client's certificate."""
+"""A node and its gateways reload keys and certificates, and all TLS ports accept the same client certificates."""
 
 import json
 import signal
@@ -46,13 +46,13 @@ def openssl(folder: Path, line: str) -> None:
     subprocess.run(["openssl", *line.split()], cwd=folder, check=True, capture_output=True)
 
 
-def create(folder: Path, name: str, options: str = "", issuer: str = "") -> None:
+def create_certificate(folder: Path, name: str, options: str = "", issuer: str = "") -> None:
     signer = f"-CA {issuer}.pem -CAkey {issuer}.key" if issuer else ""
     openssl(folder, f"req -x509 {NEW_KEY} -keyout {name}.key -out {name}.pem -subj /CN={name} {signer} {options}")
 
 
 def renew(folder: Path, days: int) -> None:
-    create(folder, "server", f"{LEAF} -days {days} -addext subjectAltName=IP:127.0.0.1", "authority")
+    create_certificate(folder, "server", f"{LEAF} -days {days} -addext subjectAltName=IP:127.0.0.1", "authority")
 
 
 def join(folder: Path, target: str, *names: str) -> None:
@@ -60,16 +60,16 @@ def join(folder: Path, target: str, *names: str) -> None:
 
 
 def create_certificates(folder: Path) -> None:
-    create(folder, "authority", "-addext keyUsage=keyCertSign")
+    create_certificate(folder, "authority", "-addext keyUsage=keyCertSign")
     for name in ("self_signed", "stranger"):
-        create(folder, name)
-    create(folder, "self_signed_leaf", LEAF)
-    create(folder, "namesake", "-subj /CN=authority")
-    create(folder, "marked_as_ca", issuer="authority")
-    create(folder, "for_servers", "-addext extendedKeyUsage=serverAuth", "authority")
-    create(folder, "leaf", LEAF, "authority")
+        create_certificate(folder, name)
+    create_certificate(folder, "self_signed_leaf", LEAF)
+    create_certificate(folder, "namesake", "-subj /CN=authority")
+    create_certificate(folder, "marked_as_ca", issuer="authority")
+    create_certificate(folder, "for_servers", "-addext extendedKeyUsage=serverAuth", "authority")
+    create_certificate(folder, "leaf", LEAF, "authority")
     for name, issuer in (("chained", "marked_as_ca"), ("issued_by_leaf", "leaf")):
-        create(folder, name, LEAF, issuer)
+        create_certificate(folder, name, LEAF, issuer)
         join(folder, name, name, issuer)
     for name, ca, days in (
         ("version_1", "authority", 9),
@@ -262,7 +262,7 @@ def test_a_rotation_ends_a_logon_over_grpc(venue: Venue):
             wait_for(lambda: client.poll() is None, BOUND_S)  # polls until it raises
 
 
-def test_sighup_refuses_a_bad_file_and_then_takes_a_role_from_an_open_logon(venue: Venue):
+def test_sighup_refuses_a_bad_file_and_then_revokes_a_role_of_a_logged_on_user(venue: Venue):
     venue.admin("user", "add", "desk", venue.folder / "desk.key", "--role", "observe", "--role", "trade")
     text = (file := venue.folder / "users.toml").read_text().replace('"observe", "trade"', '"observe"')
     with venue.client("desk") as client:

@@ -63,7 +63,7 @@ class Exchange:
         settings = {"version": "FIXT.1.1", "header": {50: desk} if desk else {}, "logon": {1137: "9"}}
         return FixClient("127.0.0.1", self.fix_gateway.port, sender=sender, target="SERIATIM", **settings)
 
-    def do(self, command: object) -> None:
+    def execute(self, command: object) -> None:
         with self.client() as operator:
             administer(operator, command)
 
@@ -134,8 +134,8 @@ def exchange(shared: Exchange) -> Iterator[Exchange]:
     """The shared venue. Its books are emptied and its users enabled after each test."""
     yield shared
     for user in ("firm", "gateway"):
-        shared.do(SetUserStatus(UserAction.KILL, user))
-        shared.do(SetUserStatus(UserAction.ENABLE, user))
+        shared.execute(SetUserStatus(UserAction.KILL, user))
+        shared.execute(SetUserStatus(UserAction.ENABLE, user))
 
 
 def test_an_http_key_cannot_administer_without_the_role(exchange: Exchange):
@@ -261,7 +261,7 @@ def test_keys_without_a_user_can_trade_with_each_other_despite_equal_accounts_or
 
 
 def test_the_limits_of_an_account_are_counted_for_each_key(exchange: Exchange):
-    exchange.do(SetLimits(RiskScope.ACCOUNT, 2, open_orders_max=1))
+    exchange.execute(SetLimits(RiskScope.ACCOUNT, 2, open_orders_max=1))
     placed = [exchange.web.order("buy", 1, "1.00", who=who, account=2).status for who in ("alice", "bob", "bob")]
     assert placed == [201, 201, 409]
     limits = json.loads(exchange.admin("show", "--json"))["limits"]
@@ -283,7 +283,7 @@ def test_fix_firms_without_a_user_are_separate_tenants_and_the_desks_of_one_firm
         assert second_desk.receive(30)[39] == "4"
 
 
-def test_a_removed_user_is_refused_and_only_an_option_refuses_names_that_were_never_listed(tmp_path: Path):
+def test_removed_users_are_always_refused_and_unlisted_users_only_if_configured(tmp_path: Path):
     keys = key("gone", "alice", "gone"), key("unlisted", "bob", "nobody"), key("own", "slow")
     with running_exchange(tmp_path, *keys) as exchange:
         web = exchange.web

@@ -1,7 +1,7 @@
 """Scenario of the golden journal `addressed`, which `make.py` runs once on a real node.
 
 Under logic version 6: two instruments with one symbol, and gateway sessions that share accounts. Under version 7:
-orders addressed by order id, unique symbols, tenants, killed, disabled and removed users, and sessions that outlast
+orders addressed by order id, unique symbols, tenants, killed, disabled and removed users, sessions that outlast
 their expiry, and amended and delisted instruments. Then random steps.
 """
 

@@ -99,7 +99,7 @@ def fill_books(operator: Client, first: Client, second: Client) -> int:
 
 
 def random_steps(clients: dict[int, Client], seed: int, count: int, admin_ratio: int) -> None:
-    """Send the random steps of the differential tests; `clients` is keyed by their session numbers. One command in
+    """Send the random steps of the differential tests; `clients` is keyed by the steps' session ids. One command in
     `admin_ratio` is an operator command, and auctions alternate with continuous trading.
     """
     chooser = SeededChooser(random.Random(seed))

@@ -90,7 +90,7 @@ def new_order(cl_ord_id: int, **fields: object) -> NewOrder:
 
 
 def flow(seed: int, count: int, first_id: int) -> np.ndarray:
-    """Generate orders of every type around a mid price in two books, and changes to them, some of unknown orders."""
+    """Generate orders around a mid price in two books, and changes to them. Some changes target unknown orders."""
     rng = np.random.default_rng(seed)
     rows = np.zeros(count, COMMAND)
     kinds = [CommandKind.NEW_ORDER, CommandKind.CANCEL_ORDER, CommandKind.REDUCE_ORDER, CommandKind.REPLACE_ORDER]

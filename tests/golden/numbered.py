@@ -40,7 +40,7 @@ def busts(operator: Client, first: Client, second: Client) -> None:
 
 
 def grace_periods(first: Client, second: Client) -> int:
-    """Let a session's order survive a short disconnect and be cancelled after a long one, as seen by a drop copy.
+    """Disconnect `second` briefly, then past its grace period, until `first` gets a drop copy of the cancel.
     Return the seq before the cancel, at which the grace period is running.
     """
     second.call(ConfigureSession(CancelOn.DISCONNECT, GRACE_NS))

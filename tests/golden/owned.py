@@ -23,6 +23,7 @@ from seriatim.engine import (
 
 SECOND_NS = 1_000_000_000
 USERS = {"desk": b"desk's", "other": b"other's"}
+# Terms of an IOC taker order with self-trade prevention.
 TAKING = {
     "self_trade_prevention": SelfTradePrevention.CANCEL_OLDEST,
     "time_in_force": TimeInForce.IMMEDIATE_OR_CANCEL,

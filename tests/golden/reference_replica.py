@@ -184,7 +184,7 @@ def sender_of(frame: bytes) -> int:
 
 
 def recipients(events: list[Event], sender: int) -> Iterator[int]:
-    """Return the sessions that receive these events, once per event received."""
+    """Return the recipients of these events. A session appears once for each event that it receives."""
     delivered = [session for event in events for session in parties(event)]
     if events and sender not in delivered:
         delivered.append(sender)

@@ -69,7 +69,7 @@ def test_a_replay_reproduces_the_recorded_results(name: str, journal: Path):
     assert verify(journal).whole
 
 
-def test_the_journals_from_format_2_on_hold_packed_blocks_and_the_older_ones_none(name: str, journal: Path):
+def test_only_journals_of_format_2_or_later_hold_packed_blocks(name: str, journal: Path):
     actual = journal_info(journal).format_version, packed_blocks(journal) > 0
     assert actual == {"packed": (2, True), "tight": (3, True), "wal": (4, True)}.get(name, (1, False))
 
@@ -105,7 +105,7 @@ def frames(journal: Path):
 
 @pytest.fixture(scope="module")
 def reference(name: str, tmp_path_factory: pytest.TempPathFactory) -> ReferenceReplica:
-    """The reference engine after the journal, run under each epoch's logic version without the sequencer's replica."""
+    """A reference replica that has replayed the whole journal, each epoch under its own logic version."""
     journal = unpacked(name, tmp_path_factory.mktemp(name))
     replica = ReferenceReplica(set(journal_info(journal).skipped))
     for frame in frames(journal):
@@ -184,21 +184,25 @@ def test_the_addressed_journal_covers_every_rule_of_version_7(tmp_path: Path):
     assert users == {"desk": (False, True), "other": (True, False)}
 
 
-@pytest.mark.parametrize("kept", sorted(HERE.glob("*.snapshot.xz")), ids=lambda path: path.name)
-def test_a_released_snapshot_is_reproduced_byte_for_byte_and_replays_to_the_same_hashes(kept: Path, tmp_path: Path):
-    name, at_seq = kept.name.removesuffix(".snapshot.xz").split("-")
+@pytest.mark.parametrize("released_snapshot", sorted(HERE.glob("*.snapshot.xz")), ids=lambda path: path.name)
+def test_a_released_snapshot_is_reproduced_byte_for_byte_and_replays_to_the_same_hashes(
+    released_snapshot: Path, tmp_path: Path
+):
+    name, at_seq = released_snapshot.name.removesuffix(".snapshot.xz").split("-")
     journal, snapshot = unpacked(name, tmp_path), tmp_path / "snapshot"
-    snapshot.write_bytes(lzma.decompress(kept.read_bytes()))
+    snapshot.write_bytes(lzma.decompress(released_snapshot.read_bytes()))
     state = journal_state(journal, key=KEY, snapshot=snapshot)
     assert {field: str(state[field]) for field in recorded_results(name)} == recorded_results(name)
     write_snapshot(journal, tmp_path / "again", int(at_seq), KEY)
     assert (tmp_path / "again").read_bytes() == snapshot.read_bytes()
 
 
-@pytest.mark.parametrize("kept", sorted(HERE.glob("*.snapshot.xz")), ids=lambda path: path.name)
-def test_the_reference_engine_reproduces_a_released_snapshot_and_continues_from_it(kept: Path, tmp_path: Path):
-    name, at_seq = kept.name.removesuffix(".snapshot.xz").split("-")
-    engine_section = sections_of(lzma.decompress(kept.read_bytes()))["ENGN"]
+@pytest.mark.parametrize("released_snapshot", sorted(HERE.glob("*.snapshot.xz")), ids=lambda path: path.name)
+def test_the_reference_engine_reproduces_a_released_snapshot_and_continues_from_it(
+    released_snapshot: Path, tmp_path: Path
+):
+    name, at_seq = released_snapshot.name.removesuffix(".snapshot.xz").split("-")
+    engine_section = sections_of(lzma.decompress(released_snapshot.read_bytes()))["ENGN"]
     reference, seq = ReferenceReplica(set()), 0
     with JournalReader(unpacked(name, tmp_path)) as reader:
         for block in reader:
@@ -254,7 +258,7 @@ def test_a_current_node_continues_the_journal(name: str, journal: Path, tmp_path
         SupervisedNode(journal, options=options) as venue,
         Client(venue.client_config(key=KEY, timeout_s=30.0)) as client,
     ):
-        client.call(NewOrder(1, 1, Side.BUY, 10, 100, post_only=True))  # of version 3
+        client.call(NewOrder(1, 1, Side.BUY, 10, 100, post_only=True))  # post-only needs logic version 3
         stopped = venue.stop()
     state = journal_state(journal, key=KEY)
     for field in ("seq", "outcome_hash", "state_hash"):

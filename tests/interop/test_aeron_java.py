@@ -34,7 +34,7 @@ def class_path() -> str:
 
 @contextlib.contextmanager
 def java(class_path: str, program: str, *arguments: str) -> Iterator[subprocess.Popen[str]]:
-    """Run one of our Java programs for the duration of the block, which starts once it prints "ready"."""
+    """Start one of our Java programs, and yield its process once it prints "ready"."""
     command = ["java", *OPENS, "-cp", class_path, program, *arguments]
     process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
     assert process.stdin is not None

@@ -51,7 +51,7 @@ def test_a_backup_refuses_a_target_that_is_not_a_copy_of_the_same_journal(folder
         backup(folder, other)
 
 
-def test_a_backup_has_snapshots_although_all_are_replaced_while_it_runs(folder: Path, tmp_path: Path):
+def test_a_backup_includes_snapshots_even_if_the_source_replaces_them_meanwhile(folder: Path, tmp_path: Path):
     def replace_snapshots(_seq: int) -> None:
         for index in scan(folder).snapshots:
             snapshot_path(folder, index).unlink()
@@ -66,7 +66,7 @@ def test_a_backup_has_snapshots_although_all_are_replaced_while_it_runs(folder: 
 
 
 def test_a_copy_has_no_skip_beyond_its_end(folder: Path, tmp_path: Path):
-    """A node refuses such a skip. One could result from a salvage, or from a skip added during a backup."""
+    """A node refuses a skip past the end of its log. A salvage, or a skip added during a backup, could leave one."""
     write_blocks(folder, 3)
     last_seq = journal_end(folder)
     with Meta(folder) as meta:

@@ -56,12 +56,12 @@ def test_a_closed_segment_leaves_the_cache_as_the_next_one_grows(cached_file: Pa
 
 
 @pytest.mark.usefixtures("cached_file")
-@pytest.mark.parametrize(("spares", "leaves"), [(0, True), (2, False)])
-def test_memory_is_handed_over_only_to_a_segment_that_is_not_preallocated(folder: Path, spares: int, leaves: bool):
+@pytest.mark.parametrize(("spares", "is_evicted"), [(0, True), (2, False)])
+def test_memory_is_handed_over_only_to_a_segment_that_is_not_preallocated(folder: Path, spares: int, is_evicted: bool):
     with open_writer(folder, segment_bytes=4 * MIB, spares=spares) as writer:
         writer.wait_prepared(spares, 20.0)
         fill(writer, 10, messages=500, message_bytes=1000)
         assert writer.counters.segments == 2
         assert writer.counters.unprepared == (0 if spares else 2)
         closed_path = segment_path(folder, 1)
-        assert (cached_bytes(closed_path) < MIB) is leaves
+        assert (cached_bytes(closed_path) < MIB) is is_evicted

@@ -46,18 +46,18 @@ def run_until_killed(folder: Path, after_blocks: int, signal_number: signal.Sign
     return int.from_bytes(output[-8:], "little")
 
 
-@pytest.mark.parametrize("how", [signal.SIGKILL, signal.SIGINT])
-def test_acknowledged_blocks_survive_a_killed_writer(folder: Path, how: signal.Signals):
+@pytest.mark.parametrize("stop_signal", [signal.SIGKILL, signal.SIGINT])
+def test_acknowledged_blocks_survive_a_killed_writer(folder: Path, stop_signal: signal.Signals):
     rng, last = random.Random(5), 0
     for _ in range(STARTS):
-        acknowledged = run_until_killed(folder, rng.randrange(1, 300), how)
+        acknowledged = run_until_killed(folder, rng.randrange(1, 300), stop_signal)
         last = indices(folder)[-1]
         # The killed process may have committed one more block than it reported.
         assert last in (acknowledged, acknowledged + 1)
     report = verify(folder)
     assert report.whole, report.problems
     with open_writer(folder) as writer:
-        assert writer.recovery.unclean == (how is signal.SIGKILL)
+        assert writer.recovery.unclean == (stop_signal is signal.SIGKILL)
         assert last <= writer.position.index <= acknowledged + 1
 
 
@@ -66,7 +66,7 @@ def test_a_writer_killed_while_it_starts_leaves_a_journal_that_opens(folder: Pat
     rng = random.Random(7)
     for _ in range(6):
         with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as writer:
-            # The kill may hit any point of the start; the result must be valid in every case.
+            # The kill may hit any point of startup; the result must be valid in every case.
             with contextlib.suppress(subprocess.TimeoutExpired):
                 writer.wait(rng.uniform(0.1, 0.5))
             writer.kill()

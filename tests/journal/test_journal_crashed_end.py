@@ -91,7 +91,7 @@ def test_a_corrupt_record_shows_that_the_one_before_it_was_not_torn(folder: Path
 
 
 @pytest.mark.parametrize("name", INDEXES)
-def test_a_flipped_bit_in_a_checkpointed_record_does_not_make_it_a_later_one(folder: Path, name: str):
+def test_a_checkpointed_record_with_a_flipped_bit_is_not_mistaken_for_a_new_record(folder: Path, name: str):
     with wal_writer(folder) if name == WAL_NAME else open_writer(folder, spares=0) as writer:
         if name == TAIL_NAME:
             write_tail(writer, 4)

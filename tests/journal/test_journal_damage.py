@@ -25,12 +25,12 @@ def offset_of(path: Path, needle: bytes) -> int:
     return offset
 
 
-@pytest.mark.parametrize("place", ["header", "frames"])
-def test_a_flipped_bit_in_a_block_is_found_and_the_blocks_before_it_are_read(folder: Path, place: str):
+@pytest.mark.parametrize("part", ["header", "frames"])
+def test_a_flipped_bit_in_a_block_is_found_and_the_blocks_before_it_are_read(folder: Path, part: str):
     written = write_blocks(folder, 20, messages=200)
     segment = segment_path(folder, 1)
     start = offset_of(segment, written[11])
-    flip(segment, start + (20 if place == "header" else 5000), 0x10)
+    flip(segment, start + (20 if part == "header" else 5000), 0x10)
     with JournalReader(folder) as reader:
         seen = []
         with pytest.raises(JournalDamaged, match="block 12") as damage:
@@ -179,7 +179,7 @@ def test_a_log_that_ends_before_its_commit_position_is_damaged(folder: Path):
 
 
 @pytest.mark.parametrize("version", [0, 5])
-def test_another_format_is_refused_by_verify_as_by_readers(folder: Path, version: int):
+def test_verify_and_readers_refuse_an_unknown_format(folder: Path, version: int):
     write_blocks(folder, 3)
     with (
         lmdb.open(str(folder / "meta.lmdb"), subdir=False, lock=False) as environment,
@@ -191,7 +191,7 @@ def test_another_format_is_refused_by_verify_as_by_readers(folder: Path, version
             open_journal(folder)
 
 
-def test_damage_in_meta_is_a_problem_of_the_journal(folder: Path):
+def test_verify_reports_a_damaged_meta_file(folder: Path):
     write_blocks(folder, 3)
     meta = folder / "meta.lmdb"
     original = meta.read_bytes()
@@ -251,7 +251,7 @@ def test_a_crash_before_the_first_segment_leaves_a_journal_that_opens(folder: Pa
         assert writer.position.index == 0
 
 
-def test_a_missing_or_damaged_meta_is_named(folder: Path):
+def test_a_missing_or_damaged_meta_file_is_reported_by_name(folder: Path):
     write_blocks(folder, 3)
     (folder / "meta.lmdb").write_bytes(b"x" * 10_000)
     with pytest.raises(JournalDamaged, match=r"meta\.lmdb"):

@@ -109,7 +109,7 @@ def test_a_lock_file_that_a_writer_is_about_to_replace_does_not_stop_a_reader(fo
     assert call > 5
 
 
-def test_a_segment_that_links_to_nothing_is_damage(folder: Path):
+def test_a_dangling_segment_symlink_is_reported_as_a_gap(folder: Path):
     for _ in range(3):
         write_blocks(folder, 2, spares=0)
     segment_path(folder, 3).unlink()

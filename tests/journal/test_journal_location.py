@@ -1,4 +1,4 @@
-"""A journal's location: a new one that does not fit or is never used, and one that is moved while being written."""
+"""The journal directory: too little disk space, removal of an unused journal, and a move while a writer runs."""
 
 import os
 import shutil

@@ -35,7 +35,9 @@ class Clock:
 
 
 @each_lock
-def test_a_stalled_probe_is_not_taken_for_an_owner(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, acquire: Acquire):
+def test_a_stalled_lock_probe_is_not_mistaken_for_an_owner(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, acquire: Acquire
+):
     acquire(tmp_path).close()
     with next(tmp_path.iterdir()).open() as probe:
         fcntl.flock(probe, fcntl.LOCK_SH)

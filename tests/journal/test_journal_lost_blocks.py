@@ -49,7 +49,7 @@ LOSSES = {
 
 @pytest.fixture(scope="module")
 def original(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Segments of blocks 1 to 3, 4 to 6, and 7 and 8; a writer was killed with 9 to 11 in its WAL."""
+    """A killed writer's journal, with blocks 1-3, 4-6 and 7-8 in three segments and blocks 9-11 in the WAL."""
     folder = tmp_path_factory.mktemp("crashed") / "journal"
     for _ in range(2):
         write_blocks(folder, 3, spares=0)
@@ -181,7 +181,7 @@ def test_a_salvage_needs_the_first_block_or_a_snapshot(crashed: Path, tmp_path: 
 
 
 @pytest.mark.parametrize("lost", [FIRST, MIDDLE, NEWEST])
-def test_a_backup_does_not_hide_what_its_copy_has_lost(crashed: Path, tmp_path: Path, lost: str):
+def test_a_backup_reports_a_segment_missing_from_the_copy(crashed: Path, tmp_path: Path, lost: str):
     copy = tmp_path / "copy"
     backup(crashed, copy)
     (copy / lost).unlink()
@@ -219,7 +219,7 @@ def test_a_wal_that_is_lost_under_a_running_writer_is_noticed(folder: Path):
     assert indices(folder) == [1, 2, 3]
 
 
-def test_a_writer_that_closes_without_a_block_leaves_no_expected_wal(folder: Path):
+def test_readers_expect_no_wal_after_a_writer_closes_without_appending(folder: Path):
     write_blocks(folder, 3, spares=0)
     wal_writer(folder).close()
     assert indices(folder) == [1, 2, 3]

@@ -93,7 +93,7 @@ def test_a_restart_checkpoints_the_committed_blocks_and_keeps_the_wal(
     assert (crashed / WAL_NAME).read_bytes() == before
 
 
-def test_a_superseded_block_does_not_pass_for_the_published_one_whose_record_is_corrupt(folder: Path, wal: MemberWal):
+def test_a_superseded_block_is_not_returned_in_place_of_a_corrupt_published_block(folder: Path, wal: MemberWal):
     open_writer(folder, spares=0).close()
     blocks = list(chain(3))
     wal.write(blocks, commit=1)

@@ -140,7 +140,7 @@ def body_of_format_2(packed: io.BytesIO, body_bytes: int) -> bytes:
 
 @st.composite
 def batches(draw: st.DrawFn) -> list[bytes]:
-    """Commands of a few lengths, from all alike to all noise. Format 3 predicts a frame from an earlier one whose
+    """Commands of a few lengths, with 0 to 100% random bytes. Format 3 predicts a frame from an earlier one whose
     length is the same modulo 512 bytes, so some lengths are 512 apart.
     """
     length = st.integers(0, 300) | st.sampled_from([88, 96, 97, 600, 984, 992, 5_000])
@@ -208,7 +208,7 @@ def flipped(value: bytes, position: int, bit: int) -> bytes:
     return value[:position] + bytes([value[position] ^ 1 << bit]) + value[position + 1 :]
 
 
-def test_a_flipped_bit_or_wrong_length_is_damage_of_that_block(folder: Path):
+def test_a_block_with_a_flipped_bit_or_wrong_length_is_reported_as_damaged(folder: Path):
     blocks, value = write_packed(folder, [orders(35)] * 3, segment_bytes=SEGMENT_BYTES_MIN), values(folder)[1]
     damaged = [flipped(value, position, position % 8) for position in range(len(value))]
     for corrupt_value in (*damaged, value[:40], value[:88], value[:89], value[:-1], value + b"\0"):

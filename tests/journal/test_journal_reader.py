@@ -20,11 +20,11 @@ def delete_segment(folder: Path, first_index: int) -> None:
     lock_path(segment_path(folder, first_index)).unlink(missing_ok=True)
 
 
-def test_a_reader_of_the_same_process_follows_the_writer_over_segments(folder: Path):
+def test_a_reader_in_the_same_process_follows_the_writer_across_segments(folder: Path):
     with open_writer(folder) as writer, JournalReader(folder) as reader:
         assert reader.step() is None
         for block in chain(60, messages=300):
-            assert writer.wait_prepared(1, 30)  # a spare created just before a roll could hide it: mtimes are coarse
+            assert writer.wait_prepared(1, 30)  # mtimes are coarse, so a new spare could mask a segment roll
             writer.append(block.index, block.data)
             read = reader.step()
             assert read is not None
@@ -51,7 +51,7 @@ def test_a_step_invalidates_views(folder: Path):
             bytes(block.body)
 
 
-def test_bytes_still_in_use_stop_the_step_with_a_clear_error(folder: Path):
+def test_step_raises_while_the_previous_blocks_bytes_are_in_use(folder: Path):
     write_blocks(folder, 3)
     with JournalReader(folder) as reader:
         block = reader.step()

@@ -70,7 +70,7 @@ def test_verify_lists_every_damaged_block_and_a_salvage_saves_all_others(folder:
     assert file_contents(folder) == before
 
 
-def test_a_reader_returns_the_blocks_of_a_cut_file_and_says_where_to_continue(folder: Path):
+def test_a_reader_returns_the_intact_blocks_of_a_short_file_and_the_position_after_the_damage(folder: Path):
     written = write_blocks(folder, 20, messages=100, spares=0) + write_blocks(folder, 2, spares=0)
     path = segment_path(folder, 1)
     os.truncate(path, path.read_bytes().index(written[17]) + 200)
@@ -158,7 +158,7 @@ def test_a_block_that_a_missing_segment_supersedes_is_not_returned(folder: Path)
     assert seen == list(salvaged(folder)) == [1, 2, 3, 4, 5]
 
 
-def test_the_image_of_a_block_in_a_command_is_not_salvaged(folder: Path):
+def test_a_forged_block_embedded_in_a_command_is_not_salvaged(folder: Path):
     forged = Block.build(4, 4, [b"forged"], time_ns=4, previous_hash=bytes(range(32)))
     with open_writer(folder, spares=0) as writer:
         blocks = []
@@ -200,7 +200,7 @@ def test_the_uncommitted_blocks_of_a_member_are_not_salvaged(folder: Path):
     assert list(salvaged(folder)) == [1, 3, 4]
 
 
-def test_the_blocks_of_a_member_that_later_records_commit_are_salvaged_without_the_index(folder: Path):
+def test_without_the_wal_index_a_salvage_takes_the_commit_position_from_later_records(folder: Path):
     wal, blocks = MemberWal(folder), list(chain(8))
     open_writer(folder, spares=0).close()
     for block in blocks:
@@ -221,7 +221,7 @@ def test_a_changed_value_in_meta_is_found_from_format_4_on(folder: Path):
         JournalReader(folder)
 
 
-def test_a_write_to_meta_does_not_hide_a_value_that_has_changed_since_it_was_opened(folder: Path):
+def test_a_write_to_meta_does_not_mask_corruption_that_occurred_after_opening(folder: Path):
     with wal_writer(folder) as writer:
         content = (folder / META_NAME).read_bytes()
         for match in re.finditer(re.escape(writer.meta.cluster_id), content):
@@ -241,7 +241,7 @@ def test_a_salvage_without_meta_says_what_to_do(folder: Path):
     assert "that of a backup" in error_of("journal", "backup", folder, folder.with_name("copy"), "--salvage")
 
 
-def test_a_copy_has_the_pages_of_lmdb_0_9_whatever_the_default_of_py_lmdb(folder: Path):
+def test_a_backup_uses_the_lmdb_0_9_page_format_regardless_of_the_py_lmdb_default(folder: Path):
     write_blocks(folder, 3, spares=0)
     command = [*SERIATIM, "journal", "backup", folder, copy := folder.with_name("copy")]
     subprocess.run(command, env=os.environ | {"LMDB_DEFAULT_LIB_VERSION": "1"}, check=True, timeout=120)

@@ -50,7 +50,7 @@ def replaced_by(path: Path, device: str) -> Iterator[None]:
 
 
 def last_checkpointed(folder: Path) -> int:
-    """The last block that a segment holds."""
+    """Return the index of the last block in any segment, or 0 if there is none."""
     last_blocks = [_last_of(folder, first) for first in scan(folder).segments]
     return max((last.index for last in last_blocks if last is not None), default=0)
 
@@ -165,7 +165,7 @@ def test_a_failed_wal_flush_fails_the_writer(folder: Path):
 
 
 @pytest.mark.parametrize("shape", [{"messages": 1}, LARGE], ids=["small", "large"])
-def test_another_block_takes_the_place_of_one_that_found_no_space(folder: Path, shape: dict[str, int]):
+def test_a_different_block_can_be_appended_after_a_full_disk_error(folder: Path, shape: dict[str, int]):
     with wal_writer(folder) as writer:
         blocks = fill(writer, 2)
         with replaced_by(folder / WAL_NAME, "/dev/full"), pytest.raises(JournalFull):

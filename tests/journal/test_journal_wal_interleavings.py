@@ -110,8 +110,8 @@ def test_an_unpublished_block_that_recovery_has_found_survives_a_second_crash(fo
 def test_a_slow_reader_sees_every_block_when_space_is_reused(
     folder: Path, monkeypatch: pytest.MonkeyPatch, is_late: bool, closes: bool, knows_the_block_before: bool
 ):
-    """The writer advances while the reader is between the segments and the WAL, or between the index and the
-    records.
+    """The writer advances between the reader's reads of the segments and the WAL (`is_late`), or between its reads of
+    the WAL's index and records.
     """
     writer = wal_writer(folder)
     fill(writer, WAL_BLOCKS, **FULL_PAGE)
@@ -146,10 +146,10 @@ def test_a_slow_reader_sees_every_block_when_space_is_reused(
     writer.close()
 
 
-def test_a_reader_that_has_seen_one_writer_end_misses_nothing_of_the_next(
+def test_a_reader_of_a_closed_journal_sees_every_block_of_the_next_writer(
     folder: Path, monkeypatch: pytest.MonkeyPatch
 ):
-    """The space is reused between the reader's first check of the segments and its check of the WAL."""
+    """The WAL's space is reused between the reader's first check of the segments and its check of the WAL."""
     wal_writer(folder).close()
     with JournalReader(folder) as reader:
         assert reader.step() is None

@@ -102,7 +102,7 @@ sys.exit(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]))
 """
 
 
-def test_the_writer_is_refused_in_a_forked_child_which_does_not_keep_the_lock(folder: Path):
+def test_a_forked_child_cannot_append_and_does_not_keep_the_writer_lock(folder: Path):
     """Runs in a separate process, because forking the test runner may exceed the system's overcommit limit."""
     command = [sys.executable, "-c", FORKING, str(folder), str(Path(__file__).parent)]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
@@ -114,7 +114,7 @@ def test_the_writer_is_refused_in_a_forked_child_which_does_not_keep_the_lock(fo
         assert process.wait(30) == 0
 
 
-def test_a_directory_with_other_files_is_not_taken_for_a_journal(folder: Path):
+def test_a_directory_with_other_files_is_not_mistaken_for_a_journal(folder: Path):
     folder.mkdir()
     (folder / "thesis.txt").write_text("mine")
     with pytest.raises(NotAJournal, match=r"thesis\.txt"):

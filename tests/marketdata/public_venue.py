@@ -1,5 +1,5 @@
 """An engine paired with its public books. Each frame becomes a block of a log, from which a `MarketReplica` produces
-packets for `Books`. It has an engine's interface, so the engine tests' random steps can drive it.
+packets for `Books`. `PublicVenue` has an engine's interface, so the engine tests' random steps can drive it.
 """
 
 from typing import Any

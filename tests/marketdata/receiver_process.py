@@ -28,10 +28,10 @@ def main() -> None:
             numbers.append(updates["number"][updates["kind"] != UpdateKind.SNAPSHOT])
             if not len(updates):
                 time.sleep(0.001)
-        standing = receiver.feed_state
+        final_state = receiver.feed_state
         result = {
-            "next_number": standing.next_number,
-            "skipped": standing.counts["skipped"],
+            "next_number": final_state.next_number,
+            "skipped": final_state.counts["skipped"],
             "in_order": bool((np.diff(np.concatenate(numbers)) == 1).all()),
             "digest": digest_of_books(receiver.books, INSTRUMENT).hex(),
         }

@@ -195,7 +195,7 @@ def test_a_forked_child_gets_an_error_and_leaves_the_feed_open(open_feed: Callab
     asyncio.run(main())
 
 
-def test_errors_of_opening_are_raised_on_entering(tmp_path: Path):
+def test_configuration_errors_are_raised_on_entering_the_context(tmp_path: Path):
     async def main() -> None:
         for feed in (AsyncReceiver(aeron_dir=str(tmp_path)), follow_async(0, journal=tmp_path)):
             with pytest.raises(ConfigError, match=r"no media driver|from_seq"):

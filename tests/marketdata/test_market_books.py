@@ -201,7 +201,7 @@ def test_an_invalid_side_or_depth_is_refused(side: Side, depth: int):
         Books().levels(1, side, depth)
 
 
-def test_packets_outlive_their_replica_which_refuses_calls_once_closed(journal: Path):
+def test_a_closed_replica_refuses_calls_but_its_packets_stay_valid(journal: Path):
     with MarketReplica(7) as market, JournalReader(journal) as reader:
         published = [market.apply_with_packets(block.data) for block in reader]
     assert b"".join(

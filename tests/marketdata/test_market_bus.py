@@ -86,7 +86,7 @@ def test_a_late_joiner_has_the_book_at_once_and_misses_nothing_after(tmp_path: P
             assert receiver.feed_state.counts["gaps"] == 0
 
 
-def test_an_auction_is_indicated_while_it_runs_and_its_result_is_published(tmp_path: Path, aeron_dir: str):
+def test_an_auction_publishes_its_indicative_price_and_its_result(tmp_path: Path, aeron_dir: str):
     with market(tmp_path, aeron_dir) as venue, Receiver(aeron_dir=aeron_dir) as receiver:
         kinds: list[int] = []
 
@@ -172,14 +172,14 @@ def test_a_slow_consumer_delays_no_other_receiver_and_recovers(tmp_path: Path, a
         venue.check(slow, 60.0)
 
 
-def test_the_first_snapshot_cycle_does_not_wait_for_an_interval_of_uptime():
+def test_the_first_snapshot_cycle_runs_even_if_the_interval_exceeds_the_uptime():
     cycle = SnapshotCycle(outbox=None, interval_s=2 * time.monotonic())
     cycle.poll(SimpleNamespace(listed=0))
     assert cycle.done == 1
 
 
 def trade_until(venue: PublishingVenue, fast: Receiver, messages: int) -> None:
-    """Trade while one receiver reads."""
+    """Trade until the receiver `fast` reaches message number `messages`."""
     seed = 100
     while fast.feed_state.next_number < messages:
         venue.trade(4_000, seed)

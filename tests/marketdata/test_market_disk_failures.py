@@ -26,7 +26,7 @@ def journal(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @contextmanager
 def publisher_and_receiver(journal: Path, log: Path, aeron_dir: str) -> Iterator[tuple[Publisher, Receiver]]:
-    """Run a publisher and a current receiver in this thread."""
+    """Run a publisher and an up-to-date receiver in this thread."""
     config = PublisherConfig(journal=journal, log=log, aeron_dir=aeron_dir, snapshot_interval_s=0.1)
     with Publisher(config) as publisher, Receiver(aeron_dir=aeron_dir) as receiver:
         publisher.catch_up()

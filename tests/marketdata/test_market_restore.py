@@ -61,8 +61,8 @@ def journal(tmp_path: Path) -> Path:
     return tmp_path / "journal"
 
 
-def put(source: Path, journal: Path, *, is_truncated: bool = False) -> None:
-    """Replace the journal with a copy of `source`, perhaps without the segments before its snapshot."""
+def replace_journal(source: Path, journal: Path, *, is_truncated: bool = False) -> None:
+    """Replace the journal with a copy of `source`, optionally without the segments before its snapshot."""
     shutil.rmtree(journal, ignore_errors=True)
     shutil.copytree(source, journal)
     if is_truncated:
@@ -108,7 +108,7 @@ def publishing(journal: Path, aeron_dir: str) -> Iterator[Publisher]:
 
 
 def test_book_and_trades_begin_at_a_truncated_journals_snapshot(days: Path, journal: Path):
-    put(days / "copy", journal, is_truncated=True)
+    replace_journal(days / "copy", journal, is_truncated=True)
     assert digest_of(journal) == digest_of(days / "copy")
     whole, short = (run_command("trades", path, "--once", "--json").splitlines() for path in (days / "copy", journal))
     assert 0 < len(short) < len(whole)
@@ -118,7 +118,7 @@ def test_book_and_trades_begin_at_a_truncated_journals_snapshot(days: Path, jour
 
 
 def test_a_truncated_journal_without_a_valid_snapshot_is_refused(days: Path, journal: Path):
-    put(days / "copy", journal, is_truncated=True)
+    replace_journal(days / "copy", journal, is_truncated=True)
     for path in journal.glob("*.snapshot"):
         path.write_bytes(path.read_bytes()[:-1])
     for start in (lambda: JournalBooks(journal), publisher_of(journal).start):
@@ -129,9 +129,9 @@ def test_a_truncated_journal_without_a_valid_snapshot_is_refused(days: Path, jou
 @pytest.mark.parametrize("logged", [None, "early", "copy"])
 def test_a_publisher_without_a_snapshot_begins_one_new_feed(days: Path, journal: Path, logged: str | None):
     if logged:
-        put(days / logged, journal)
+        replace_journal(days / logged, journal)
         assert publish_once(journal)[1] < NEW_FEED_MIN
-    put(days / "copy", journal, is_truncated=True)
+    replace_journal(days / "copy", journal, is_truncated=True)
     feed, number = publish_once(journal)
     assert NEW_FEED_MIN < number < 2**53
     assert publish_once(journal) == (feed, number)
@@ -139,10 +139,10 @@ def test_a_publisher_without_a_snapshot_begins_one_new_feed(days: Path, journal:
 
 
 @pytest.mark.parametrize("is_truncated", [False, True])
-def test_what_a_restore_has_lost_is_set_aside(days: Path, journal: Path, is_truncated: bool):
-    put(days / "journal", journal)
+def test_messages_lost_in_a_restore_are_set_aside(days: Path, journal: Path, is_truncated: bool):
+    replace_journal(days / "journal", journal)
     old_feed, old_number = publish_once(journal, snapshot_every=8_000)
-    put(days / "copy", journal, is_truncated=is_truncated)
+    replace_journal(days / "copy", journal, is_truncated=is_truncated)
     feed, number = publish_once(journal)
     assert (feed != old_feed, number > old_number) == (True, True)
     assert publish_once(journal) == (feed, number)
@@ -152,9 +152,9 @@ def test_what_a_restore_has_lost_is_set_aside(days: Path, journal: Path, is_trun
 
 
 def test_a_new_feed_continues_without_its_log(days: Path, journal: Path):
-    put(days / "journal", journal)
+    replace_journal(days / "journal", journal)
     publish_once(journal)
-    put(days / "copy", journal)
+    replace_journal(days / "copy", journal)
     position = publish_once(journal)
     for path in journal.with_name("public").glob("*.lmdb*"):
         path.unlink()
@@ -162,16 +162,16 @@ def test_a_new_feed_continues_without_its_log(days: Path, journal: Path):
 
 
 def test_numbers_do_not_fall_back_if_the_new_feeds_snapshot_is_lost(days: Path, journal: Path):
-    put(days / "copy", journal, is_truncated=True)
+    replace_journal(days / "copy", journal, is_truncated=True)
     number = publish_once(journal)[1]
-    put(days / "copy", journal)
+    replace_journal(days / "copy", journal)
     for path in journal.with_name("public").glob("*.snapshot"):
         path.unlink()
     assert publish_once(journal)[1] >= number
 
 
 def test_a_request_for_removed_messages_is_refused_as_gone(days: Path, journal: Path):
-    put(days / "journal", journal)
+    replace_journal(days / "journal", journal)
     with publisher_of(journal, segment_bytes=256 << 10, keep_bytes=0) as publisher, MarketReplica(1) as unused:
         with short_segments(1):
             publisher.catch_up()
@@ -194,7 +194,7 @@ def test_a_receiver_learns_of_a_restore_although_the_public_log_is_lost(
     days: Path, journal: Path, aeron_dir: str, source: str, commands: int
 ):
     """A plain copy has the same feed id. Its publisher is behind the receiver, level with it, or ahead."""
-    put(days / "copy", journal)
+    replace_journal(days / "copy", journal)
     trade(journal, aeron_dir)
     wait_for_old_streams(aeron_dir)
     with Receiver(aeron_dir=aeron_dir) as receiver:
@@ -202,7 +202,7 @@ def test_a_receiver_learns_of_a_restore_although_the_public_log_is_lost(
             receiver.wait_until_current(60)
         applied, number = receiver.feed_state.counts["applied"], receiver.feed_state.next_number
         shutil.rmtree(journal.with_name("public"))
-        put(days / source, journal)
+        replace_journal(days / source, journal)
         trade(journal, aeron_dir, commands)
         with publishing(journal, aeron_dir) as publisher:
             with pytest.raises(FeedChanged, match="restored"):

@@ -61,7 +61,7 @@ def test_an_ephemeral_port_is_refused(name: str, address: str):
         config(**{name: (f"aeron:udp?{address}",)})
 
 
-def test_a_receivers_own_port_may_be_ephemeral_but_not_its_publishers():
+def test_a_receiver_accepts_an_ephemeral_port_only_for_its_own_endpoint():
     dynamic = "aeron:udp?control=127.0.0.1:9303|control-mode=dynamic|endpoint=127.0.0.1:0"
     assert ReceiverChannels(dynamic, "aeron:udp?endpoint=127.0.0.1:9304", "aeron:udp?endpoint=127.0.0.1:0")
     invalid: list[dict[str, Any]] = [{name: "aeron:udp?endpoint=127.0.0.1:0"} for name in ("channel", "requests")]

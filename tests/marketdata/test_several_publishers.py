@@ -1,4 +1,4 @@
-"""A receiver of two publishers over UDP. They run in this thread, so a test decides which of them is polled."""
+"""One receiver with two UDP publishers. The publishers run in the test's thread, so the test decides which to poll."""
 
 import shutil
 import time
@@ -142,19 +142,19 @@ def test_a_receiver_follows_its_cluster_file_to_another_publisher(
     file = init_cluster(tmp_path / "cluster", segment_bytes=2 << 20, wal_bytes=MEMBER_WAL_BYTES_MIN)
     text = file.read_text()
 
-    def name(*publishers: Publisher) -> None:
-        named = text
+    def list_in_file(*publishers: Publisher) -> None:
+        new_text = text
         for member, each in enumerate(channels_of(list(publishers)), 1):
             keys = f'market-channel = "{each.channel}"\nmarket-requests = "{each.requests}"\n'
-            named = named.replace(f"[member.{member}]\n", f"[member.{member}]\n{keys}")
-        file.write_text(named)
+            new_text = new_text.replace(f"[member.{member}]\n", f"[member.{member}]\n{keys}")
+        file.write_text(new_text)
 
-    name(publishers[0])
+    list_in_file(publishers[0])
     with Receiver(cluster=file, aeron_dir=aeron_dir) as receiver:
         run_until(lambda: receiver.is_current, receiver, *publishers)
-        name(*publishers)
+        list_in_file(*publishers)
         run_until(lambda: receiver.live_publishers == 2, receiver, *publishers)
-        name(publishers[1])
+        list_in_file(publishers[1])
         run_until(lambda: receiver.live_publishers == 1, receiver, *publishers)
         run_until(lambda: not receiver.is_current, receiver, publishers[0])
         run_until(lambda: receiver.is_current, receiver, publishers[1])
@@ -190,7 +190,7 @@ def test_invalid_publisher_settings_are_reported(settings: dict[str, Any], messa
         Receiver(**settings)
 
 
-def test_the_commands_say_what_a_cluster_file_lacks(journal: Path, tmp_path: Path):
+def test_commands_report_missing_or_conflicting_cluster_settings(journal: Path, tmp_path: Path):
     file = init_cluster(tmp_path, segment_bytes=2 << 20, wal_bytes=MEMBER_WAL_BYTES_MIN)
     for arguments, message in (
         (("book",), "names no publisher"),

@@ -14,7 +14,7 @@ EXECUTIONS_KEPT = 100
 
 @dataclass(frozen=True)
 class Order:
-    """The part of a live order that the oracle follows."""
+    """The fields of a live order that the oracle tracks."""
 
     cl_ord_id: int
     account: int

@@ -29,7 +29,7 @@ def copied(recorded: Path, tmp_path: Path) -> Path:
 
 @pytest.fixture(scope="session")
 def long_lived(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """A directory with `journal`, four segments with a snapshot after each, and its event log `log`."""
+    """A directory with `journal` (four segments, with a snapshot after each) and its event log `log`."""
     folder = tmp_path_factory.mktemp("long")
     for _ in range(4):
         make_journal(folder / "journal", 3_000)

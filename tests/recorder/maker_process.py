@@ -1,4 +1,4 @@
-"""A client with resting orders that tests pause and kill. It prints one JSON line per batch of events.
+"""A client process for tests to pause and kill while its orders rest. It prints one JSON line per batch of events.
 
 Usage: python -m tests.recorder.maker_process AERON_DIR SESSION LAST_EVENT RECORDER
 """

@@ -80,12 +80,12 @@ class RecorderProcess:
         return wait_for(lambda: self.logged(event), bound_s)[0]
 
     def stop(self) -> dict[str, Any]:
-        """Stop it cleanly, and return its printed result."""
+        """Stop the recorder cleanly, and return its printed result."""
         self.process.send_signal(signal.SIGTERM)
         return self.wait()
 
     def wait(self) -> dict[str, Any]:
-        """Wait for it to exit successfully, and return its printed result."""
+        """Wait for the recorder to exit successfully, and return its printed result."""
         assert self.process.stdout is not None
         self.process.wait(60)
         self._listener.join()
@@ -93,7 +93,7 @@ class RecorderProcess:
         return json.loads(self.process.stdout.read().splitlines()[-1])
 
     def failure(self) -> str:
-        """Wait for it to exit with an error, and return its last log line."""
+        """Wait for the recorder to exit with an error, and return its last log line."""
         assert self.process.wait(60) == 1, self.log_lines
         self._listener.join()
         return self.log_lines[-1]["event"]
@@ -160,8 +160,8 @@ def running(folder: Path, aeron_dir: str, *, is_recorded: bool = True, **setting
 
 @contextmanager
 def short_segments(seqs: int) -> Iterator[None]:
-    """Make a log's segment count as full once it has this many seqs. Its capacity in bytes depends on the size of the
-    node's blocks, and so on scheduling.
+    """Make a log's segment count as full once it has this many seqs. Otherwise the roll would depend on the size
+    of the node's blocks, which varies with scheduling.
     """
     write = EventLogWriter._write
 
@@ -196,7 +196,7 @@ def damage_segment(log: Path, first_seq: int) -> None:
 
 @contextmanager
 def node_without_ticks(journal: Path) -> Iterator[Client]:
-    """Run a node in this process, and yield a client. Seqs are predictable, because it stamps no `Tick`."""
+    """Run a node in this process, and yield a client. Seqs are predictable, because the node stamps no `Tick`."""
     with (
         external_driver(client_liveness_timeout_ns=DRIVER_SETTINGS["client_liveness_timeout_ns"]) as aeron_dir,
         ExitStack() as stack,  # closes the client after the node, so that the journal ends with its last command

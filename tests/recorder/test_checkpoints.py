@@ -1,4 +1,4 @@
-"""Checkpoints equal a replay from the first event, wherever the ledger was resumed, and recorders serve them."""
+"""Stored and served checkpoints match a replay from the first event, no matter where the ledger was resumed."""
 
 import math
 import random
@@ -404,7 +404,7 @@ def test_only_a_sessions_user_gets_its_checkpoint(tmp_path: Path, aeron_dir: str
                 query_checkpoint(config, client.session, SEQ_MAX)
 
 
-def test_a_recorder_of_an_earlier_release_means_a_replay_from_the_first_event(
+def test_querying_a_recorder_of_an_earlier_release_returns_an_empty_checkpoint(
     folder: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
 ):
     def challenge_of_schema_5(correlation_id: int, nonce: bytes) -> object:

@@ -65,9 +65,9 @@ def test_a_closed_log_raises(recorded: Path):
     log.close()
 
 
-@pytest.mark.parametrize("named", [{"journal": "journal"}, {"log": "log"}])
-def test_a_closed_follower_raises(recorded: Path, named: dict[str, str]):
-    folders: dict[str, Any] = {name: recorded / folder for name, folder in named.items()}
+@pytest.mark.parametrize("folder_names", [{"journal": "journal"}, {"log": "log"}])
+def test_a_closed_follower_raises(recorded: Path, folder_names: dict[str, str]):
+    folders: dict[str, Any] = {name: recorded / folder for name, folder in folder_names.items()}
     follow = seriatim.follow(1, "events", **folders)
     assert follow.next_seq == 1
     follow.close()

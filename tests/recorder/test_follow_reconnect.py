@@ -1,4 +1,4 @@
-"""A remote follower whose recorder stops, has a damaged log, or is replaced by another journal's."""
+"""A remote follower whose recorder stops, has a damaged log, or is replaced by the recorder of another journal."""
 
 import time
 from pathlib import Path
@@ -38,7 +38,7 @@ def poll_until_lost(follow: Follower, durations_s: list[float]) -> None:
         finally:
             durations_s.append(time.monotonic() - started_at)
 
-    wait_for(poll, 30)  # never true: only an exception ends it
+    wait_for(poll, 30)  # `poll` returns None, so only an exception ends the wait
 
 
 @pytest.mark.serial

@@ -51,7 +51,7 @@ def test_a_follower_leaves_a_recorder_whose_log_has_stalled(
         assert np.array_equal(take_until(follower, journal_end(journal), 60), replayed_events(journal))
 
 
-def test_a_follower_that_is_polled_seldom_reaches_the_next_recorder(
+def test_a_rarely_polled_follower_still_fails_over_to_the_next_recorder(
     venue_folder: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
 ):
     """Connecting takes several polls. On this follower's clock they are two seconds apart."""

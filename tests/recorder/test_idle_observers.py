@@ -1,4 +1,4 @@
-"""The recorder and the publisher stay cheap while the venue is idle."""
+"""The recorder and the publisher use little CPU while the venue is idle."""
 
 import time
 from pathlib import Path
@@ -27,6 +27,6 @@ def test_idle_observers_park_however_many_counters_the_driver_has(tmp_path: Path
         counters = [aeron.add_counter(1_001, "another's") for _ in range(COUNTERS)]
         observers = idling([recorder.process.pid, publisher.process.pid], lambda: time.sleep(3))
         assert len(counters) == COUNTERS
-    for observer in observers:  # two threads of each wake up to poll for requests
+    for observer in observers:  # each process has two threads that wake up to poll for requests
         assert observer.wake_ups_per_s < 450, observer  # typically 280
         assert observer.relative_cpu < 3, observer  # typically 1

@@ -1,4 +1,4 @@
-"""The event log's directory: which ones a recorder accepts, and what it reports when one disappears."""
+"""Which directories a recorder accepts for its event log, and what it reports if the directory disappears."""
 
 import json
 import os
@@ -26,7 +26,7 @@ from tests.files import file_contents
 from tests.recorder.recorder_help import RecorderProcess, logged, record_once, replayed_events
 
 
-def refused(journal: Path, log: Path) -> str:
+def startup_error(journal: Path, log: Path) -> str:
     """The error output of a recorder that refuses to start."""
     with pytest.raises(AssertionError) as error:
         record_once(journal, log)
@@ -58,7 +58,7 @@ def test_unfinished_files_of_a_crashed_recorder_are_cleaned_up(tmp_path: Path):
         assert {path.name for path in folder.iterdir()} == {"log.json", "writer.lock"}
 
 
-def test_the_segments_of_a_journal_are_not_taken_for_those_of_a_log(recorded: Path, tmp_path: Path):
+def test_journal_segments_are_not_mistaken_for_event_log_segments(recorded: Path, tmp_path: Path):
     other = Path(shutil.copytree(recorded / "journal", tmp_path / "other"))
     for path in (
         *other.glob("meta.lmdb*"),
@@ -69,7 +69,7 @@ def test_the_segments_of_a_journal_are_not_taken_for_those_of_a_log(recorded: Pa
     ):
         path.unlink(missing_ok=True)
     before = file_contents(other, "-lock")
-    assert "not those of an event log" in refused(recorded / "journal", other)
+    assert "not those of an event log" in startup_error(recorded / "journal", other)
     assert file_contents(other, "-lock") == before
 
 
@@ -118,7 +118,7 @@ def test_a_log_inside_the_journals_directory_is_refused(recorded: Path):
 
 def test_an_event_log_is_refused_as_a_journal(recorded: Path, tmp_path: Path):
     log = recorded / "log"
-    assert f"there is no journal in {log}" in refused(log, tmp_path / "new")
+    assert f"there is no journal in {log}" in startup_error(log, tmp_path / "new")
     assert not (tmp_path / "new").exists()
 
 

@@ -29,8 +29,8 @@ def schedule_halt(operator: Client) -> None:
 
 @pytest.fixture(scope="module")
 def recorded_auction(tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, int]:
-    """A directory with `journal` and `log`, and a session's id. That session ran an auction between two others and
-    scheduled a phase change.
+    """Return a directory with `journal` and `log`, and the operator's session id. The operator ran an auction in which
+    two other sessions traded, and then scheduled a halt.
     """
     folder = tmp_path_factory.mktemp("auction")
     with SupervisedNode(folder / "journal", options=SMALL_SEGMENTS) as venue:
@@ -45,7 +45,7 @@ def recorded_auction(tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, in
         operator.call(SetPhase(TradingPhase.CONTINUOUS, 1))
         wait_for(lambda: buyer.poll()["kind"].tolist() == [EventKind.FILLED])
         schedule_halt(operator)
-        wait_for(lambda: 0 in replayed_events(folder / "journal")["session"])  # sending an order would also trigger it
+        wait_for(lambda: 0 in replayed_events(folder / "journal")["session"])  # sending an order would trigger the halt
         assert not len(operator.poll())
         session = operator.session
         for client in clients:
@@ -87,7 +87,7 @@ def test_a_scheduled_event_has_no_session_and_no_number(recorded_auction: tuple[
     assert scheduled[["kind", "number", "index"]].tolist() == [(EventKind.PHASE_CHANGED, 0, 0)]
 
 
-def test_a_dump_with_events_shows_the_tick_that_caused_one(recorded_auction: tuple[Path, int]):
+def test_a_dump_shows_the_tick_that_caused_an_event(recorded_auction: tuple[Path, int]):
     folder, _ = recorded_auction
     result = CliRunner().invoke(cli, ["journal", "dump", str(folder / "journal"), "--events"], catch_exceptions=False)
     lines = result.stdout.splitlines()

@@ -1,4 +1,4 @@
-"""A client that was disconnected gets its session's missed events exactly once and in order, or else their count."""
+"""A reconnecting client gets its missed events exactly once and in order, or their count if they are unavailable."""
 
 import json
 import signal
@@ -334,7 +334,7 @@ def test_sequential_reads_open_each_segment_only_a_few_times(recorded: Path, mon
     assert len(opened) - forward_opens <= 3 * segment_count
 
 
-def test_a_client_with_rolled_back_events_learns_the_first_one(tmp_path: Path):
+def test_a_client_learns_the_number_of_its_first_rolled_back_event(tmp_path: Path):
     """The log has events 1 to 5 in epoch 1, and 6 to 10 in epoch 2. So an event 6 of epoch 1 was rolled back."""
     journal, log = tmp_path / "journal", tmp_path / "log"
     with (
@@ -423,7 +423,7 @@ def test_many_sessions_of_a_link_catch_up(venue: SupervisedNode, tmp_path: Path,
             )
 
 
-def test_a_client_asks_another_recorder_for_events_that_one_no_longer_has(tmp_path: Path, aeron_dir: str):
+def test_a_client_tries_the_next_recorder_if_the_first_has_truncated_its_events(tmp_path: Path, aeron_dir: str):
     channels = tuple(f"aeron:udp?endpoint=127.0.0.1:{free_port()}" for _ in range(2))
     config = ClientConfig(aeron_dir=aeron_dir, key=b"venue", recorders=channels, timeout_s=30.0)
     shared: dict[str, Any] = {"journal": tmp_path / "journal", "aeron_dir": aeron_dir, "key": config.key}

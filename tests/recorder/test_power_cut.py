@@ -1,4 +1,4 @@
-"""After a power cut the event log may cover a last block that is unreachable in the journal."""
+"""After a power cut the event log may include the journal's last block, although LMDB has lost that block's commit."""
 
 import os
 from pathlib import Path

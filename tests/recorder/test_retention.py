@@ -89,7 +89,7 @@ def record(folder: Path, kind: type[Recorder] = Recorder, **policy: Any) -> list
     return segments(folder / "small")
 
 
-def test_a_log_is_truncated_at_the_first_limit_and_stays_so_after_a_restart(venue_folder: Path):
+def test_a_log_is_truncated_when_either_limit_is_reached_and_is_not_rebuilt_on_restart(venue_folder: Path):
     folder, archive = venue_folder / "small", venue_folder / "archive"
     first_seqs = record(venue_folder)
     assert len(first_seqs) >= 5
@@ -214,7 +214,7 @@ def test_a_sink_closes_removed_segments_while_its_store_is_down(venue_folder: Pa
         wait_for(lambda: not open_removed_segments(folder))
 
 
-def test_a_new_snapshot_removes_what_a_killed_writer_has_left(venue_folder: Path):
+def test_a_new_snapshot_removes_abandoned_snapshot_files(venue_folder: Path):
     journal = venue_folder / "journal"
     abandoned, in_progress = (Path(f"{snapshot_path(journal, 1)}.{pid}.new") for pid in (1, 2))
     abandoned.touch()
@@ -235,7 +235,7 @@ def test_a_recorder_closes_the_segments_that_it_removes(venue_folder: Path, aero
         wait_for(lambda: segments(folder) == first_seqs[-2:] and not open_removed_segments(folder))
 
 
-def test_an_archive_sets_aside_what_another_log_replaces(venue_folder: Path):
+def test_archived_segments_are_set_aside_when_another_log_replaces_them(venue_folder: Path):
     archive, other = venue_folder / "archive", venue_folder / "log"
     record(venue_folder, keep_bytes=0, archive=archive)
     archived = logged(archive)

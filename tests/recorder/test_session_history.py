@@ -190,7 +190,7 @@ def test_a_query_that_cannot_connect_in_time_takes_a_connection_that_has_become_
             wait_for(query.poll)
 
 
-def test_rows_of_another_size_end_a_query(tmp_path: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch):
+def test_a_query_fails_if_the_row_sizes_differ(tmp_path: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr("seriatim.client.history.EVENT", np.dtype("V8"))
     monkeypatch.setattr("seriatim.client._session_orders.LIVE_ORDER", np.dtype("V8"))
     with SupervisedNode(tmp_path / "journal", aeron_dir=aeron_dir, options=SMALL_SEGMENTS) as venue:

@@ -112,7 +112,7 @@ def test_every_journal_command_works_on_a_truncated_journal(venue_folder: Path):
     last = run("sql", journal, "SELECT max(order_id) AS id, max(seq) AS seq FROM order_events WHERE kind = 'accepted'")
     assert run("order", journal, last["id"], "--by", "order-id")["events"][0]["seq"] == last["seq"]
     assert run("plot", journal, venue_folder / "plot.png")["intervals"]
-    assert "what was truncated" in error_of("journal", "report", journal)  # a part of a day would look like all of it
+    assert "what was truncated" in error_of("journal", "report", journal)  # a partial day would look complete
     run("diff", journal, copy)
     output_of("keygen", "--seal", key := venue_folder / "seal.key")
     run("seal", journal, seal := venue_folder / "day.seal", "--signing-key", key)
@@ -176,7 +176,7 @@ def test_a_node_truncates_its_journal_and_logs_it(venue_folder: Path):
     assert journal_state(venue_folder / "archive")["seq"] >= initial_state["seq"]
 
 
-def test_a_truncation_by_hand_leaves_no_gap_in_a_running_nodes_archive(venue_folder: Path):
+def test_a_manual_truncation_leaves_no_gap_in_a_running_nodes_archive(venue_folder: Path):
     journal, archive = venue_folder / "journal", venue_folder / "archive"
     Claim(journal, "retired").close()
     with SupervisedNode(journal, options=(*SMALL_SEGMENTS, "--keep", "1", "--archive", str(archive))) as venue:

@@ -1,4 +1,4 @@
-"""Follows the operations manual at the venue of `seriatim drill years`, and records which instructions it followed."""
+"""Runs the operations manual's instructions against the venue of `seriatim drill years`, and records which ones ran."""
 
 import shlex
 import sys
@@ -39,7 +39,7 @@ class Operator(Reader):
         super().__init__(folder)
         self.environment |= POISON
         self.followed: set[tuple[tuple[str, str], str]] = set()
-        """Each instruction with its page and heading."""
+        """The instructions followed so far, as ((page, heading), instruction)."""
         self.flow = OrderFlow()
         self._section = "", ""
 
@@ -56,7 +56,7 @@ class Operator(Reader):
         self.stack.close()
 
     def open(self, venue: DrillVenue) -> None:
-        """Let the clients trade at a started venue."""
+        """Attach to a running venue, and set up the drill's clients."""
         self.venue, self.environment["AERON_DIR"] = venue, venue.aeron_dir
         self.drill = self.stack.enter_context(closing(YearsDrill(venue, orders=120, seed=1)))
 
@@ -108,23 +108,23 @@ class Operator(Reader):
         """Run one of the section's commands with `options` appended. `replacing` is a placeholder and its value."""
         example, value = replacing
         line = f"{self.follow(line).replace(example, str(value))} {options}"
-        program, *words = shlex.split(line)
-        if program != "seriatim" or "skip" in words:  # only a process that crashes on a command can skip it
+        program, *args = shlex.split(line)
+        if program != "seriatim" or "skip" in args:  # only a process that crashes on a command can skip it
             self._run_to_completion(["bash", "-c", line])
-        elif words[0] in self.venue.processes:
-            self.restart(self.venue.processes[words[0]], words + ["--outside-driver"] * (words[0] == "node"))
-        elif words[0] == "up":  # another venue
+        elif args[0] in self.venue.processes:
+            self.restart(self.venue.processes[args[0]], args + ["--outside-driver"] * (args[0] == "node"))
+        elif args[0] == "up":  # another venue
             super()._run_shell_line(line)
         else:
-            output_of(*words)
+            output_of(*args)
 
-    def restart(self, process: SupervisedProcess, words: list[str]) -> None:
-        """Run a server with other arguments."""
-        if any("endpoint=" in word for word in words):
+    def restart(self, process: SupervisedProcess, args: list[str]) -> None:
+        """Restart a server with these arguments."""
+        if any("endpoint=" in word for word in args):
             self.lock_ports()
         if process.is_running:
             process.stop()
-        process.command = command_line(words, self.venue.aeron_dir)
+        process.command = command_line(args, self.venue.aeron_dir)
         process.start()
 
     def send_poison(self, node: SupervisedProcess) -> int:
@@ -138,6 +138,6 @@ class Operator(Reader):
         return [trader.notices["restore"] for trader in self.drill.traders]
 
 
-def command_line(words: list[str], aeron_dir: str) -> list[str]:
-    """The command of a `SupervisedProcess`."""
-    return [sys.executable, "-m", "seriatim", *words, "--aeron-dir", aeron_dir, "--with-parent", "--json"]
+def command_line(args: list[str], aeron_dir: str) -> list[str]:
+    """Build the command line that runs `seriatim` with these arguments as a `SupervisedProcess`."""
+    return [sys.executable, "-m", "seriatim", *args, "--aeron-dir", aeron_dir, "--with-parent", "--json"]

@@ -15,7 +15,7 @@ SECTIONS = {
 """The text of each section, by page and heading."""
 
 OWN_TESTS = {"calendars", "venue-file", "reloading", "cluster", "membership", "growing", "disaster-recovery"}
-"""The pages about clusters. They have their own tests; test_procedures.py covers the other pages."""
+"""The pages that have their own tests; test_procedures.py covers the rest."""
 
 PROGRAMS = "seriatim|systemctl|docker|runuser|chmod|chown|install|cp|mv|rm|ln|kill|pip|prlimit|sysctl|cpupower"
 QUOTED_COMMAND = re.compile(rf"(?:{PROGRAMS}) .*")
@@ -70,7 +70,7 @@ TESTED_ELSEWHERE = {
         for command in ("reload", "api-key remove bot", "fix-client remove ACME", "operator-key revoke-old")
     },
 }
-"""Commands that make or need a venue or journal of their own, and the tests that run a form of them."""
+"""Maps each command that needs its own venue or journal to the test that runs an equivalent command."""
 
 CHANGES_THE_MACHINE = {
     *shell_lines(BLOCK.findall(SECTIONS["running", "With systemd"])[0][1]),  # tests/deploy/clean_root.py runs these
@@ -114,10 +114,10 @@ def unfollowed(
     With `of_cluster` only `pages` are searched; otherwise all pages except `OWN_TESTS`.
     """
     return [
-        (place, instruction)
-        for place, section in SECTIONS.items()
+        (section_key, instruction)
+        for section_key, section in SECTIONS.items()
         for instruction in instructions(section)
-        if (place[0] in pages if of_cluster else place[0] not in OWN_TESTS)
-        and (place, instruction) not in followed
+        if (section_key[0] in pages if of_cluster else section_key[0] not in OWN_TESTS)
+        and (section_key, instruction) not in followed
         and instruction not in (*exempt, *CHANGES_THE_MACHINE)
     ]

@@ -59,7 +59,7 @@ class OrderFlow:
         self.abandon()
 
     def abandon(self) -> None:
-        """Stop with whatever is in flight, because the venue is gone."""
+        """Stop sending and close the client, without waiting for the orders in flight."""
         client, self._client = self._client, None
         if client is not None:
             self._abandoned.set()

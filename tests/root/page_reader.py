@@ -46,7 +46,7 @@ import os, signal
 signal.signal(signal.SIGPROF, lambda *_: os._exit(0))
 signal.setitimer(signal.ITIMER_PROF, 3)
 """
-"""Ends an endless example after three seconds of processor time: by then a busy loop has made thousands of rounds."""
+"""Ends an endless example after three seconds of processor time: by then a busy loop has run thousands of iterations."""
 
 BUILD_PROGRAMS = {"make", "cargo", "cd", "pip", "git", "pytest", "source", "install", "python", "python3"}
 """Programs that build, test or change the machine. They are skipped here; CI runs them."""
@@ -213,7 +213,7 @@ class Reader:
             return
         assert server.stderr is not None
         logged = []
-        for line in server.stderr:  # ends with the process; a hang is the test's timeout
+        for line in server.stderr:  # ends when the process exits; the test's timeout catches a hang
             logged.append(line)
             if " started" in line:
                 threading.Thread(target=self._drain, args=(server,), daemon=True).start()
@@ -222,7 +222,7 @@ class Reader:
         raise AssertionError(f"{' '.join(words)} did not start: {''.join(logged)}")
 
     def _export_api_key(self) -> None:
-        """Export the API key that a gateway has printed as KEY."""
+        """If a gateway has printed an API key, export it as the environment variable KEY."""
         if key := re.search(r"srt_\S+", (self.folder / "server-output").read_text()):
             self.environment["KEY"] = key[0]
 

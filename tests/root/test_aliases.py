@@ -60,7 +60,7 @@ def test_a_pickle_of_an_earlier_release_loads():
         journal.Report([journal.SegmentReport(1, 4)], ["torn"]),
         event_log.SegmentEnd(1, None, 4, 9, 6),
     ]
-    assert replace(state, counts=state.counts | {"late": 0}) == marketdata.Books().feed_state  # a later counter
+    assert replace(state, counts=state.counts | {"late": 0}) == marketdata.Books().feed_state  # a newer counter
     assert (type(mismatch), type(violation)) == (journal.EventLogMismatch, simulator.InvariantViolation)
     assert classes == [
         *(journal.Block, journal.FrameTable, journal.Meta, journal.HistoryTruncated),

@@ -94,7 +94,7 @@ def status() -> dict[str, Any]:
 
 
 def settled_status(venue: ClusterVenue) -> dict[str, Any]:
-    """Wait until there is a leader, and every member is running and has reached the currently highest seq."""
+    """Wait until there is a leader, and every member is running and has reached the highest seq seen at the call."""
     seq = max(member.get("seq", 0) for member in status()["members"])
 
     def settled() -> dict[str, Any] | None:

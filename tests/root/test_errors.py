@@ -56,7 +56,7 @@ def module_of(path: str) -> str:
 
 
 def example_of(kind: type[BaseException]) -> BaseException:
-    """An instance in which every argument is given, and differs from the others."""
+    """Return an instance of `kind`, with a distinct value for each constructor argument."""
     if not inspect.isfunction(kind.__init__):
         return kind("the message")
     _, *parameters = inspect.signature(kind.__init__).parameters.values()
@@ -74,7 +74,7 @@ def attributes(error: BaseException) -> dict[str, object]:
     return {name: value.values if isinstance(value, StoredBlocks) else value for name, value in vars(error).items()}
 
 
-def test_every_error_has_the_one_base_class(exception_classes: list[type[BaseException]]):
+def test_every_error_derives_from_seriatim_error(exception_classes: list[type[BaseException]]):
     assert {kind.__name__ for kind in exception_classes if not issubclass(kind, SeriatimError)} == CONTROL_FLOW
 
 

@@ -12,7 +12,7 @@ TIMELINE_LINE = re.compile(r"^ +[\d.]+ ms  .*", re.MULTILINE)
 
 
 @pytest.mark.proof
-def test_the_tutorial_finds_repeats_and_fixes_its_bug(tmp_path: Path):
+def test_the_tutorials_bug_is_found_reproduced_and_fixed(tmp_path: Path):
     page = list(blocks(pages()["start/failover-tutorial"].read_text()))
     outputs: list[str] = []
     with Reader(tmp_path) as reader:

@@ -197,7 +197,7 @@ PROCEDURES = (
     *(upgrade, inspect, set_retention, administer, back_up_and_restore),
     *(tune, salvage, require_keys, skip_a_poison_command),
 )
-"""In order: each continues on the venue that the previous one has left."""
+"""The procedures in running order. Each starts from the state that the previous one left."""
 
 
 @pytest.fixture(scope="module")

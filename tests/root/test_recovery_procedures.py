@@ -50,7 +50,7 @@ def local(line: str, hosts: str = "") -> list[str]:
 
 
 class Machine:
-    """The processes of printed commands, in one directory and on one media driver."""
+    """A simulated host, which runs the manual's server commands in one directory and on one media driver."""
 
     def __init__(self, operator: Operator, folder: Path, aeron_dir: str | None = None) -> None:
         self.folder, self.aeron_dir, self._stack = folder, aeron_dir or fresh_aeron_dir(), operator.stack
@@ -185,7 +185,7 @@ def recover(operator: Operator, venue: GrowingVenue, survivor: Machine, hosts: s
         outputs = [output_of(*local(operator.follow(line), hosts)) for line in (dry_run, command)]
     (last_seq,) = {int(re.findall(r"after seq (\d+) is lost in a recovery", output)[0]) for output in outputs}
     lost = operator.flow.forget_after(last_seq)
-    for path in survivor.folder.glob("*.replaced-1"):  # the drill would take them for replaced journals
+    for path in survivor.folder.glob("*.replaced-1"):  # the drill would mistake them for replaced journals
         path.unlink()
     if survivor.folder != HOME:
         shutil.copy(survivor.folder / FILE, FILE)

@@ -73,10 +73,10 @@ class Venue:
         return output_of("admin", *line.split(), "--cluster", self.cluster.file)
 
     def follow(self, section: str, text: str) -> None:
-        """Run the section's instruction that contains `text`, or note that the caller follows it."""
-        place = "reloading", section
-        (line,) = (line for line in instructions(SECTIONS[place]) if text in line)
-        self.followed.add((place, line))
+        """Mark the section's instruction that contains `text` as followed, and run it if it is an admin command."""
+        section_key = "reloading", section
+        (line,) = (line for line in instructions(SECTIONS[section_key]) if text in line)
+        self.followed.add((section_key, line))
         if line.startswith("seriatim admin"):
             self.admin(line.removeprefix("seriatim admin"))
 

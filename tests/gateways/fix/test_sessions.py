@@ -92,7 +92,7 @@ def listed(deployment: Deployment, name: str) -> dict[str, Any]:
     return next(session for session in sessions if session["name"] == name)
 
 
-def test_a_drop_copy_misses_nothing_of_its_sources_and_gets_nothing_else(deployment: Deployment, stack: ExitStack):
+def test_a_drop_copy_gets_every_report_of_its_sources_and_no_others(deployment: Deployment, stack: ExitStack):
     audit = connect(stack, deployment, "AUDIT")
     assert request(audit, "D", order("forbidden", SELL, 1, "49"))[58] == "A drop copy session is read-only"
     audit.log_out(BOUND_S)
@@ -166,8 +166,8 @@ def test_an_operator_lists_disconnects_and_renumbers_a_session(deployment: Deplo
         client.receive(BOUND_S)
     assert [listed(deployment, name)[key] for key in ("next_in", "next_out")] == [40, 900]
     client = connect(stack, deployment, "SET", reset=False, next_out=40, next_in=900)
-    again = client.receive(BOUND_S)
-    assert (again.number, again[97], again[17]) == (901, "Y", report[17])
+    resent = client.receive(BOUND_S)
+    assert (resent.number, resent[97], resent[17]) == (901, "Y", report[17])
     assert status(bystander) == "8"
     lines = fix_session(aeron_dir, "disconnect", "SET", "--json").splitlines()
     assert [json.loads(line)["result"] for line in lines] == ["disconnected"] * 2

@@ -1,4 +1,4 @@
-"""How a call to the gRPC gateway ends: after its last response if it is half-closed, and soon if its client hangs."""
+"""The gRPC gateway ends a half-closed call after the last response, and times out a call whose client hangs."""
 
 import queue
 import subprocess
@@ -65,7 +65,7 @@ def address(venue: SupervisedNode) -> Iterator[str]:
 
 
 def remaining_frames(client: RawCall) -> Counter[type]:
-    """Half-close the call, and count the frames up to its end, which must be OK."""
+    """Half-close the call, and count the remaining frames by type. The call must end with status OK."""
     client.half_close()
     return Counter(map(type, client.frames))
 

@@ -60,7 +60,7 @@ class TwoHostVenue:
         return Client(self.node.client_config(key_file=self._key), **options)
 
     def trade(self) -> None:
-        """Wait until the node has executed many more orders."""
+        """Wait until the node has executed more than `ORDERS` further commands."""
         target_seq = counters(self.aeron_dir)["executed seq"] + ORDERS
         wait_for(lambda: counters(self.aeron_dir)["executed seq"] > target_seq, BOUND_S)
 

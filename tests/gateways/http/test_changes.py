@@ -1,4 +1,4 @@
-"""PATCH and DELETE act on the order that they name, also on a node that is pinned to logic version 6."""
+"""PATCH and DELETE act on the order in the URL, even on a node that is pinned to logic version 6."""
 
 from concurrent.futures import ThreadPoolExecutor
 
@@ -82,7 +82,7 @@ def test_a_change_needs_price_and_quantity_under_logic_version_6(web: HttpClient
 
 
 @needs_version_6
-def test_a_symbol_of_several_instruments_belongs_to_the_lowest_id(http: Deployment, web: HttpClient):
+def test_a_shared_symbol_resolves_to_the_lowest_instrument_id(http: Deployment, web: HttpClient):
     for number in (9, 5, 7):
         http.define(number, "ELM")
     assert [listing["symbol"] for listing in web.request("GET", "/instruments").body] == ["ELM", "OAK"]

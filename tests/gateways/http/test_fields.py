@@ -1,4 +1,4 @@
-"""Orders and executions show the client's id and all of their terms, also after a restart."""
+"""Orders and executions show their client order id and all their terms, even after a restart."""
 
 import json
 
@@ -38,7 +38,7 @@ def test_an_order_shows_all_of_its_terms_and_its_client_order_id(http: Deploymen
     assert [web.request("GET", f"/orders/{order['id']}").body for order in placed + with_ids] == placed + with_ids
 
 
-def test_an_execution_names_its_order_and_its_liquidity(http: Deployment, web: HttpClient):
+def test_an_execution_shows_its_client_order_id_and_liquidity(http: Deployment, web: HttpClient):
     with http.node.client() as operator:
         with open_socket(web.port, "/stream", "alice") as stream:
             stream.recv(20)
@@ -59,7 +59,7 @@ def test_an_execution_names_its_order_and_its_liquidity(http: Deployment, web: H
         assert executions == [("rests", "maker"), ("takes", "taker"), ("uncrosses", "auction")]
 
 
-def test_an_order_for_an_auction_is_accepted_only_during_it(http: Deployment, web: HttpClient):
+def test_an_auction_order_is_accepted_only_during_its_auction(http: Deployment, web: HttpClient):
     with http.node.client() as operator:
         for name, phase in (("opg", TradingPhase.OPENING_AUCTION), ("cls", TradingPhase.CLOSING_AUCTION)):
             body = {**ORDER, "time_in_force": name}

@@ -1,4 +1,4 @@
-"""The HTTP gateway across restores, and on more history than it replays."""
+"""The HTTP gateway after a restore, and with a history that is too long to replay at logon."""
 
 import shutil
 from collections.abc import Iterator
@@ -95,29 +95,29 @@ def test_a_client_that_is_ahead_of_a_restore_is_refused_and_can_continue(venue: 
     assert web.order("buy", 1, "1.00", instrument="ELM").body["error"] == "unknown_instrument"
 
     assert web.order("buy", 1, "50.00", headers={"Idempotency-Key": "kept"}).body["id"] == kept["order_id"]
-    again = trade(web, key="lost")
-    assert all(lost[name] < 2**32 < again[name] < 2**53 for name in ("number", "order_id", "trade_id"))
-    assert get(web, f"/orders/{again['order_id']}").body["client_order_id"] == "lost"
+    retried = trade(web, key="lost")
+    assert all(lost[name] < 2**32 < retried[name] < 2**53 for name in ("number", "order_id", "trade_id"))
+    assert get(web, f"/orders/{retried['order_id']}").body["client_order_id"] == "lost"
     assert get(web, f"/orders/{lost['order_id']}").status == 404
     assert get(web, "/outcomes/1").body["error"] == "history_changed"
     assert get(web, f"/history/orders?page={lost_page}").body["error"] == "history_changed"
-    assert history(web, "executions") == [again, kept]
+    assert history(web, "executions") == [retried, kept]
     later = trade(web, "few")  # this session has lost nothing, and was resumed
     for is_replayed in (False, True):
         if is_replayed:
             deployment.crash_gateway()
         for name, field in (("after", "number"), ("cursor", "cursor")):
-            assert get(web, f"/executions?{name}={kept[field]}").body == [again]
+            assert get(web, f"/executions?{name}={kept[field]}").body == [retried]
             assert get(web, f"/executions?{name}={idle[field]}", "few").body == [later]
             refusal = get(web, f"/executions?{name}={lost[field]}")
             assert (refusal.status, refusal.body["error"]) == (409, "history_changed")
             with stream(web, f"?{name}={lost[field]}") as client, pytest.raises(ConnectionClosed, match=r"1008.*hist"):
                 receive(client)
             with stream(web, f"?{name}={kept[field]}") as client:
-                assert receive(client)["executions"] == [again]
+                assert receive(client)["executions"] == [retried]
 
 
-def test_a_logon_that_waits_through_a_restore_keeps_no_lost_instrument(venue: Venue, tmp_path: Path):
+def test_a_logon_pending_during_a_restore_drops_lost_instruments(venue: Venue, tmp_path: Path):
     deployment, web = venue
     node = deployment.node
     run_command("journal", "backup", node.journal, tmp_path / "copy")

@@ -28,7 +28,7 @@ def live_quantities(web: HttpClient) -> list[str]:
     return [order["quantity"] for order in web.request("GET", "/orders").body]
 
 
-def test_another_list_under_a_used_key_is_refused_entirely(http: Deployment, web: HttpClient):
+def test_a_different_list_that_reuses_a_key_is_refused_entirely(http: Deployment, web: HttpClient):
     first = post(web, [A, B], "pair").body
     for restarts in (False, True):
         if restarts:
@@ -47,7 +47,7 @@ def test_a_list_under_the_key_of_a_single_order_is_refused_entirely(web: HttpCli
     assert live_quantities(web) == ["1"]
 
 
-def test_a_list_whose_first_order_is_invalid_has_used_its_key(web: HttpClient):
+def test_a_list_consumes_its_key_even_if_its_first_order_is_invalid(web: HttpClient):
     first = post(web, [OFF_TICK, B], "invalid first").body
     assert post(web, [A, B], "invalid first").status == 422
     assert post(web, [OFF_TICK, B], "invalid first").body == first

@@ -361,7 +361,7 @@ def test_the_market_routes_return_the_stream_address_and_validate_input(venue: M
         ({"Host": "venue.example", "X-Forwarded-Host": "a; script-src *"}, "ws://venue.example"),
     ],
 )
-def test_behind_a_proxy_market_data_are_at_the_proxys_address(venue: MarketVenue, headers: dict[str, str], base: str):
+def test_the_stream_address_follows_the_proxy_headers(venue: MarketVenue, headers: dict[str, str], base: str):
     assert venue.web.request("GET", "/market", headers=headers).body == {"stream": f"{base}/market/stream"}
     with closing(HTTPConnection("127.0.0.1", venue.web.port, timeout=30)) as connection:
         connection.request("GET", "/", headers=headers)
@@ -382,7 +382,7 @@ def test_the_stream_refuses_parameters(venue: MarketVenue):
         pass
 
 
-def test_a_setting_names_the_address_of_market_data(tmp_path: Path):
+def test_market_url_overrides_the_advertised_stream_address(tmp_path: Path):
     settings = f'market-listen = "127.0.0.1:{free_port()}"\nmarket-url = "wss://prices.example/live"'
     with http_venue(tmp_path, settings) as (_, web):
         assert web.request("GET", "/market").body == {"stream": "wss://prices.example/live"}

@@ -119,7 +119,7 @@ def test_orders_of_different_self_trade_groups_trade_with_each_other(web: HttpCl
     assert web.order("buy", 1, "91.00", self_trade_group=8, **prevention).body["status"] == "filled"
 
 
-def test_a_list_of_one_and_the_order_alone_are_the_same_request(web: HttpClient):
+def test_a_one_order_list_and_a_single_order_are_the_same_request(web: HttpClient):
     order, key = {"instrument": "OAK", "side": "buy", "quantity": 1, "price": 97}, {"Idempotency-Key": "alone"}
     (first,) = web.request("POST", "/orders", [order], headers=key).body
     assert web.request("POST", "/orders", order, headers=key).body == first["order"]
@@ -310,7 +310,7 @@ def test_no_rate_limit_keeps_a_client_from_cancelling(web: HttpClient, who: str)
 
 @pytest.fixture(scope="module")
 def crashing(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Deployment, HttpClient]]:
-    """A venue for the tests that kill its processes. Each starts them again, and only one makes a trade."""
+    """A venue for the tests that kill its processes. Each test restarts what it kills, and only one test trades."""
     with http_venue(tmp_path_factory.mktemp("crashing")) as venue_and_client:
         yield venue_and_client
 

@@ -1,4 +1,4 @@
-"""The page sends what it shows, once, and stays readable with real magnitudes. All tests share one venue."""
+"""The page submits each order once, as displayed, and stays readable with long numbers. All tests share one venue."""
 
 import json
 from collections.abc import Iterator
@@ -109,7 +109,7 @@ def test_a_double_click_or_a_held_enter_cancels_one_order(page: Page):
     assert len(page.sent()) == 1
 
 
-def test_another_instrument_starts_with_an_empty_form(page: Page):
+def test_switching_instruments_clears_the_form(page: Page):
     page.browser.click("#ticket summary")
     page.fill(price="67000", quantity="1", stop_price="67100", display_quantity="0.5")
     page.browser.run("(choice => (choice.value = 'OAK', choice.onchange()))(document.querySelector('#instrument'))")

@@ -110,7 +110,7 @@ def test_a_slow_consumer_is_asked_to_reconnect_and_blocks_no_other_client(web: H
         assert closed.value.rcvd.code == 1013
 
 
-def test_a_stream_that_cannot_look_an_instrument_up_is_closed(http: Deployment, web: HttpClient):
+def test_a_stream_is_closed_if_an_instrument_lookup_fails(http: Deployment, web: HttpClient):
     http.define(2, "ELM")
     with Client(ClientConfig(aeron_dir=http.aeron_dir), name="http few", tenant="http few") as elsewhere:
         elsewhere.call(bus_order(1, instrument=2))

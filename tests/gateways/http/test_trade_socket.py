@@ -54,16 +54,16 @@ def test_each_response_shows_the_order_as_its_request_left_it(http: Deployment, 
         cancel = {"op": "cancel", "order_id": order["id"]}
         change = {**cancel, "id": 'a"é', "op": "change", "change": {"quantity": 4}}
         in_elm = {"op": "cancel_all", "instrument": "ELM"}
-        changed, cancelled, again, _, *rest = call(
+        changed, cancelled, second_cancel, _, *rest = call(
             client, [change, cancel, cancel, PLACE, in_elm, {"op": "cancel_all"}]
         )
     assert changed == {"id": 'a"é', "status": 200, "order": {**order, "quantity": "4", "left": "4"}}
     assert cancelled["order"] == web.request("GET", f"/orders/{order['id']}").body
-    assert again == {"status": 404, "problem": web.request("DELETE", f"/orders/{order['id']}").body}
+    assert second_cancel == {"status": 404, "problem": web.request("DELETE", f"/orders/{order['id']}").body}
     assert rest == [{"status": 200, "orders": 0}, {"status": 200, "orders": 1}]
 
 
-def test_an_invalid_request_affects_no_other(web: HttpClient):
+def test_an_invalid_request_does_not_affect_other_requests(web: HttpClient):
     invalid = [
         {"op": "buy"},
         {"op": "place"},
@@ -102,7 +102,7 @@ def test_pipelined_lists_are_executed_and_answered_in_order(web: HttpClient):
     assert [(each["id"], each["order"]["id"] - first) for each in responses] == list(enumerate(range(4_000)))
 
 
-def test_a_rate_limit_spares_cancels(web: HttpClient):
+def test_cancels_are_exempt_from_the_rate_limit(web: HttpClient):
     with trading(web, who="few") as client:
         assert call(client, PLACE)["status"] == 201
         *refused, cancelled = call(client, [*[PLACE] * 6, {"op": "cancel_all"}])

@@ -1,4 +1,4 @@
-"""The long form of the model-based test: `python -m tests.gateways.model --seconds 600`."""
+"""Runs the model-based test for longer: `python -m tests.gateways.model --seconds 600`."""
 
 import sys
 import time

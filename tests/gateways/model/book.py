@@ -40,7 +40,7 @@ class Order:
     status: str = "open"
     filled: int = 0
     echo: dict[int, str] = field(default_factory=dict)
-    """The FIX fields that its reports return."""
+    """The FIX fields that the order's execution reports must echo."""
     on_auction_end: Callable[["Order"], None] | None = None
 
     @property
@@ -70,7 +70,7 @@ class Book:
         return sorted(orders, key=lambda order: -order.terms.price if side == "buy" else order.terms.price)
 
     def refusal(self, terms: Terms, filled: int = 0) -> str | None:
-        """The reject reason for an order with these terms, or for a replace to them; None if they are valid."""
+        """Return the reject reason for a new order or a replace with these terms, or None if they are valid."""
         if terms.instrument not in TICK_SIZES:
             return "unknown_instrument"
         if terms.price % TICK_SIZES[terms.instrument]:

@@ -83,7 +83,7 @@ class Choices(random.Random):
         return replace(terms, **self.choice(({"price": terms.price + Decimal("0.001")}, {"quantity": 0})))
 
     def other(self, terms: Terms) -> Terms:
-        """The same terms, except for one that a replace cannot change."""
+        """Return the terms with a new value in one field that a replace cannot change."""
         changes = (
             {"side": "sell" if terms.side == "buy" else "buy"},
             {"instrument": "ELM" if terms.instrument == "OAK" else "OAK"},

@@ -43,7 +43,7 @@ class Request:
     time: datetime = field(default_factory=lambda: datetime.now(UTC))
     """TransactTime (60)."""
     echo: dict[int, str] = field(default_factory=dict)
-    """The fields that reports must return."""
+    """The fields that execution reports must echo."""
 
 
 @dataclass(eq=False)

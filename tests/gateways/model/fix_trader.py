@@ -52,7 +52,7 @@ class FixTrader:
         """The execution reports other than responses to status requests, by ExecID (17)."""
 
     def trade(self, interrupt: Callable[[], None] = lambda: None) -> None:
-        """Send a chain of requests, mostly about one order, and call `interrupt` before it reads any response."""
+        """Send a chain of requests, mostly about one order, and call `interrupt` before reading any response."""
         self._ensure_logged_on()
         orders, choices = self._model.orders, self._choices
         chain, order, last_id = [], None, ""
@@ -106,7 +106,7 @@ class FixTrader:
             self._read()
 
     def call_operator(self, fix_session: Callable[..., str]) -> None:
-        """Have the operator disconnect the session while requests are in flight, and then change its numbers."""
+        """Have the operator disconnect the session while requests are in flight, and then set its sequence numbers."""
         name = f"{self._version.replace('FIX.5.0SP2', 'FIXT.1.1')}:DESK->SERIATIM"
         self._history.add_context(f"the operator disconnects and renumbers {self._version}", self._model.orders)
 
@@ -189,7 +189,7 @@ class FixTrader:
         return Request(kind, terms, self._id(0.15 if kind == REPLACE else 0), last_id, order_id)
 
     def _late_cancels(self, order: Order) -> list[Request]:
-        """Return a cancel by OrderID of the previous order with this ClOrdID, which random choice rarely produces."""
+        """Return a cancel by OrderID for the previous order with this ClOrdID. This case rarely arises by chance."""
         predecessors = [
             earlier for earlier in self._model.orders if earlier.cl_ord_id == order.cl_ord_id and earlier.order_id
         ]

@@ -127,7 +127,7 @@ class HttpTrader:
         self._check(request, self._retry(request))
 
     def misprice(self) -> None:
-        """Send a series of orders between two ticks, like a bot with a rounding error."""
+        """Send a series of orders with an off-tick price, like a bot with a rounding error."""
         terms = self._choices.new_terms()
         terms = replace(terms, price=terms.price + TICK_SIZES[terms.instrument] / 10)
         self._run([Request("POST", terms=terms)] * self._choices.randint(5, 40))

@@ -21,12 +21,12 @@ from tests.gateways.model.processes import DUPLICATE_ID, INSTRUMENT_IDS, Process
 FIX_VERSIONS = "FIX.4.2", "FIX.4.4", "FIX.5.0SP2"
 HTTP_KEYS = "alice", "bob"
 RESTARTS = (*product(("node", "fix", "http"), (False, True)), ("new day", False))
-"""Pairs of a process and whether it crashes. Restarts dominate a run's time, so only their order is random."""
+"""(process, is_crash) pairs. Restarts are slow, so a run cycles through this fixed set in random order."""
 AUCTIONS = ("opg", TradingPhase.OPENING_AUCTION, "4"), ("cls", TradingPhase.CLOSING_AUCTION, "5")
 """The time in force, the phase and TradSesStatus (340) of each auction."""
 RESTART_EVERY = 100
 QUICK_STEPS = RESTART_EVERY * len(RESTARTS) + 50
-"""The length of the run in CI: every restart once."""
+"""The number of steps in CI: enough to perform each kind of restart once."""
 
 
 class Run:
@@ -161,7 +161,7 @@ class Run:
 def run(folder: Path, seed: int, steps: int, seconds: float = float("inf"), without: Collection[str] = ()) -> Counter:
     """Run in an empty directory for `steps` or `seconds`, and return how often each outcome was checked.
 
-    Raises Mismatch with a report, and Stalled.
+    Raises Mismatch or Stalled, with a note on how to reproduce the failure.
     """
     choices, history = Choices(seed, without), History()
     with running_venue(folder, choices.uses("duplicate-symbols")) as processes:
