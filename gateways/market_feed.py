@@ -53,7 +53,7 @@ class SharedBooks(Books):
 
 class MarketFeed:
     """Follows publishers from `start` until `close`. `share` and `changed` are passed to `SharedBooks`, and `bars` is
-    given the price history whenever it needs that.
+    given the price history on demand.
     """
 
     def __init__(

@@ -1,6 +1,6 @@
 """Detects amended and delisted instruments, so that a gateway's symbols resolve to the current ids.
 
-Correctness does not depend on it: the engine rejects an order for a retired id.
+Correctness does not depend on this watch: the engine rejects an order for a retired id.
 """
 
 import threading
@@ -18,7 +18,7 @@ from seriatim.schemas import FollowEnd, FollowEnded, InstrumentsRequest
 
 INTERVAL_S = 1.0
 ROWS_PER_S = 20_000
-"""A venue with more instruments is queried less often, which bounds the load on its recorder."""
+"""Maximum instruments fetched per second, on average. This bounds the load on the recorder of a large venue."""
 POLL_INTERVAL_S = 0.02
 RETRY_S = 5.0
 """Pause after a failed query. Each new connection allocates log buffers, which a struggling machine cannot spare."""

@@ -19,8 +19,8 @@ from seriatim.marketdata.settings import PublisherChannels, check_fixed_port_cha
 VENUE_FIELDS = {"user", "aeron-dir", "ingress", "egress", "recorder", "members", "recorders"}
 BACKLOG = 1_024
 CLUSTER_OUTAGE_TIMEOUT_S = 10
-"""Default time without a leader after which a gateway disconnects its clients. It outlasts several elections, so the
-gateway is then more likely to be cut off than the cluster to be down.
+"""Default time without a leader after which a gateway disconnects its clients. It spans several elections, so by then a
+partitioned gateway is more likely than a failed cluster.
 """
 
 OutageTimeout = Annotated[int, Range(1, 86_400)] | None
@@ -149,7 +149,7 @@ def check_market_source(channel: str, publishers: tuple[PublisherChannels, ...])
 def market_source(
     channel: str, publishers: tuple[PublisherChannels, ...], venue: ClientConfig
 ) -> Sequence[PublisherChannels]:
-    """Return the publishers to follow. If they are those of the venue's cluster file, they change with it."""
+    """Return the publishers to follow. If they come from the cluster file, the result tracks changes to that file."""
     if publishers and (watch := watch_of(venue)) is not None and publishers == publishers_of(watch.cluster):
         return ClusterView(watch, publishers_of)
     return publishers or (PublisherChannels(channel),)

@@ -29,7 +29,7 @@ class LoadedTls:
         return self._trusted != self._ever_trusted
 
     def is_revoked(self, chain: bytes) -> bool:
-        """True if a client that was accepted with this PEM chain has lost its authority since."""
+        """True if a client that was accepted with this PEM chain is no longer trusted."""
         return self.has_revocations and not certificates.trusts(self.authorities or b"", chain)
 
 

@@ -56,7 +56,8 @@ def convert_to_member(
     note: bytes,
 ) -> None:
     """Convert a node's journal to that of a cluster's only voter, whose first term is more than `skipped_terms` after
-    the last block's. `skips` replace the stored ones. Raises `JournalError`; a single node can then still use it.
+    the last block's. `skips` replace the stored overrides. Raises `JournalError`, which leaves the journal usable by a
+    single node.
     """
     with _locked(folder) as meta:
         if meta.is_member:

@@ -19,8 +19,9 @@ from seriatim.journal.writer import SEGMENT_BYTES, check_segment_bytes, journal_
 
 MEMBER_WAL_BYTES = 64 << 20
 MEMBER_WAL_BYTES_MIN = 17 << 20
-"""One record takes at most an eighth of the log. It must hold two uncommitted blocks of 1 MiB, and the empty blocks of
-later elections; otherwise the member can stall for good."""
+"""Minimum size of a member's write-ahead log. One record, at most an eighth of the log, must hold two uncommitted
+blocks of 1 MiB, and the empty blocks of later elections; otherwise the member can stall for good.
+"""
 
 
 def check_wal_bytes(wal_bytes: int) -> None:
@@ -83,7 +84,7 @@ def create_member_journal(
 
 
 def check_not_member(meta: Meta) -> None:
-    """Raise `JournalError` for a member's journal, which a single node would make diverge from its cluster."""
+    """Raise `JournalError` for a member's journal: if a single node ran on it, it would diverge from the cluster."""
     if meta.is_standby:
         raise JournalError(
             f"{meta.path.parent} is the journal of a standby: run it with `seriatim cluster standby run`, or promote "

@@ -26,7 +26,7 @@ from seriatim.journal.storage.segment import Segment
 # A directory's mtime can miss the second of two changes within one clock tick.
 _POLLS_PER_SCAN = 64
 _MAP_ATTEMPTS_MAX = 3
-"""Attempts to map the damage of a journal while writers start and stop."""
+"""Maximum attempts to map a journal's damage. A writer that starts or stops meanwhile forces a retry."""
 
 
 class JournalReader(Closeable):
@@ -88,7 +88,7 @@ class JournalReader(Closeable):
         self._position = START if self._next_index == 1 else None
 
     def _map_journal(self) -> DamageMap:
-        """Check every block; again if a writer has started or stopped meanwhile, which moves the newest blocks."""
+        """Check every block. Retry if a writer starts or stops meanwhile, because that moves the newest blocks."""
         with preventing_truncation(self.folder):
             attempts = 0
             while True:
@@ -107,7 +107,7 @@ class JournalReader(Closeable):
     @property
     def gaps(self) -> list[Gap]:
         """The journal's lost blocks, as of opening this reader or its last check at the end of the log. Without
-        `salvage`, they are only those of missing or short files, and a short one counts as lost altogether.
+        `salvage`, only missing or short files are detected, and a short file counts as entirely lost.
         """
         return self._damage.gaps if self._salvage and self._damage is not None else self._inventory.gaps
 
@@ -324,7 +324,7 @@ class JournalReader(Closeable):
             raise_first_gap(list(filter(is_reached, self._inventory.gaps)))
 
     def _read_damaged(self, damage: DamageMap) -> bool:
-        """Buffer the next blocks of a damaged segment, or raise if they are lost or it ends."""
+        """Buffer the next blocks of a damaged segment, or raise if they are lost or the segment ends."""
         stretch = damage.stretch_from(self._next_index)
         if stretch is not None and self._next_index in stretch.blocks:
             run = damage.read(stretch, self._next_index, self._readable_end)

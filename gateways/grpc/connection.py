@@ -98,7 +98,7 @@ class VenueConnection:
 
     @property
     def is_superseded(self) -> bool:
-        """True if another member leads now. Aeron takes seconds to notice that the old one's machine is dead."""
+        """True if the leader has changed. Aeron alone takes seconds to notice that the old leader's machine is dead."""
         return self._routes.leader() not in (None, self._leader)
 
     def offer(self, message: bytes) -> bool:

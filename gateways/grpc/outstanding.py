@@ -12,7 +12,9 @@ LOGON_TEMPLATES = {kind.TEMPLATE_ID for kind in LOGON_FRAMES}
 LOGON_HEADER = re.compile(
     b"|".join(re.escape(struct.pack("<HH", kind.TEMPLATE_ID, kind.SCHEMA.id)) for kind in LOGON_FRAMES)
 )
-"""A prefilter that avoids decoding most responses. It matches all that begin or end a logon, and few others."""
+"""A prefilter that avoids decoding most responses. It matches every response that begins or ends a logon, with few
+false positives.
+"""
 
 
 def template_of(message: bytes | memoryview, offset: int = 0) -> int:
@@ -34,7 +36,7 @@ def frame_offsets(response: bytes) -> Iterator[int]:
 
 
 class OutstandingLogons:
-    """The logons of one connection to a node: requested, open or being disconnected. False if there are none.
+    """The logons of one connection to a node: requested, open or being disconnected. Falsy when empty.
 
     Commands need no tracking: the node sends a logon's `SessionClosed` after the responses to all of them.
     """

@@ -5,7 +5,7 @@ from seriatim.sequencer.service.admission import has_slot_for
 
 
 class QuotaExceeded(SeriatimError):
-    """The gateway's connection limit, or this user's part of it, is reached."""
+    """The gateway's connection limit, or this user's share of it, has been reached."""
 
 
 class ConnectionQuota:

@@ -8,7 +8,7 @@ from seriatim.config import ClientConfig
 
 
 class VenueRoutes:
-    """The channels of a venue. It follows a cluster's leader over a link without sessions, which needs no key."""
+    """The channels of a venue. A cluster's leader is tracked over a link that opens no session and so needs no key."""
 
     def __init__(self, venue: ClientConfig) -> None:
         self._venue = venue
@@ -21,7 +21,7 @@ class VenueRoutes:
 
     @property
     def venue(self) -> ClientConfig:
-        """The venue's settings, with the members that have joined."""
+        """The venue's settings, including any members that have joined since startup."""
         return self._venue if self._link is None else self._link.config
 
     @property

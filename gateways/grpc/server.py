@@ -31,7 +31,7 @@ log, throttled_log = Log("seriatim.grpc"), ThrottledLog("seriatim.grpc")
 
 POLL_INTERVAL_S = 0.05
 CONNECT_TIMEOUT_S = 1.0
-"""Time within which a running node or recorder subscribes to a new connection."""
+"""How long to wait for a node or recorder to subscribe to a new connection."""
 LEADER_TIMEOUT_S = 5.0
 """Time for which a new call waits for a cluster to have a leader."""
 LOGON_TIMEOUT_S = 10.0
@@ -40,7 +40,7 @@ PARK_S, IDLE_PARK_S = 0.001, 0.01
 """Pause between polls for responses: normally, and after `IDLE_S` without traffic in either direction."""
 IDLE_S = 0.1
 KEEPALIVE_MS = 5_000
-"""A client is pinged after this much silence, and has as long to respond."""
+"""A client is pinged after this much silence, and must respond within the same time."""
 SHUTDOWN_TIMEOUT_S = 1.0
 DRAIN_TIMEOUT_S = 10.0
 """A half-closed call fails if the venue owes it responses and sends only heartbeats for this long."""
@@ -71,7 +71,8 @@ def serve(
 ) -> None:
     """Serve until `ended()` is true, and pass the address to `on_start`. Raises ConfigError if it cannot listen.
 
-    `on_reloadable` receives a function that applies new settings or raises ConfigError. Call it inside `ended`.
+    `on_reloadable` receives a function that applies new settings or raises ConfigError. Call that function only from
+    within `ended`.
     """
     asyncio.run(_serve(config, ended, on_start, on_reloadable))
 

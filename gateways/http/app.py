@@ -33,7 +33,7 @@ from seriatim.gateways.http.venue_link import VenueLink
 log = Log("seriatim.http")
 
 EMPTY_BODIES = (b"", b"{}", b"null")
-"""Some clients send one of these with every request."""
+"""Request bodies that count as empty. Some clients send one of these with every request."""
 DESCRIPTION = """
 Order entry, executions and market data of a venue. An order is on the venue's disk before its response is sent.
 

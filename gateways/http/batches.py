@@ -1,5 +1,5 @@
 """Sends the requests of order entry WebSockets. The native core (`src/trading/batches.rs`) parses each message and
-writes its response, so Python runs per message, and per order only for an idempotency key.
+writes its response, so Python does per-order work only for orders with an idempotency key.
 """
 
 import asyncio
@@ -21,7 +21,7 @@ class Batch:
         self.response: asyncio.Future[bytes] = asyncio.get_running_loop().create_future()
         self.has_unsent = True
         self.attempted = asyncio.Event()
-        """Set when the link has taken all that it can for now."""
+        """Set after the first attempt to send the batch, or when it is refused."""
 
 
 class Batches:

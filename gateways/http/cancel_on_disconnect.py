@@ -19,8 +19,8 @@ RETRY_S = 0.2
 CONFIRMED_LOGONS = 7
 """From this logic version on, the venue's grace period can continue through a logon whose session fails to load."""
 DISARMED, ARMED = 1, 2
-"""Values of `next_in`, the number that the venue stores for a session's gateway. `ARMED` plus the grace period in
-seconds lets the gateway of the next logon continue the protection.
+"""Values of `next_in`, the number that the venue stores for a session's gateway. While armed, the value is `ARMED` plus
+the grace period in seconds, so that the next gateway to log on can continue the protection.
 """
 
 
@@ -35,14 +35,14 @@ class CancelOnDisconnect:
         self._id, self._epoch, self._logic_version = session.session, session.epoch, session.logic_version
         self._sockets, self._is_stopped = 0, False
         self._grace_s: int | None = None
-        """None while the orders are not protected."""
+        """The grace period; None while the orders are not protected."""
         self._lock = asyncio.Lock()
         """Held while a command is in flight, so that the venue's setting follows `_grace_s`."""
         self._countdown: asyncio.Task[None] | None = None
         self._tasks: set[asyncio.Task[None]] = set()
 
     def resume(self, next_in: int, *, has_live_orders: bool) -> None:
-        """Take the protection over from the venue, once the session is loaded."""
+        """Take over cancel-on-disconnect from the venue, once the session is loaded."""
         if next_in < ARMED:
             return
         if has_live_orders:

@@ -1,6 +1,6 @@
 """Client connections. This subclasses uvicorn's protocol, because ASGI has no hook for any of the following.
 
-- A plain order (a `POST /orders` with one order) bypasses ASGI and FastAPI, whose overhead is several times its cost.
+- A plain order (a `POST /orders` with one order) bypasses ASGI and FastAPI, which would multiply its cost.
 - A request that offers another protocol (`Upgrade: h2c`) is served in HTTP/1.1. uvicorn would drop its body.
 - A connection that completes no request is closed. uvicorn only times the pause after a response.
 - A market data WebSocket is relayed to the market data port.
@@ -145,7 +145,7 @@ class Connection(HttpToolsProtocol):
                 elif self._offers_upgrade():
                     data = self._head(without=b"upgrade") + rest  # RFC 9110, 7.8: a server may ignore the offer
                     self.parser = httptools.HttpRequestParser(self)
-                    self.parser.set_dangerous_leniencies(lenient_data_after_close=True)  # as uvicorn's own
+                    self.parser.set_dangerous_leniencies(lenient_data_after_close=True)  # as uvicorn does
                     continue
             return
 

@@ -17,13 +17,13 @@ class HttpError(SeriatimError):
         return {"error": self.code, "message": self.message}
 
     def fields(self) -> tuple[int, str, str]:
-        """Return the error as the native core takes it."""
+        """Return the error as a tuple for the native core."""
         return self.status, self.code, self.message
 
 
 def rejected(reason: RejectReason) -> HttpError:
     """Return the error for a command that the venue has rejected."""
-    if reason is RejectReason.UNKNOWN_ORDER:  # the venue's own text speaks of sessions and their client order ids
+    if reason is RejectReason.UNKNOWN_ORDER:  # the venue's own text refers to sessions and their client order ids
         return HttpError(
             404, "unknown_order", "you have no live order with this id; GET /orders lists your live orders"
         )

@@ -50,7 +50,7 @@ def fill(page: HistoryPage, replay: SessionReplay, search: Search, events: range
 
 
 def _bisect_time(page: HistoryPage, replay: SessionReplay, events: range, time_ns: int) -> range:
-    """Bisect the checkpoints for a short range of events that separates those before this time from the rest."""
+    """Bisect the checkpoints to narrow `events` to a short range around `time_ns`."""
     first, low, high = events.start, events.start, events.stop
     while high - low > STEP_EVENTS:
         middle = (low + high) // 2

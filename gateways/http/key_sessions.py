@@ -1,7 +1,7 @@
 """Assignment of sessions to API keys that have no user.
 
-Such a key is a tenant with one session. The venue stores a tag with that session: a digest of the key's name and one
-of its hash. So a key keeps its session when it is renamed, and a name keeps its session when its key is replaced.
+Such a key is a tenant with one session. The venue stores a tag with that session: digests of the key's name and of its
+hash. So a key keeps its session when it is renamed, and a name keeps its session when its key is replaced.
 """
 
 import hashlib
@@ -60,7 +60,9 @@ def _match(
     key_digest: Callable[[ApiKey], bytes],
     session_digest: Callable[[NamedSession], bytes],
 ) -> dict[ApiKey, NamedSession]:
-    """Match keys to sessions by digest and remove those from `unclaimed`. Of several matches the newest wins."""
+    """Match keys to sessions by digest and remove the matched sessions from `unclaimed`. If several sessions match, the
+    newest wins.
+    """
     by_digest = {session_digest(session): session for session in unclaimed.values()}
     return {key: unclaimed.pop(by_digest.pop(key_digest(key)).name) for key in keys if key_digest(key) in by_digest}
 

@@ -1,4 +1,4 @@
-"""Market data of the HTTP gateway. These threads take part:
+"""Market data of the HTTP gateway. It runs on these threads:
 
     WebSocket loop     native; serves subscribers, at idle priority
     market feed        follows a publisher and maintains the books
@@ -107,7 +107,7 @@ class MarketDataServer:
 
     def _run(self) -> None:
         """Run the native loop and restart it after a failure, which must not affect order entry."""
-        with suppress(OSError):  # if not permitted, it competes with order entry for the processor
+        with suppress(OSError):  # without idle priority, this thread competes with order entry for the processor
             os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
         while True:
             try:

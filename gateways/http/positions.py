@@ -27,7 +27,7 @@ class _Position:
     has_cost: bool = True
 
     def add(self, quantity: Decimal, cost: Decimal, paid: Decimal) -> None:
-        """Add a later id's open quantity, like one trade at its average price."""
+        """Merge in the position under a later instrument id, as if it were one trade at its average price."""
         total = self.quantity + quantity
         if self.quantity * quantity >= 0:
             self.cost += cost

@@ -40,7 +40,7 @@ class _RelaySide(asyncio.Protocol):
 
 
 async def relay(client: asyncio.Transport, request: bytes, address: tuple[str, int]) -> None:
-    """Connect a client, whose reading is paused after its `request`, to the market data port at `address`."""
+    """Connect a paused client to the market data port at `address`, and forward the `request` already read."""
     try:
         transport, _ = await asyncio.get_running_loop().create_connection(lambda: _RelaySide(client), *address)
     except OSError:

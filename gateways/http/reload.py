@@ -13,7 +13,9 @@ from seriatim.gateways.tls import LoadedTls, SwitchingContext
 
 
 class GatewayReload:
-    """Applies reloaded settings. Create it before the server starts, to set its TLS context. Raises ConfigError."""
+    """Applies reloaded settings. Create it before the server starts, because it installs the server's TLS context.
+    Raises ConfigError.
+    """
 
     def __init__(
         self,

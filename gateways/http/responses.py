@@ -42,7 +42,7 @@ def documented(
     *,
     is_public: bool = False,
 ) -> dict[str, Any]:
-    """Return FastAPI's route options for OpenAPI. It cannot infer them, because the handler parses the request.
+    """Return a route's OpenAPI options. FastAPI cannot infer them, because the handler parses the request.
 
     With `key`, the route accepts an Idempotency-Key. With `is_public`, the API key is optional.
     """

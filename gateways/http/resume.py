@@ -27,7 +27,7 @@ def point_of(after: int, cursor: str) -> Point:
 
 
 async def trader_at(venue: VenueLink, owner: Owner, point: Point, request: HTTPConnection) -> TradingSession:
-    """Return the owner's session. Raises HttpError, also if the resume point was lost in a restore."""
+    """Return the owner's session. Raises HttpError, for example if the resume point was lost in a restore."""
     trader = await venue.trader(owner, request)
     if trader.orders.is_on_history(point) is False:
         await venue.catch_up()  # the client may have the point from a gateway that took the session over

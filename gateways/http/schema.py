@@ -1,5 +1,7 @@
-"""Request and response models for OpenAPI. They only describe: the native core parses and writes orders. Prices and
-quantities are decimal numbers, in currency and units. Responses have them as strings, because JSON numbers get rounded.
+"""Request and response models for OpenAPI. The order models are documentation only: the native core parses and writes
+orders.
+Prices and quantities are decimal numbers, in currency and units. Responses have them as strings, because JSON numbers
+get rounded.
 """
 
 import re

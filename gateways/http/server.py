@@ -68,7 +68,8 @@ def serve(
     """Serve until `ended()` is true, and pass the address to `on_start`. Raises ConfigError if it cannot listen,
     SeriatimError if a single node is unreachable. It waits for a cluster's leader, and for a recorder.
 
-    `on_reloadable` receives a function that applies new settings or raises ConfigError. Call that from `ended`.
+    `on_reloadable` receives a function that applies new settings or raises ConfigError. Call that function only from
+    within `ended`.
     """
     with (
         open_listening_socket(config.listen) as listener,
@@ -139,14 +140,14 @@ async def _serve(
         gc.collect()
         gc.freeze()  # scanning all imported objects would stall orders for 20 ms or more
         on_start(address)
-        serving = asyncio.create_task(server.serve(sockets=[listener]))
-        while not (serving.done() or ended()):
+        server_task = asyncio.create_task(server.serve(sockets=[listener]))
+        while not (server_task.done() or ended()):
             await asyncio.sleep(POLL_INTERVAL_S)
             bodies.cancel_timed_out()
             counts["subscribers"], counts["subscribers let go"] = market_data.subscriber_counts()
             counts["connected"] = not venue.is_unreachable
             counts.write()
         server.should_exit = True
-        await serving
+        await server_task
     finally:
         await venue.stop()

@@ -45,7 +45,7 @@ class SessionReplay:
         return checkpoint.last_event
 
     def advance(self, last: int) -> None:
-        """Apply the events up to this one."""
+        """Apply the events up to and including `last`."""
 
         def replay(_: int, rows: memoryview, commands: memoryview) -> None:
             if history.epoch >= self._restored_epoch:

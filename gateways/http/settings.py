@@ -26,7 +26,8 @@ LISTEN, MARKET_LISTEN = "127.0.0.1:8080", "127.0.0.1:8081"
 PER_SECOND, PER_SECOND_MAX = 10, 50
 RELOADABLE = {"keys", "tls"}
 SILENCE_S = 75
-"""Default idle timeout. It exceeds that of proxies, because a request may be lost if the gateway closes first."""
+"""Default idle timeout. It is longer than a typical proxy's: a request may be lost if the gateway closes first.
+"""
 ORIGIN = re.compile(r"[a-z][a-z0-9+.-]*://([a-z0-9_.-]+|\[[0-9a-f:]+\])(:[1-9][0-9]{0,4})?")
 WEBSOCKET_URL = re.compile(r"wss?://([A-Za-z0-9_.-]+|\[[0-9A-Fa-f:]+\])(:[1-9][0-9]{0,4})?(/[A-Za-z0-9._~%/-]*)?")
 DEFAULT_PORT = re.compile(r"http://.*:80|https://.*:443")
@@ -65,12 +66,12 @@ class HttpConfig:
     market_channel: The Aeron channel of the market data feed, as for `seriatim.marketdata.Receiver`.
     publishers: In place of `market_channel`: a cluster's publishers, any one of which is enough. A settings file takes
         them from its cluster file.
-    market_per_second: The default conflation rate: maximum messages per second and instrument.
+    market_per_second: The default conflation rate: maximum messages per second for each instrument.
     listen_beyond_loopback: Allow addresses other than loopback. Requires `tls`.
     silence_s: A connection is closed if it is idle for this long, or takes this long to send a request.
     tls: Certificate and key. Without them the gateway uses plain HTTP.
     origins: The origins, such as `https://app.example`, whose web pages may use the gateway (CORS).
-    outage_timeout_s: Time without the venue for which requests wait. After it they are refused and order streams are
+    outage_timeout_s: How long requests wait for an unreachable venue. Then they are refused and order streams are
         closed, so that clients try another gateway. By default 10 for a cluster; with a single node, requests are
         refused at once and streams stay open.
     public: Serve market data without a key, within these limits. By default every client needs a key.

@@ -129,7 +129,7 @@ class TradingSession:
         return accepted(await self.submit(command))
 
     async def outcome(self, outcome_number: int, logon: int) -> CommandResult | None:
-        """Return the final result of a command that timed out, by the numbers in its error; `logon` is 0 if unknown.
+        """Look up a timed-out command's final result by the numbers in its 504 response; `logon` is 0 if unknown.
         None means that the command never reached the log. Raises HttpError.
 
         A gateway that takes the session over continues after the last command in the log, and so reuses the numbers of

@@ -3,8 +3,8 @@
 Nothing here blocks the event loop. A blocking operation, such as a logon or a reconnect, gets exclusive use of the link
 in a worker thread, and commands queue meanwhile.
 
-With an outage timeout, requests wait for a lost venue that long. The gateway then drops its sessions, because their
-owners may continue at another gateway, and refuses requests until the venue is back.
+With an outage timeout, requests wait up to that long for an unreachable venue. The gateway then drops its sessions,
+because their owners may continue at another gateway, and refuses requests until the venue is back.
 """
 
 import asyncio
@@ -110,15 +110,15 @@ class VenueLink:
 
     async def load(self, keys: tuple[ApiKey, ...]) -> None:
         """Query a recorder for the instruments and for the session of each key without a user, and warn of live orders
-        that no key owns. Raises SeriatimError, after which it can be repeated.
+        that no key owns. Raises SeriatimError; the call can then be retried.
         """
         await self.refresh_instruments()
         self._keys = keys
         await self._assign_sessions()
 
     def reload(self, keys: tuple[ApiKey, ...], venue: ClientConfig) -> None:
-        """Adopt new API keys, and the key and CA of `venue`. The logons of changed keys without a user end, and their
-        next requests wait until a recorder has named their sessions.
+        """Adopt new API keys, and the key and CA of `venue`. Changed keys that have no user are logged off, and their
+        next requests wait until their sessions have been looked up in a recorder.
         """
         if venue.key != self._config.key:
             self._link.set_key(venue.key)
@@ -268,8 +268,8 @@ class VenueLink:
         self.codec.add(terms)
 
     async def with_instruments(self, call: Callable[[], T | None]) -> T:
-        """Call an `OrderTracker` method, and retry after refreshing the instruments if it lacks one. Raises
-        HttpError.
+        """Call an `OrderTracker` method, and if it reports an unknown instrument, refresh the instruments and retry.
+        Raises HttpError.
         """
         if (output := call()) is None:
             await self.refresh_instruments()
@@ -422,7 +422,7 @@ class VenueLink:
         log.info("a session is gone", session=trader.session.session, why=reason)
         self._by_session.pop(trader.session, None)
         trader.on_logged_off()
-        with contextlib.suppress(OutcomeUnknown):  # `on_logged_off` has reported that
+        with contextlib.suppress(OutcomeUnknown):  # `on_logged_off` has already failed those commands
             trader.session.close()
 
     def _on_disconnect(self) -> None:
@@ -488,7 +488,7 @@ class VenueLink:
             if session.generation != trader.generation:
                 self._drop_session(trader, "the venue was restored from a backup")
         earlier = {session for session, trader in self._by_session.items() if trader.connection < connection}
-        if earlier <= set(failed):  # the id of a lost instrument may now be another's
+        if earlier <= set(failed):  # after a restore, a lost instrument's id may have been reused
             self.instruments.clear()
             self._instrument_table = InstrumentTable(())
             self.codec.clear()

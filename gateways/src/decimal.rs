@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn a_price_is_a_whole_number_of_ticks_or_none() {
+    fn a_price_converts_only_if_it_is_a_whole_number_of_ticks() {
         let cent = Size { mantissa: 1, exponent: -2 };
         let quarter = Size { mantissa: 25, exponent: -2 };
         let hundred = Size { mantissa: 1, exponent: 2 };

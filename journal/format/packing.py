@@ -1,7 +1,7 @@
 """The stored form of a block. From format 2 on, its frames may be packed (`sequencer/src/log/packing.rs`).
 
 The header is unchanged, so a packed block is recognised by being shorter than its header states. Checksum and hash
-cover the unpacked block, and readers only ever see that.
+cover the unpacked block, and readers only ever see unpacked blocks.
 """
 
 from collections.abc import Sequence

@@ -2,7 +2,7 @@
 
 Segments are copied one by one through an ordinary reader, which checks each block's checksum and hash chain. A segment
 gets its final name once it is completely on disk, and is then read back. An interrupted copy is therefore a
-shorter journal. Blocks that the source has truncated since stay in the copy.
+shorter journal. The copy keeps blocks that the source later truncates.
 """
 
 import bisect
@@ -64,7 +64,7 @@ class BackupResult:
     last_index: int
     """The index of the last block in the copy."""
     segments: int
-    """Segments copied by this run: the new ones, and one that has grown."""
+    """Segments copied by this run: the new ones, and any that has grown since the last run."""
     blocks: int
     """Blocks in those segments."""
     bytes: int
@@ -153,7 +153,8 @@ class _Backup:
         unreadable = self._read_back(self._unconfirmed_segments(copied_index))
         copied_index = min([copied_index, *(first - 1 for first in unreadable)])
         copied = []
-        # The write-ahead log may still hold blocks of a missing segment, which begins an epoch like any other.
+        # Include the newest segment even if its file is missing: the write-ahead log may still hold its blocks, and
+        # they need a segment of their own because they may begin an epoch.
         segments = sorted({self._reader.meta.newest_segment, *scan(source).segments})
         for part in self._parts:
             bounds = [part.start, *(first for first in segments if part.start < first < part.stop), part.stop]
@@ -274,15 +275,15 @@ def _put(environment: Any, batch: list[tuple[bytes, memoryview]]) -> None:
 
 
 def segment_snapshots(folder: Path) -> dict[int, int]:
-    """By segment: the oldest snapshot from which a replay begins in that segment, if there is one."""
+    """Map each segment to the oldest snapshot whose next block is in that segment, if any."""
     contents = scan(folder)
     slots = ((bisect.bisect_right(contents.segments, index + 1), index) for index in reversed(contents.snapshots))
     return {contents.segments[slot - 1]: index for slot, index in slots if slot}
 
 
 def _copy_snapshots(folder: Path, target: Path, indices: list[int], pinned: Mapping[int, BinaryIO]) -> int:
-    """Replace the copy's snapshots with `indices`, and return how many it has. The oldest of each segment stays, so
-    that no seq needs a long replay, and a copy that does not begin with block 1 can be replayed at all.
+    """Replace the copy's snapshots with `indices`, and return how many it has. Each segment's oldest snapshot is kept,
+    so that no seq needs a long replay, and a copy that does not begin with block 1 can be replayed at all.
     """
     existing = scan(target).snapshots
     for index in indices:

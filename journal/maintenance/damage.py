@@ -43,7 +43,7 @@ class RecentBlocks:
         return first_block(self.read(index, None, 0))
 
     def close(self) -> None:
-        """Nothing is open."""
+        """Do nothing: the blocks are in memory."""
 
 
 class DamageMap(Closeable):

@@ -26,7 +26,9 @@ from seriatim.journal.storage.wal import CANNOT_REJOIN, WalDamaged
 from seriatim.journal.system.write_back import cache_only_pages
 
 SCANS_MAX = 5
-"""A writer or a truncation may change the files during a scan, so a gap only counts when two scans agree on it."""
+"""Maximum scans per inventory. A writer or a truncation may change the files during a scan, so a gap only counts when
+two scans agree on it.
+"""
 SALVAGE_HINT = "`seriatim journal backup --salvage` copies what is left"
 
 
@@ -79,7 +81,7 @@ class MetaReport:
         return cls(*segments, meta.expects_tail, meta.tail_bytes, meta.wal_bytes, meta.is_member)
 
     def missing_recent(self, folder: Path) -> str | None:
-        """The problem if the file with the recent blocks is missing or too short, else None."""
+        """An error message if the file with the recent blocks is missing or too short, else None."""
         wal_problem = missing_wal(folder, self.wal_bytes, is_member=self.is_member)
         return wal_problem or missing_tail(folder, self.expects_tail, self.tail_bytes)
 
@@ -134,7 +136,7 @@ def _scan_once(folder: Path, meta: Meta) -> Inventory:
             if isinstance(error, WalDamaged | TailDamaged) and error.index == first_recoverable + len(error.intact):
                 recoverable = error.intact
             problem, last_index = error.detail, (error.index or last_index + 1) - 1
-        if is_locked(folder):  # a writer has started since, whose newest block may not be on disk
+        if is_locked(folder):  # a writer has started meanwhile, and its newest block may not be on disk
             recoverable, problem = StoredBlocks(), None
     elif published > last_index and not is_published_readable and is_end_known(folder):
         problem = f"blocks {last_index + 1} to {published} are missing from {folder}, or corrupt"
@@ -154,7 +156,7 @@ def missing_files(folder: Path, meta: Meta) -> tuple[list[Gap], list[int], int]:
     newest, expects_tail, tail_bytes = meta.newest_segment, meta.expects_tail, meta.tail_bytes
     wal_problem = missing_wal(folder, meta.wal_bytes, is_member=meta.is_member)
     contents = scan(folder)
-    first_segment = meta.first_segment  # after the scan: a truncation raises it before it removes a segment
+    first_segment = meta.first_segment  # read after the scan: truncation advances it before removing a segment
     gaps, readable, last_index = [], [], first_segment - 1
     if (start_problem := missing_start(folder, contents.segments, first_segment)) is not None:
         gaps.append(Gap(first_segment, contents.segments[0], start_problem))
@@ -223,7 +225,7 @@ def _is_on_disk(folder: Path, segments: list[int], recoverable: StoredBlocks, pu
 
 
 def missing_start(folder: Path, segments: list[int], first_segment: int) -> str | None:
-    """The problem if the oldest segment begins after `first_segment`, else None. Older segments are harmless: an
+    """An error message if the oldest segment begins after `first_segment`, else None. Older segments are harmless: an
     interrupted truncation leaves them.
     """
     if not segments or segments[0] <= first_segment:
@@ -235,7 +237,7 @@ def missing_start(folder: Path, segments: list[int], first_segment: int) -> str 
 
 
 def missing_newest(folder: Path, segments: list[int], newest_segment: int) -> str | None:
-    """The problem if the most recently started segment (0 for none) is missing, else None."""
+    """An error message if the most recently started segment (0 for none) is missing, else None."""
     if not newest_segment or newest_segment in segments:
         return None
     return (
@@ -245,7 +247,7 @@ def missing_newest(folder: Path, segments: list[int], newest_segment: int) -> st
 
 
 def missing_wal(folder: Path, expected_bytes: int, *, is_member: bool) -> str | None:
-    """The problem if an expected write-ahead log is missing or too short, else None."""
+    """An error message if an expected write-ahead log is missing or too short, else None."""
     advice = f". {CANNOT_REJOIN}" if is_member else "; restore it: blocks in it may have been acknowledged"
     try:
         size_bytes = (folder / WAL_NAME).stat().st_size
@@ -257,8 +259,8 @@ def missing_wal(folder: Path, expected_bytes: int, *, is_member: bool) -> str | 
 
 
 def missing_tail(folder: Path, is_expected: bool, expected_bytes: int) -> str | None:
-    """The problem if an expected tail is missing or the tail is too short, else None. The tail reaches its full size on
-    disk before it gets its name, so a power cut never leaves a short one. `expected_bytes` is 0 if unknown.
+    """An error message if an expected tail is missing or the tail is too short, else None. The tail reaches its full
+    size on disk before it gets its name, so a power cut never leaves a short one. `expected_bytes` is 0 if unknown.
     """
     advice = "restore it: blocks in it may have been acknowledged"
     try:
@@ -271,7 +273,7 @@ def missing_tail(folder: Path, is_expected: bool, expected_bytes: int) -> str | 
 
 
 def missing_end(folder: Path, last_index: int, committed_index: int) -> str | None:
-    """The problem if the log ends before its commit position, else None."""
+    """An error message if the log ends before its commit position, else None."""
     if last_index >= committed_index:
         return None
     return (

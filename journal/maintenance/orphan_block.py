@@ -2,9 +2,9 @@
 
 A commit flushes its data pages and then writes the meta page that refers to them without flushing it; the next commit's
 flush covers that. After a power cut the last block may therefore be complete in its segment's file while no tree leads
-to it. It was acknowledged, so recovery searches for it before writing anything. There is at most one, except in a
-checkpoint, whose blocks the write-ahead log still has. It cannot have been overwritten: LMDB does not reuse a page that
-the second newest tree can reach.
+to it. It was acknowledged, so recovery searches for it before writing anything. There is at most one orphan, except
+after a checkpoint, whose blocks are still in the write-ahead log. The orphan cannot have been overwritten: LMDB does
+not reuse a page that the second newest tree can reach.
 """
 
 import mmap

@@ -74,8 +74,8 @@ def recover(folder: Path, meta: Meta) -> RecoveryResult:
     if unclean:
         _write_back_newest(folder, contents.segments)
     elif meta.is_member:
-        write_back(folder / WAL_NAME)  # `JournalWriter` closes cleanly even if the member failed to flush it
-    meta.write_back()  # a truncation or a failed start also writes it, without setting `running`
+        write_back(folder / WAL_NAME)  # `JournalWriter` closes cleanly even after a failed flush of this file
+    meta.write_back()  # a truncation or a failed start also writes `meta`, without setting `running`
     position = _find_end(folder, contents.segments)
     if unclean:
         position = restore_orphan(folder, contents.segments, position, meta.format_version)
@@ -163,7 +163,7 @@ def _put(folder: Path, segment_index: int, first_index: int, blocks: StoredBlock
 
 def trim_and_sync(path: Path) -> None:
     """Free a segment's unused preallocated space (every start begins a new segment), and sync it. Its blocks must be
-    durable before the next segment has any, which a writer killed during a commit has not ensured.
+    durable before the next segment is written, and a writer killed during a commit may have left them unflushed.
     """
     used = used_bytes(path)
     fd = os.open(path, os.O_RDWR)

@@ -12,7 +12,7 @@ from seriatim.journal.storage.claims import WarningLogger
 from seriatim.journal.storage.lock import preventing_truncation
 
 SET_ASIDE_NAME = "set-aside"
-"""The subdirectory of a salvaged copy with the intact blocks that a node cannot continue."""
+"""The subdirectory of a salvaged copy for the intact blocks that are not part of the new journal."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,7 +42,7 @@ def salvage_copy(
     `snapshots` maps the last index of each loadable snapshot to that block's hash.
 
     Raises `JournalDamaged` after setting all blocks aside if there is no such part, `NotAJournal` if the target is not
-    empty, and otherwise as `backup`.
+    empty, and any error that `backup` raises.
     """
     if target.exists() and any(target.iterdir()):
         raise NotAJournal(f"{target} is not empty; specify a new directory for the salvaged part of {folder}")

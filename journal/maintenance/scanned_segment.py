@@ -50,7 +50,7 @@ class ScannedSegment(Closeable):
         self._ranges = [stretch.blocks for stretch in self.stretches]
 
     def _is_committed(self, index: int, end_index: int | None, last_hash: bytes | None, committed_index: int) -> bool:
-        """False if the last block found may be what a failed commit has left."""
+        """False if the last block found may be left over from a failed commit."""
         folder = self.path.parent
         if end_index is None and index == committed_index + 1 and not is_marked_running(folder):
             return False  # a clean stop has recorded the end
@@ -89,7 +89,7 @@ def _read_meta(folder: Path) -> tuple[int, int]:
 def _neighbour_hashes(
     folder: Path, segments: list[int], first_index: int, end_index: int | None
 ) -> tuple[bytes | None, bytes | None]:
-    """The hashes of the block before a segment and of its last block, as far as the neighbouring segments have them."""
+    """The hashes of the block before a segment and of its last block, if the neighbouring segments have them."""
     before = _block_in(folder, max((first for first in segments if first < first_index), default=None), first_index - 1)
     after = _block_in(folder, end_index, end_index or 0)
     previous_hash = NO_HASH if first_index == 1 else None if before is None else before.hash()

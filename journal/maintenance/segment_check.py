@@ -1,4 +1,4 @@
-"""Checks segments through their trees, as readers read them: pages, checksums, hash chain and numbering."""
+"""Checks segments by walking their B-trees, as readers do: pages, checksums, hash chain and numbering."""
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace
@@ -37,7 +37,7 @@ class SegmentReport:
     later_problems: tuple[str, ...] = ()
     """The problem of each damaged block after the first."""
     stretches: tuple[Stretch, ...] = ()
-    """The valid blocks that the tree leads to."""
+    """The valid blocks that are reachable from the B-tree."""
 
 
 def check_segments(

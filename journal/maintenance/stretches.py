@@ -115,7 +115,7 @@ def check_frames(block: Block) -> None:
 
 
 def without_contradictions(stretches: Sequence[Stretch]) -> list[Stretch]:
-    """Remove blocks that are valid but may belong to another log: where consecutive blocks break the hash chain.
+    """Remove valid blocks around a break in the hash chain, because they may belong to another log.
 
     A chain with a break at both ends is removed whole. So is a single stretch that conflicts with a chain in another
     file. Otherwise either of the two blocks at the break may be the foreign one, and both are removed.

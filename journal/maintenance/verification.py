@@ -128,8 +128,8 @@ def _with_disk_problems(folder: Path, report: Report, *, is_live: bool) -> Repor
 
 
 def disk_mismatch(path: Path, end_bytes: int | None = None) -> str | None:
-    """The problem if a file's first `end_bytes` (default: LMDB's used pages) differ between page cache and disk, else
-    None.
+    """Compare a file's first `end_bytes` (default: LMDB's used pages) between page cache and disk. Return a description
+    of the mismatch, or None.
     """
     try:
         count = len(cache_only_pages(path, end_bytes or used_bytes(path)))

@@ -29,7 +29,7 @@ impl MemberSet {
         self.iter().count()
     }
 
-    /// Returns the set with `id`.
+    /// Returns a copy of the set with `id` added.
     pub fn with(self, id: u64) -> Self {
         self.iter().chain([id]).collect()
     }
@@ -50,7 +50,7 @@ impl MemberSet {
     }
 }
 
-/// Ignores zeros and duplicates. Panics if an id is too large, or if there are more than the set has slots.
+/// Ignores zeros and duplicates. Panics if an id is too large, or if there are more ids than slots.
 impl FromIterator<u64> for MemberSet {
     fn from_iter<I: IntoIterator<Item = u64>>(ids: I) -> Self {
         let (mut slots, mut count) = (Self::default().0, 0);

@@ -33,7 +33,7 @@ pub struct HardState {
 /// The header of a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct RecordHeader {
-    /// One more than that of the previous record.
+    /// The record's sequence number: one more than the previous record's.
     pub sequence: u64,
     pub state: HardState,
     /// Index of the first block. The record supersedes all earlier blocks from this index on.
@@ -138,7 +138,7 @@ pub(crate) fn read_file_header(file: &[u8]) -> Option<(u64, u64)> {
     is_valid.then(|| (u64_at(header, 16), u64_at(header, 24)))
 }
 
-/// Returns the salt of a file. If its first page is invalid, the second has it, because a record always starts there.
+/// Returns the salt of a file. If the file header is invalid, the salt is read from the record after it.
 pub(crate) fn read_salt(file: &[u8]) -> Option<u64> {
     let of_first_record = || file.get(PAGE_BYTES..PAGE_BYTES + HEADER_BYTES).map(|header| u64_at(header, 16));
     read_file_header(file).map(|(_, salt)| salt).or_else(of_first_record)

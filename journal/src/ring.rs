@@ -71,9 +71,9 @@ pub struct Ring {
 }
 
 impl Ring {
-    /// Creates a log that continues after block `last_index`. Returns it with the start of its file, which continues
-    /// with zeros up to `size_bytes`: a multiple of [`PAGE_BYTES`] from [`SIZE_BYTES_MIN`] to below 4 GiB. `salt` must
-    /// be random and secret.
+    /// Creates a log that continues after block `last_index`. Returns the ring and the first bytes of its file, which
+    /// the caller pads with zeros to `size_bytes`. That size must be a multiple of [`PAGE_BYTES`] from
+    /// [`SIZE_BYTES_MIN`] to below 4 GiB. `salt` must be random and secret.
     pub fn create(size_bytes: usize, salt: u64, state: HardState, last_index: u64) -> (Self, Vec<u8>) {
         assert!(size_bytes >= SIZE_BYTES_MIN && size_bytes.is_multiple_of(PAGE_BYTES));
         assert!(u32::try_from(size_bytes).is_ok());

@@ -19,8 +19,8 @@ def journal_end(folder: Path) -> int:
 
 
 def journal_start(folder: Path) -> int:
-    """The first seq that a journal still holds; 1 if it is empty. If the first block of a truncated journal is lost, it
-    is the last lost seq, so that a read from there reports the damage. Raises `NotAJournal`.
+    """The first seq that a journal still holds; 1 if it is empty. If the first block of a truncated journal is lost,
+    return the last lost seq instead, so that a read from there reports the damage. Raises `NotAJournal`.
     """
     segments = _scan_journal(folder).segments
     if segments[:1] == [1]:  # never truncated

@@ -123,7 +123,7 @@ def readers(journal: Path) -> list[ClaimStatus]:
 
 
 def lower_claims(folder: Path, index: int) -> None:
-    """Move the claims beyond `index` back to it, because what followed it is being replaced. Raises OSError."""
+    """Move the claims beyond `index` back to `index`, because the later data is being replaced. Raises OSError."""
     for reader in readers(folder):
         if reader.claimed.index > index:
             # The claim may be another user's, or have been released meanwhile.

@@ -111,7 +111,7 @@ class Environment:
 
     @contextmanager
     def _holding_pid_lock(self) -> Iterator[None]:
-        self.handle  # noqa: B018 - raises if it is closed or inherited, and then the lock is unusable
+        self.handle  # noqa: B018 - raises if closed or inherited from a fork, when the lock is unusable
         self._reads.append(None)
         try:
             with self._pid_lock.held() if self._pid_lock is not None else nullcontext():
@@ -185,8 +185,8 @@ def is_in_place(path: Path, key: tuple[int, int]) -> bool:
 
 
 def create_environment(path: Path, map_bytes: int, **options: bool) -> Any:
-    """A py-lmdb environment for a new file that no other process uses. py-lmdb can also write LMDB 1.0's format, which
-    `pages` does not read. Raises `lmdb.Error`.
+    """A py-lmdb environment for a new file that no other process uses. `lib_version=0` avoids LMDB 1.0's format, which
+    `pages` cannot read. Raises `lmdb.Error`.
     """
     return lmdb.open(str(path), subdir=False, lock=False, map_size=map_bytes, mode=PRIVATE, lib_version=0, **options)
 

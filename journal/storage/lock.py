@@ -136,8 +136,8 @@ def is_marked_running(folder: Path) -> bool:
 
 
 def is_end_known(folder: Path) -> bool:
-    """True if readers can see the last block. After a power cut they may not until a writer has restored the orphan
-    block and renewed the `running` marker.
+    """True if readers can see the last block. After a power cut it may stay hidden until a writer has restored the
+    orphan block and renewed the `running` marker.
     """
     try:
         marked_ns = (folder / RUNNING_NAME).stat().st_mtime_ns

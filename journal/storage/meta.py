@@ -191,7 +191,7 @@ class Meta:
     def become_member(
         self, member_id: int, learners: Collection[int], wal_bytes: int, skips: Mapping[int, bytes], note: bytes
     ) -> None:
-        """Turn a single node into a cluster's only voter, whose write-ahead log exists."""
+        """Turn a single node into a cluster's only voter. Its write-ahead log must already exist."""
         entries = {b"member": _U64.pack(1), b"learners": _pack_nodes(learners), b"wal_bytes": _U64.pack(wal_bytes)}
         entries |= {b"format": _U32.pack(max(self.format_version, WAL_FORMAT)), b"conversion": note}
         entries |= {_skip_key(seq): override for seq, override in skips.items()}
@@ -274,7 +274,7 @@ class Meta:
         return self._optional(b"wal_bytes", 0)
 
     def set_wal_bytes(self, size_bytes: int) -> None:
-        """Call after creating a write-ahead log and before its first block; with 0, before removing it."""
+        """Record a new write-ahead log's size before writing its first block. Record 0 before removing the log."""
         if size_bytes != self.wal_bytes:
             self._put(b"wal_bytes", _U64.pack(size_bytes))
 
@@ -389,7 +389,7 @@ def create_member_meta(
     segment_bytes: int,
     wal_bytes: int,
 ) -> None:
-    """Create `meta.lmdb` for the new journal of a cluster member, whose write-ahead log exists."""
+    """Create `meta.lmdb` for the new journal of a cluster member. Its write-ahead log must already exist."""
     entries = _new_entries(WAL_FORMAT, cluster_id, segment_bytes, schemas) | _identity(member_id, members)
     entries[b"learners"] = _pack_nodes(learners)
     _write_meta(folder, entries | {b"member": _U64.pack(1), b"wal_bytes": _U64.pack(wal_bytes)})
@@ -496,7 +496,7 @@ def _checksum(entries: Mapping[bytes, bytes]) -> bytes:
 
 
 def _problem_in(entries: Mapping[bytes, bytes]) -> str | None:
-    """The problem if the checksum does not match, or an entry is malformed; else None."""
+    """Describe a checksum mismatch or a malformed entry; None if there is neither."""
     if not _has_valid_checksum(entries):
         return "the checksum of its entries does not match"
     for key, value in entries.items():

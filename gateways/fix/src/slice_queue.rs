@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 /// The buffer is compacted only after at least this many bytes have been popped.
 const POPPED_BYTES_MIN: usize = 4_096;
 
-/// A queue of byte slices that does not allocate once it has grown.
+/// A queue of byte slices that does not allocate in steady state.
 #[derive(Clone, Debug, Default)]
 pub struct SliceQueue {
     bytes: Vec<u8>,

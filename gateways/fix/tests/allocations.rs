@@ -37,7 +37,7 @@ unsafe impl GlobalAlloc for CountingAllocator {
 static ALLOCATOR: CountingAllocator = CountingAllocator;
 
 /// Returns the result of `call` and the number of allocations that it made.
-fn counted<T>(call: impl FnOnce() -> T) -> (T, usize) {
+fn count_allocations<T>(call: impl FnOnce() -> T) -> (T, usize) {
     let before = ALLOCATED.get();
     let result = call();
     (result, ALLOCATED.get() - before)
@@ -70,7 +70,7 @@ fn nothing_is_allocated_for_a_message_once_warm() {
             command.clear();
             let encode =
                 || encoder.encode(&message, 5, &orders, &instruments, &mut |bytes| command.extend_from_slice(bytes));
-            allocations += counted(encode).1;
+            allocations += count_allocations(encode).1;
             events.clear();
             engine.execute(1, &command, &mut events);
             for (event, index) in events.iter().zip(0..) {
@@ -79,7 +79,7 @@ fn nothing_is_allocated_for_a_message_once_warm() {
                     let row = EventRow::from_event(event, 1, index).for_recipient(recipient);
                     let report =
                         || reporter.report(&row, &command, &mut orders, &instruments).map(|report| report.kind.len());
-                    let (report, report_allocations) = counted(report);
+                    let (report, report_allocations) = count_allocations(report);
                     assert_eq!(report, Ok(1), "a one-character MsgType");
                     allocations += report_allocations;
                 }

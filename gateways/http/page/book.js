@@ -9,14 +9,14 @@ const COLUMNS = ["price", "quantity", "total"];
 
 /** Draws one side of the book into a fixed set of rows. */
 class Ladder {
-  constructor(body, choose) {
+  constructor(body, onPriceClick) {
     this.rows = Array.from({ length: ROWS }, () => {
       const row = make("div");
       row.role = "row";
       row.append(...COLUMNS.map((name) => make("span", `numeric ${name}`)));
       for (const cell of row.children) cell.role = "cell";
       row.hidden = true;
-      row.onclick = () => choose(row.price);
+      row.onclick = () => onPriceClick(row.price);
       return row;
     });
     body.append(...this.rows);
@@ -44,12 +44,12 @@ class Ladder {
 
 /** The order book panel. */
 export class Book {
-  /** `choose` is called with the price of a clicked level. */
-  constructor(market, account, choose) {
+  /** `onPriceClick` is called with the price of a clicked level. */
+  constructor(market, account, onPriceClick) {
     this.market = market;
     this.account = account;
-    this.asks = new Ladder(find("#book .asks"), choose);
-    this.bids = new Ladder(find("#book .bids"), choose);
+    this.asks = new Ladder(find("#book .asks"), onPriceClick);
+    this.bids = new Ladder(find("#book .bids"), onPriceClick);
     this.spread = find("#spread");
     this.clear();
   }
@@ -59,7 +59,7 @@ export class Book {
     this.widths = COLUMNS.map(() => 0);
   }
 
-  /** Gives style.css the longest text of each column. Widths only grow, so that the layout does not jitter. */
+  /** Sets a CSS variable to each column's longest text length. Widths only grow, to avoid layout jitter. */
   #fitColumns() {
     const rows = [...this.asks.rows, ...this.bids.rows].filter((row) => !row.hidden);
     COLUMNS.forEach((name, index) => {

@@ -10,7 +10,7 @@ export const grouped = (text) => {
 /** Returns the number of decimal places in a decimal string. */
 export const decimalPlaces = (text) => (String(text).split(".")[1] ?? "").length;
 
-/** Moves a price by some ticks. Text that is not a number is returned unchanged. */
+/** Moves a price by `ticks` steps of size `tick`. Text that is not a number is returned unchanged. */
 export function stepPrice(price, tick, ticks) {
   const digits = decimalPlaces(tick);
   const size = BigInt(tick.replace(".", ""));
@@ -28,7 +28,7 @@ export const timeOf = (time) => clock.format(new Date(time));
 
 const calendar = new Intl.DateTimeFormat("en-GB", { day: "numeric", month: "short", timeZone: "UTC" });
 
-/** Formats a time as its day and month in UTC, in which daily bars begin. */
+/** Formats a time as its day and month in UTC, because daily bars start at UTC midnight. */
 export const dateOf = (time) => calendar.format(new Date(time));
 
 /** Abbreviates a large number, such as 12.3k. */

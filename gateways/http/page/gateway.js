@@ -44,7 +44,7 @@ export class Gateway {
     const body = await response.json().catch(() => null);
     if (response.ok && body !== null && typeof body === "object") return body;
     if (!response.ok && typeof body?.message === "string") throw new Problem(response.status, body.error, body.message);
-    // Cut short, or written by a proxy: the request may have been executed.
+    // The response is truncated or comes from a proxy, so the request may have been executed.
     throw new Problem(0, "bad_response", `the response cannot be read (HTTP status ${response.status})`);
   }
 

@@ -10,7 +10,7 @@ const PAUSE_MS = 2_000;
 
 /** Price levels of one side, the best first. */
 class Side {
-  /** `direction` is 1 where the lowest price is the best. */
+  /** `direction` is the sort order: 1 for asks, -1 for bids. */
   constructor(direction) {
     this.direction = direction;
     this.quantities = new Map();

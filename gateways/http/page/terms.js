@@ -42,7 +42,7 @@ export function conditions(order) {
     .join(" · ");
 }
 
-/** The cost of taking `quantity` from these levels, best first; null if they have less. */
+/** The cost of taking `quantity` from these levels, best first; null if there is not enough depth. */
 function sweep(levels, quantity) {
   let [cost, left] = ["0", quantity];
   for (const [price, available] of levels) {

@@ -23,7 +23,7 @@ function describeResult({ id, status, quantity, filled, average_price: average, 
 
 /** The form for new orders. */
 export class Ticket {
-  /** Idempotency keys of orders whose outcome is unknown, by the order as JSON: a retry is executed only once. */
+  /** Maps the JSON of each order with an unknown outcome to its idempotency key, which a retry reuses. */
   #unresolved = new Map();
 
   constructor(gateway, market) {
@@ -77,7 +77,7 @@ export class Ticket {
     this.button.className = `main ${side.value}`;
   }
 
-  /** The request body. The button is drawn from it too, so nothing is sent that is not shown. */
+  /** Builds the request body. The button's text comes from the same object, so it shows exactly what is sent. */
   #order() {
     const { fields } = this;
     const order = {
@@ -126,7 +126,7 @@ export class Ticket {
   }
 }
 
-/** The arrow keys change a number by its smallest step, or by ten steps with Shift. */
+/** Makes the arrow keys change `field` by one step of `size()`, or by ten steps with Shift. */
 function stepBy(field, size) {
   field.onkeydown = (event) => {
     const direction = { ArrowUp: 1, ArrowDown: -1 }[event.key];

@@ -88,7 +88,7 @@ class AdministrationRoutes:
             raise HttpError(422, "invalid_request", ": ".join([*map(str, first["loc"][:1]), first["msg"]])) from None
         if len(target.model_fields_set) != 1 or not target.model_dump(exclude_none=True):
             raise HttpError(422, "invalid_request", f"send exactly one of {' and '.join(model.model_fields)}")
-        await self._venue.trader(caller.owner, request)  # refuses a key that is disabled itself
+        await self._venue.trader(caller.owner, request)  # refuses a caller that is itself disabled
         await self._venue.ensure_reachable()
         return caller, target
 

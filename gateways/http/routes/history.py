@@ -21,7 +21,7 @@ from seriatim.gateways.http.trading_session import TradingSession
 from seriatim.gateways.http.venue_link import Owner, VenueLink
 
 SEARCH_THREADS = 2
-"""Searches that run at once. The event loop's default executor is reserved for orders."""
+"""Maximum concurrent searches. The event loop's default executor is reserved for orders."""
 
 
 class HistoryRoutes:
@@ -67,8 +67,8 @@ class HistoryRoutes:
             events = _events_of(query.page, trader)
             page = HistoryPage(search, events.start, events.stop)
             replay = SessionReplay(venue.config, venue.recorder_pool, trader, page)
-            searching = self._threads.submit(fill, page, replay, search, events)
-            remaining, is_truncated = await asyncio.wrap_future(searching)
+            future = self._threads.submit(fill, page, replay, search, events)
+            remaining, is_truncated = await asyncio.wrap_future(future)
         entries = await venue.with_instruments(lambda: page.entries(venue.codec))
         token = f"{trader.generation}.{trader.id}.{remaining.start}.{remaining.stop}" if remaining else None
         rest = to_json({"next_page": token, "truncated": is_truncated})

@@ -31,15 +31,15 @@ class MarketRoutes:
         self._auth, self._market_data, self._config = auth, market_data, config
         self.router = router = APIRouter(tags=["market data"])
         self._venue, self._public = venue, config.public and PublicRequests(config.public)
-        problems, described = (404,), partial(documented, is_public=config.public is not None)
-        router.get("/instruments", **described(list[schema.Instrument]))(self.instruments)
-        router.get("/tickers", **described(list[schema.Ticker]))(self.tickers)
-        router.get("/market", **described(schema.Market))(self.market)
+        problems, options = (404,), partial(documented, is_public=config.public is not None)
+        router.get("/instruments", **options(list[schema.Instrument]))(self.instruments)
+        router.get("/tickers", **options(list[schema.Ticker]))(self.tickers)
+        router.get("/market", **options(schema.Market))(self.market)
         instrument_path = "/instruments/{symbol:path}"
-        router.get(f"{instrument_path}/book", **described(schema.Book, problems=problems))(self.book)
-        router.get(f"{instrument_path}/trades", **described(list[schema.Trade], problems=problems))(self.trades)
-        router.get(f"{instrument_path}/bars", **described(schema.Bars, problems=problems))(self.bars)
-        router.get(f"{instrument_path}/statistics", **described(schema.Statistics, problems=problems))(self.statistics)
+        router.get(f"{instrument_path}/book", **options(schema.Book, problems=problems))(self.book)
+        router.get(f"{instrument_path}/trades", **options(list[schema.Trade], problems=problems))(self.trades)
+        router.get(f"{instrument_path}/bars", **options(schema.Bars, problems=problems))(self.bars)
+        router.get(f"{instrument_path}/statistics", **options(schema.Statistics, problems=problems))(self.statistics)
 
     async def instruments(self, request: Request) -> Response:
         """List the venue's instruments."""

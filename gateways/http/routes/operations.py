@@ -24,10 +24,10 @@ SAMPLE_INTERVAL_S = 0.9
 
 
 class SharedSample:
-    """The result of a blocking function, which runs in a thread, and at most once per `SAMPLE_INTERVAL_S`."""
+    """Caches the result of a blocking function, which runs in a thread at most once per `SAMPLE_INTERVAL_S`."""
 
-    def __init__(self, take: Callable[[], dict[str, Any]]) -> None:
-        self._take = take
+    def __init__(self, sampler: Callable[[], dict[str, Any]]) -> None:
+        self._sampler = sampler
         self._sampling = asyncio.Lock()
         self._sample: dict[str, Any] = {}
         self._sampled_at = 0.0
@@ -35,7 +35,7 @@ class SharedSample:
     async def get(self) -> dict[str, Any]:
         async with self._sampling:
             if time.monotonic() - self._sampled_at > SAMPLE_INTERVAL_S:
-                self._sample = await asyncio.to_thread(self._take)
+                self._sample = await asyncio.to_thread(self._sampler)
                 self._sampled_at = time.monotonic()
         return self._sample
 

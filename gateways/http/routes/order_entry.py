@@ -69,7 +69,7 @@ class _OrderEntry:
             self._unanswered.task_done()
 
     async def wait_for_logoff(self) -> None:
-        """Wait until the logon has ended, and all that was sent to the venue has a response."""
+        """Wait until the logon has ended, and every request sent to the venue has a response."""
         await self._trader.logged_off.wait()
         await self._unanswered.join()
 

@@ -29,7 +29,7 @@ GRACE = "cancel_on_disconnect"
 
 @asynccontextmanager
 async def accepted_socket(socket: WebSocket) -> AsyncIterator[None]:
-    """Accept a WebSocket. Close it with the block's HttpError, or else with a request to reconnect."""
+    """Accept a WebSocket. On exit, close it with the HttpError that was raised, or else ask the client to reconnect."""
     if GRACE in socket.query_params:
         socket.state.ping_every(PING_S)
     await socket.accept()
@@ -50,7 +50,9 @@ class _InvalidParameter(HttpError):
 
 
 async def authorize(socket: WebSocket, auth: Authenticator, scope: Scope, *parameters: str) -> KeyHolder:
-    """Check the query and the key. A browser cannot set headers, so it sends the key first. Raises HttpError."""
+    """Check the query and the key. A browser cannot set headers, so it sends the key in its first message. Raises
+    HttpError.
+    """
     if problem := _query_problem(socket, {GRACE, *parameters}):
         raise _InvalidParameter(422, "invalid_request", problem)
     scope = Scope.TRADE if GRACE in socket.query_params else scope

@@ -11,7 +11,7 @@ from seriatim.gateways.http.venue_link import VenueLink
 
 PARAMETERS = "after", "cursor"
 EMPTY_UPDATE = b'"orders":[],"executions":[]}'
-"""The end of an update without content."""
+"""The suffix that identifies an update with no orders or executions."""
 
 
 class StreamRoutes:

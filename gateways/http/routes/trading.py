@@ -85,8 +85,8 @@ class TradingRoutes:
         return JsonResponse(b"[%b]" % b",".join(self._outcome(trader, result) for result in results), 201)
 
     def place_on_fast_path(self, data: bytes, respond: Callable[[JsonResponse], None]) -> Received:
-        """Handle a complete request with one order, if only the venue's response has to be awaited. Return `ORDER` if
-        `respond` will get the response. Otherwise nothing was done, and FastAPI handles the request.
+        """Handle a complete single-order request from a caller that is already authenticated and logged on. Return
+        `ORDER` if `respond` will get the response. Otherwise nothing was done, and FastAPI handles the request.
         """
         headers = self._venue.codec.read(data)
         if not isinstance(headers, OrderHeaders):

@@ -3,10 +3,10 @@
 /// Maximum orders in one list. Parsing that many and writing the response delays other clients by a few milliseconds.
 pub const ORDERS_MAX: usize = 1_000;
 
-/// Characters in a client order id: as many as in an Idempotency-Key, which is its default.
+/// Maximum characters in a client order id. The id defaults to the Idempotency-Key, so their limits are equal.
 pub const CLIENT_ORDER_ID_CHARACTERS_MAX: usize = 255;
 
-/// Bytes in the id of a WebSocket request, and in its idempotency key: as many as in an Idempotency-Key.
+/// Maximum bytes in a WebSocket request's id or idempotency key. It equals the limit of the Idempotency-Key header.
 pub const REQUEST_ID_BYTES_MAX: usize = 255;
 
 /// Number of recent session events from which a client can resume, and which a logon replays. They cover the 50,000
@@ -19,23 +19,23 @@ pub const DEPTH: usize = 20;
 /// Maximum depth. At ten messages a second, a browser cannot render a deeper book.
 pub const DEPTH_MAX: usize = 100;
 
-/// Messages per second and instrument: a screen refreshes no faster.
+/// Maximum messages per second for each instrument: a screen refreshes no faster.
 pub const PER_SECOND_MAX: u32 = 50;
 
 /// Trades per instrument that are retained for queries.
 pub const TRADES_KEPT: usize = 1_000;
 
-/// Retained trades of all instruments together. They take 60 MB.
+/// Maximum retained trades across all instruments. They take 60 MB.
 pub const ALL_TRADES_KEPT: usize = 1_000_000;
 
 /// Trades that are buffered while the price history is in transit: one second at the highest rates. They take 56 MB.
 pub const PENDING_TRADES_MAX: usize = 1_000_000;
 
-/// Recent trades in the first snapshot of a subscriber that names no last trade.
+/// Recent trades in the first snapshot of a subscriber that is not resuming.
 pub const INITIAL_TRADES: usize = 50;
 
-/// Trades per update. A person cannot read more in a tenth of a second, and an auction can produce a million at once. A
-/// client that needs all trades queries them.
+/// Maximum trades per update. A person cannot read more in a tenth of a second, and an auction can produce a million at
+/// once. A client that needs all trades queries them.
 pub const TRADES_PER_UPDATE: usize = 20;
 
 /// Encoded snapshots that are cached per instrument and shared between subscribers. Further variants are encoded for

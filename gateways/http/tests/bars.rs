@@ -47,7 +47,7 @@ proptest! {
     fn a_history_is_continued_unless_it_is_older_than_the_books(
         trades in trades(), joined in 0usize..30, taken in 1usize..60, delay in 0usize..30, after in 1usize..60
     ) {
-        // The gateway joins after `joined` trades. `delay` trades later it gets a history of the first `taken`.
+        // The gateway joins after `joined` trades. After `delay` more, it gets a history of the first `taken` trades.
         let mut cache = BarCache::default();
         cache.load(published(&[]));
         cache.invalidate(joined as u64 + 1);

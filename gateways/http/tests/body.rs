@@ -6,7 +6,7 @@ use web::trading::body::{Body, ChangeBody, digest};
 use web::trading::listings::Listings;
 use web::trading::problem::Problem;
 
-/// OAK in cents, with lots of eight decimals.
+/// Returns the instrument OAK, with a tick size of 0.01 and a lot size of 0.00000001.
 fn oak(id: u32) -> Instrument {
     let size = |exponent| Decimal { mantissa: 1, exponent };
     Instrument { id, symbol: *b"OAK\0\0\0\0\0\0\0\0\0\0\0\0\0", tick_size: size(-2), lot_size: size(-8) }
@@ -27,7 +27,7 @@ fn resolve_with(name: &str, json: &str) -> Result<ExtendedOrder, Problem> {
 }
 
 #[test]
-fn a_symbol_belongs_to_the_lowest_id() {
+fn a_duplicate_symbol_resolves_to_the_lowest_instrument_id() {
     assert_eq!(resolve_with("price", "1").map(|order| order.order.instrument), Ok(7));
 }
 
@@ -133,7 +133,7 @@ fn a_list_digest_depends_on_values_not_spelling() {
 
 proptest! {
     #[test]
-    fn no_text_in_a_field_panics(text in "[-+0-9eE._:TZ é−]{0,45}|2030-01-01T00:00[-+0-9.:Zé−]{0,14}") {
+    fn arbitrary_field_values_do_not_panic(text in "[-+0-9eE._:TZ é−]{0,45}|2030-01-01T00:00[-+0-9.:Zé−]{0,14}") {
         for name in ["price", "account", "expire_time"] {
             resolve_with(name, &format!(r#""{text}""#)).ok();
             resolve_with(name, &text).ok();

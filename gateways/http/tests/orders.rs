@@ -93,7 +93,7 @@ impl TradingFixture {
         );
     }
 
-    /// Makes a trade of the owner, which takes two events, and returns the cursor of its execution.
+    /// Fills a new order of the owner, which produces two events, and returns the execution's cursor.
     fn trade(&mut self) -> ResumePoint {
         self.order(OTHER, Side::Sell, 1, 10_000);
         self.order(OWNER, Side::Buy, 1, 10_000);
@@ -245,7 +245,7 @@ fn changes_list_each_order_once_and_expire() {
 }
 
 #[test]
-fn a_resume_point_is_only_on_its_own_history() {
+fn a_resume_point_is_invalid_on_a_diverged_history() {
     let mut lost = TradingFixture::new();
     let (kept, ahead) = (lost.trade(), lost.trade());
     let [copied, restored, restored_again] = [(1, false), (2, true), (3, true)].map(|(seconds, is_restored)| {
@@ -269,7 +269,7 @@ fn a_resume_point_is_only_on_its_own_history() {
 }
 
 #[test]
-fn an_old_resume_point_holds_only_if_it_is_an_execution_or_a_plain_number() {
+fn an_old_resume_point_is_valid_only_if_it_is_an_execution_or_a_plain_number() {
     for is_restored in [false, true] {
         let mut venue = TradingFixture::new();
         venue.orders.timeline.is_restored = is_restored;

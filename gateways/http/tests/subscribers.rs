@@ -88,9 +88,9 @@ impl MarketFixture {
     /// Delivers the pending public messages to the gateway.
     fn publish(&mut self) {
         self.builder.on_block_end(|_| None).iter().for_each(|(position, message)| self.packets.push(position, message));
-        let pieces = self.packets.close();
-        for bounds in pieces.bounds() {
-            self.receiver.receive(0, &pieces.bytes()[bounds.offset..][..bounds.length]);
+        let batch = self.packets.close();
+        for bounds in batch.bounds() {
+            self.receiver.receive(0, &batch.bytes()[bounds.offset..][..bounds.length]);
         }
         self.packets.clear();
         self.received += 1;
@@ -316,7 +316,7 @@ fn a_client_that_resumes_between_two_rounds_gets_each_missed_trade_once() {
 }
 
 #[test]
-fn a_resuming_client_is_served_by_a_round_without_changes() {
+fn a_resuming_client_gets_its_snapshot_even_if_nothing_has_changed() {
     let mut venue = MarketFixture::new();
     Client::new(&mut venue, &json!({"subscribe": ["OAK"]}));
     venue.poll();
@@ -351,7 +351,7 @@ fn books_are_cleared_while_the_feed_is_stale() {
 }
 
 #[test]
-fn a_symbol_of_several_instruments_shows_the_book_of_the_lowest_id() {
+fn a_duplicate_symbol_shows_the_book_of_the_lowest_instrument_id() {
     let mut venue = MarketFixture::new();
     venue.engine.set_logic_version(6);
     let size = Decimal { mantissa: 1, exponent: 0 };

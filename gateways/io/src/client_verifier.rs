@@ -1,7 +1,7 @@
 //! Verifies client certificates, including two forms that `openssl` creates by default and that OpenSSL accepts:
 //! X.509 version 1, and a leaf that is marked as a CA.
 //!
-//! webpki refuses both, so it gets a rewritten leaf and makes all of its checks on that. Only the issuer's signature is
+//! webpki refuses both, so its checks run on a rewritten copy of the leaf. Only the issuer's signature is
 //! checked against the original bytes.
 #![allow(deprecated, reason = "ring lacks post-quantum algorithms; see `tls.rs`")]
 
@@ -113,8 +113,8 @@ fn certificate_error(error: webpki::Error) -> CertificateError {
     }
 }
 
-/// An algorithm that checks the signature of the rewritten `body` against `signed_body`. An intermediate with that body
-/// gains nothing: without basic constraints it cannot be an issuer.
+/// An algorithm that checks the signature of the rewritten `body` against `signed_body`. An attacker gains nothing by
+/// presenting an intermediate with that body: without basic constraints it cannot be an issuer.
 #[derive(Debug)]
 struct OriginalBodyVerifier<'a> {
     algorithm: &'static dyn SignatureVerificationAlgorithm,

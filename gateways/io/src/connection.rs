@@ -8,7 +8,7 @@ use std::net::Shutdown;
 use std::os::fd::AsRawFd;
 use std::ptr;
 
-/// Maximum of input that is buffered but not yet processed.
+/// Maximum bytes of input that is buffered but not yet processed.
 const INPUT_BYTES_MAX: usize = 256 * 1024;
 /// Size of one read.
 pub const READ_BYTES: usize = 16 * 1024;

@@ -18,7 +18,7 @@ use std::os::fd::{AsRawFd, RawFd};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// Maximum of encrypted output buffered for a client that does not read.
+/// Maximum bytes of encrypted output buffered for a client that does not read.
 const BUFFER_BYTES: usize = 64 * 1024;
 
 /// The certificate chain (leaf first), its key, and optional client authorities, as PEM. With authorities, each client
@@ -88,8 +88,8 @@ impl ServerTls {
         Ok(Arc::new(Self(Mutex::new(Shared { settings: Settings::new(pems)?, clients: BTreeMap::new() }))))
     }
 
-    /// Uses these settings for new connections, and ends those whose certificates they do not trust. An error changes
-    /// nothing.
+    /// Uses these settings for new connections, and closes existing ones whose certificates are no longer trusted. On
+    /// an error, nothing changes.
     pub fn replace(&self, pems: &Pems) -> std::result::Result<(), Error> {
         let settings = Settings::new(pems)?;
         self.lock().settings = settings.clone();
@@ -98,8 +98,8 @@ impl ServerTls {
             client.is_revoked.store(true, Ordering::Release);
             let shared = self.lock();
             if shared.clients.get(&client.socket).is_some_and(|open| Arc::ptr_eq(open, client)) {
-                // SAFETY: the socket is open, because a connection leaves `clients` before it closes it, and the lock
-                // is held. The shutdown wakes the connection's agent.
+                // SAFETY: the socket is open, because a connection leaves `clients` before closing its socket, and the
+                // lock is held. The shutdown wakes the connection's agent.
                 unsafe { libc::shutdown(client.socket, libc::SHUT_RDWR) };
             }
         }

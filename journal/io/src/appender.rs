@@ -32,7 +32,7 @@ struct State {
     record: Record,
     /// The step that has yet to succeed for `record`.
     pending: Option<Step>,
-    /// The error of a write or flush that failed for a reason other than space. It is final.
+    /// The error of a write or flush that failed for a reason other than space. All later appends fail too.
     failure: Option<io::Error>,
     /// The value of `checkpointed` at the last request for a checkpoint.
     requested_at: Option<u64>,

@@ -29,7 +29,7 @@ impl WalFiles {
         Ok(Self { log, index: IndexFile::open(folder, is_writable)? })
     }
 
-    /// Turns `wal.new`, which is filled with zeros, durably into an empty log that continues after `end`.
+    /// Durably turns the zero-filled `wal.new` into an empty log that continues after `end`.
     pub(crate) fn create(folder: &Path, salt: u64, end: &LogEnd) -> io::Result<(Self, Ring)> {
         let file = File::options().write(true).open(folder.join(UNFINISHED_NAME))?;
         let state = HardState { term: end.term, commit: end.index, ..HardState::default() };

@@ -61,8 +61,7 @@ impl IndexFile {
         Ok(None)
     }
 
-    /// Like [`IndexFile::last`], but retries for a while, in case the writer was descheduled in the middle of the
-    /// header.
+    /// Like [`IndexFile::last`], but retries for a while, in case the writer was descheduled while writing the header.
     pub fn await_last(&self) -> io::Result<Option<u64>> {
         let deadline = Instant::now() + HEADER_TIMEOUT;
         loop {
@@ -73,8 +72,8 @@ impl IndexFile {
         }
     }
 
-    /// Returns the last block after `checkpointed` that has a slot, or 0. Only published blocks have one, so this can
-    /// replace an invalid header.
+    /// Returns the last block after `checkpointed` that has a slot, or 0. Only published blocks have slots, so the
+    /// result can stand in for an invalid header.
     pub fn last_in_slots(&self, checkpointed: u64) -> io::Result<u64> {
         let mut slots = vec![[[0; 4]; 4]; PUBLISHED_BLOCKS_MAX as usize];
         self.0.read_at(slots.as_flattened_mut().as_flattened_mut(), HEADER_BYTES)?;

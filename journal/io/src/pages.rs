@@ -23,7 +23,7 @@ const BIG_VALUE: usize = 1;
 /// transaction id follow.
 const ENTRIES_OFFSET: u64 = 120;
 const NO_PAGE: u64 = u64::MAX;
-/// LMDB's own limit.
+/// Maximum depth of a tree, as in LMDB.
 const DEPTH_MAX: usize = 32;
 
 /// The unnamed database, as of one transaction.
@@ -40,11 +40,11 @@ pub struct Tree<'a> {
 pub enum Value<'a> {
     /// A value in its leaf page.
     Inline(&'a [u8]),
-    /// A value in overflow pages: the number of the first, and its size in bytes.
+    /// A value in overflow pages: the first page's number, and the value's size in bytes.
     Overflow(u64, usize),
 }
 
-/// The keys that a page may hold: from the first bound, and below the second.
+/// The range of keys that a page may hold: an inclusive lower and an exclusive upper bound.
 type Bounds<'a> = (&'a [u8], Option<&'a [u8]>);
 /// Receives an entry, and decides whether the walk continues.
 pub type Visitor<'a> = dyn FnMut(&[u8], Value<'_>) -> io::Result<ControlFlow<()>> + 'a;

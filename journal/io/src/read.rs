@@ -41,13 +41,14 @@ pub fn published_blocks(folder: &Path, indexes: RangeInclusive<u64>, bytes_max: 
     Ok(published)
 }
 
-/// Passes the published blocks after `end` to `take` in their stored form: as many as fit into `bytes_max`, but at
-/// least one. Returns the index of the last published block. Only the checkpoint calls this, so none is overwritten.
+/// Passes the published blocks after `end` to `on_block` in their stored form: as many as fit into `bytes_max`, but at
+/// least one. Returns the index of the last published block. Only the checkpoint calls this, so no block can be
+/// overwritten during the read.
 pub fn checkpoint_batch(
     files: &WalFiles,
     mut end: LogEnd,
     bytes_max: usize,
-    mut take: impl FnMut(&[u8]),
+    mut on_block: impl FnMut(&[u8]),
 ) -> io::Result<u64> {
     let changed = |name| io::Error::other(format!("the file {name} has changed since it was written"));
     let last_index = files.index.await_last()?.ok_or_else(|| changed("wal-index"))?;
@@ -64,15 +65,15 @@ pub fn checkpoint_batch(
             let is_intact = files.read_block(&location, &mut stored)?;
             end = end.after(&stored).filter(|_| is_intact).ok_or_else(|| changed("wal"))?;
             total_bytes += stored.len();
-            take(&stored);
+            on_block(&stored);
         }
     }
     Ok(last_index)
 }
 
-/// Reads a log that has no writer, and passes its committed blocks after `end` to `take` in their stored form. If the
-/// log is damaged, it passes the blocks before the damage, and returns the damage.
-pub fn committed_blocks(folder: &Path, mut end: LogEnd, mut take: impl FnMut(&[u8])) -> io::Result<Option<Damage>> {
+/// Reads a log that has no writer, and passes its committed blocks after `end` to `on_block` in their stored form. If
+/// the log is damaged, it passes the blocks before the damage, and returns the damage.
+pub fn committed_blocks(folder: &Path, mut end: LogEnd, mut on_block: impl FnMut(&[u8])) -> io::Result<Option<Damage>> {
     let published = published_after(folder, end.index)?;
     let Some(file) = if_exists(std::fs::read(folder.join(files::NAME)))? else {
         return Ok(published.lost_after(end.index));
@@ -85,15 +86,15 @@ pub fn committed_blocks(folder: &Path, mut end: LogEnd, mut take: impl FnMut(&[u
         let stored = &file[location.offset as usize..][..location.length as usize];
         let Some(next) = end.after(stored) else { return Ok(Some(Damage::Block(location.index))) };
         end = next;
-        take(stored);
+        on_block(stored);
     }
     // Recovery walks backwards, so it names the last of several lost blocks.
     Ok(damage.map(|damage| if matches!(damage, Damage::Block(_)) { Damage::Block(end.index + 1) } else { damage }))
 }
 
-/// Reads a member's log, and passes all of its blocks that continue `end` to `take` in their stored form, including
+/// Reads a member's log, and passes all of its blocks that continue `end` to `on_block` in their stored form, including
 /// uncommitted ones. Passes none if the log is damaged, and returns the damage.
-pub fn logged_blocks(folder: &Path, mut end: LogEnd, mut take: impl FnMut(&[u8])) -> io::Result<Option<Damage>> {
+pub fn logged_blocks(folder: &Path, mut end: LogEnd, mut on_block: impl FnMut(&[u8])) -> io::Result<Option<Damage>> {
     let file = std::fs::read(folder.join(files::NAME))?;
     let locations = match recover(&file, end.index) {
         Ok(recovered) => recovered.blocks,
@@ -104,7 +105,7 @@ pub fn logged_blocks(folder: &Path, mut end: LogEnd, mut take: impl FnMut(&[u8])
         // A block that does not continue the segments was replaced while the member copied segments from a peer.
         let Some(next) = end.after(stored) else { break };
         end = next;
-        take(stored);
+        on_block(stored);
     }
     Ok(None)
 }
@@ -113,7 +114,7 @@ pub fn logged_blocks(folder: &Path, mut end: LogEnd, mut take: impl FnMut(&[u8])
 #[derive(Default)]
 struct IndexContents {
     last_index: u64,
-    /// Consecutive from the block after the checkpoint.
+    /// The locations of consecutive blocks, starting after the checkpoint.
     locations: Vec<Location>,
 }
 

@@ -1,8 +1,8 @@
 //! Finds the blocks of a damaged segment or write-ahead log in the file's raw bytes.
 //!
 //! A valid checksum does not make a block part of the log. A file may also hold blocks that were never committed, and a
-//! client's command may hold the image of one. So a block is selected only if the file's structure *confirms* it, or
-//! if the hash chain links it to a selected one.
+//! client's command may contain bytes that look like a block. So a block is selected only if the file's structure
+//! *confirms* it, or if the hash chain links it to a selected one.
 
 use crate::files;
 use crate::index::IndexFile;
@@ -50,7 +50,7 @@ pub struct Links {
     pub last: Option<HeaderHash>,
 }
 
-/// Returns a segment's blocks among `indexes`, ascending. A block is confirmed if it is a value of its page. Only
+/// Returns a segment's blocks among `indexes`, ascending. A block is confirmed if it is stored as an LMDB value. Only
 /// the last may be uncommitted, because no block follows a commit that has failed.
 pub fn scan_segment(file: &File, page_bytes: usize, indexes: Range<u64>, links: Links) -> io::Result<Vec<FoundBlock>> {
     let bytes = readable_bytes(file)?;

@@ -9,20 +9,20 @@ use std::ops::{ControlFlow, Range};
 /// Offset of `bodyLength` in a block's header.
 const BODY_LENGTH_OFFSET: usize = 76;
 
-/// Passes consecutive stored blocks from the start of `indexes` to `take`, until it returns false. The segment begins
-/// with block `first_index`. Damage after the first block only ends the walk, so that the next call reports it.
+/// Passes consecutive stored blocks from the start of `indexes` to `on_block`, until it returns false. The segment
+/// begins with block `first_index`. Damage after the first block only ends the walk, so that the next call reports it.
 pub fn stored_blocks(
     tree: &Tree<'_>,
     first_index: u64,
     indexes: Range<u64>,
-    mut take: impl FnMut(Vec<u8>) -> bool,
+    mut on_block: impl FnMut(Vec<u8>) -> bool,
 ) -> io::Result<()> {
     let mut next = indexes.start;
     let result = tree.walk(&first_index.to_be_bytes(), &next.to_be_bytes(), &mut |key, value| {
         if next >= indexes.end || key != next.to_be_bytes() {
             return Ok(ControlFlow::Break(()));
         }
-        let wants_more = take(tree.copy(value)?);
+        let wants_more = on_block(tree.copy(value)?);
         next += 1;
         Ok(if wants_more { ControlFlow::Continue(()) } else { ControlFlow::Break(()) })
     });

@@ -18,7 +18,7 @@ pub enum Validity {
     Unsupported,
 }
 
-/// Validates messages. Does not allocate once it has grown.
+/// Validates messages. Reuses its buffer, so it does not allocate in steady state.
 #[derive(Debug, Default)]
 pub struct Validator {
     /// Tags seen so far: the message's, then those of the current entry of each open group.

@@ -46,7 +46,7 @@ pub struct CancelReject<'a> {
     pub time_ns: i64,
     /// The form of the session's reports.
     pub format: ReportFormat,
-    /// The request's echo.
+    /// The request's fields that the reject echoes.
     pub echo: Echo<'a>,
 }
 

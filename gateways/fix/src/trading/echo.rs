@@ -77,7 +77,7 @@ pub fn encode(message: &Message, version: Version, out: &mut Vec<u8>) {
     }
 }
 
-/// Writes each party's fields in the standard's order, which FIX engines require and the gateway does not.
+/// Writes each party's fields in the standard's order. FIX engines require that order; the gateway accepts any.
 fn write_parties(message: &Message, body: &mut Body) {
     for (index, (_, id)) in message.fields().enumerate().filter(|(_, (tag, _))| *tag == PARTY_ID) {
         body.field(PARTY_ID, id);
@@ -110,7 +110,7 @@ impl<'a> Echo<'a> {
     }
 
     /// Appends this echo as updated by a cancel or replace, whose components override the order's. `Side` (54) is
-    /// echoed only for a short sale, so with `states_side` the order's is dropped even if `request` has none.
+    /// echoed only for a short sale, so `states_side` drops the order's `Side` even if `request` has none.
     pub fn append_updated(self, request: Echo, states_side: bool, out: &mut Vec<u8>) {
         out.extend_from_slice(request.0);
         let is_stated = |tag| (tag == SIDE && states_side) || request.get(component_of(tag).unwrap_or(tag)).is_some();

@@ -29,7 +29,7 @@ const ECHOED_IDS: [Tag; 6] =
 /// Fields of a status request that are logged.
 const STATUS_REQUEST_TAGS: [Tag; 5] = [CL_ORD_ID, ORDER_ID, SIDE, SYMBOL, ORD_STATUS_REQ_ID];
 
-/// Encodes commands. Does not allocate once it has grown.
+/// Encodes commands. Reuses its buffers, so it does not allocate in steady state.
 pub struct CommandEncoder {
     command: Vec<u8>,
     pub(crate) responder: Responder,

@@ -49,8 +49,8 @@ pub enum Rule {
     Honoured(u16),
     /// Accepted: it cannot change what trades, when, how much or for whom.
     Informational,
-    /// A description of the instrument, accepted with one of these values, or with any if none is listed. In a request
-    /// that selects orders or instruments it needs a symbol, without which it would be a filter.
+    /// A description of the instrument, accepted with one of these values, or with any if none is listed. A request
+    /// that selects orders or instruments must also have a symbol, or this field would act as a filter.
     Describes(&'static [&'static str]),
     /// Accepted with one of these values.
     Only(&'static [&'static str]),
@@ -63,7 +63,7 @@ pub enum Rule {
 /// A condition on a field that depends on the rest of the message.
 #[derive(Clone, Copy, Debug)]
 pub struct Condition {
-    /// Takes the message and the field's value.
+    /// The predicate, which takes the message and the field's value.
     holds: fn(&Message, &[u8]) -> bool,
     /// The reject's text after the field's name.
     requirement: &'static str,

@@ -6,11 +6,11 @@ use crate::trading::reasons;
 use engine::command::{Command, ExtendedReplace, OrderRef, Term};
 use engine::event::RejectReason;
 
-/// The request names a live order by an id that is not, or never became, its ClOrdID.
+/// The text for a request that names a live order by an id that is no longer, or never became, its ClOrdID.
 const STALE_ID: &str = "OrigClOrdID (41) or OrderID (37) is not the order's current one; this reject has both";
-/// A replace has another OrdType (40).
+/// The text for a replace that changes OrdType (40).
 pub const ORD_TYPE_CHANGED: &str = "a replace cannot change OrdType (40)";
-/// A replace has another StopPx (99) for an order that is not a plain stop order.
+/// The text for a replace that changes StopPx (99) of an order that is not a plain stop order.
 pub const STOP_PRICE_CHANGED: &str = "a replace cannot change StopPx (99) of an order that has a limit price";
 
 /// Returns the reason to report for a rejected `command`, and its text. `order` is the order that the request is about.

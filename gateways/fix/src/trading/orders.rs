@@ -181,7 +181,7 @@ impl Orders {
         self.slots.iter().map(|record| &record.order).filter(|order| order.state == State::Live)
     }
 
-    /// Returns the orders that have traded, among them all whose trades can still be busted.
+    /// Returns the orders that have traded, including every order with a trade that can still be busted.
     pub fn traded(&self) -> impl Iterator<Item = &Order> {
         self.slots.iter().filter(|record| record.last_trade > 0).map(|record| &record.order)
     }
@@ -262,7 +262,7 @@ impl Orders {
         self.by_cl_ord_id.find(hash, |slot| self.slots[slot as usize].order.cl_ord_id == cl_ord_id)
     }
 
-    /// Adds an order that the engine rejected with `event` to the ended ones.
+    /// Records an order that the engine rejected with `event`, as an ended order.
     pub fn add_rejected(&mut self, order: Order, echo: Echo, event: &EventRow) {
         let slot = self.store(order, echo.bytes(), event);
         self.claim_cl_ord_id(slot);

@@ -56,7 +56,7 @@ pub fn of_mass_cancel(reason: RejectReason, version: Version) -> u8 {
     }
 }
 
-/// Returns the `Text` (58) for a cancel or reduction. It is empty if the client requested it.
+/// Returns the `Text` (58) for a cancel or reduction; empty for one that the client requested.
 pub fn cancel_text(reason: CancelReason) -> &'static str {
     match reason {
         CancelReason::Requested => "",

@@ -61,7 +61,7 @@ pub struct Report<'a> {
     pub fields: &'a [u8],
 }
 
-/// Data that a report needs is missing. No state has changed: load the data and retry.
+/// The missing data that prevented a report. No state has changed: load the data and retry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MissingData {
     /// The definition of this instrument.

@@ -9,8 +9,8 @@ use crate::wire::time::{TIME_BYTES, write_time};
 use crate::wire::write::Body;
 use messages::set_numbers_codec;
 
-/// The private field that ends the logged `Logon` of a client that gets microseconds. Journals store it, so it never
-/// changes.
+/// The private field that ends the logged `Logon` of a client with microsecond timestamps. Journals store it, so it
+/// never changes.
 pub const MICROSECONDS_FIELD: &[u8] = b"20010=6\x01";
 
 /// The form of the reports. Checkpoints store the discriminant.

@@ -20,7 +20,7 @@ use crate::wire::write::Body;
 use engine::event::RejectReason;
 use gateways::decimal::Decimal;
 
-/// Encodes responses as commands. Does not allocate once it has grown.
+/// Encodes responses as commands. Reuses its buffers, so it does not allocate in steady state.
 pub struct Responder {
     version: Version,
     /// Encoded routing fields of the responses; see [`Route`].

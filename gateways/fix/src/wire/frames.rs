@@ -34,7 +34,7 @@ pub fn find_soh(bytes: &[u8]) -> Option<usize> {
     let (words, rest) = bytes.as_chunks::<8>();
     for (index, word) in words.iter().enumerate() {
         let zero_at_soh = u64::from_le_bytes(*word) ^ u64::from_le_bytes([SOH; 8]);
-        // The lowest bit of this marks the first zero byte; a borrow can only set higher ones.
+        // The lowest set bit of `marks` is in the first zero byte; a borrow can only set higher bits.
         let marks = zero_at_soh.wrapping_sub(ONES) & !zero_at_soh & ONES << 7;
         if marks != 0 {
             return Some(8 * index + marks.trailing_zeros() as usize / 8);

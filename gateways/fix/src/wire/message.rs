@@ -13,14 +13,15 @@ struct FieldSpan {
     end: u32,
 }
 
-/// Parses messages. Reuse it: it does not allocate once it has grown.
+/// Parses messages. A reused parser does not allocate in steady state.
 #[derive(Clone, Debug, Default)]
 pub struct Parser {
     spans: Vec<FieldSpan>,
     tags: TagFilter,
 }
 
-/// A 64-bit Bloom filter of tags. Most tags that the gateway looks up are absent, and this shows it without a search.
+/// A 64-bit Bloom filter of tags. Most tags that the gateway looks up are absent, and the filter avoids searching for
+/// them.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct TagFilter(u64);
 

@@ -20,7 +20,7 @@ fn throttled_messages_may_be_older_than_two_minutes() {
 }
 
 #[test]
-fn orders_outlast_an_absent_node_and_the_client_gets_keep_alives_meanwhile() {
+fn orders_survive_a_node_stall_and_the_client_gets_keep_alives_meanwhile() {
     let mut firm = Firm::logged_on();
     firm.commands_left = 0;
     (0..5_000).for_each(|id| firm.send_order(&id.to_string(), 1));
@@ -56,7 +56,7 @@ fn a_keep_alive_never_makes_a_client_skip_a_report_that_it_may_lack() {
 }
 
 #[test]
-fn a_logon_may_wait_long_for_the_recorder() {
+fn a_logon_does_not_time_out_while_waiting_for_the_recorder() {
     let mut firm = Firm::logged_on();
     firm.reconnect(Gateway::Restarted);
     firm.commands_left = 0;

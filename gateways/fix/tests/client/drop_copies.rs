@@ -15,7 +15,7 @@ const ENVELOPE: [Tag; 9] = [9, 10, 34, 43, 52, 97, 115, 122, 797];
 struct Pair {
     trader: Firm,
     copy: Firm,
-    /// The recorder has deleted the trader's events up to here.
+    /// Number of the trader's last event that the recorder has deleted.
     deleted: u64,
 }
 
@@ -88,7 +88,7 @@ fn each_report_is_copied_once_wherever_the_gateway_fails() {
 }
 
 #[test]
-fn a_session_that_is_created_during_an_absence_is_copied_from_its_start() {
+fn a_session_created_while_the_drop_copy_is_offline_is_copied_from_its_start() {
     let mut pair = Pair::new();
     let list = SourceList { sources: [].into(), newest_session: SOURCE - 1 };
     pair.copy.client.copier().expect("a drop copy").on_sources(list);

@@ -116,7 +116,7 @@ impl Firm {
         self.next_out += 1;
     }
 
-    /// Sends a message, and returns all that arrives.
+    /// Sends a message, and returns the responses.
     pub fn request(&mut self, kind: &str, fields: &str) -> Vec<Received> {
         self.send(kind, fields);
         self.read()
@@ -143,7 +143,7 @@ impl Firm {
         self.read()
     }
 
-    /// Lets the gateway work, and returns what has arrived.
+    /// Runs the gateway until it is idle, and returns the messages that the firm has received.
     pub fn read(&mut self) -> Vec<Received> {
         self.serve();
         let (stream, mut parser, mut messages) = (std::mem::take(&mut self.received), Parser::default(), Vec::new());

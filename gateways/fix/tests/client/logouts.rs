@@ -1,4 +1,4 @@
-//! Only an orderly logout turns cancel on disconnect off.
+//! Only an orderly logout disables cancel-on-disconnect.
 
 use crate::firm::{Firm, Gateway, RESUME, kinds};
 use fix::client::SessionState;

@@ -3,7 +3,7 @@
 use crate::firm::*;
 
 #[test]
-fn a_resent_report_keeps_its_form_after_the_setting_has_changed() {
+fn a_resent_report_keeps_its_time_precision_after_the_setting_has_changed() {
     for gateway in GATEWAYS {
         let mut firm = Firm::logged_on();
         let order = "11=a|1=FUND|38=9|40=2|44=1|54=1|55=OAK|60=20270115-08:00:00|526=b|528=A|453=1|448=X|452=3";

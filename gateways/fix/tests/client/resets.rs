@@ -20,8 +20,8 @@ fn carried_over(firm: &mut Firm, gateway: Gateway) -> String {
     values(&messages, 11)
 }
 
-/// A firm that has logged out, and whose order `rests` has traded since.
-fn filled_while_away() -> Firm {
+/// Returns a firm whose order, with the `ClOrdID` "rests", was filled after it logged out.
+fn filled_while_offline() -> Firm {
     let mut firm = Firm::logged_on();
     firm.buy("rests");
     assert_eq!(kinds(&firm.request("5", "")), "5");
@@ -56,9 +56,9 @@ fn an_unconfirmed_report_is_repeated_unchanged_except_for_poss_resend() {
 }
 
 #[test]
-fn a_fill_while_the_firm_is_away_survives_every_reset_until_it_is_confirmed() {
+fn a_fill_while_the_firm_is_offline_survives_every_reset_until_it_is_confirmed() {
     for gateway in GATEWAYS {
-        let mut firm = filled_while_away();
+        let mut firm = filled_while_offline();
         for _ in 0..3 {
             assert_eq!(carried_over(&mut firm, gateway), "rests");
         }
@@ -70,7 +70,7 @@ fn a_fill_while_the_firm_is_away_survives_every_reset_until_it_is_confirmed() {
 #[test]
 fn a_fill_before_the_first_logon_of_the_day_precedes_the_reports_of_that_day() {
     for gateway in GATEWAYS {
-        let mut firm = filled_while_away();
+        let mut firm = filled_while_offline();
         firm.node.now_ns += 3_600 * SECOND_NS;
         (firm.profile.day_began_ns, firm.next_out) = (firm.node.now_ns - 100 * SECOND_NS, 1);
         firm.reconnect(gateway);
@@ -152,7 +152,7 @@ fn an_answered_test_request_confirms_the_reports_before_it() {
 #[test]
 fn a_report_that_was_never_sent_is_confirmed_only_after_a_resend() {
     for (gateway, requests_resend) in GATEWAYS.into_iter().flat_map(|gateway| [(gateway, false), (gateway, true)]) {
-        let mut firm = filled_while_away();
+        let mut firm = filled_while_offline();
         firm.reconnect(gateway);
         firm.request("A", RESUME);
         if requests_resend {
@@ -164,7 +164,7 @@ fn a_report_that_was_never_sent_is_confirmed_only_after_a_resend() {
 }
 
 #[test]
-fn a_gateway_that_dies_while_it_carries_reports_over_leaves_the_rest_to_the_next() {
+fn a_restarted_gateway_completes_an_interrupted_carry_over() {
     let mut firm = Firm::logged_on();
     let ids: Vec<_> = (0..5_000).map(|id| format!("o{id}")).collect();
     for id in &ids {
@@ -267,7 +267,7 @@ fn copies_keep_the_order_of_their_originals_when_resets_interrupt_the_carry_over
 }
 
 #[test]
-fn a_receipt_in_the_middle_of_the_copies_leaves_the_later_ones_to_the_next_resets() {
+fn copies_after_the_last_receipt_are_carried_over_again_by_later_resets() {
     for gateway in GATEWAYS {
         let mut firm = Firm::logged_on();
         for id in ["a", "b", "c"] {

@@ -7,7 +7,7 @@ use fix::trading::execution::Version;
 use fix::wire::write::{CompIds, Header, Writer};
 use std::rc::Rc;
 
-/// More duty cycles than any stream of a few kilobytes needs.
+/// Limit on duty cycles: more than any stream of a few kilobytes needs.
 const CYCLES_MAX: usize = 1_000_000;
 /// Bytes that the client reads at a time.
 const READ_BYTES: usize = 1_000;
@@ -39,7 +39,7 @@ fn profile(version: Version, name: &str, dictionary: &str) -> Profile {
     }
 }
 
-/// The time at which the node responds.
+/// Selects when the node responds.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum ResponseTiming {
     /// After each chunk of the stream, over a new node connection each time. The clock then advances.

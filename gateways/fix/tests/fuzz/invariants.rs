@@ -18,7 +18,7 @@ const NO_PARTY_IDS: Tag = 453;
 const PARTY_ID: Tag = 448;
 
 const SESSION_KINDS: [&[u8]; 6] = [HEARTBEAT, TEST_REQUEST, RESEND_REQUEST, SEQUENCE_RESET, LOGOUT, LOGON];
-/// More than the node and the gateway need for any stream of a few kilobytes.
+/// Memory limit: more than the node and the gateway need for any stream of a few kilobytes.
 const MEMORY_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// Maximum length of `BeginString` and `BodyLength` that [`find`] accepts.
 const HEAD_BYTES_MAX: usize = 40;
@@ -88,7 +88,7 @@ fn check_sent(mut sent: &[u8], profile: &Profile) {
     }
 }
 
-/// By sequence number: the fields of a message, without those that differ in a resend.
+/// Maps each sequence number to its message's fields, without those that differ in a resend.
 pub type Messages = BTreeMap<u64, Vec<(Tag, Vec<u8>)>>;
 
 /// Returns the original messages or the resent ones, without those that a resend gap-fills.

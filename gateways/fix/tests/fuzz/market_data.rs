@@ -46,8 +46,8 @@ fn feed_packets() -> [Vec<Vec<u8>>; 2] {
             let side = if number % 3 == 0 { Side::Sell } else { Side::Buy };
             execute(&mut packets, order(number, side, 90 + number as i64));
         }
-        let pieces = packets.close();
-        let encoded = pieces.bounds().iter().map(|bounds| pieces.bytes()[bounds.offset..][..bounds.length].to_vec());
+        let batch = packets.close();
+        let encoded = batch.bounds().iter().map(|bounds| batch.bytes()[bounds.offset..][..bounds.length].to_vec());
         let encoded = encoded.collect();
         packets.clear();
         encoded

@@ -85,7 +85,7 @@ pub struct Node {
     defined: Instruments,
     pub instruments: Instruments,
     pub now_ns: i64,
-    /// The recorder has deleted this many of the session's first events.
+    /// Number of the session's oldest events that the recorder has deleted.
     deleted: usize,
     /// Distance between the recorder's checkpoints.
     pub checkpoint_events: u64,
@@ -239,13 +239,13 @@ impl Node {
         assert_eq!(play(resumed), play(SessionState::new(5)), "from the checkpoint after event {last}");
     }
 
-    /// The recorder deletes all events so far.
+    /// Makes the recorder delete all events so far.
     #[allow(dead_code)] // unused in the fuzz test
     pub fn truncate(&mut self) {
         self.deleted = self.events.len();
     }
 
-    /// The operator busts a trade.
+    /// Busts a trade as the operator.
     #[allow(dead_code)]
     pub fn bust(&mut self, trade_id: u64) {
         let mut buffer = [0; 64];
@@ -253,7 +253,7 @@ impl Node {
         self.apply(self.operator, &buffer[..length]);
     }
 
-    /// The operator sells one lot of OAK at any price.
+    /// Sells one lot of OAK at any price, as the operator.
     #[allow(dead_code)] // the fuzz test has one trader
     pub fn sell_as_operator(&mut self) {
         let (side, ord_type, time_in_force) = (Side::Sell, OrdType::Limit, TimeInForce::ImmediateOrCancel);

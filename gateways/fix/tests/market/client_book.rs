@@ -3,7 +3,7 @@
 use fix::wire::message::Parser;
 use std::collections::BTreeMap;
 
-/// Levels are keyed by entry type and price, as written in the messages.
+/// The client's view of one book. Levels are keyed by entry type and price, as written in the messages.
 #[derive(Clone, Debug, Default)]
 pub struct ClientBook {
     /// Size and number of orders.

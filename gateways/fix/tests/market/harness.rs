@@ -58,7 +58,7 @@ pub struct MarketFixture {
 }
 
 impl MarketFixture {
-    /// Defines OAK, with a tick of 0.01 and a lot of 1.
+    /// Creates a fixture with one instrument, OAK, with a tick of 0.01 and a lot of 1.
     pub fn new() -> Self {
         let mut fixture = Self {
             engine: Engine::new(),
@@ -133,9 +133,9 @@ impl MarketFixture {
         for (position, message) in self.builder.on_block_end(indication) {
             self.packets.push(position, message);
         }
-        let pieces = self.packets.close();
-        for bounds in pieces.bounds() {
-            self.receiver.receive(0, &pieces.bytes()[bounds.offset..][..bounds.length]);
+        let batch = self.packets.close();
+        for bounds in batch.bounds() {
+            self.receiver.receive(0, &batch.bytes()[bounds.offset..][..bounds.length]);
         }
         self.packets.clear();
         self.packets_received += 1;

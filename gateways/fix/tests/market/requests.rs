@@ -69,12 +69,12 @@ fn a_logon_with_old_sequence_numbers_gets_a_logout_that_names_the_setting() {
     let mut client = Client::connected(Version::Fix44, &fixture);
     client.send(&mut fixture, "35=A 98=0 108=30");
     assert!(client.subscriber.is_logged_on(), "a logon with MsgSeqNum 1 counts as a reset");
-    let mut late = Client::connected(Version::Fix44, &fixture);
-    late.number = 7;
-    late.send(&mut fixture, "35=A 98=0 108=30");
-    let received = late.cycle(&mut fixture, usize::MAX);
+    let mut stale_client = Client::connected(Version::Fix44, &fixture);
+    stale_client.number = 7;
+    stale_client.send(&mut fixture, "35=A 98=0 108=30");
+    let received = stale_client.cycle(&mut fixture, usize::MAX);
     assert!(String::from_utf8_lossy(&received[0]).contains("ResetOnLogon=Y"));
-    assert!(late.subscriber.close_reason().is_some());
+    assert!(stale_client.subscriber.close_reason().is_some());
 }
 
 #[test]

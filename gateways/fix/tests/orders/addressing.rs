@@ -103,7 +103,7 @@ fn a_request_cannot_reach_the_order_of_another_session() {
 }
 
 #[test]
-fn ids_side_and_symbol_that_disagree_are_rejected() {
+fn a_request_whose_ids_side_or_symbol_contradict_the_order_is_rejected() {
     on_both_logic_versions(|fixture| {
         fixture.send(1, &[BUY, &BUY.replace("11=X", "11=W")]);
         for (identifiers, reject) in [

@@ -1,4 +1,4 @@
-//! The client's fields that reports return, and account names.
+//! Order fields that are echoed in reports, and account names.
 
 use crate::harness::OrderFixture;
 use fix::trading::echo::write_defined;
@@ -8,7 +8,7 @@ use fix::wire::write::Body;
 const TERMS: &str = "55=OAK 38=10 40=2 44=50";
 
 #[test]
-fn a_replace_changes_the_fields_that_it_states_and_a_rejected_one_changes_nothing() {
+fn a_replace_updates_the_echoed_fields_unless_it_is_rejected() {
     let mut fixture = OrderFixture::new(&[Fix44]);
     for (request, expected) in [
         ("35=D 11=A 54=5 1=FUND 526=a 528=A 453=1 448=X 447=D 452=3", "8|5|FUND|a|A|X|D"),

@@ -53,7 +53,8 @@ impl Client {
 }
 
 impl OrderFixture {
-    /// Defines OAK (tick 0.01, lot 1) and ELM (tick 0.25, lot 10).
+    /// Creates a fixture with one client per version, and the instruments OAK (tick 0.01, lot 1) and ELM (tick 0.25,
+    /// lot 10).
     pub fn new(versions: &[Version]) -> Self {
         Self::with_logic_version(versions, engine::LOGIC_VERSION)
     }
@@ -127,7 +128,7 @@ impl OrderFixture {
         }
     }
 
-    /// The first client sends messages at once. Returns some fields of each report, joined by `|`.
+    /// Pipelines messages from the first client. Returns the values of `tags` in each new report, joined by `|`.
     pub fn exchange(&mut self, messages: &[&str], tags: &[u32]) -> Vec<String> {
         let before = self.clients[0].reports.len();
         self.send(1, messages);
@@ -135,7 +136,7 @@ impl OrderFixture {
         self.clients[0].reports[before..].iter().map(values).collect()
     }
 
-    /// The first client logs on with a sequence reset.
+    /// Logs the first client on with a sequence reset.
     pub fn reset(&mut self) {
         let mut command = Vec::new();
         encode_message(

@@ -30,7 +30,7 @@ fn fixture_with_an_order() -> OrderFixture {
     fixture
 }
 
-/// Sends a request with more fields, and checks that it is rejected with a text that contains `expected_text`.
+/// Sends a request with `fields` appended, and checks that it is rejected with a text that contains `expected_text`.
 fn assert_rejected(fixture: &mut OrderFixture, (request, reject): (&str, &str), fields: &str, expected_text: &str) {
     let reports = fixture.exchange(&[&format!("{request} {fields}")], &[35, 150, 372, 531, 58]);
     assert!(reports.len() == 1 && reports[0].starts_with(reject), "{request} {fields}: {reports:?}");
@@ -110,7 +110,7 @@ fn a_replace_may_repeat_the_self_trade_fields() {
 }
 
 #[test]
-fn everyday_fields_and_values_that_equal_the_venues_behaviour_are_accepted() {
+fn common_fields_and_values_that_match_the_venues_behaviour_are_accepted() {
     for fields in [
         "21=1 58=note 60=20270115-08:00:00 47=A 109=CLIENT 76=BROKER 100=XOAK 77=O 204=0 439=CLEARER",
         "453=2 448=DESK 447=D 452=1 448=FUND 447=D 452=24 528=A 526=B 581=1 1028=N 376=C",
@@ -143,7 +143,7 @@ const ORDERS: [&str; 4] = [
 ];
 
 #[test]
-fn mass_requests_select_by_symbol_side_and_account_also_before_the_acks() {
+fn mass_requests_select_by_symbol_side_and_account_even_before_the_acks() {
     for (kind, filter, selected) in [
         (7, "1=7", "AB"),
         (7, "54=2", "BD"),
@@ -159,7 +159,7 @@ fn mass_requests_select_by_symbol_side_and_account_also_before_the_acks() {
 }
 
 #[test]
-fn a_cancel_for_another_account_is_rejected_also_before_the_ack() {
+fn a_cancel_for_another_account_is_rejected_even_before_the_ack() {
     let cancel = |account| format!("35=F 11=X 41=A 55=OAK 54=1 1={account}");
     let (other, own) = (cancel(8), cancel(7));
     let reports = OrderFixture::new(&[Fix50]).exchange(&[ORDERS[0], &other, &own], &[35, 39]);

@@ -20,13 +20,13 @@ fn matrix(versions: &[Version]) -> Matrix {
 const SINCE_4_4: &[Version] = &[Fix44, Fix50];
 
 impl Matrix {
-    /// The client sends `New Order(X) 10000`, `Cancel Request(Y,X)`, `Replace Request(Y,X) 8000` or `Status
-    /// Request(X)`.
+    /// Sends a request and checks its reports. Requests use the matrices' notation: `New Order(X) 10000`, `Cancel
+    /// Request(Y,X)`, `Replace Request(Y,X) 8000` or `Status Request(X)`.
     fn row(&mut self, request: &str, reports: &[&str]) -> &mut Self {
         self.rows(&[request], reports)
     }
 
-    /// The client sends several requests without waiting.
+    /// Pipelines several requests and checks their reports.
     fn rows(&mut self, requests: &[&str], reports: &[&str]) -> &mut Self {
         let messages: Vec<_> = requests.iter().map(|request| message(request)).collect();
         let messages: Vec<_> = messages.iter().map(String::as_str).collect();

@@ -4,7 +4,7 @@ use crate::harness::{OrderFixture, field};
 use engine::limits::PRICE_MAX_TICKS;
 use fix::trading::execution::Version::{Fix42, Fix44};
 
-/// Sends a message, and returns some fields of its only report.
+/// Sends a message, and returns the values of `tags` in its only report.
 fn respond(fixture: &mut OrderFixture, message: &str, tags: &[u32]) -> String {
     let before = fixture.clients[0].reports.len();
     fixture.send(1, &[message]);

@@ -1,4 +1,4 @@
-//! Clients reuse their ids after a sequence reset. An order from before it is not mistaken for a new one.
+//! Clients reuse their ids after a sequence reset. An order from before the reset is not mistaken for a new one.
 //!
 //! A *copy* here is a request that the client sends again with `PossResend` (97).
 
@@ -102,7 +102,7 @@ fn a_live_order_keeps_its_former_ids_over_resets() {
 }
 
 #[test]
-fn a_resent_cancel_is_a_copy_of_one_from_before_the_reset_only_if_it_is_as_old() {
+fn a_resent_cancel_is_a_duplicate_only_if_its_transact_time_predates_the_reset() {
     let mut fixture = reset_after(&[ORDER, "35=F 11=C 41=X"]);
     let [copy, new] = [BEFORE, AFTER].map(|time| format!("35=F 11=C 41=X 97=Y {time}"));
     assert_eq!(fixture.exchange(&[ORDER, &copy, &new], STATE), ["0|0|2", "I|4|1", "4|4|2"]);

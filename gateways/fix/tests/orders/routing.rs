@@ -51,8 +51,8 @@ const ORDERS: [&str; 3] = [
     "35=D 115=B 11=B1 55=OAK 54=1 38=10 40=2 44=49",
 ];
 
-/// MsgType, ClOrdID, DeliverToCompID and MassCancelResponse of the responses to a request that follows `ORDERS` before
-/// their acks.
+/// Pipelines `ORDERS` and then `request`. Returns MsgType, ClOrdID, DeliverToCompID and MassCancelResponse of each
+/// response to `request`.
 fn responses_to(request: &str) -> Vec<String> {
     OrderFixture::new(&[Fix44])
         .exchange(&[&ORDERS[..], &[request]].concat(), &[35, 11, 128, 531])
@@ -67,7 +67,7 @@ fn a_mass_status_on_behalf_of_a_firm_reports_its_orders_only() {
 }
 
 #[test]
-fn a_mass_cancel_on_behalf_of_a_firm_is_rejected_if_it_selects_the_order_of_another() {
+fn a_mass_cancel_on_behalf_of_a_firm_is_rejected_if_it_selects_another_firms_order() {
     assert_eq!(responses_to("35=q 115=A 11=M 530=7"), ["r|M|A|0"]);
     assert_eq!(responses_to("35=q 115=A 11=M 530=1 55=ELM"), ["8|A2|A|", "r|M|A|1"]);
     assert_eq!(responses_to("35=q 11=M 530=7").len(), 4);

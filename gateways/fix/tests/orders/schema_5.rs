@@ -5,7 +5,7 @@ use engine::logic::ORDER_ADDRESSING;
 use fix::trading::execution::Version::Fix50;
 
 /// Recorded at commit eec19dc: each request as a comment, its command in hex after `>`, and the reports after `<`.
-/// Never record it again.
+/// Do not regenerate the file: it must keep the old gateway's output.
 const RECORDING: &str = include_str!("schema_5.txt");
 
 #[test]

@@ -188,7 +188,7 @@ impl Acceptor {
         }
     }
 
-    /// Returns the client's next message, or None on a disconnect or a timeout.
+    /// Returns the next message sent to the client, or None on a disconnect or a timeout.
     pub fn next(&mut self) -> Option<Vec<u8>> {
         let until_ns = self.log.now_ns + TIMEOUT_NS;
         while self.log.now_ns < until_ns {

@@ -21,7 +21,7 @@ fn any_message_satisfies_a_test_request() {
 }
 
 #[test]
-fn one_heartbeat_is_due_at_a_time_however_long_the_log_takes() {
+fn heartbeats_do_not_pile_up_while_the_log_is_slow() {
     let mut client = Client::logged_on(10);
     client.acceptor.log.is_suspended = true;
     client.wait(11);

@@ -13,7 +13,7 @@ fn a_client_logs_on_trades_and_logs_out() {
 }
 
 #[test]
-fn a_first_message_that_is_not_a_valid_logon_is_closed_without_a_reply() {
+fn a_connection_that_does_not_start_with_a_valid_logon_is_closed_without_a_reply() {
     for first in [
         "35=0|34=1",
         "35=A|34=1|98=0",
@@ -139,7 +139,7 @@ fn a_client_whose_first_logons_were_lost_begins_the_day_with_a_gap() {
 }
 
 #[test]
-fn a_client_whose_day_begins_much_later_is_admitted() {
+fn a_logon_with_yesterdays_sequence_numbers_is_accepted_after_the_grace_period() {
     let mut client = Client::logged_on(30);
     client.reconnect_in_new_day(60);
     client.send("35=A|34=2|98=0|108=30");

@@ -19,8 +19,8 @@ use web::market::registry::SubscriberRegistry;
 
 /// Interval of the timeout checks.
 const CHECK_INTERVAL_NS: i64 = 250_000_000;
-/// Pause between duty cycles while there are clients: no screen refreshes faster, and each cycle costs other threads a
-/// little.
+/// Pause between duty cycles while there are clients: no screen refreshes faster, and each cycle briefly holds the
+/// books' lock.
 const PAUSE: Duration = Duration::from_millis(4);
 /// Pause while there are no clients.
 const IDLE_PAUSE: Duration = Duration::from_millis(50);
@@ -59,7 +59,7 @@ pub struct WebSocketAgent {
     pending_writes: Vec<ClientId>,
     last_check_ns: i64,
     buffer: Vec<u8>,
-    /// Further clients are refused, to leave file descriptors for order entry.
+    /// Maximum number of clients, to leave file descriptors for order entry.
     clients_max: usize,
 }
 

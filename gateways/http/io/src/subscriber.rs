@@ -40,7 +40,7 @@ const TRY_AGAIN_LATER: u16 = 1013;
 pub struct ClientPolicy {
     /// SHA-256 of the keys.
     pub keys: BTreeSet<[u8; 32]>,
-    /// Default number of messages per second and instrument.
+    /// Default number of messages per second for each instrument.
     pub per_second: u32,
     /// Set if clients may subscribe without a key.
     pub public: Option<PublicLimits>,
@@ -70,7 +70,7 @@ pub struct WebSocketClient {
     /// Set while the WebSocket is open.
     codec: Option<WebSocketCodec>,
     is_authenticated: bool,
-    /// SHA-256 of the last key that it presented.
+    /// SHA-256 of the last key that the client presented.
     key_hash: Cell<Option<[u8; 32]>>,
     /// The pending subscription request.
     request: Option<SubscribeRequest>,

@@ -12,7 +12,7 @@ use web::market::topic::SharedFrame;
 
 /// Maximum size of the handshake request.
 const HEAD_BYTES_MAX: usize = 8 * 1024;
-/// Maximum size of a client's message: a thousand symbols.
+/// Maximum size of a client's message: enough for a thousand symbols.
 const MESSAGE_BYTES_MAX: usize = 16 * 1024;
 /// Initial read buffer, which every idle client holds.
 const READ_BUFFER_BYTES: usize = 64;

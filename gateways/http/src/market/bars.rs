@@ -1,4 +1,4 @@
-//! The gateway's copy of the publisher's price history, which the trades of the feed keep up to date.
+//! The gateway's copy of the publisher's price history, kept up to date with trades from the feed.
 
 use crate::limits::PENDING_TRADES_MAX;
 use crate::market::trades::Trade;
@@ -53,7 +53,7 @@ impl BarCache {
         self.from_number = self.from_number.max(number);
     }
 
-    /// Takes the publisher's history, unless trades between it and the pending ones are missing.
+    /// Adopts the publisher's history, unless there is a gap between its end and the pending trades.
     pub fn load(&mut self, snapshot: HistorySnapshot) {
         if self.needs_history() && snapshot.next_number >= self.from_number {
             (self.history, self.from_number) = (Some(snapshot.history), snapshot.next_number);

@@ -19,7 +19,7 @@ impl SubscriberRegistry {
         Self { groups: BTreeMap::new(), writer: MessageWriter::new(encode_frame) }
     }
 
-    /// Adds a subscriber. Fails with the unknown symbol if the request names one.
+    /// Adds a subscriber. If the request has an unknown symbol, returns that symbol as the error.
     pub fn join<'a>(&mut self, request: &'a SubscribeRequest, view: MarketView) -> Result<Subscription, &'a str> {
         let find = |symbol: &'a String| {
             view.book.find(symbol.as_bytes()).map(|listing| view.cache.topic(listing)).ok_or(symbol.as_str())

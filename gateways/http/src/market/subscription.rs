@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct ConflationSettings {
     /// Price levels per side.
     pub depth: usize,
-    /// Maximum number of messages per second and instrument.
+    /// Maximum messages per second for each instrument.
     pub per_second: u32,
 }
 

@@ -38,7 +38,7 @@ impl MessageWriter {
 /// The state of an instrument as last published to a conflation group.
 #[derive(Debug)]
 pub struct Topic {
-    /// The id that was published last.
+    /// The instrument's id as of the last update.
     pub instrument: u32,
     terms: Terms,
     sides: [Vec<Level>; 2],
@@ -140,7 +140,7 @@ impl Topic {
         true
     }
 
-    /// Returns a snapshot with the given recent trades. It is encoded once for all subscribers that need the same.
+    /// Returns a snapshot with the given recent trades. Subscribers with the same `window` share one encoding.
     pub fn snapshot(&mut self, window: TradeWindow, trades: &Trades, writer: &mut MessageWriter) -> SharedFrame {
         let window = TradeWindow { included: window.included.min(trades.count_between(0, self.number)), ..window };
         if let Some(frame) = self.snapshots.get(&window) {

@@ -70,7 +70,7 @@ pub(super) fn write_query(
 }
 
 /// Returns the live orders, and the executions after `after` if given, as one JSON message per line. A message's
-/// `number` is the event up to which the client has all executions once it has that message.
+/// `number` is a resume point: with that message, the client has received all executions up to that event.
 pub fn snapshot(orders: &OrderTracker, after: Option<ResumePoint>, listings: &Listings) -> Result<Vec<u8>, QueryError> {
     let mut text = Vec::with_capacity(512);
     let live: Vec<_> = orders.live().collect();

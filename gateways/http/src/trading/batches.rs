@@ -90,7 +90,7 @@ impl Batch {
         batch
     }
 
-    /// Returns the number of unsent new orders and changes, which rate limits count.
+    /// Returns the number of unsent new orders and changes. These count against rate limits.
     pub fn order_count(&self) -> usize {
         self.unsent.iter().filter(|(_, request)| !is_cancel(request)).count()
     }
@@ -119,7 +119,7 @@ pub struct Batches {
     /// The responses that are ready, for the caller to take.
     pub completed: Vec<(BatchId, Vec<u8>)>,
     open: BTreeMap<BatchId, Batch>,
-    /// By command number.
+    /// The requests that await a result, by command number.
     in_flight: BTreeMap<u64, SentRequest>,
     last_id: BatchId,
 }
@@ -235,8 +235,9 @@ fn is_cancel(request: &SocketRequest) -> bool {
 }
 
 fn rejected(reason: u8, rejects: &Rejects) -> Problem {
-    let of_newer_node = || Problem { status: 409, code: "rejected".into(), message: format!("reject reason {reason}") };
-    rejects.get(&reason).cloned().unwrap_or_else(of_newer_node)
+    let unknown_reason =
+        || Problem { status: 409, code: "rejected".into(), message: format!("reject reason {reason}") };
+    rejects.get(&reason).cloned().unwrap_or_else(unknown_reason)
 }
 
 fn write_entry(entry: &Entry, orders_json: &[u8], text: &mut Vec<u8>) {

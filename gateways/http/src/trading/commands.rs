@@ -14,10 +14,10 @@ use gateways::addressing::for_logic_version;
 use sha2::{Digest, Sha256};
 use std::ops::Range;
 
-/// The schema version in a message header. Up to logic version 6 the checksum of a keyed command covers it, so orders
-/// always name [`SCHEMA_VERSION_OF_KEYS`]; their messages have not changed since.
+/// Byte range of the schema version in a message header. Up to logic version 6 the checksum of a keyed command covers
+/// these bytes, so orders always carry [`SCHEMA_VERSION_OF_KEYS`]; their messages have not changed since.
 const VERSION_RANGE: Range<usize> = 6..8;
-/// The first field of both order messages.
+/// Byte range of `cl_ord_id`, the first field of both order messages.
 const CL_ORD_ID_RANGE: Range<usize> = 8..16;
 
 /// A new order that is ready to be encoded.

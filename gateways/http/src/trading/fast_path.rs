@@ -5,7 +5,7 @@ use httparse::{Header, Status};
 
 const REQUEST_LINE: &[u8] = b"POST /orders HTTP/1.1\r\n";
 const HEADERS_MAX: usize = 32;
-/// Longer requests are left to the application.
+/// Maximum request size on the fast path. Longer requests are left to the application.
 const BYTES_MAX: usize = 1 << 16;
 
 /// The classification of the bytes that a connection has received.

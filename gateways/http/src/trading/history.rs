@@ -12,7 +12,7 @@ use std::ops::Range;
 pub struct Filter {
     /// True for executions, false for closed orders.
     pub wants_executions: bool,
-    /// The time of an execution, or of an order's end.
+    /// The time range within which the execution occurred, or the order ended.
     pub times_ns: Range<i64>,
     /// Instrument ids.
     pub instruments: Option<Vec<u32>>,

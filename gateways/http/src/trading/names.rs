@@ -3,7 +3,7 @@
 use engine::command::{OrdType, SelfTradePrevention, Side, TimeInForce};
 use messages::liquidity::Liquidity;
 
-/// The values of an enum that have a name.
+/// A table of JSON names and their enum values.
 pub type Names<T> = &'static [(&'static str, T)];
 
 pub const SIDES: Names<Side> = &[("buy", Side::Buy), ("sell", Side::Sell)];

@@ -25,7 +25,7 @@ const ENDED_KEPT: usize = 50_000;
 /// Number of executions retained, and of recent events for which the affected order is recorded.
 const EVENTS_KEPT: usize = 10_000;
 
-/// An order's current state, and its state after entry, which is the response to a retry of that command.
+/// An order's current state and its state just after entry. A retried order gets the latter as its response.
 #[derive(Clone)]
 pub struct TrackedOrder {
     /// The current state.
@@ -95,7 +95,7 @@ pub struct OrderTracker {
     executions: VecDeque<Execution>,
     /// By instrument: lots bought less lots sold.
     pub positions: BTreeMap<u32, i64>,
-    /// By instrument: the cost of the position. It is valid only if it covers the same lots.
+    /// By instrument: the cost of the position. An entry is valid only if its lots match `positions`.
     pub costs: BTreeMap<u32, CostBasis>,
     /// True if the venue has lost the session's first events, so that `positions` may lack trades.
     pub is_partial: bool,

@@ -1,4 +1,4 @@
-//! The numbers by which clients know a session's events, and the resume points that they send back.
+//! The client-visible numbering of a session's events, and the resume points that clients send back.
 //!
 //! A restore makes the venue use event numbers again. So from the first restore on, clients see an event's number plus
 //! its time in microseconds. The sum still rises, stays below 2^53, and skips the numbers of the lost events.
@@ -9,7 +9,7 @@ use std::collections::VecDeque;
 /// A time in 2001, in Unix microseconds. Plain event numbers are below it; numbers that include a time are above it.
 const TIMED_NUMBER_MIN: u64 = 1_000_000_000_000_000;
 
-/// One event as clients know it. The default precedes a session's first event, on every history.
+/// The client-visible position of one event. The default precedes a session's first event, on every history.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Cursor {
     /// The event's `number` in responses.
@@ -19,7 +19,7 @@ pub struct Cursor {
 }
 
 impl Cursor {
-    /// Returns the cursor of the session's event number `event`. `is_restored` if a restore precedes that event.
+    /// Returns the cursor of the session's event number `event`. Set `is_restored` if the event follows a restore.
     pub fn new(event: u64, time_ns: i64, is_restored: bool) -> Self {
         Self { number: event + if is_restored { time_ns.max(0) as u64 / 1_000 } else { 0 }, time_ns }
     }
@@ -40,7 +40,7 @@ pub struct ResumePoint {
 }
 
 impl ResumePoint {
-    /// Returns true if it names this event.
+    /// Returns true if this point refers to the event at `cursor`.
     pub fn matches(self, cursor: Cursor) -> bool {
         self.number == cursor.number && self.time_ns.is_none_or(|time_ns| time_ns == cursor.time_ns)
     }
@@ -48,7 +48,7 @@ impl ResumePoint {
 
 /// The cursors of a session's last events.
 pub struct Timeline {
-    /// Never empty. The last is that of `last_event`.
+    /// Oldest first, and never empty. The last cursor belongs to `last_event`.
     cursors: VecDeque<Cursor>,
     last_event: u64,
     /// True if a restore precedes the next event.

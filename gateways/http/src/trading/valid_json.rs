@@ -98,7 +98,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn the_parts_are_those_that_serde_json_finds(value in values()) {
+        fn splitting_agrees_with_serde_json(value in values()) {
             for text in [value.to_string(), format!("\r\n [{value:#}\t, [ ], {{ }}] ")] {
                 let expected: Value = serde_json::from_str(&text).expect("JSON");
                 prop_assert_eq!(ValidJson::parse(&text).ok().map(rebuilt), Some(expected));

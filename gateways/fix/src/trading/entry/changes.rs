@@ -1,5 +1,5 @@
-//! Cancels and replaces. The command states which order the client means and what it expects of it, and the engine
-//! checks that on execution.
+//! Cancels and replaces. The command identifies the target order and its expected terms, and the engine checks both on
+//! execution.
 
 use super::CommandEncoder;
 use crate::trading::client_id::numeric_id;
@@ -24,7 +24,7 @@ pub(super) fn needs_order(message: &Message, orders: &Orders) -> bool {
         || message.get(MIN_QTY).is_some_and(|quantity| quantity != b"0")
 }
 
-/// Returns true if a cancel states no Account (1), or that of the live order that it names. The engine does not check
+/// Returns true if a cancel's Account (1) is absent or matches that of its live target order. The engine does not check
 /// the account of a cancel.
 pub(super) fn account_matches(message: &Message, orders: &Orders) -> bool {
     let order = || order_ref_of(message).ok().and_then(|named| live_order(&named, orders));

@@ -49,7 +49,9 @@ impl CommandEncoder {
             return rejected(OTHER_FIRMS);
         }
         if account_name(message).is_some()
-            && orders.live().any(|order| matches_filter(&cancel, order) && has_other_name(message, order, orders))
+            && orders
+                .live()
+                .any(|order| matches_filter(&cancel, order) && has_other_account_name(message, order, orders))
         {
             return rejected("another Account (1) with live orders has the same account number; cancel each order");
         }
@@ -74,7 +76,7 @@ impl CommandEncoder {
         let is_selected = |order: &&Order| {
             filter.is_some_and(|filter| matches_filter(&filter, order))
                 && (firm.is_none() || orders.firm_of(order) == firm)
-                && !has_other_name(message, order, orders)
+                && !has_other_account_name(message, order, orders)
         };
         let count = orders.live().filter(is_selected).count();
         if count > MASS_STATUS_MAX {
@@ -112,7 +114,7 @@ pub(super) fn account_name<'a>(message: &Message<'a>) -> Option<&'a [u8]> {
 }
 
 /// Returns true if the request and the order name different accounts, whose numbers may collide.
-fn has_other_name(message: &Message, order: &Order, orders: &Orders) -> bool {
+fn has_other_account_name(message: &Message, order: &Order, orders: &Orders) -> bool {
     account_name(message).is_some_and(|name| orders.echo_of(order).get(ACCOUNT).is_some_and(|other| other != name))
 }
 

@@ -45,7 +45,7 @@ fn may_have_existed(message: &Message, time_ns: i64) -> bool {
 }
 
 /// Returns the order that an earlier copy of this cancel or rejected replace was about, unless the request can still
-/// act on it. OrigClOrdID (41) may have passed to another order since.
+/// act on that order. Another order may have reused OrigClOrdID (41) since.
 fn earlier_target<'a>(message: &Message, id: &[u8], orders: &'a Orders) -> Option<&'a Order> {
     let order_ref = order_ref_of(message).ok()?;
     let is_named = |order: &Order| match message.get(ORIG_CL_ORD_ID) {

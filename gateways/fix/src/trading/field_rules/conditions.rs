@@ -1,4 +1,4 @@
-//! Conditions under which a field asks for nothing beyond what the venue does anyway.
+//! Conditions under which a field is accepted, because it only requests the venue's normal behaviour.
 
 use super::{Condition, is_selecting, selects_without_symbol};
 use crate::trading::instruments::{symbol_of, symbols_of};

@@ -1,6 +1,6 @@
-//! Lookup of the order that a request refers to, also by an id that is not its current ClOrdID. Clients reuse ids,
-//! above all after a sequence reset, so the latest use of an id counts. Uses before a reset count only if the order
-//! outlived it.
+//! Lookup of the order that a request refers to, including by an id that is not its current ClOrdID. Clients reuse ids,
+//! especially after a sequence reset, so the latest use of an id wins. A use before a reset counts only if the order
+//! outlived the reset.
 
 use super::{Alias, IdAssignment, Order, OrderRecord, Orders, State, push_alias};
 use crate::trading::client_id::numeric_id;

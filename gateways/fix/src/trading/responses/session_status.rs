@@ -19,7 +19,7 @@ const UNKNOWN_SESSION: &[u8] = b"1";
 /// A connection's subscription to the status.
 #[derive(Default)]
 pub(super) struct Subscription {
-    /// `TradSesReqID` (335); empty if the client's settings subscribe it.
+    /// `TradSesReqID` (335); empty if the subscription comes from the client's settings.
     id: Vec<u8>,
     /// Encoded routing fields of the updates.
     route: Vec<u8>,
@@ -59,7 +59,8 @@ impl Responder {
         self.encode_message(TRADING_SESSION_STATUS, next_in)
     }
 
-    /// Subscribes the client without a request, unless it has a subscription. The next update is sent in any case.
+    /// Subscribes the client without a request, unless it has a subscription. The next update is sent even if the
+    /// status is unchanged.
     pub fn subscribe_to_session_status(&mut self) {
         self.status_subscription.get_or_insert_default().last_sent = None;
     }
