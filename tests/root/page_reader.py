@@ -46,7 +46,7 @@ import os, signal
 signal.signal(signal.SIGPROF, lambda *_: os._exit(0))
 signal.setitimer(signal.ITIMER_PROF, 3)
 """
-"""Ends an endless example after three seconds of processor time: by then a busy loop has run thousands of iterations."""
+"""Ends an endless example after three seconds of processor time: by then a busy loop has run thousands of times."""
 
 BUILD_PROGRAMS = {"make", "cargo", "cd", "pip", "git", "pytest", "source", "install", "python", "python3"}
 """Programs that build, test or change the machine. They are skipped here; CI runs them."""

@@ -27,7 +27,7 @@ import uk.co.real_logic.sbe.json.JsonPrinter;
  * in COMPOSITE, out          go into a composite or a group, and back
  * group COUNTER NUMBER, next enter a group of NUMBER entries; advance to its next entry
  * end                        print the message in hexadecimal
- * print HEX                  print a message as JSON, by the IR that the first argument names
+ * print HEX                  print a message as JSON, using the IR file given as the first argument
  * </pre>
  */
 public final class SbeJava {

@@ -13,12 +13,12 @@ from seriatim.schemas.wire import CHAR, Array, Bytes, Enumeration, Flags, Nested
 
 
 def any_message(schema: Schema) -> st.SearchStrategy[Message]:
-    """A message of any template with any values that it can hold."""
+    """Return a strategy for messages of any template, with arbitrary valid field values."""
     return st.sampled_from(sorted(schema.templates)).flatmap(lambda template: blocks(schema.templates[template]))
 
 
 def blocks(block: type[Block]) -> st.SearchStrategy[Any]:
-    """A message, group entry or composite."""
+    """Return a strategy for instances of a message, group entry or composite class."""
     values: dict[str, st.SearchStrategy[Any]] = {field.name: _field(field) for field in block._fields}
     for part in block._parts:
         if isinstance(part, GroupField):

@@ -44,7 +44,7 @@ def test_a_view_shares_the_memory_of_its_buffer() -> None:
     assert len(NewOrder.view(data, 43 * 100)) == 0
 
 
-def test_a_view_refuses_anything_but_a_run_of_one_template() -> None:
+def test_a_view_requires_complete_frames_of_a_single_template() -> None:
     data = bytearray(orders(5).tobytes())
     data[43 * 3 + 2] = 11
     with pytest.raises(CodecError, match=r"NewOrder\.header at byte 129: differs from the first frame's"):

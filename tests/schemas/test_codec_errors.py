@@ -61,7 +61,7 @@ def error_location(
 
 
 @pytest.mark.parametrize("sample", SAMPLES, ids=lambda sample: type(sample).__name__)
-def test_every_prefix_of_every_message_is_truncated(sample: Message) -> None:
+def test_every_prefix_of_every_message_raises_truncated_error(sample: Message) -> None:
     frame = sample.encode()
     for end in range(len(frame)):
         with pytest.raises(TruncatedError):
@@ -69,12 +69,12 @@ def test_every_prefix_of_every_message_is_truncated(sample: Message) -> None:
 
 
 @pytest.mark.parametrize("offset", [-1, -8, 44, 10**9])
-def test_an_offset_outside_the_buffer_is_truncated(offset: int) -> None:
+def test_an_offset_outside_the_buffer_raises_truncated_error(offset: int) -> None:
     with pytest.raises(TruncatedError, match="MessageHeader"):
         decode(NewOrder(**ORDER).encode(), offset)
 
 
-def test_an_unknown_template_is_named() -> None:
+def test_the_error_names_an_unknown_template() -> None:
     frame = patched(NewOrder(**ORDER).encode(), 2, b"\xe7\x03")
     assert error_location(UnknownTemplateError, frame) == ("MessageHeader", "template_id", 5)
     with pytest.raises(UnknownTemplateError, match="has no template 999"):
@@ -96,7 +96,7 @@ def test_a_block_shorter_than_its_version_needs_is_refused() -> None:
     assert error_location(BlockTooShortError, frame) == ("NewOrder", "block_length", 5)
 
 
-def test_a_block_longer_than_the_buffer_is_truncated() -> None:
+def test_a_block_longer_than_the_buffer_raises_truncated_error() -> None:
     frame = patched(NewOrder(**ORDER).encode(), 0, b"\x24\x00")
     assert error_location(TruncatedError, frame) == ("NewOrder", "block_length", 5)
 
@@ -124,13 +124,13 @@ def test_a_decimal_that_does_not_fit_is_refused_with_the_expected_type() -> None
             DefineInstrument(instrument=1, symbol="OAK", tick_size=size, lot_size=one)
 
 
-def test_var_data_past_the_end_is_truncated() -> None:
+def test_var_data_past_the_end_raises_truncated_error() -> None:
     frame = Connect(correlation_id=1, response_stream=2, protocol_version=3, response_channel="aeron:ipc").encode()
     assert error_location(TruncatedError, patched(frame, 22, b"\x0a\x00")) == ("Connect", "response_channel", 27)
     assert error_location(TruncatedError, PREFIX + frame[:23]) == ("Connect", "response_channel", 27)
 
 
-def test_var_data_that_is_not_utf_8_names_the_byte() -> None:
+def test_invalid_utf_8_in_var_data_is_reported_with_its_offset() -> None:
     frame = Connect(correlation_id=1, response_stream=2, protocol_version=3, response_channel="aeron:ipc").encode()
     assert error_location(BadValueError, patched(frame, 26, b"\xff"), "response_channel") == (
         "Connect",
@@ -139,7 +139,7 @@ def test_var_data_that_is_not_utf_8_names_the_byte() -> None:
     )
 
 
-def test_a_group_count_past_the_end_is_truncated(coverage: ModuleType) -> None:
+def test_a_group_count_past_the_end_raises_truncated_error(coverage: ModuleType) -> None:
     frame = coverage_samples(coverage)[2].encode()
     # The group of fuel figures follows the header and block: block length, then count.
     assert error_location(TruncatedError, patched(frame, 90, b"\xff\xff"), None, coverage) == (
@@ -189,21 +189,21 @@ def test_an_error_in_a_composite_names_its_path(coverage: ModuleType) -> None:
         ("side", None, "None is not a Side"),
     ],
 )
-def test_a_value_that_does_not_fit_is_named(field: str, value: Any, reason: str) -> None:
+def test_the_error_names_the_field_of_an_invalid_value(field: str, value: Any, reason: str) -> None:
     with pytest.raises(EncodeError, match=reason) as caught:
         NewOrder(**{**ORDER, field: value})
     assert (caught.value.message, caught.value.field) == ("NewOrder", field)
 
 
 @pytest.mark.parametrize("symbol", ["SEVENTEEN LETTERS", "Zürich", "A\0B", None, b"AAPL"])
-def test_text_that_does_not_fit_is_named(symbol: Any) -> None:
+def test_the_error_names_the_field_of_invalid_text(symbol: Any) -> None:
     one = Decimal(mantissa=1, exponent=0)
     with pytest.raises(EncodeError, match=r"DefineInstrument\.symbol: .* is not ascii text of at most 16 bytes"):
         DefineInstrument(instrument=1, symbol=symbol, tick_size=one, lot_size=one)
 
 
 @pytest.mark.parametrize("channel", ["x" * 65_535, b"aeron:ipc", None])
-def test_var_data_that_does_not_fit_is_named(channel: Any) -> None:
+def test_the_error_names_the_field_of_invalid_var_data(channel: Any) -> None:
     with pytest.raises(EncodeError, match=r"Connect\.response_channel"):
         Connect(correlation_id=1, response_stream=2, protocol_version=3, response_channel=channel)
 

@@ -118,7 +118,7 @@ def test_a_set_with_every_bit_is_shown_as_all() -> None:
         assert "ALL" not in opened.as_json()["roles"]
 
 
-def test_messages_match_by_their_fields() -> None:
+def test_messages_support_structural_pattern_matching() -> None:
     order: Message = next(sample for sample in SAMPLES if isinstance(sample, NewOrder))
     match decode(order.encode()):
         case NewOrder(price=None, order_qty=int(quantity)):

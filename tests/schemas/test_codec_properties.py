@@ -115,7 +115,7 @@ def test_mutated_bytes_give_a_message_or_a_codec_error(
 
 @lenient_settings
 @given(data=st.data())
-def test_a_mutated_ir_loads_or_is_a_codec_error(data: st.DataObject) -> None:
+def test_a_mutated_ir_loads_or_raises_a_codec_error(data: st.DataObject) -> None:
     ir = bytearray(bundled_ir())
     for _ in range(data.draw(st.integers(1, 3))):
         ir[data.draw(st.integers(0, len(ir) - 1))] = data.draw(st.integers(0, 255))

@@ -18,7 +18,7 @@ def text(value: str) -> bytes:
 
 
 def version_0(block: bytes = b"") -> bytes:
-    """An Evolved as a writer of version 0 encodes it: two fields, a group of one field, one text."""
+    """Encode an `Evolved` message in schema version 0: two fields, a group of one field, one text."""
     fields = struct.pack("<I", 7) + ENGINE + block
     return HEADER.pack(len(fields), 3, 77, 0) + fields + GROUP.pack(4, 2) + struct.pack("<II", 8, 9) + text("old")
 

@@ -1,4 +1,4 @@
-"""The fixture `cluster` in a user's own pytest run: its gateways, its report, and what it leaves behind."""
+"""The `cluster` fixture in a user's own pytest run: gateways, failure reports and cleanup."""
 
 import json
 import os

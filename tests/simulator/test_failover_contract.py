@@ -1,4 +1,4 @@
-"""The methods of `FailoverVenue` mean the same on a simulated and on a real cluster."""
+"""The methods of `FailoverVenue` behave the same on a simulated and on a real cluster."""
 
 from collections.abc import Iterator
 from decimal import Decimal
@@ -14,7 +14,7 @@ from seriatim.tools.testing import ClusterProcesses
 
 INSTRUMENTS = count(1)
 QUIET_S = {SimulatedVenue: 0.05, ClusterProcesses: 1.0}
-"""Time for which an order must get no response: several election timeouts."""
+"""How long to wait before concluding that an order gets no response: several election timeouts."""
 
 
 @pytest.fixture(scope="module")
@@ -35,7 +35,7 @@ def venue(request: pytest.FixtureRequest) -> Iterator[FailoverVenue]:
 
 
 class Trader:
-    """Rests buy orders in an instrument of its own."""
+    """A client that places resting buy orders in its own instrument."""
 
     def __init__(self, venue: FailoverVenue) -> None:
         self.venue, self.instrument, self.sent = venue, next(INSTRUMENTS), 0
@@ -102,7 +102,7 @@ def test_nothing_is_acknowledged_without_a_majority_until_it_is_healed(venue: Fa
     trader.check()
 
 
-def test_faults_of_one_member_add_up(venue: FailoverVenue):
+def test_several_faults_can_be_injected_into_one_member(venue: FailoverVenue):
     trader, member = Trader(venue), venue.leader()
     for fault in ("partition", "fill_disk", "pause", "pause", "kill", "kill", "pause", "fill_disk"):
         FAULTS[fault](venue, member)

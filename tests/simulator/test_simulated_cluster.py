@@ -10,15 +10,15 @@ from seriatim.errors import ConfigError, OutcomeUnknown
 from seriatim.simulator import CLUSTER_FAULTS, SimulatedVenue
 from seriatim.simulator.venue import DEFAULT_CLUSTER_FAULTS
 
-OAK = Instrument(9, "SIM", Decimal(1), Decimal(1))
+INSTRUMENT = Instrument(9, "SIM", Decimal(1), Decimal(1))
 
 
 def trade_through_a_failover(venue: SimulatedVenue) -> None:
     buyer, seller = venue.client(), venue.client()
-    buyer.call(OAK)
+    buyer.call(INSTRUMENT)
     for cl_ord_id in range(1, 21):
-        buyer.submit(NewOrder(cl_ord_id, OAK.id, Side.BUY, 1, 100))
-        seller.submit(NewOrder(cl_ord_id, OAK.id, Side.SELL, 1, 100))
+        buyer.submit(NewOrder(cl_ord_id, INSTRUMENT.id, Side.BUY, 1, 100))
+        seller.submit(NewOrder(cl_ord_id, INSTRUMENT.id, Side.SELL, 1, 100))
         venue.run(100)
         if cl_ord_id == 10:
             venue.kill_leader()
@@ -63,12 +63,12 @@ def test_every_fault_of_a_cluster_has_a_number_and_can_be_left_out():
 def test_random_faults_do_not_heal_a_fault_that_the_test_injected(fault: str):
     with SimulatedVenue(1, nodes=3, faults=("crash", "pause", "stalled-disk", "partition")) as venue:
         client = venue.client()
-        client.call(OAK)
+        client.call(INSTRUMENT)
         for member in (1, 2):
             getattr(venue, fault)(member, *([3] if fault == "partition" else []))
         if fault == "partition":
             venue.partition(1, 2)
-        client.submit(NewOrder(1, OAK.id, Side.BUY, 1, 100))
+        client.submit(NewOrder(1, INSTRUMENT.id, Side.BUY, 1, 100))
         venue.run(20_000)
         assert len(venue.injected_faults) > 40
         assert client.answered == 1
@@ -78,21 +78,21 @@ def test_random_faults_do_not_heal_a_fault_that_the_test_injected(fault: str):
 def test_a_check_settles_the_command_of_a_client_that_has_given_up():
     with SimulatedVenue(nodes=3, faults=()) as venue:
         client = venue.client()
-        client.call(OAK)
+        client.call(INSTRUMENT)
         for follower in venue.followers():
             venue.kill(follower)
         with pytest.raises(OutcomeUnknown):
-            client.call(NewOrder(1, OAK.id, Side.BUY, 1, 100))
+            client.call(NewOrder(1, INSTRUMENT.id, Side.BUY, 1, 100))
         assert venue.check().live_orders == 1
 
 
 def test_many_clients_do_not_starve_the_members():
     with SimulatedVenue(nodes=3, faults=()) as venue:
         clients = [venue.client() for _ in range(60)]
-        clients[0].call(OAK)
+        clients[0].call(INSTRUMENT)
         venue.kill_leader()
         for client in clients:
-            client.submit(NewOrder(1, OAK.id, Side.BUY, 1, 100))
+            client.submit(NewOrder(1, INSTRUMENT.id, Side.BUY, 1, 100))
         state = venue.check()
         assert (state.live_orders, state.epoch) == (60, 2)
 
@@ -106,7 +106,7 @@ def test_a_crash_or_a_restart_hits_the_leader(interrupt):
 
 
 @pytest.mark.parametrize(
-    ("arguments", "what"),
+    ("arguments", "message"),
     [
         ({"nodes": 2}, "must be 1, 3 or 5, not 2"),
         ({"nodes": True}, "must be 1, 3 or 5, not True"),
@@ -118,8 +118,8 @@ def test_a_crash_or_a_restart_hits_the_leader(interrupt):
         ({"faults": ("partition",)}, "no fault 'partition'"),
     ],
 )
-def test_invalid_settings_are_refused(arguments: dict, what: str):
-    with pytest.raises(ConfigError, match=what):
+def test_invalid_settings_are_refused(arguments: dict, message: str):
+    with pytest.raises(ConfigError, match=message):
         SimulatedVenue(**arguments)
 
 

@@ -83,7 +83,7 @@ def test_a_client_may_be_closed_after_its_venue():
     client.venue.__exit__()
 
 
-def test_a_venue_takes_every_argument_of_a_real_client():
+def test_the_client_method_accepts_every_argument_of_a_real_client():
     real, simulated = inspect.signature(Client).parameters, inspect.signature(SimulatedVenue.client).parameters
     assert [name for name in real if real[name] != simulated.get(name)] == ["config"]
 
@@ -284,7 +284,7 @@ def test_without_a_recorder_missed_events_are_counted():
         assert len(client.orders().orders) == 0
 
 
-def test_a_call_survives_the_change_to_the_fallback_and_the_client_returns():
+def test_a_call_survives_the_fallback_to_grpc_and_the_client_returns_to_udp():
     with quiet_venue() as venue, venue.client(fallback=True) as client:
         client.call(TERMS)
         venue.block_udp()

@@ -150,7 +150,7 @@ def test_next():
 """
 
 
-def test_a_failure_is_reported_with_a_timeline_and_the_one_fault_that_it_needs(tmp_path: Path):
+def test_a_failure_is_reported_with_a_timeline_and_shrunk_to_one_fault(tmp_path: Path):
     output = run_pytest(tmp_path, FRAGILE, "--seriatim-seed", "7", "--seriatim-shrink", "50")
     assert "1 failed, 1 passed" in output
     timeline, shrunk = output.split("seriatim timeline")[1].split("seriatim shrunk faults")

@@ -29,6 +29,6 @@ def log(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="session")
 def postgres() -> Iterator[PostgresServer]:
-    """A server on which each test creates a database with a name of its own."""
+    """A shared PostgreSQL server. Each test creates its own database on it."""
     with PostgresServer() as server:
         yield server

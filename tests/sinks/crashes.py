@@ -1,4 +1,4 @@
-"""Crash test: traders use an HTTP gateway while every process and link between them and three stores fails at random.
+"""Crash test: traders send orders over HTTP while the processes and links on the way to three stores fail at random.
 
     python -m tests.sinks.crashes --seconds 300 --seed 7
 
@@ -59,7 +59,7 @@ FINISH_S = 120.0
 """The timeout of each wait at the end of a run."""
 
 Execution = tuple[int, int, Decimal, int]
-"""Trade, order, price and quantity."""
+"""Trade id, order id, price and quantity."""
 
 
 class SinkProcess(SupervisedProcess):

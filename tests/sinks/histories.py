@@ -53,7 +53,7 @@ class Histories:
         return log
 
     def _make_lost(self) -> None:
-        """After `early`, change its live orders, its ended orders and its trades in every way."""
+        """Build `lost`. After the backup `early`, it cancels and replaces earlier orders and busts earlier trades."""
         with self._node("lost"), self._client() as first, self._client() as second:
             first.call(instrument(1, "OAK"))
             trades = self._trade(first, second)

@@ -1,4 +1,4 @@
-"""A sink in a thread of the test, which starts faster than a process."""
+"""Runs a sink in a thread, because a thread starts faster than a process."""
 
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future, ThreadPoolExecutor
@@ -26,12 +26,12 @@ class SinkThread:
         self._aeron_dir, self._lines, self.result = aeron_dir, lines, result
 
     def metric(self, name: str) -> int | None:
-        """Return the value of one of the sink's counters. Raises the error that has ended the sink."""
+        """Return the value of one of the sink's counters. If the sink has failed, raise its error."""
         self._check_running()
         return next((count.value for count in counters.counts(self._aeron_dir) if count.name == name), None)
 
     def logged(self, text: str) -> int:
-        """Count the log lines that contain the text. Raises the error that has ended the sink."""
+        """Count the log lines that contain the text. If the sink has failed, raise its error."""
         self._check_running()
         return sum(text in line for line in list(self._lines))
 

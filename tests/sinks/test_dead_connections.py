@@ -21,7 +21,7 @@ from tests.sinks.redis_server import RedisServer
 from tests.sinks.store_readers import PostgresReader, RedisReader, StoreReader
 
 DETECTION_S = 60.0
-"""With Linux's defaults, detection takes 15 minutes or more."""
+"""The time allowed for detecting a dead connection. With Linux's TCP defaults it would take 15 minutes or more."""
 CUT = Fault(lost=1.0)
 T = TypeVar("T")
 

@@ -30,7 +30,7 @@ POSITIONS = """
 
 @pytest.fixture(scope="module")
 def log(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """OAK is renamed to ASH, and ELM then takes its symbol."""
+    """OAK is renamed to ASH, and then ELM is renamed to OAK."""
 
     def trade(instrument: int, lots: int) -> list[tuple[int, NewOrder]]:
         return [(2, NewOrder(1, instrument, Side.BUY, lots, 100)), (4, NewOrder(1, instrument, Side.SELL, lots, 100))]

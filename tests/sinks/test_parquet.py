@@ -86,7 +86,7 @@ def test_files_never_change_or_disappear(log: Path, tmp_path: Path):
     assert pq.read_table(tmp_path / "instruments")["symbol"].to_pylist() == list(SYMBOLS)
 
 
-def test_the_pause_grows_to_the_interval(log: Path, tmp_path: Path):
+def test_the_pause_between_writes_grows_up_to_the_interval(log: Path, tmp_path: Path):
     events, pauses = events_of(log), list[float]()
     with ParquetStore(tmp_path, "a journal", interval_s=2) as store:
         for part in split_batches(Events(events.rows[:100], events.listings), 5):
@@ -139,7 +139,7 @@ def test_a_crash_during_a_merge_changes_nothing(log: Path, tmp_path: Path, monke
 
 @pytest.mark.parametrize("batches", [1, 3])
 def test_a_bust_corrects_the_day_of_its_trade(log: Path, tmp_path: Path, batches: int):
-    """All trades of two days are busted on the third."""
+    """All trades of two days are busted over the next two days."""
     events = events_of(log)
     fills = events.rows[events.rows["kind"] == EventKind.FILLED]
     busts = fills.copy()
@@ -188,7 +188,7 @@ def test_a_batch_is_atomic_across_a_crash_at_any_rename(log: Path, tmp_path: Pat
 def test_recovery_shows_no_file_before_its_manifest_is_durable(
     log: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):
-    """After a power cut, such a file's rows would be written again."""
+    """Otherwise a power cut could lose the manifest, and the file's rows would be written twice."""
     folder, visible_at_flush = tmp_path / "tables", list[int]()
 
     def failing_fsync(fd: int) -> None:

@@ -1,4 +1,4 @@
-"""Users, session names and client order ids in the Parquet sink, against the journal's own tables."""
+"""Users, session names and client order ids in the Parquet sink match the journal's own tables."""
 
 from pathlib import Path
 from typing import Any
@@ -42,17 +42,17 @@ QUERIES = {
         f"SELECT {TRADE_COLUMNS}, buy_order_id, sell_order_id FROM trades"
     ),
 }
-"""A query of the sink's files, and the same query of the journal."""
+"""Maps each query on the sink's files to the equivalent query on the journal."""
 
 
 def assert_equals_the_journal(store: ParquetReader, folder: Path) -> None:
     journal = open_journal(folder)
     with duckdb.connect() as connection:
         connection.register("order_events", journal.order_events).register("trades", journal.trades)
-        for of_sink, of_journal in QUERIES.items():
-            expected = connection.sql(f"{of_journal} ORDER BY seq, event").fetchall()
+        for sink_query, journal_query in QUERIES.items():
+            expected = connection.sql(f"{journal_query} ORDER BY seq, event").fetchall()
             assert expected
-            assert store.fetch_all(f"{of_sink} ORDER BY seq, event") == expected
+            assert store.fetch_all(f"{sink_query} ORDER BY seq, event") == expected
 
 
 def record(journal: Path, log: Path) -> Path:

@@ -1,4 +1,4 @@
-"""The PostgreSQL sink on databases as people run them: pooled, replicated, restricted, slow, and losing commits."""
+"""The PostgreSQL sink on production-like databases: pooled, replicated, restricted, slow, and losing commits."""
 
 import os
 import signal

@@ -1,6 +1,6 @@
 """The Redis sink: stream entries, trimming, connection options and server requirements.
 
-`write(log, store)` runs the sink into the database that `store`, a `RedisReader`, then reads.
+`write(log, store)` runs the sink against the database of `store`, a `RedisReader`.
 """
 
 import socket

@@ -1,4 +1,4 @@
-"""The Redis sink on servers as people run them: shared with readers, short of memory, restricted, or clustered."""
+"""The Redis sink on production-like servers: shared with readers, short of memory, restricted, or clustered."""
 
 import signal
 from collections.abc import Iterator
@@ -62,7 +62,7 @@ def test_a_foreign_entry_stops_the_whole_batch_until_the_stream_is_repaired(
 
 
 def before_transactions(monkeypatch: pytest.MonkeyPatch, actions: list[Any]) -> None:
-    """Remove and run the next action whenever the sink has checked the keys."""
+    """Pop and run the next action before each MULTI, after the sink has checked the keys."""
     multi = Pipeline.multi
 
     def delayed_multi(pipe: Pipeline) -> None:

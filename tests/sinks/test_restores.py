@@ -1,4 +1,4 @@
-"""Sinks after restores and truncation. The oracle is the event log of the journal that the venue now has."""
+"""Sinks after restores and truncation. The oracle is the event log of the venue's current journal."""
 
 import shutil
 import subprocess
@@ -84,7 +84,7 @@ def rows_from(log: Path, postgres: PostgresServer, *tables: str) -> dict[str, se
 
 
 def record(journal: Path, log: Path) -> None:
-    """Continue a log that this process is reading, from a copy of the journal."""
+    """Record a copy of the journal into `log`. Uses a subprocess, because this process is reading the log."""
     copy = shutil.copytree(journal, log.with_name("journal"))
     recorder = "recorder", copy, log, "--once", "--aeron-dir", log.with_name("driver")
     subprocess.run([sys.executable, "-m", "seriatim", *recorder], check=True, capture_output=True)
@@ -116,7 +116,7 @@ def test_every_column_is_exact_after_restores_in_turn(
         assert rows_of(postgres, database) == rows_from(histories.log(name), postgres), name
 
 
-def test_a_log_that_merely_ends_earlier_takes_nothing_back(histories: Histories, database: PostgresReader):
+def test_a_shorter_log_of_the_same_history_causes_no_rollback(histories: Histories, database: PostgresReader):
     write(histories.log("lost"), database)
     with pytest.raises(ConfigError, match="ahead of the event log"):
         write(histories.log("early"), database, "--take-back")
@@ -166,7 +166,7 @@ def test_a_store_that_began_on_a_truncated_log_survives_a_restore(histories: His
         assert (contents.left, contents.positions) == (whole.left, whole.positions)
 
 
-def test_a_store_that_ends_before_the_log_says_what_is_missing(histories: Histories, database: PostgresReader):
+def test_a_gap_between_the_store_and_the_log_is_reported(histories: Histories, database: PostgresReader):
     write(histories.log("early"), database)
     with pytest.raises(PositionGone, match=r"store ends at seq \d+, but the event log .* begins with seq \d+"):
         write(histories.log("short"), database, "--take-back")
@@ -187,7 +187,7 @@ def test_a_sink_claims_its_position_in_the_event_log(histories: Histories, datab
     assert [claim.claimed.index for claim in readers(log)] == [last_seq_with_events(log) - 1]
 
 
-def test_a_sink_that_stops_after_a_restore_claims_the_state_to_return_to(histories: Histories, tmp_path: Path):
+def test_a_sink_that_stops_after_a_restore_claims_its_rollback_position(histories: Histories, tmp_path: Path):
     log = shutil.copytree(histories.log("restored"), tmp_path / "log", ignore=shutil.ignore_patterns("*.claim"))
     store = ParquetReader(tmp_path / "tables")
     write(histories.log("lost"), store)
@@ -250,7 +250,7 @@ def write_remotely(histories: Histories, name: str, database: PostgresReader, ae
         run_sink(recorders, "test", open_store, lambda: False, aeron_dir=aeron_dir, once=True)
 
 
-def test_a_remote_sink_continues_any_store_and_leaves_a_restore_to_a_local_one(
+def test_a_remote_sink_continues_a_store_but_only_a_local_sink_rolls_it_back(
     histories: Histories, database: PostgresReader, postgres: PostgresServer, aeron_dir: str
 ):
     with EventLog(log := histories.log("lost")) as events, PostgresStore(database.address, journal_id_of(log)) as store:

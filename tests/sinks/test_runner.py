@@ -1,4 +1,4 @@
-"""What all sinks share: batch sizes, and messages without passwords."""
+"""Behaviour common to all sinks: adaptive batch sizes, and redaction of passwords in messages."""
 
 from pathlib import Path
 from types import SimpleNamespace

@@ -1,9 +1,9 @@
 """The current sinks can continue stores that earlier releases wrote.
 
 Each `golden/format-*` archive has the events before seq 400 of the golden journal `owned`: a Parquet directory, and the
-commands that recreate a Redis database. `golden/names` has an event log with attribution, of both days in
-`test_parquet_names.py`, and a Parquet directory of the first. `golden/retirements` has an event log with an amendment
-and a delisting, the Redis hashes that it gave, and a dump of its PostgreSQL database.
+commands that recreate a Redis database. `golden/names` has an event log with attribution for both days in
+`test_parquet_names.py`, and a Parquet directory for the first. `golden/retirements` has an event log with an amendment
+and a delisting, and the Redis hashes and PostgreSQL dump exported from that log.
 """
 
 import json

@@ -46,8 +46,8 @@ def hashes_of(client: Redis) -> dict[str, Any]:
     return {key: client.hgetall(key) for key in client.scan_iter(_type="hash", count=10_000) if key != redis.CHECKPOINT}
 
 
-def test_a_consumer_group_that_follows_the_guide_holds_the_true_trades(log: Path):
-    """The second take-back reaches further back than the first, and the third less far."""
+def test_a_consumer_group_that_follows_the_guide_ends_with_the_correct_trades(log: Path):
+    """The store is rolled back three times: to seq 600, 300 and 800."""
     events, trades = between(events_of(log), 1, 1_000), list[tuple[int, dict[str, str]]]()
     with RedisServer() as server, open_store(f"{server.address}/1") as plain:
         client, truth = server.client(0), server.client(1)

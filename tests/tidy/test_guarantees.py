@@ -13,6 +13,6 @@ def exists(reference: str) -> bool:
 
 
 def test_every_named_test_exists():
-    named = sorted(set(TEST.findall((ROOT / "docs/concepts/guarantees.md").read_text())))
-    assert len(named) > 20
-    assert [reference for reference in named if not exists(reference)] == []
+    references = sorted(set(TEST.findall((ROOT / "docs/concepts/guarantees.md").read_text())))
+    assert len(references) > 20
+    assert [reference for reference in references if not exists(reference)] == []

@@ -47,7 +47,7 @@ def part(path: str) -> str:
 
 
 def imported(path: str) -> Iterator[str]:
-    """Every module that a file imports, at its top or anywhere in it, by absolute name."""
+    """Every module that a file imports, including inside functions, by absolute name."""
     for node in ast.walk(ast.parse(text(path))):
         if isinstance(node, ast.Import):
             yield from (alias.name for alias in node.names)
@@ -60,7 +60,7 @@ IMPORTS = [(path, name) for path in written(".py") for name in imported(path)]
 PRODUCT_IMPORTS = [(path, name) for path, name in IMPORTS if path in PRODUCT]
 
 
-def test_a_part_imports_only_what_it_may():
+def test_each_subpackage_imports_only_its_allowed_dependencies():
     def is_allowed(path: str, name: str) -> bool:
         return name.split(".")[1] in {part(path), *BASE, *MAY_IMPORT[part(path)]}
 

@@ -7,7 +7,7 @@ import pytest
 from repository import text, written
 
 LAYERS = ("limits", "logic", "protocol", "collections", "venue", "book", "engine", "rules")
-"""The layers of `engine/src` from the bottom, each a module. All other modules are on top."""
+"""The layers of `engine/src` as module names, lowest first. Unlisted modules form the top layer."""
 CORES = ("engine", "sequencer", "recorder", "marketdata", "gateways", "gateways/fix", "gateways/http", "simulator")
 MACRO = "message"
 """A macro that is imported like a module. Its imports are ignored."""
@@ -43,7 +43,7 @@ def imports(module: str, name: str) -> set[str]:
 
 
 def file_of(path: str, files: dict[str, str]) -> str | None:
-    """The module that a path leads to."""
+    """Return the module in `files` that contains the item at `path`, or None."""
     while path and path not in files:
         path = path.rpartition("/")[0]
     return path or None

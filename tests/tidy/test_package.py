@@ -17,7 +17,7 @@ NEEDED_AT_RUN_TIME = {
         for name in ("go.mod", "go.sum", "main.go", "model.go")
     },
 }
-"""The files other than Python, its stubs and the web page, each with its reason."""
+"""Maps each shipped data file to the reason for shipping it. `STUBS` and `PAGE` are not listed."""
 PAGE = "seriatim/gateways/http/page/"
 STUBS = "seriatim/_core/"
 

@@ -17,14 +17,14 @@ FUNCTION_LINES_MAX = 70
 LONG_FUNCTIONS = {
     "engine/src/protocol/event_row.rs::set_from_event": "one arm for each kind of event, side by side",
 }
-"""Exceptions, each with its reason."""
+"""Functions that may exceed `FUNCTION_LINES_MAX`, each with the reason."""
 
 CARGO_INDEX = re.compile(r'^source = "registry\+\S+"$', re.MULTILINE)
-"""The line with which a lock file names the registry of a crate."""
+"""Matches the lock file line that names a crate's registry."""
 REGISTRY_SETTINGS = re.compile(
     r"--(extra-)?index-url|\breplace-with\b|<repositor(y|ies)>|\b(npm|yarn)_config_registry\b", re.IGNORECASE
 )
-"""Package registries are the choice of the person who builds the project."""
+"""Matches settings that select a package registry. That choice belongs to whoever builds the project."""
 WITHOUT_SUBJECT = "Of ", "See the module"
 """Openings that leave a comment meaningless in an editor's tooltip."""
 MACHINE_PATHS = re.compile(r"(?<![\w.}$-])/(home|root|Users|work|opt|mnt|srv)/\w")
@@ -38,13 +38,13 @@ def texts() -> list[str]:
 
 
 def functions(path: str) -> list[tuple[str, int]]:
-    """Lines of each function of a Python file, decorators not counted."""
+    """Return the name and line count of each function in a Python file, excluding decorators."""
     nodes = [node for node in ast.walk(syntax_tree(path)) if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef)]
     return [(node.name, (node.end_lineno or node.lineno) - node.lineno + 1) for node in nodes]
 
 
 def rust_functions(path: str) -> list[tuple[str, int]]:
-    """Lines of each function of a Rust file: from `fn` to the brace that closes at its indentation."""
+    """Return the name and line count of each function in a Rust file, from `fn` to its closing brace."""
     lengths = []
     lines = text(path).splitlines()
     for index, line in enumerate(lines):

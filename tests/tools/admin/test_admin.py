@@ -243,7 +243,7 @@ def test_with_a_recorder_an_instrument_can_be_named_by_its_symbol(setup: VenueWi
 
 
 def test_a_scheduled_phase_takes_effect_and_a_cleared_one_does_not(admin: Admin, oak: int, desk: Client):
-    soon = f"{datetime.now(UTC) + timedelta(seconds=8):%Y-%m-%dT%H:%M:%S.%f}"  # must still be ahead at the node
+    soon = f"{datetime.now(UTC) + timedelta(seconds=8):%Y-%m-%dT%H:%M:%S.%f}"  # still in the future on arrival
     assert f"instrument {oak} will enter phase halt at 20" in admin(
         f"instrument schedule {oak} --at {soon} --phase halt"
     )

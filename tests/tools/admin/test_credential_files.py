@@ -1,4 +1,4 @@
-"""`seriatim admin` edits settings files as people write them, and PEM files are read as people save them."""
+"""`seriatim admin` preserves the layout of hand-written settings files. PEM files are read in common encodings."""
 
 import tomllib
 from pathlib import Path
@@ -52,7 +52,7 @@ def test_an_unsafe_removal_is_refused(tmp_path: Path, text: str, message: str):
         Change("remove", "fix", "A").writes(file)
 
 
-def test_a_repeated_rotation_keeps_the_old_key_and_another_is_refused(tmp_path: Path):
+def test_a_rotation_is_idempotent_and_a_new_one_is_refused_until_the_old_key_is_revoked(tmp_path: Path):
     (file := tmp_path / "venue.key").write_text("second")
     (tmp_path / "venue.key.retiring").write_text("first")
     assert Change("rotate", "key", secret="second", keeps_old=True).writes(file) == {}

@@ -33,7 +33,7 @@ def plan(folder: Path, text: str, encoding: str = "utf-8") -> list[Instrument]:
         ("symbol\ttick\tlot\r\n NA \t0.0050\t1000.00\r\n0700\t1e-8\t1\r\n", "utf-16"),
     ],
 )
-def test_the_forms_in_which_spreadsheets_save_a_file_are_read_alike(tmp_path: Path, text: str, encoding: str):
+def test_common_spreadsheet_export_formats_give_the_same_instruments(tmp_path: Path, text: str, encoding: str):
     expected = [Instrument(4, "NA", Decimal("0.005"), Decimal(1000)), Instrument(5, "0700", Decimal("1E-8"), ONE)]
     assert plan(tmp_path, text, encoding) == expected
 

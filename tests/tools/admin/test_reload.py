@@ -48,7 +48,7 @@ def test_a_rotation_to_the_secret_in_use_warns_that_it_stays_valid(tmp_path: Pat
     assert [(each.returncode, "stays valid" in each.stderr) for each in results] == [(0, False), (0, True)]
 
 
-def test_sighup_during_a_start_reloads_after_it(tmp_path: Path):
+def test_a_sighup_during_startup_triggers_a_reload_afterwards(tmp_path: Path):
     for is_sent in (True, False):
         reloaded = Event()
         with stop_signals():

@@ -1,4 +1,4 @@
-"""`seriatim admin show` reads, from the journal of a running node, the settings that `seriatim admin` has made."""
+"""`seriatim admin show` reads the current settings from the journal of a running node."""
 
 import json
 import re
@@ -30,7 +30,7 @@ BUSY, IDLE, UNOPENED = 2, 3, 77
 """Session IDs. Session 1 is the one that the admin commands share."""
 DAY_NS = 24 * 3_600 * 10**9
 NEXT_CLOSE = datetime.now(UTC) + timedelta(hours=12)
-"""A daily close that does not come during the tests."""
+"""The time of a daily close, late enough that it does not occur during the tests."""
 
 
 def run(*arguments: str, code: int = 0) -> str:

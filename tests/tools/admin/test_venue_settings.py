@@ -47,7 +47,7 @@ def session(
     return head + pack("I", kept) + OUTCOME * kept + pack("I", closed) + ahead
 
 
-def test_sessions_are_read_past_their_outcomes_and_closed_numbers(saved: bytes):
+def test_reading_sessions_skips_their_outcomes_and_closed_numbers(saved: bytes):
     assert len(OUTCOME) == OUTCOME_BYTES
     sessions = (
         session(3, b"", 1, "on", kept=2, closed=3),
