@@ -1,7 +1,6 @@
 """Request and response models for OpenAPI. The order models are documentation only: the native core parses and writes
-orders.
-Prices and quantities are decimal numbers, in currency and units. Responses have them as strings, because JSON numbers
-get rounded.
+orders. Prices and quantities are decimal numbers, in currency and units. Responses have them as strings, because JSON
+numbers get rounded.
 """
 
 import re

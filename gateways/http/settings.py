@@ -26,8 +26,7 @@ LISTEN, MARKET_LISTEN = "127.0.0.1:8080", "127.0.0.1:8081"
 PER_SECOND, PER_SECOND_MAX = 10, 50
 RELOADABLE = {"keys", "tls"}
 SILENCE_S = 75
-"""Default idle timeout. It is longer than a typical proxy's: a request may be lost if the gateway closes first.
-"""
+"""Default idle timeout. It is longer than a typical proxy's: a request may be lost if the gateway closes first."""
 ORIGIN = re.compile(r"[a-z][a-z0-9+.-]*://([a-z0-9_.-]+|\[[0-9a-f:]+\])(:[1-9][0-9]{0,4})?")
 WEBSOCKET_URL = re.compile(r"wss?://([A-Za-z0-9_.-]+|\[[0-9A-Fa-f:]+\])(:[1-9][0-9]{0,4})?(/[A-Za-z0-9._~%/-]*)?")
 DEFAULT_PORT = re.compile(r"http://.*:80|https://.*:443")
