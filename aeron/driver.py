@@ -1,4 +1,4 @@
-"""The media driver, which owns Aeron's sockets and shared memory. One can serve every process on a machine."""
+"""The media driver, which owns Aeron's sockets and shared memory. One driver can serve a whole machine."""
 
 import errno
 import os
@@ -34,12 +34,12 @@ _PATH_BYTES_MAX = 300  # Aeron builds file names below the directory in buffers 
 
 
 class ThreadingMode(IntEnum):
-    """The threads that a driver uses. Except with ``INVOKER``, one more allocates log buffers and resolves names."""
+    """The driver's threading mode. All but ``INVOKER`` add a thread that allocates log buffers and resolves names."""
 
     DEDICATED = 0
-    """Three: conductor, sender, receiver. For four cores and more."""
+    """Three threads: conductor, sender, receiver. For four or more cores."""
     SHARED_NETWORK = 1
-    """Two: conductor, and one for sender and receiver."""
+    """Two threads: one for the conductor, and one for sender and receiver."""
     SHARED = 2
     """One thread for all three agents."""
     INVOKER = 3

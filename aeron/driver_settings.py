@@ -4,7 +4,9 @@ from typing import TypedDict
 
 
 class DriverSettings(TypedDict, total=False):
-    """Keyword arguments of :class:`MediaDriver`. An omitted one keeps Aeron's default or environment variable."""
+    """Keyword arguments of :class:`MediaDriver`. An omitted setting comes from Aeron's environment variable, or else
+    has the default shown in parentheses.
+    """
 
     term_length_bytes: int
     """Term buffer of a UDP stream (16 MiB)."""
@@ -19,7 +21,7 @@ class DriverSettings(TypedDict, total=False):
     socket_rcvbuf_bytes: int
     """Receive buffer of a socket (128 KiB)."""
     socket_sndbuf_bytes: int
-    """Send buffer of a socket (the system's)."""
+    """Send buffer of a socket (the system default)."""
     receiver_window_bytes: int
     """Distance by which a sender may be ahead of a receiver (128 KiB)."""
     sender_io_vector_capacity: int
@@ -29,7 +31,7 @@ class DriverSettings(TypedDict, total=False):
     poller_iteration_threshold: int
     """With at most this many sockets, an agent polls each directly instead of using epoll (5)."""
     udp_offload: bool
-    """Let the kernel segment and join runs of unicast datagrams, where it can (False). Not a setting of Aeron's."""
+    """Let the kernel segment and join runs of unicast datagrams, where it can (False). A Seriatim extension."""
     counters_buffer_bytes: int
     """Size of the buffer for counter values."""
     error_buffer_bytes: int

@@ -75,7 +75,7 @@ class Image(Pollable):
 
     @property
     def position(self) -> int:
-        """The position up to which the subscription has consumed it."""
+        """The position up to which the subscription has consumed this image."""
         with self._gate as image:
             return lib.aeron_image_position(image)
 
@@ -93,7 +93,7 @@ class Image(Pollable):
 
     @property
     def active_transport_count(self) -> int:
-        """Number of transports that deliver it (multi-destination subscriptions)."""
+        """Number of transports that deliver this image (multi-destination subscriptions)."""
         with self._gate as image:
             return lib.aeron_image_active_transport_count(image)
 

@@ -107,7 +107,7 @@ class CncFile:
 
     @property
     def counters(self) -> CountersReader:
-        """The counters in the file, live while the driver lives."""
+        """The counters in the file, which keep updating while the driver runs."""
         return CountersReader(lambda: lib.aeron_cnc_counters_reader(self._pointer()))
 
     def errors(self, since_ms: int = 0) -> list[ErrorRecord]:

@@ -159,7 +159,7 @@ class Pollable(ClientResource):
         """Fill the batch with messages in one call, and return how many. This is the fastest way to poll.
 
         With ``assemble=False`` every fragment is an entry. Raises :class:`MessageTooLongError` when the next message
-        does not fit into the whole batch; it is not consumed, and can be polled with a larger one.
+        does not fit into the whole batch; it is not consumed, and can be polled with a larger batch.
         """
         struct = batch._struct
         count: int = lib.seriatim_poll_batch(self._poller, struct, assemble)

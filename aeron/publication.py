@@ -148,7 +148,7 @@ class _Publication(ClientResource):
 
     @property
     def max_payload_length(self) -> int:
-        """Longest message that is one frame, in bytes; the limit of :meth:`try_claim`."""
+        """Longest message that fits in one frame, in bytes; the limit of :meth:`try_claim`."""
         return self._constants.max_payload_length
 
     @property
@@ -209,7 +209,7 @@ class Publication(_Publication):
 
 
 class ExclusivePublication(_Publication):
-    """A publication with a session of its own that one thread offers to."""
+    """A single-threaded publication with its own session."""
 
     _c_name = "exclusive_publication"
 

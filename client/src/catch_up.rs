@@ -16,7 +16,7 @@ use sequencer::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
 
 /// Timeout for finding a recorder if none is configured.
 const DISCOVERY_TIMEOUT_NS: i64 = 2 * SECOND_NS;
-/// Time for which the sessions of a shared link do not search again after one has found no recorder.
+/// After a failed recorder discovery, the sessions of a shared link wait this long before trying again.
 const DISCOVERY_BACKOFF_NS: i64 = 60 * SECOND_NS;
 /// Time without a connection after which the next of several recorders is tried. It doubles with each round, so that
 /// slow recorders eventually have enough time.
@@ -116,10 +116,10 @@ struct Fetch<C> {
     deadline_ns: i64,
     timeouts: u32,
     /// The recorders that lack the events, as a bit set.
-    lacking: u64,
+    recorders_without_events: u64,
     /// The recorder's last position, which shows whether it makes progress.
     position: (u64, u64),
-    /// Time at which the session's queue became full. The timeouts are paused while it is.
+    /// Time at which the session's queue became full. The timeouts are paused until it has space again.
     full_since_ns: Option<i64>,
 }
 
@@ -138,12 +138,12 @@ impl<C: Connection> CatchUp<C> {
         Self { session, last: 0, has_missed_copies: false, fetch: None }
     }
 
-    /// Returns true if it is connecting to a recorder, or reading from one.
+    /// Returns true if the catch-up is connecting to a recorder, or reading from one.
     pub fn is_fetching(&self) -> bool {
         self.fetch.is_some()
     }
 
-    /// Takes one step, unless the queue holds `queue_limit` events. Returns true once it has all events through
+    /// Takes one step, unless the queue holds `queue_limit` events. Returns true once the queue has all events through
     /// `last`, or a report of their loss.
     pub fn poll(
         &mut self,
@@ -166,7 +166,7 @@ impl<C: Connection> CatchUp<C> {
     }
 
     /// Returns true if nothing is left to recover. A non-zero epoch means that a recorder must still confirm that no
-    /// crash has rolled back the events that the program has.
+    /// crash has rolled back events that the program has already received.
     fn is_complete(&self, queue: &EventQueue) -> bool {
         queue.last_received() == LastEvent { number: self.last, epoch: 0 }
     }
@@ -275,7 +275,7 @@ impl<C: Connection> Fetch<C> {
             deadline_ns: now_ns
                 + if config.is_recorder_guessed { DISCOVERY_TIMEOUT_NS } else { progress_timeout_ns(config) },
             timeouts: 0,
-            lacking: 0,
+            recorders_without_events: 0,
             position: (0, 0),
             full_since_ns: None,
         }
@@ -364,8 +364,10 @@ impl<C: Connection> Fetch<C> {
         }
         let bit = 1 << (self.recorder % 64);
         let (end, tries_next_recorder) = match end {
-            Some(Received::Ended(FollowEnd::Gone | FollowEnd::Failed, _)) if count > 1 && self.lacking & bit == 0 => {
-                self.lacking |= bit;
+            Some(Received::Ended(FollowEnd::Gone | FollowEnd::Failed, _))
+                if count > 1 && self.recorders_without_events & bit == 0 =>
+            {
+                self.recorders_without_events |= bit;
                 (None, true)
             }
             Some(Received::Ended(reason, event)) => {

@@ -1,4 +1,4 @@
-//! The settings of a link and of its sessions, and the limits that are the same for all.
+//! The settings of a link and of its sessions, and the fixed limits that apply to every link.
 
 use engine::UserName;
 use sequencer::session::names::{ClientTag, SessionName};
@@ -25,7 +25,7 @@ pub const SHARED_QUEUE_CAPACITY: usize = 16;
 /// The settings of a link.
 #[derive(Clone, Debug, Default)]
 pub struct Config {
-    /// The ingress channel of a single node, or those of a cluster's members. Here they only appear in errors.
+    /// The ingress channel of a single node, or those of a cluster's members. Only error messages use the text.
     pub members: Vec<String>,
     /// True if `members` belong to a cluster, even if only one is listed.
     pub is_cluster: bool,
@@ -43,7 +43,7 @@ pub struct Config {
     pub key: Vec<u8>,
     /// Timeout for a connection, a logon or a response.
     pub timeout_ns: i64,
-    /// Time for which a lost node, or a missing recorder, is tried again.
+    /// How long to keep retrying a lost node or a missing recorder.
     pub reconnect_ns: i64,
 }
 
@@ -54,7 +54,7 @@ pub struct Claim {
     pub session: u32,
     /// Random number that distinguishes this client from others.
     pub instance: u64,
-    /// True if this instance has had the session. The logon is then refused if another has taken it since.
+    /// True if this instance held the session before. The logon is then refused if another instance has taken it over.
     pub resumes: bool,
     /// The session's name, or zeros.
     pub name: SessionName,
@@ -64,7 +64,7 @@ pub struct Claim {
     pub yields: bool,
     /// The gateway's client that owns the session, or zeros.
     pub tenant: SessionName,
-    /// Stored with the session, unless it is zeros.
+    /// A tag to store with the session; ignored if it is all zeros.
     pub client_tag: ClientTag,
 }
 

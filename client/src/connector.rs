@@ -27,11 +27,11 @@ struct Candidate<C> {
     endpoint: Endpoint,
     peer: Option<Peer<C>>,
     status: Status,
-    /// The leader that it has named, or 0 if it knew none. `None` if it leads, or has not responded.
+    /// The leader that this endpoint reported, or 0 for no leader. `None` if the endpoint leads or has not responded.
     follows: Option<u64>,
     /// The reason for which the transport ended its last connection before the challenge.
     failure: Option<String>,
-    /// Set if it has refused the connection outright.
+    /// Set if the endpoint has refused the connection outright.
     refusal: Option<RefusalReason>,
     reopen_ns: i64,
     backoff_ns: i64,

@@ -22,7 +22,7 @@ pub enum Error {
         /// The last of the client's events that the backup has; 0 if it has none.
         last_event: u64,
     },
-    /// The node is of a release that supports one session per connection.
+    /// The node runs a release that supports one session per connection.
     SingleSessionNode,
     /// Another client has logged on to this session.
     TakenOver(u32),

@@ -1,4 +1,4 @@
-//! A session's decoded events, from their arrival until the program has them.
+//! A session's decoded events, from their arrival until the program takes them.
 
 use crate::config::{EVENTS_KEPT_MAX, EVENTS_PER_POLL, SHARED_QUEUE_CAPACITY};
 use engine::rows::EventRow;
@@ -15,9 +15,9 @@ const EVENTS_MISSED: u8 = events_missed_codec::SBE_TEMPLATE_ID as u8;
 /// The position of an event in its session's stream.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Position {
-    /// The last numbered event before it.
+    /// The last numbered event before this one.
     before: LastEvent,
-    /// Its index among all that the queue has received.
+    /// This event's index among all events that the queue has received.
     ordinal: u64,
 }
 
@@ -128,10 +128,10 @@ impl EventQueue {
         same_number.map(|(reservation, _)| reservation).any(|reservation| reservation.covers(entry))
     }
 
-    /// Removes the first `count` events, which must be available, and passes each to `take`.
+    /// Removes the first `count` events, which must be available, and passes each to `on_event`.
     #[inline]
-    pub(crate) fn take(&mut self, count: usize, mut take: impl FnMut(&EventRow, Position)) {
-        self.entries.range(..count).for_each(|(row, position)| take(row, *position));
+    pub(crate) fn take(&mut self, count: usize, mut on_event: impl FnMut(&EventRow, Position)) {
+        self.entries.range(..count).for_each(|(row, position)| on_event(row, *position));
         self.entries.drain(..count);
     }
 
@@ -182,15 +182,15 @@ impl EventQueue {
         (start..self.entries.len()).filter(move |index| reservation.covers(&self.entries[*index]))
     }
 
-    /// Removes a reservation's events, and passes each to `take`. For a query, that is one outcome.
-    pub(crate) fn take_reserved(&mut self, reservation: Reservation, mut take: impl FnMut(&EventRow, Position)) {
+    /// Removes a reservation's events, and passes each to `on_event`. For a query, that is one outcome.
+    pub(crate) fn take_reserved(&mut self, reservation: Reservation, mut on_event: impl FnMut(&EventRow, Position)) {
         let Some(first) = self.reserved_entries(reservation).next() else { return };
         let end = if reservation.is_query { first + 1 } else { self.entries.len() };
         // Compact the other events that lie between the taken ones, so that one `drain` removes the gap.
         let (mut kept_end, mut span_end) = (first, first);
         for index in first..end {
             if reservation.covers(&self.entries[index]) {
-                take(&self.entries[index].0, self.entries[index].1);
+                on_event(&self.entries[index].0, self.entries[index].1);
                 for other in span_end..index {
                     self.entries[kept_end] = self.entries[other];
                     kept_end += 1;
@@ -201,7 +201,7 @@ impl EventQueue {
         self.entries.drain(kept_end..span_end);
     }
 
-    /// Returns taken events to their positions. They must be in the order in which they were taken.
+    /// Puts taken events back at their positions. They must be in the order in which they were taken.
     pub(crate) fn put_back(&mut self, events: impl Iterator<Item = (EventRow, Position)>) {
         self.entries.extend(events);
         self.entries.make_contiguous().sort_by_key(|(_, position)| position.ordinal);

@@ -16,8 +16,8 @@ const RECORDER_PROTOCOL_VERSION: u16 = 3;
 const RESEND_MIN_NS: i64 = SECOND_NS;
 const RESEND_MAX_NS: i64 = 4 * SECOND_NS;
 
-/// A member that was restarted does not know a connection until it reads a `Connect`. The last one is thus repeated
-/// unchanged at this interval while a member is silent. A member ignores a duplicate.
+/// Interval at which the last `Connect` is repeated unchanged to a silent member, which may have restarted and
+/// forgotten the connection. A member ignores duplicates.
 const REPEAT_NS: i64 = 100 * MS_NS;
 /// Silence after which a member's announcement is overdue.
 const OVERDUE_NS: i64 = 300 * MS_NS;

@@ -25,8 +25,9 @@ pub enum Lane {
 pub trait Peers {
     /// Sends `header` and `block`, which may be empty, as one message. Returns false if it was dropped.
     fn send(&mut self, to: MemberId, lane: Lane, header: &[u8], block: &[u8]) -> bool;
-    /// Passes a bounded number of received messages to `take`, each with its sender. Returns the amount of work done.
-    fn receive(&mut self, take: &mut dyn FnMut(MemberId, &[u8])) -> usize;
+    /// Passes a bounded number of received messages to `on_message`, each with its sender. Returns the amount of work
+    /// done.
+    fn receive(&mut self, on_message: &mut dyn FnMut(MemberId, &[u8])) -> usize;
 }
 
 /// A member's write-ahead log, and the checkpoints that move committed blocks from there to segments.

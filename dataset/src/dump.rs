@@ -26,7 +26,7 @@ pub struct Selection {
     pub first_seq: u64,
     /// The last seq.
     pub last_seq: u64,
-    /// The greatest number of messages.
+    /// The maximum number of messages.
     pub count: u64,
     /// True to include ticks without events.
     pub has_ticks: bool,
@@ -68,11 +68,11 @@ pub fn messages(block: &[u8]) -> Option<Vec<Message<'_>>> {
 pub struct Lines {
     /// The text, in ASCII.
     pub text: Vec<u8>,
-    /// The commands that no layout can write, each with the offset in `text` at which its JSON is missing.
+    /// The commands that no layout can write, each with the offset in `text` at which the caller must insert its JSON.
     pub undecoded: Vec<(usize, Vec<u8>)>,
 }
 
-/// Writes the selected messages, which it must be given in the order of the log.
+/// Writes the selected messages. The caller must pass them in log order.
 pub struct Dump {
     selection: Selection,
     layouts: BTreeMap<Header, Layout>,
@@ -80,7 +80,7 @@ pub struct Dump {
     undecoded: Vec<(usize, Vec<u8>)>,
     /// The number of messages written.
     pub written: u64,
-    /// The seq of the last of them; 0 before the first.
+    /// The seq of the last message written; 0 before the first.
     pub last_written: u64,
 }
 

@@ -1,4 +1,5 @@
-//! The user and the name of each session. They outlast the session, because its trades can still be busted.
+//! The user and the name of each session. Both are kept after the session expires, because its trades can still be
+//! busted.
 
 use crate::names::Label;
 use messages::{ReadBuf, close_session_codec, open_session_codec};
@@ -17,7 +18,7 @@ pub struct Identity {
     pub session_name: Option<Label>,
 }
 
-/// The identity of every session that has been seen. A user's unnamed sessions share one.
+/// The identity of every session that has been seen. A user's unnamed sessions share one identity.
 #[derive(Default)]
 pub struct Identities {
     identities: Vec<Identity>,

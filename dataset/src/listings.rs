@@ -8,9 +8,9 @@ use engine::command::Instrument;
 pub struct Listing {
     /// The symbol.
     pub symbol: Label,
-    /// Converts ticks.
+    /// Converts ticks to decimal prices.
     pub tick: Scale,
-    /// Converts lots.
+    /// Converts lots to decimal quantities.
     pub lot: Scale,
 }
 

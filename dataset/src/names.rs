@@ -1,8 +1,8 @@
-//! The names of enum values and commands, as the schema has them but in lower case.
+//! The names of enum values and commands, taken from the schema and converted to snake case.
 
 use std::fmt::Display;
 
-/// Length up to which a text is copied as one word.
+/// Maximum length of a text that is appended with a single fixed-size copy.
 const INLINE_BYTES: usize = 16;
 
 /// A text that many rows repeat.

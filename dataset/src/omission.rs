@@ -1,7 +1,7 @@
 //! A log as it would have been without one command.
 //!
-//! That command is skipped, so every seq stays. Order and trade ids shift, so later commands that name one are
-//! rewritten to name the same order or trade as before. Both histories are executed to map the ids.
+//! That command is skipped, so all seqs are unchanged. Order and trade ids shift, so later commands that carry such an
+//! id are rewritten to name the same order or trade as before. Both histories are executed to map the ids.
 
 use engine::event::{Event, Fill, RejectReason};
 use messages::{
@@ -14,7 +14,7 @@ use sequencer::log::frame::{CommandFrame, MESSAGE_HEADER_BYTES, SequencedFrame, 
 use sequencer::replica::Replica;
 use std::ops::Range;
 
-/// Replaces the id of an order or trade that the altered history lacks. No engine issues it.
+/// Placeholder id for an order or trade that the altered history lacks. No engine issues it.
 const NEVER_ISSUED: u64 = i64::MAX as u64;
 /// Position of `orderId` or `tradeId` in the three commands that have one: it is their first field.
 const ID: Range<usize> = MESSAGE_HEADER_BYTES..MESSAGE_HEADER_BYTES + size_of::<u64>();
@@ -92,7 +92,8 @@ impl Omission {
         Ok(self.new_hash.unwrap_or(hash))
     }
 
-    /// Returns the id that a command must name instead of its own. The original replica has just executed it.
+    /// Returns the command's order or trade id in the altered history, or `None` if it is unchanged. The original
+    /// replica must have just executed the command.
     fn changed_id(&self, command: &CommandFrame) -> Option<u64> {
         let engines = [self.original.engine(), self.altered.engine()];
         let (map, last) = match command.template() {

@@ -1,5 +1,5 @@
 //! Follows the terms of the live orders, which most events do not repeat. It keeps only what the engine keeps too, so
-//! it is the same whether it starts at the first command or at a snapshot.
+//! its state is the same whether it starts at the first command or at a snapshot.
 
 use crate::by_order::ByOrder;
 use engine::LiveOrder;
@@ -114,7 +114,7 @@ impl Orders {
     }
 
     /// Applies an event that concerns one order, and returns the order's id and its state afterwards. A triggered order
-    /// is returned as the stop that it was.
+    /// is returned in its state before the trigger.
     #[inline]
     pub fn apply(&mut self, event: &Event) -> Option<(u64, Order)> {
         macro_rules! accept {

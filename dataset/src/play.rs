@@ -2,7 +2,7 @@
 //!
 //! Commands cannot be sent as recorded: their sessions, order ids, limits and expire times belong to the recorded
 //! venue. So each accepted order is sent with its recorded order id as the client order id, and whatever ended it, such
-//! as an expiry or a disconnect, becomes a cancel. A stop order is sent when it was triggered.
+//! as an expiry or a disconnect, becomes a cancel. A stop order is sent at its recorded trigger time.
 
 use engine::command::{
     Attributes, CancelOrder, Command, ExtendedOrder, NewOrder, Optional, OrdType, ReduceOrder, ReplaceOrder,
@@ -42,7 +42,7 @@ pub struct Target {
     pub phase: TradingPhase,
     /// Its ticks per recorded tick, as numerator and denominator.
     pub ticks: (i64, i64),
-    /// Its lots per recorded lot, likewise.
+    /// Its lots per recorded lot, as numerator and denominator.
     pub lots: (i64, i64),
 }
 
@@ -168,7 +168,8 @@ impl Player {
     }
 
     /// Consumes the events of an order's matching. Resting orders that expiry or self-trade prevention removed are
-    /// cancelled before it is sent. Returns the lots to deduct from it: those cancelled by rules that are not replayed.
+    /// cancelled before the order is sent. Returns the lots to deduct from the order, because rules that are not
+    /// replayed cancelled them.
     fn consume_matching(&mut self, id: u64, sends_remainder: bool, rest: &mut &[Event]) -> i64 {
         let mut prevented = 0;
         while let [event, following @ ..] = *rest {
@@ -280,7 +281,8 @@ impl Player {
                 || rest.iter().any(|event| matches!(event, Event::Uncrossed(later) if later.instrument == instrument))
         };
         if was_auction && ![previous, TradingPhase::Halt].contains(&phase) && is_crossed() {
-            // The book is still crossed, so the node had missed the auction's end. A halt ends it without a trade too.
+            // The book is still crossed, so the node had missed the auction's end. A halt also ends an auction without
+            // a trade.
             self.set_phase(instrument, TradingPhase::Halt);
         }
         self.set_phase(instrument, phase);

@@ -23,7 +23,7 @@ pub struct QueueRow {
     pub leaves: i64,
     /// Number of orders ahead of it at its price.
     pub orders_ahead: u64,
-    /// Lots that they display.
+    /// Displayed lots of the orders ahead.
     pub quantity_ahead: i64,
 }
 
@@ -89,7 +89,7 @@ impl QueueWatch {
         Self { order_ids, live: BTreeMap::new() }
     }
 
-    /// Appends a row for each position that a command has changed. `engine` has just executed it.
+    /// Appends a row for each position that a command has changed. `engine` has just executed the command.
     pub fn after_command(
         &mut self,
         seq: u64,

@@ -1,4 +1,4 @@
-//! A client's request about one order: from its command, or from the FIX gateway's own reject of it.
+//! A client's request about one order: decoded from its command, or from a reject issued by the FIX gateway.
 
 use crate::client_ids::{ClientId, ClientIds};
 use crate::gateway_ids::{client_order_id, fix_text, orig_client_order_id};
@@ -146,7 +146,7 @@ impl Request {
     }
 
     /// Completes the ids of the order that the request addresses, and returns that order if it is live. `orders` and
-    /// `ids` are as before the command, and the replica as after it.
+    /// `ids` hold the state before the command; `replica` holds the state after it.
     #[inline]
     pub fn resolve(&mut self, orders: &Orders, ids: &ClientIds, replica: &Replica) -> Option<Order> {
         if self.action == Action::New {

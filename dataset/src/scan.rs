@@ -64,15 +64,15 @@ pub struct Scan {
     table: Box<dyn AnyTable>,
     output: Output,
     first_seq: u64,
-    /// The last trade before the start.
+    /// The id of the last trade before the scan's start.
     unseen_trade_id: u64,
     /// True once a row busts a trade from before the start. Its ids and users need a scan that starts earlier.
     pub has_unseen_bust: bool,
 }
 
 impl Scan {
-    /// Starts at a replica's position, for the rows from `first_seq` on. `ledger` is of the same position, and
-    /// `decimals` at most 18. Returns `None` if there is no such table.
+    /// Starts at a replica's position, for the rows from `first_seq` on. `ledger` must be at the same position, and
+    /// `decimals` must not exceed 18. Returns `None` if there is no such table.
     pub fn new(
         name: &str,
         replica: &Replica,

@@ -26,7 +26,7 @@ pub trait Table: Send {
     fn write(out: &mut Writer<Self::Row>);
 }
 
-/// Returns the column `event` for the event at `index` of its command.
+/// Returns the value of the `event` column for the event at `index` of its command.
 #[inline]
 pub fn event_number(index: usize, is_maker: bool) -> u32 {
     2 * index as u32 + u32::from(is_maker)

@@ -117,7 +117,7 @@ int seriatim_driver_survive_clock_steps(aeron_driver_t *driver)
 }
 
 /* Skips the duty cycle while the driver looks dead by the wall clock only: the driver will apply the step shortly.
- * Unlike Aeron's own, a client that was paused does not terminate itself. If the driver ran meanwhile and timed the
+ * Unlike in stock Aeron, a paused client does not terminate itself. If the driver ran meanwhile and timed the
  * client out, the driver reports that. */
 static int client_do_work(void *state)
 {

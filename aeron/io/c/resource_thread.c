@@ -33,7 +33,7 @@ static void resource_agent_idle(void *state, int work_count)
 }
 
 /* The conductor does not read its queue while it awaits an image's buffer. The sender and the receiver spin if they
- * find that queue full, which on the conductor's own thread is a deadlock. So they pause well before: first the
+ * find that queue full, which on the conductor's own thread is a deadlock. So they pause before it fills: first the
  * receiver, which queues a command for each new connection. */
 static int network_do_work(aeron_driver_t *driver)
 {

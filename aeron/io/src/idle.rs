@@ -13,7 +13,7 @@ const PARK_MIN: Duration = Duration::from_micros(2);
 const WOKEN_PARK_MIN: Duration = Duration::from_micros(50);
 /// Work count in one duty cycle that indicates a backlog rather than a single awaited message.
 pub const BACKLOG_WORK: usize = 256;
-/// Number of times even a hot loop parks after a backlog. A yielding loop looks busy to the scheduler, which then
+/// Number of parks after a backlog, even in a hot loop. A yielding loop looks busy to the scheduler, which then
 /// leaves all producers on one core: parking raised throughput from 2.4 to 2.9 M commands/s.
 const BACKLOG_PARKS: u32 = 200;
 const BACKLOG_PARK_MAX: Duration = Duration::from_micros(50);

@@ -21,10 +21,11 @@ const UNUSED: i32 = 0;
 const ALLOCATED: i32 = 1;
 
 pub(crate) const RUNNING: i64 = 0;
-/// Any sender may wake this thread. No other counter holds this value, so a stale pointer to a freed word never causes
-/// a write to the counter that reuses its slot.
+/// State of a parked thread that any sender may wake. No other counter holds this value, so a stale pointer to a freed
+/// word never causes a write to the counter that reuses its slot.
 pub(crate) const PARKED: i64 = i64::from_le_bytes(*b"asleep !");
-/// Only its own process wakes this thread: there is a backlog, and the producers should not pay for wake-ups.
+/// State of a parked thread that only its own process wakes: there is a backlog, and the producers should not pay for
+/// wake-ups.
 const PARKED_LOCAL: i64 = i64::from_le_bytes(*b"resting!");
 
 /// The parking side of a futex word, owned by the thread that parks.
@@ -87,7 +88,7 @@ impl Parker {
 #[derive(Clone, Copy)]
 pub struct Unparker(*const AtomicI64);
 
-// SAFETY: it points to an atomic that outlives it, as each function that returns one requires.
+// SAFETY: every constructor of an `Unparker` requires that the atomic outlives the unparker.
 unsafe impl Send for Unparker {}
 // SAFETY: all access through the pointer is atomic.
 unsafe impl Sync for Unparker {}
@@ -192,8 +193,8 @@ impl Counters {
     }
 }
 
-/// Announces a park on behalf of the word's owner. Returns true if it is new: the owner must then poll once more, as
-/// with [`Parker::park`].
+/// Announces a park on behalf of the word's owner. Returns true if the park was not announced yet: the owner must then
+/// poll once more, as with [`Parker::park`].
 pub fn announce_park(word: &AtomicI64) -> bool {
     word.swap(PARKED, Ordering::SeqCst) != PARKED
 }

@@ -7,10 +7,10 @@ const LOOPBACK: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0)
 
 /// Returns the channel on which to receive the responses to requests that are sent on `request_channel`.
 ///
-/// That is IPC for IPC. For UDP it is an ephemeral port on the address that the requests leave from: that of the
-/// channel's `interface`, or else the one that the kernel routes to its `endpoint` from. Nothing is sent, but a host
-/// name is looked up, which can block. If there is no such address the result is on loopback, and it is left to the
-/// driver to refuse the request channel with the reason.
+/// IPC requests get IPC responses. For UDP the result is an ephemeral port on the requests' source address: the
+/// channel's `interface` if set, or else the address that the kernel would use to reach `endpoint`. Nothing is sent,
+/// but a host name is looked up, which can block. If there is no such address the result is on loopback, and the driver
+/// then reports why the request channel is unusable.
 pub fn response_channel(request_channel: &str) -> String {
     let (media, query) = request_channel.split_once('?').unwrap_or((request_channel, ""));
     if media == "aeron:ipc" {

@@ -22,7 +22,7 @@ use std::time::Duration;
 const COUNTER_TYPE_ID: i32 = 5306;
 const FIFO_NAME: &str = "sender-wakeup";
 
-/// Idle cycles in which a driver yields if its publishers do not wake it. They often respond at once.
+/// Idle cycles in which a driver yields if its publishers do not wake it. Publishers often respond at once.
 const YIELDS: u32 = 30;
 const PARK_MIN: Duration = Duration::from_micros(8);
 const WOKEN_PARK_MIN: Duration = Duration::from_micros(125);
@@ -38,7 +38,7 @@ pub struct SenderParker<'a> {
     data_fd: RawFd,
     /// The sender's epoll descriptor, which is readable when a status message or a NAK has arrived.
     control_fd: RawFd,
-    /// Non-blocking. With -1, which `ppoll` ignores, no publisher can end a park.
+    /// The non-blocking wake-up FIFO. With -1, which `ppoll` ignores, no publisher can end a park.
     fifo_fd: RawFd,
     /// Counts down from [`WOKEN_PARKS`].
     woken_parks: u32,

@@ -62,7 +62,7 @@ impl MessageStream {
         debug_assert_eq!(queued.ok(), Some(LENGTH_BYTES + header.len() + body.len()), "the buffer has no limit");
     }
 
-    /// Passes each unsent record, or its unsent rest, to `send`, which returns the bytes that it took; 0 to stop.
+    /// Passes the unsent part of each record to `send`, which returns the number of bytes accepted, or 0 to stop.
     #[inline]
     pub fn write(&mut self, send: impl FnMut(&[u8]) -> usize) {
         let mut writer = RecordWriter(send);
@@ -78,11 +78,11 @@ impl MessageStream {
         Ok(self.tls.process_new_packets().map_err(Error::Tls)?.plaintext_bytes_to_read() > 0)
     }
 
-    /// Passes the decrypted messages to `take`, except empty ones. Returns false if `take` does; that message then
-    /// comes again in the next call.
-    pub fn read(&mut self, take: &mut dyn FnMut(&[u8]) -> bool) -> Result<bool, Error> {
+    /// Passes the decrypted messages to `on_message`, except empty ones. Returns false if `on_message` refuses a
+    /// message, which is then redelivered by the next call.
+    pub fn read(&mut self, on_message: &mut dyn FnMut(&[u8]) -> bool) -> Result<bool, Error> {
         let (mut reader, partial, bytes_max) = (self.tls.reader(), &mut self.partial, self.message_bytes_max);
-        let mut deliver = |prefixed: &[u8]| prefixed.len() == LENGTH_BYTES || take(&prefixed[LENGTH_BYTES..]);
+        let mut deliver = |prefixed: &[u8]| prefixed.len() == LENGTH_BYTES || on_message(&prefixed[LENGTH_BYTES..]);
         loop {
             if partial.len() == expected_bytes(partial, bytes_max)? {
                 if !deliver(partial) {

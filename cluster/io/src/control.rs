@@ -27,7 +27,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 pub(crate) struct Inbox {
     /// New addresses of the members.
     pub endpoints: Option<Vec<(MemberId, String)>>,
-    /// Members that seem dead, each with the silence that would confirm it.
+    /// Members that seem dead, each with the length of silence that confirms the suspicion.
     pub suspects: Vec<(MemberId, i64)>,
     /// An operator's request, and the channel for its result.
     pub request: Option<(Request, SyncSender<Result<(), Refusal>>)>,
@@ -43,7 +43,7 @@ pub struct LogEvent {
     pub detail: String,
     /// The member's term at the time.
     pub term: u64,
-    /// The leader that it knew, or 0.
+    /// The leader known at the time, or 0.
     pub leader: MemberId,
 }
 

@@ -54,7 +54,7 @@ pub fn connect(state: &DiskState) -> (Disk<'_>, DiskThread<'_>) {
     )
 }
 
-// A send fails only if the disk thread has failed, which the agent learns from its result.
+// A send fails only if the disk thread has failed, which the agent learns from the thread's result.
 impl Storage for Disk<'_> {
     fn write(&mut self, record: Record) {
         let _ = self.requests.send(Request::Write(record));

@@ -37,7 +37,7 @@ impl Json {
 
 /// A type with a JSON form.
 pub trait Value {
-    /// Appends that form.
+    /// Appends the value as JSON.
     fn write(self, json: &mut Json);
 }
 

@@ -6,7 +6,7 @@ use sequencer::log::frame::MESSAGE_HEADER_BYTES;
 
 /// The encoding of a field.
 pub enum Encoding {
-    /// A little-endian integer. Its `null` bytes are written as `null`.
+    /// A little-endian integer. The field's null value is written as JSON `null`.
     Integer {
         /// True for two's complement.
         is_signed: bool,
@@ -48,7 +48,7 @@ pub struct Layout {
 
 impl Layout {
     /// Appends the members, without the braces around them, and returns the bytes after the message. Returns `None`
-    /// if it is truncated or has an invalid value; some members may have been appended by then.
+    /// if the message is truncated or has an invalid value; some members may have been appended by then.
     pub fn write<'a>(&self, message: &'a [u8], json: &mut Json) -> Option<&'a [u8]> {
         let (block, rest) = split_message(message)?;
         for field in &self.fields {

@@ -54,7 +54,7 @@ impl Importer {
         }
     }
 
-    /// Sends the aggressor that fills this order and no other, if there can be one. Returns the lots traded.
+    /// If possible, sends an aggressor that fills this order and no other. Returns the lots traded.
     fn trade(&mut self, row: &MarketRow, order: &LiveOrder) -> i64 {
         let (instrument, side, price) = (row.instrument, order.side, price_of(order));
         let is_at_order_price = row.price == ABSENT || row.price == price;
@@ -98,7 +98,7 @@ impl Importer {
             engine.queue(order.instrument, order.side, price).take_while(|other| other.order_id != order.order_id);
         let ahead = Vec::from_iter(ahead.filter_map(|other| engine.order(BOOK_SESSION, other.cl_ord_id)));
         for other in &ahead {
-            // An order loses its priority when it grows, and keeps its ids.
+            // Raising and then restoring the quantity costs the order its priority, but keeps its ids.
             for quantity in [other.quantity + 1, other.quantity] {
                 let replace =
                     ReplaceOrder { cl_ord_id: other.cl_ord_id, orig_cl_ord_id: other.cl_ord_id, price, quantity };

@@ -17,11 +17,11 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The meaning of an order that crosses the book, which depends on the kind of feed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Crossing {
-    /// The feed shows orders as they arrive, so the engine matches it.
+    /// The feed shows orders as they arrive, so the engine matches the crossing order.
     Match,
-    /// The feed shows every resting order, so the exchange is not matching, as before an auction.
+    /// The feed shows every resting order, so a cross means that matching is suspended, as before an auction.
     Suspend,
-    /// The feed shows only the best levels, so the orders that it crosses have left the book unseen.
+    /// The feed shows only the best levels, so the crossed orders must have left the book without a message.
     RemoveStale,
 }
 
@@ -47,7 +47,7 @@ pub struct Output {
 pub struct Importer {
     pub(super) log: LogBuilder,
     pub(super) crossing: Crossing,
-    /// Instruments that their first message will define.
+    /// Instruments that are declared but not yet defined. Each is defined at its first message.
     declared: BTreeMap<u32, Instrument>,
     halted: BTreeSet<u32>,
     aliases: Aliases,
@@ -228,7 +228,7 @@ impl Importer {
     /// Prepares the book for an order at the message's price.
     fn prepare_book(&mut self, row: &MarketRow, side: Side) {
         match self.log.engine().phase(row.instrument) {
-            // Exchanges collect orders during a halt, which the engine's phase of that name rejects.
+            // Exchanges collect orders during a halt, but the engine rejects them in its `Halt` phase.
             Some(TradingPhase::Halt) => self.log.set_phase(row.instrument, TradingPhase::PreOpen),
             Some(TradingPhase::Continuous) if self.crosses(row.instrument, side, row.price) => match self.crossing {
                 Crossing::Match => {}
@@ -421,7 +421,8 @@ pub(super) fn price_of(order: &LiveOrder) -> i64 {
     order.price.expect("only limit orders rest")
 }
 
-/// Returns true if a change only reports fills that the engine has made already. Its price may be a trade's.
+/// Returns true if a change only reports fills that the engine has made already. Such a message may carry the trade
+/// price instead of the order's.
 fn reports_fill(row: &MarketRow, order: Option<&LiveOrder>, fills: &Unreported) -> bool {
     let moves = order.is_some_and(|order| ![ABSENT, price_of(order)].contains(&row.price));
     (0..order.map_or(0, leaves) + fills.lots).contains(&row.quantity) && (!moves || fills.prices().contains(&row.price))

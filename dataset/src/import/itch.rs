@@ -40,7 +40,7 @@ pub type DecodeError = &'static str;
 /// A decoder of one file.
 pub struct ItchDecoder {
     midnight_ns: i64,
-    /// 2 if each message follows its length, as in Nasdaq's files, or else 0.
+    /// Size of the length prefix before each message: 2 as in Nasdaq's files, or 0 if there is none.
     prefix_bytes: usize,
     /// The stocks to decode; empty for all.
     wanted: BTreeSet<Stock>,
@@ -75,7 +75,7 @@ impl ItchDecoder {
     pub fn decode(&mut self, bytes: &[u8], rows: &mut Vec<MarketRow>) -> Result<usize, DecodeError> {
         let mut rest = bytes;
         while let Some(&kind) = rest.get(self.prefix_bytes) {
-            // Some programs write 0 for each length. A longer message, or one of another type, is of a later revision.
+            // Some programs write 0 for each length. A longer message, or an unknown type, is from a later revision.
             let length = match (number(&rest[..self.prefix_bytes]) as usize, message_bytes(kind)) {
                 (0, Some(length)) => length,
                 (stated, Some(length)) if stated < length => return Err("is too short for its type"),

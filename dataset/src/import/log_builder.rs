@@ -24,7 +24,7 @@ const SESSIONS: [(u32, &[u8]); 2] = [(BOOK_SESSION, b"book"), (TAKER_SESSION, b"
 
 /// The log's epoch, the logons' epoch and the blocks' term, as at a node's first start.
 const FIRST: u32 = 1;
-/// More than the longest frame, which is `OpenSession`.
+/// Upper bound on a frame's size. The longest frame is `OpenSession`.
 const FRAME_BYTES_MAX: usize = 512;
 
 /// A log under construction, and the state after its last frame.
@@ -32,8 +32,9 @@ pub struct LogBuilder {
     replica: Replica,
     /// The ledger for snapshots. It is maintained here because a separate replica would double the memory.
     ledger: Ledger<SessionState>,
-    /// The events of the open block, and its commands without an event for their sender.
+    /// The events of the open block.
     rows: Vec<EventRow>,
+    /// The commands of the open block that produced no event for their sender.
     eventless: Vec<(u64, u32, u64)>,
     block: Block,
     time_ns: i64,

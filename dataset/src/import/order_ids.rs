@@ -10,7 +10,7 @@ pub type OrderKey = (u32, u64);
 /// a file of plain orders never reports fills.
 const UNREPORTED_ORDERS_MAX: usize = 1 << 16;
 
-/// Client order ids for the orders that cannot have their own id, because it is 0 or live in another instrument.
+/// Substitute client order ids for orders whose id in the file is 0, or is in use in another instrument.
 #[derive(Default)]
 pub struct Aliases {
     by_order: BTreeMap<OrderKey, u64>,
@@ -61,14 +61,14 @@ impl Aliases {
 /// An order's fills that the engine has executed but the file has not yet reported.
 #[derive(Clone, Copy)]
 pub struct Unreported {
-    /// Their quantity.
+    /// The total quantity of the fills.
     pub lots: i64,
     lowest_price: i64,
     highest_price: i64,
 }
 
 impl Unreported {
-    /// Returns the range of their prices.
+    /// Returns the range of the fill prices.
     pub fn prices(&self) -> RangeInclusive<i64> {
         self.lowest_price..=self.highest_price
     }

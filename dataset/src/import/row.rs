@@ -1,7 +1,7 @@
 //! The rows that pass between the readers, the importer and its report. `dataset/importing/rows.py` has their NumPy
 //! types.
 
-/// The value of a price or quantity that a message does not have.
+/// Sentinel for a missing price or quantity.
 pub const ABSENT: i64 = i64::MIN;
 
 /// The effect of a market data message.
@@ -16,11 +16,11 @@ pub enum Action {
     Reduce,
     /// Removes an order.
     Delete,
-    /// Sets an order's price and open quantity. It keeps its priority unless it moves or grows.
+    /// Sets an order's price and open quantity. A new price or a larger quantity loses priority.
     Modify,
     /// Replaces an order by `new_order`, which joins the end of the queue.
     Replace,
-    /// A resting order traded, and lost that quantity.
+    /// A resting order traded, and is reduced by the traded quantity.
     Execute,
     /// A resting order traded. A later `Reduce` or `Modify` deducts the quantity.
     Fill,
@@ -30,7 +30,7 @@ pub enum Action {
     HiddenTrade,
     /// The total of an auction.
     CrossTrade,
-    /// A resting order lost this quantity in an auction.
+    /// A resting order traded this quantity in an auction.
     CrossExecution,
     /// The exchange voided a trade.
     BrokenTrade,

@@ -21,7 +21,7 @@ struct Trade {
     liquidity: Liquidity,
 }
 
-/// The values of a row that only its kind has.
+/// The values that are specific to a row's event kind.
 enum Detail {
     None,
     Trade(Trade),

@@ -1,7 +1,7 @@
 //! The receiving end of one lane from one peer: a TLS server.
 //!
-//! A new handshake runs beside the established connection, and replaces it only once it has succeeded. While that
-//! connection is alive, no other process is accepted under the same member id.
+//! A new handshake runs beside the established connection, and replaces it only once it has succeeded. While the
+//! established connection is alive, no other process is accepted under the same member id.
 
 use super::connection::{Connection, Failure, Frame, Transport};
 use super::credentials::{Credentials, server_name};
@@ -31,7 +31,8 @@ pub struct Acceptor {
     established: Option<Connection>,
     /// Oldest first, and at most one per stream.
     handshakes: Vec<Connection>,
-    /// The rate limit on handshakes: each adds one interval, and none is accepted while this lies in the future.
+    /// The rate limiter's clock. Each handshake advances it by one interval; none is accepted while it is in the
+    /// future.
     budget_ns: i64,
     /// Times at which another process first and last dialed while the established connection was alive.
     rival_ns: Option<(i64, i64)>,
@@ -42,7 +43,7 @@ impl Acceptor {
         Self { config, established: None, handshakes: Vec::new(), budget_ns: i64::MIN, rival_ns: None }
     }
 
-    /// Uses new credentials. The established connection stays if they trust its peer.
+    /// Uses new credentials. The established connection is kept if its peer is still trusted.
     pub fn set_credentials(&mut self, credentials: &Credentials) {
         self.config = Arc::clone(&credentials.server);
         self.handshakes.clear();
@@ -53,18 +54,18 @@ impl Acceptor {
         self.established.as_ref().is_some_and(|connection| connection.is_alive(now_ns))
     }
 
-    /// Handles a frame from a dialer, and passes the messages that it completes to `take`.
+    /// Handles a frame from a dialer, and passes the messages that it completes to `on_message`.
     pub fn receive(
         &mut self,
         frame: &Frame,
         now_ns: i64,
         transport: &mut dyn Transport,
-        take: &mut dyn FnMut(&[u8]),
+        on_message: &mut dyn FnMut(&[u8]),
     ) -> Result<(), Refusal> {
         let Some(connection) = self.established.as_mut().filter(|connection| connection.owns(frame)) else {
-            return self.handshake(frame, now_ns, transport, take);
+            return self.handshake(frame, now_ns, transport, on_message);
         };
-        connection.receive(frame, now_ns, take).map_err(|failure| {
+        connection.receive(frame, now_ns, on_message).map_err(|failure| {
             self.established.take().map(|mut ended| ended.flush(transport)); // sends the TLS alert
             Refusal::Failed(failure)
         })
@@ -76,7 +77,7 @@ impl Acceptor {
         frame: &Frame,
         now_ns: i64,
         transport: &mut dyn Transport,
-        take: &mut dyn FnMut(&[u8]),
+        on_message: &mut dyn FnMut(&[u8]),
     ) -> Result<(), Refusal> {
         if let Some(established) = self.established.as_ref().filter(|connection| connection.is_alive(now_ns)) {
             let (old, new) = (established.id(), frame.envelope.connection);
@@ -98,7 +99,7 @@ impl Acceptor {
             None if frame.envelope.sequence == 0 && self.spend_budget(now_ns) => self.accept(frame, now_ns)?,
             None => return Ok(()),
         };
-        let received = connection.receive(frame, now_ns, take);
+        let received = connection.receive(frame, now_ns, on_message);
         if received.is_ok() {
             connection.keep_alive(now_ns);
         }

@@ -21,7 +21,7 @@ use std::{fmt, ptr};
 
 /// Frames read per lane and duty cycle: about one receiver window.
 const FRAGMENT_LIMIT: usize = 96;
-/// In a driver that outlives a member, the dead process's subscription must not hold back its successor's.
+/// In a driver that outlives a member, the dead process's subscription must not hold back the restarted member.
 const SUBSCRIPTION_PARAMETERS: &str =
     "tether=false|untethered-window-limit-timeout=100ms|untethered-linger-timeout=100ms";
 /// Aeron's error code for an endpoint that the driver is still closing.
@@ -56,7 +56,7 @@ impl AeronPeers {
         peers.set_endpoints(&config.endpoints).map(|()| peers)
     }
 
-    /// Replaces the other members' addresses. The connections to those that stay the same are kept.
+    /// Replaces the other members' addresses. Connections to unchanged addresses are kept.
     pub fn set_endpoints(&mut self, endpoints: &[(MemberId, String)]) -> Result<(), Error> {
         self.mesh.set_endpoints(endpoints);
         self.publications
@@ -98,11 +98,11 @@ impl Peers for AeronPeers {
         self.mesh.send(to, lane, header, block, &mut self.publications)
     }
 
-    fn receive(&mut self, take: &mut dyn FnMut(MemberId, &[u8])) -> usize {
+    fn receive(&mut self, on_message: &mut dyn FnMut(MemberId, &[u8])) -> usize {
         let mut work = self.mesh.flush(&mut self.publications);
         for subscription in &mut self.subscriptions {
-            work +=
-                subscription.poll(&mut |frame, source| self.mesh.receive(frame, source, &mut self.publications, take));
+            work += subscription
+                .poll(&mut |frame, source| self.mesh.receive(frame, source, &mut self.publications, on_message));
         }
         work
     }

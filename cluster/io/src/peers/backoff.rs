@@ -4,7 +4,7 @@
 
 use super::{HANDSHAKE_NS, TIMEOUT_NS_MAX};
 
-/// The timeout that a peer's recent delays call for.
+/// A round-trip timeout that adapts to a peer's recent delays.
 #[derive(Default)]
 pub struct Backoff {
     /// 0 unless the peer has been late recently.
@@ -24,8 +24,8 @@ impl Backoff {
         self.timeout_ns.max(HANDSHAKE_NS)
     }
 
-    /// Records a reply to an attempt before `current_attempt`. The timeout doubles once per attempt, except the first
-    /// time: a single burst of late replies also follows a pause or a partition.
+    /// Records a reply to an attempt before `current_attempt`. The timeout doubles at most once per attempt. The first
+    /// burst of late replies does not raise it, because a pause or a partition also causes one.
     pub fn on_late_reply(&mut self, current_attempt: u32, now_ns: i64) {
         self.delayed_ns = now_ns;
         if std::mem::replace(&mut self.raised_in, current_attempt) != current_attempt {

@@ -157,8 +157,9 @@ impl Connection {
         (self.envelope.sequence - first) as usize
     }
 
-    /// Decrypts a frame that this connection [owns](Self::owns), and passes the messages that it completes to `take`.
-    pub fn receive(&mut self, frame: &Frame, now_ns: i64, take: &mut dyn FnMut(&[u8])) -> Result<(), Failure> {
+    /// Decrypts a frame that this connection [owns](Self::owns), and passes the messages that it completes to
+    /// `on_message`.
+    pub fn receive(&mut self, frame: &Frame, now_ns: i64, on_message: &mut dyn FnMut(&[u8])) -> Result<(), Failure> {
         if frame.envelope.sequence != self.received_frames {
             return Err(Failure::Gap);
         }
@@ -173,7 +174,7 @@ impl Connection {
             if has_plain_text && self.is_authenticated() {
                 (self.received_ns, self.is_confirmed) = (now_ns, true);
                 self.stream.read(&mut |message| {
-                    take(message);
+                    on_message(message);
                     true
                 })?;
             }

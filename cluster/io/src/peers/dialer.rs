@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 /// Once this many bytes are unsent, further control messages are dropped; they would arrive stale.
 const CONTROL_BACKLOG_BYTES: usize = 16 * 1024;
-/// Once this many bytes are unsent, further blocks are dropped. The leader pipelines two of the largest size.
+/// Once this many bytes are unsent, further blocks are dropped. The leader pipelines up to two maximum-size blocks.
 const BLOCKS_BACKLOG_BYTES: usize = 2 * MESSAGE_BYTES_MAX;
 
 /// The sending end of a lane.

@@ -32,7 +32,7 @@ pub struct Envelope {
     pub to: MemberId,
     /// The lane whose messages the connection carries.
     pub lane: Lane,
-    /// True from acceptor to dialer.
+    /// True for frames from acceptor to dialer.
     pub is_reply: bool,
     /// The connection.
     pub connection: ConnectionId,

@@ -15,10 +15,10 @@ use cluster::ports::Lane;
 use sequencer_io::error::{Code, Error};
 use std::fmt::Display;
 
-/// Both lanes, each at its own index.
+/// Both lanes, indexed by `lane as usize`.
 pub(super) const LANES: [Lane; 2] = [Lane::Control, Lane::Blocks];
-/// Limit on the time that one call of `maintain` adds, so that a pause of this process does not time out its
-/// connections.
+/// Limit on the time that one call of `maintain` adds to the clock, so that a pause of this process does not time out
+/// its connections.
 const STEP_NS_MAX: i64 = 50_000_000;
 /// Time without a connection after which a peer is reported, and its streams are reopened.
 const UNREACHABLE_NS: i64 = 3_000_000_000;
@@ -61,7 +61,8 @@ pub struct Mesh {
 }
 
 impl Mesh {
-    /// Checks the configuration. `incarnation` is a random number.
+    /// Creates the mesh after checking the configuration. `incarnation` is a random number that identifies this
+    /// process.
     pub fn new(config: &PeersConfig, incarnation: u64) -> Result<Self, Error> {
         let mut ids = config.endpoints.iter().map(|(id, _)| *id);
         if !ids.clone().any(|id| id == config.id) || ids.any(|id| id > u16::MAX.into()) {
@@ -75,7 +76,7 @@ impl Mesh {
         Ok(mesh)
     }
 
-    /// Replaces the members' addresses. The connections to those that stay the same are kept.
+    /// Replaces the members' addresses. Connections to unchanged addresses are kept.
     pub fn set_endpoints(&mut self, endpoints: &[(MemberId, String)]) {
         self.peers.retain(|peer| endpoints.iter().any(|(id, endpoint)| (*id, endpoint) == (peer.id, &peer.endpoint)));
         let (cluster, from) = (self.cluster, self.id);
@@ -118,7 +119,7 @@ impl Mesh {
         self.notices.report(topic, self.now_ns, text);
     }
 
-    /// Sends `header` and `block` as one message. Returns false if it is dropped, before it is encrypted.
+    /// Sends `header` and `block` as one message. Returns false if it is dropped, which happens before encryption.
     pub fn send(&mut self, to: MemberId, lane: Lane, header: &[u8], block: &[u8], out: &mut dyn Transport) -> bool {
         let peer = self.peers.iter_mut().find(|peer| peer.id == to);
         peer.is_some_and(|peer| peer.dialers[lane as usize].send(header, block, self.now_ns, out))
@@ -155,13 +156,13 @@ impl Mesh {
         frames + self.flush(out)
     }
 
-    /// Handles a received frame, and passes each message that it completes to `take`, with its proven sender.
+    /// Handles a received frame, and passes each message that it completes to `on_message`, with its proven sender.
     pub fn receive(
         &mut self,
         frame: &[u8],
         source: &Source,
         out: &mut dyn Transport,
-        take: &mut dyn FnMut(MemberId, &[u8]),
+        on_message: &mut dyn FnMut(MemberId, &[u8]),
     ) {
         let (address, now_ns, own_id) = (source.address, self.now_ns, self.id);
         let Some((envelope, tls)) = Envelope::decode(frame) else {
@@ -190,7 +191,7 @@ impl Mesh {
             }
             return;
         }
-        match peer.acceptors[lane as usize].receive(&frame, now_ns, out, &mut |message| take(from, message)) {
+        match peer.acceptors[lane as usize].receive(&frame, now_ns, out, &mut |message| on_message(from, message)) {
             Ok(()) | Err(Refusal::Failed(Failure::Gap)) => {}
             Err(Refusal::Failed(failure)) => self.report(Topic::Refused(from), || {
                 format!("refused a connection from {address}, which claims to be member {from}: {failure}")

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 
 /// Shortest interval between two notices with the same topic.
 const INTERVAL_NS: i64 = 10_000_000_000;
-/// Notices that may wait to be taken.
+/// Maximum number of queued notices.
 const QUEUED_MAX: usize = 64;
 
 /// The subject of a notice. Member ids are those of the configuration, so the number of topics is bounded.
