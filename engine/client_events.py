@@ -82,6 +82,6 @@ ClientEvent: TypeAlias = (
     | SessionClosed
     | EventsMissed
 )
-"""Any event that a client receives; each has `seq`, `time_ns` and `number`. A row lacks the terms that
-`InstrumentDefined` needs, so a definition is acknowledged as `Administered`, with the instrument as its `id`.
+"""Any event that a client receives; each has `seq`, `time_ns` and `number`. An instrument definition is
+acknowledged as `Administered`, with the instrument as its `id`, because an event row cannot hold the terms.
 """

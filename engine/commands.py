@@ -107,14 +107,14 @@ class NewOrder:
     @property
     def is_plain(self) -> bool:
         """True if every attribute after `account` has its default, so that the short message or a row can carry it."""
-        # No truth tests: None and "" are not defaults, and must reach the extended encoder, which refuses them.
+        # Compare explicitly: invalid falsy values such as "" must reach the extended encoder, which refuses them.
         return (
             self.stop_price is None
             and self.display_quantity is None
             and self.minimum_quantity is None
             and self.expire_time_ns is None
             and self.self_trade_group == 0
-            and self.post_only == False  # noqa: E712  numpy's False too
+            and self.post_only == False  # noqa: E712  also matches numpy's False
             and self.self_trade_prevention == _NO_PREVENTION
         )
 

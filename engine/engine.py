@@ -104,7 +104,7 @@ class Engine:
         return settings_of(self.snapshot())
 
     def follow_logic(self, version: int) -> None:
-        """Switch to this logic version and clear all results of `assign`, as a new epoch of the log does.
+        """Switch to this logic version and clear all `assign` reservations, as a new epoch of the log does.
 
         Raises `FieldOutOfRangeError` if the version is unknown, or predates a feature in use, such as users,
         tenants or calendars.
@@ -151,7 +151,7 @@ class Engine:
 
     def skip_ids(self, last: int) -> bool:
         """Make all later order and trade ids greater than `last`, as a restore does. Return False if an id has reached
-        `last`, if that exceeds 2**61, or below logic version 7.
+        `last`, if `last` exceeds 2**61, or if the logic version is below 7.
         """
         last = checked_int("last", last, U64)
         with self._lock:

@@ -42,8 +42,8 @@ class _Accessor(Generic[_T]):
 class EventArray(np.ndarray):
     """Array of `EVENT` rows. Its columns, and anything computed from them, are plain arrays.
 
-    Some columns have a different meaning in each kind of event. Accessors such as `trade_id` return one meaning, as a
-    read-only array with an element per row, which is 0 where the event has no such value.
+    Some columns have a different meaning in each kind of event. Use accessors such as `trade_id` for those.
+    Each returns a read-only array with one element per row, and 0 where the event has no such value.
 
     >>> np.zeros(2, EVENT).view(EventArray)["price"]
     array([0, 0])

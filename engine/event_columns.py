@@ -48,7 +48,7 @@ REUSED_COLUMNS = {
         "reason": "self_trade_prevention",
     },
 }
-"""By event kind: the `EVENT` columns that it reuses, and the name of what each holds."""
+"""For each event kind, maps a reused `EVENT` column to the name of the value stored in it."""
 
 ENUM_COLUMNS: dict[str, type[IntEnum | IntFlag]] = {
     "kind": EventKind,

@@ -16,7 +16,7 @@ class InstrumentTable:
     """Instruments by symbol and by id: `table["OAK"].id`, `table[event.instrument].symbol`. Iteration yields the
     instruments. `seriatim.client.fetch_instruments` returns a venue's table.
 
-    A retired id, which was delisted or amended, is found by id only, and is not part of the iteration.
+    A retired (delisted or amended) instrument can be looked up only by id, and iteration skips it.
     """
 
     def __init__(self, instruments: Iterable[Instrument], retired: Mapping[int, int | None] | None = None) -> None:
@@ -37,7 +37,7 @@ class InstrumentTable:
         return cls(map(instrument_of, terms), retirements(terms))
 
     def with_listings(self, terms: np.ndarray) -> Self:
-        """Return the table after the definitions and retirements of a `LISTING` array."""
+        """Return a table updated with the definitions and retirements in a `LISTING` array."""
         if not len(terms):
             return self
         known = (*self, *(self[each] for each in self.retired), *map(instrument_of, terms))

@@ -50,14 +50,14 @@ def accepts(events: np.ndarray) -> np.ndarray:
 
 
 def earlier_orders(events: np.ndarray) -> list[int]:
-    """Return the ids of the orders that the events change and that were accepted before these events."""
+    """Return the ids of the pre-existing orders that `events` change."""
     changed = events["order_id"][np.isin(events["kind"], _CHANGES)]
     makers = events["contra_order_id"][np.isin(events["kind"], _TRADES)]
     return np.setdiff1d(np.concatenate((changed, makers)), accepts(events)["order_id"]).tolist()
 
 
 def states_after(events: np.ndarray, earlier: Iterable[OrderState]) -> dict[int, OrderState]:
-    """Return the state after `events` of the `earlier` orders and the newly accepted ones, by order id."""
+    """Apply `events` to the `earlier` orders and to newly accepted orders. Return the states by order id."""
     accepted = accepts(events)["order_id"]
     new = np.zeros(len(accepted), ORDER_STATE)
     new["order_id"] = accepted

@@ -42,6 +42,7 @@ SEED = 0x243F6A8885A308D3
 """The hash before the first event."""
 _MULTIPLIER = 0x9E3779B97F4A7C15
 _NONE = 2**63
+"""The word that stands for an absent value: the bits of `i64::MIN`."""
 
 
 def extend(outcome_hash: int, event: Event) -> int:

@@ -52,6 +52,6 @@ class Sections:
             raise SnapshotError(f'the snapshot has no section "{name.decode()}"')
         start, end, crc = self._spans[name]
         if crc32c(self._data[start:end]) != crc:
-            at = start - size_of(SECTION) + 4
+            at = start - size_of(SECTION) + 4  # the checksum follows the 4-byte name
             raise SnapshotError(f'at byte {at} of the snapshot, section "{name.decode()}": the checksum does not match')
         return start, end

@@ -56,7 +56,7 @@ class InstrumentSettings:
     calendar: str = field(default="", kw_only=True)
     """The name of its trading calendar; empty for none."""
     zone: str = field(default="UTC", kw_only=True)
-    """The time zone of that calendar. The instrument's day runs from midnight to midnight in it."""
+    """The calendar's time zone. The instrument's day runs from midnight to midnight in this zone."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -73,7 +73,7 @@ class Holding:
 
 @dataclass(frozen=True, slots=True)
 class OwnerSettings:
-    """Risk entry of a session or of a user's account. It exists once an operator or the session has set something.
+    """Risk entry of a session or of a user's account. The entry is created when first configured.
 
     An account's settings apply to each user's account with that number. They are listed once per user who has used the
     account, or under the operator if none has.
@@ -187,8 +187,8 @@ class Settings:
         return next((entry for entry in self.instruments if entry.terms.id == number), None)
 
     def owner(self, scope: RiskScope, number: int, user: str | None = None) -> OwnerSettings | None:
-        """Return the entry of a session or an account: for an account the entry of `user`, by default the first. Return
-        None if nothing was ever set for it, or that user has not used it.
+        """Return the entry of a session or an account. `user` selects among an account's per-user entries, and defaults
+        to the first. Return None if there is no such entry.
         """
         matches = (entry for entry in self.owners if (entry.scope, entry.id) == (scope, number))
         return next((entry for entry in matches if user in (None, entry.user)), None)
@@ -240,7 +240,7 @@ def _users(state: EngineState) -> Iterator[UserSettings]:
 
 
 def _owners(state: EngineState, totals: dict[Owner, OpenOrders]) -> list[Owner]:
-    """List the owners with a risk entry: an account once per user who has used it, or else under the operator."""
+    """List the owners with a risk entry: accounts appear once per user, or under the operator if unused."""
     owners = set(totals)
     for key, risk in state.risks.items():
         counts = risk.counters.items()

@@ -55,8 +55,8 @@ def _expected(name: str, limits: tuple[int, int]) -> str:
 
 
 def symbol_bytes(symbol: Any) -> bytes:
-    """Encode a symbol as Latin-1; the engine rejects what is not ASCII. Raises `FieldOutOfRangeError` if it cannot be
-    encoded in 16 bytes.
+    """Encode a symbol as Latin-1; the engine rejects non-ASCII symbols. Raises `FieldOutOfRangeError` if the symbol
+    cannot be encoded in 16 bytes.
     """
     text = symbol if isinstance(symbol, str) else "\0"
     encoded = text.encode("latin-1", "ignore")
@@ -89,7 +89,7 @@ def tenant_name(tenant: Any) -> bytes:
 
 
 def flag(name: str, value: Any) -> int:
-    """Convert a bool to 0 or 1. Raises `FieldOutOfRangeError` for other types, as "no" would be true."""
+    """Convert a bool to 0 or 1. Raises `FieldOutOfRangeError` for other types, since "no" is truthy."""
     if not isinstance(value, bool | np.bool_):
         raise FieldOutOfRangeError(name, value, "True or False")
     return int(value)

@@ -1,4 +1,4 @@
-"""MkDocs hook that generates the reference of the commands and of the Python API from the installed package."""
+"""MkDocs hook that generates the CLI and Python API reference from the installed package."""
 
 import ast
 import dataclasses

@@ -10,7 +10,7 @@ from seriatim.schemas import OptionalSide, OrdType, RejectReason
 
 
 class NewTerms(NamedTuple):
-    """A replace with all omitted values filled in. For a stop without a limit, `price` is the stop price."""
+    """A replace request with all omitted values filled in. For a stop without a limit, `price` is the stop price."""
 
     cl_ord_id: int
     orig_cl_ord_id: int
@@ -35,7 +35,7 @@ def resolve_order(state: EngineState, session: int, request: CancelOrder | Repla
 
 
 def new_terms(order: Order, request: ReplaceOrder, *, extended: bool) -> NewTerms:
-    """Check the terms that a replace expects, and return the terms that it requests."""
+    """Check the order against the request's expected terms, and return the order's new terms."""
     is_stop_market = order.price is None
     expected = [
         (request.ord_type, order.ord_type if order.waiting else OrdType.LIMIT),

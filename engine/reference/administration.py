@@ -35,7 +35,7 @@ def set_rules(state: EngineState, session: int, rules: SetInstrumentRules) -> No
 
 
 def skip_ids(state: EngineState, last: int) -> bool:
-    """Continue order ids after `last`, and skip whole multiples of `TRADES_RETAINED` trade ids to get past it too."""
+    """Advance order and trade ids past `last`. Trade ids are skipped in whole multiples of `TRADES_RETAINED`."""
     if state.logic_version < 7 or not max(state.last_order_id, state.last_trade_id) < last <= COUNT_MAX // 2:
         return False
     count = -((state.last_trade_id - last) // TRADES_RETAINED) * TRADES_RETAINED

@@ -82,7 +82,7 @@ class OrderScan(Task):
 
 @dataclass(eq=False)
 class MassCancelTask(OrderScan):
-    """A mass cancel: visits all orders that the session had when it started, and cancels those that match."""
+    """A mass cancel: visits the session's orders that predate the command, and cancels those that match."""
 
     session: int
     last_order_id: int

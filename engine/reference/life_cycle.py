@@ -45,7 +45,7 @@ def delist(state: EngineState, session: int, command: DelistInstrument) -> None:
 
 
 def amend(state: EngineState, session: int, command: AmendInstrument) -> None:
-    """Continue an instrument in a new book, and retire the old one."""
+    """Move an instrument to a new book with the amended terms, and retire the old book."""
     book, terms = state.listed_book(command.instrument), command.successor
     check(is_valid_instrument(terms), RejectReason.INVALID_INSTRUMENT)
     check(terms.id not in state.books, RejectReason.INSTRUMENT_EXISTS)

@@ -73,12 +73,12 @@ def emit_accepted(state: EngineState, order: Order, *, extended: bool) -> None:
 def check_passive(state: EngineState, order: Order) -> None:
     """Reject a post-only order that would trade on entry."""
     continuous = state.books[order.instrument].phase == TradingPhase.CONTINUOUS
-    takes = order.post_only and continuous and would_take(state, order)
-    check(not takes, RejectReason.WOULD_TRADE)
+    violates_post_only = order.post_only and continuous and would_take(state, order)
+    check(not violates_post_only, RejectReason.WOULD_TRADE)
 
 
 def check_cl_ord_id(state: EngineState, cl_ord_id: int) -> None:
-    """Reject client order id 0 from logic version 2 on: in a reject it means that there is no order."""
+    """Reject client order id 0 from logic version 2 on: `Rejected` uses 0 to mean "no order"."""
     check(cl_ord_id != 0 or state.logic_version < 2, RejectReason.INVALID_CL_ORD_ID)
 
 

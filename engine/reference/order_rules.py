@@ -55,7 +55,7 @@ def total(order: Order) -> int:
 
 def value(state: EngineState, order: Order) -> int:
     """Return the order's value at its price. A market order is valued at the last price or, from logic version 5 on, at
-    what it would trade for if that is more.
+    its simulated execution cost if that is higher.
     """
     if own_prices := prices(order):
         return own_prices[0] * total(order)
@@ -66,6 +66,6 @@ def value(state: EngineState, order: Order) -> int:
 
 
 def cost(state: EngineState, taker: Order) -> int:
-    """Return the value for which a market order would trade at this moment."""
+    """Return the notional value of the trades that a market order would make now."""
     trades = dry_run(state, taker, collar(state, taker.instrument, taker.side))
     return sum(trade.price * trade.quantity for trade in trades)

@@ -17,7 +17,7 @@ def open_session(state: EngineState, session: int, user: str) -> None:
 
 
 def set_tenant(state: EngineState, session: int, tenant: str, *, inherits: bool) -> bool:
-    """Assign a session to a tenant. Return False if it belongs to another tenant, or the tenant to another user.
+    """Assign a session to a tenant. Return False if the session or the tenant already has another owner.
 
     With `inherits`, a new tenant's accounts start at its user's positions.
     """
@@ -70,8 +70,8 @@ def check_assignments(state: EngineState, order: Order) -> None:
 
 
 def check_capacity(state: EngineState, user: str) -> None:
-    """Check capacity for one more live order. The operator may use all of it; a user must hold fewer orders than remain
-    free.
+    """Check capacity for one more live order. The operator may fill every slot; a user's order count must be below the
+    number of free slots.
     """
     available = state.orders_max - len(state.live)
     if user != OPERATOR:

@@ -78,7 +78,7 @@ def set_halt(state: EngineState, session: int, command: SetHalt) -> None:
 
 
 def start_change(state: EngineState, change: InstrumentTask) -> None:
-    """Start a change. From logic version 4 on, a change of one instrument supersedes a pending change of all."""
+    """Start a change. From logic version 4 on, a single-instrument change supersedes a pending venue-wide change."""
     if change.only is None:
         check(len(state.listed()) > 0, RejectReason.UNKNOWN_INSTRUMENT)
     else:

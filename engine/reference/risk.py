@@ -73,7 +73,9 @@ def configure_session(state: EngineState, session: int, command: ConfigureSessio
 
 
 def may_create_entry(state: EngineState, user: str) -> bool:
-    """Return True if a session may create its own risk entry. A user must hold fewer entries than remain free."""
+    """Return True if a session may create its own risk entry. A user's entry count must be below the number of free
+    entries.
+    """
     available = RISK_ENTRIES_OWN_MAX - len(state.risks)
     if not user:
         return available > 0

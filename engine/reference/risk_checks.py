@@ -10,7 +10,7 @@ from seriatim.schemas import RejectReason, RiskScope, Side
 
 
 def check_risk(state: EngineState, proposed: Order) -> None:
-    """Check the session's limits, then those of its user's account. An amended order counts instead of the original."""
+    """Check the session's limits, then those of its user's account. An amended order replaces the original."""
     user = state.user(proposed.session)
     others = [order for order in state.live.values() if order.order_id != proposed.order_id]
     owned = [order for order in others if order.session == proposed.session]
@@ -49,7 +49,7 @@ def _check(state: EngineState, risk: RiskEntry | None, user: str, owned: list[Or
 
 
 def _maxima(book: Book, risk: RiskEntry) -> tuple[int | None, int | None]:
-    """Return the maximum order quantity and value. Limits are expressed in an instrument's original sizes."""
+    """Return the maximum order quantity and value. Limits are stored in the original tick and lot sizes."""
     quantity, value = risk.order_quantity_max, risk.order_value_max
     if not book.earlier:
         return quantity, value

@@ -10,8 +10,8 @@ from seriatim.schemas import CancelOn, CancelReason, RiskScope, SessionEnd
 
 
 def tick(state: EngineState) -> None:
-    """Run up to one frame's steps: due phase changes, then ended grace periods and expiries up to half of the steps,
-    then unfinished tasks, then further expiries.
+    """Spend one frame's step budget in this order: due phase changes; ended grace periods and expiries, until half of
+    the budget is spent; unfinished tasks; further expiries.
     """
     state.started = state.tasks  # tasks that this tick starts are queued after the unfinished ones
     if state.logic_version < 5:
@@ -71,7 +71,7 @@ def session_closed(state: EngineState, session: int, end: SessionEnd) -> None:
     """Process the end of a logon: if so configured, cancel the session's orders or start its grace period."""
     if end == SessionEnd.EXPIRED:
         cancel_grace(state, session)
-    stop_grace_at_logon(state, session)  # applies to the end of a logon as to its start
+    stop_grace_at_logon(state, session)  # also applies when a logon ends
     trigger = CancelOn.LOGOFF if end == SessionEnd.LOGOFF else CancelOn.DISCONNECT
     if not cancels_on(state, session, trigger):
         return
@@ -89,6 +89,8 @@ def session_closed(state: EngineState, session: int, end: SessionEnd) -> None:
 def start_cancel(state: EngineState, session: int, trigger: CancelOn) -> None:
     """Start cancelling a session's orders. `KEEP_GOOD_TILL` is ignored if the operator has set `trigger`."""
     risk = state.risks[RiskScope.SESSION, session]
-    keeps = risk.own_cancel_on & CancelOn.KEEP_GOOD_TILL and not risk.cancel_on & trigger
+    keeps_good_till = risk.own_cancel_on & CancelOn.KEEP_GOOD_TILL and not risk.cancel_on & trigger
     reason = CancelReason.LOGGED_OFF if trigger == CancelOn.LOGOFF else CancelReason.DISCONNECTED
-    start_task(state, (IntradayCancelTask if keeps else SessionCancelTask)(session, state.last_order_id, reason))
+    start_task(
+        state, (IntradayCancelTask if keeps_good_till else SessionCancelTask)(session, state.last_order_id, reason)
+    )

@@ -88,8 +88,8 @@ impl Engine {
         }
     }
 
-    /// Allocates and touches the memory for `orders` more orders and for the bustable trades, so that no command waits
-    /// for it. The index is left alone, because an oversized one wastes cache. Fails if memory runs out.
+    /// Allocates and touches the memory for `orders` more orders and for the bustable trades, to avoid page faults
+    /// later. The index is not preallocated, because an oversized index wastes cache. Fails if memory runs out.
     pub fn preallocate(&mut self, orders: u32) -> Result<(), TryReserveError> {
         self.books.orders.preallocate(orders as usize)?;
         self.busts.preallocate()

@@ -185,8 +185,8 @@ impl Engine {
         }
     }
 
-    /// Prefetches for the row [`LOOKAHEAD`] after `index`, and on the first call for all rows before that. Inlining it
-    /// would raise the tail latency of small books by 20%, although they never call it.
+    /// Prefetches for the row [`LOOKAHEAD`] after `index`, and on the first call for all rows before that. Inlining
+    /// this function would raise tail latency by 20% for small books, even though they do not prefetch.
     #[inline(never)]
     fn prefetch_rows(&mut self, commands: &[CommandRow], index: usize) {
         if index == 0 {

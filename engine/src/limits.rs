@@ -6,8 +6,8 @@ pub const PRICE_MAX_TICKS: i64 = 1_000_000_000_000;
 /// Highest quantity of one order, in lots. 10,000 coins in lots of a hundred-millionth still fit.
 pub const QUANTITY_MAX_LOTS: i64 = 1_000_000_000_000;
 
-/// Maximum live orders in all books. Each costs 64 bytes plus 16 in the index. In the worst case, alone at an isolated
-/// price, it also needs two trie nodes and a level (608 bytes): under 3 GiB in total.
+/// Maximum live orders in all books. Each costs 64 bytes plus 16 in the index. In the worst case, an order at an
+/// isolated price also needs two trie nodes and a level (608 bytes): under 3 GiB in total.
 pub const ORDERS_MAX: u32 = 1 << 22;
 
 /// Divisor for the operator's reserve: `orders_max / ORDERS_RESERVED` order slots are unavailable to users.

@@ -12,7 +12,7 @@ pub const LOGIC_VERSION_MIN: u32 = 1;
 pub const CL_ORD_ID_ZERO_REFUSED: u32 = 2;
 
 /// Adds order types beyond market and limit, order attributes, trading phases, instrument rules, risk limits and
-/// incremental tasks. Earlier versions reject their commands and enum values as unknown.
+/// incremental tasks. Earlier versions reject the related commands and enum values as unknown.
 pub const VENUE_CONTROLS: u32 = 3;
 
 /// Adds `SetHalt`, which overrides an instrument's phase. A change to one instrument is no longer undone by an earlier
@@ -89,5 +89,6 @@ pub const REASSIGNMENT: u32 = 7;
 pub const LIFE_CYCLES: u32 = 7;
 
 /// The schema version that introduced keys. From [`KEYS_ACROSS_SCHEMAS`] on, a keyed command is checksummed as if its
-/// header had this version. A sender that must also be recognised under older logic versions puts it in the header.
+/// header had this version. Senders put this version in the header if duplicates must also be detected under older
+/// logic versions.
 pub const SCHEMA_VERSION_OF_KEYS: u16 = 5;

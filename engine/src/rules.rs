@@ -1,8 +1,8 @@
 //! Validation and execution of each command. A rejected command changes nothing.
 //!
-//! Each file implements one feature: the commands that configure it and the checks that it applies to orders. Its state
-//! is in `venue`. `controls` runs the pre-trade checks in sequence, and `time` drives everything that happens without a
-//! command.
+//! Each file implements one feature: the commands that configure it and the checks that it applies to orders. The
+//! features' state is in `venue`. `controls` runs the pre-trade checks in sequence, and `time` drives everything that
+//! happens without a command.
 
 mod addressing;
 mod busts;

@@ -1,4 +1,4 @@
-"""Converts ticks and lots between the terms of an amended instrument."""
+"""Converts ticks and lots between an amended instrument's old and new terms."""
 
 import math
 from fractions import Fraction

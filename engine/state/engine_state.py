@@ -98,7 +98,7 @@ class UserStatus:
 
 @dataclass
 class RiskCounters:
-    """Usage of limits that cannot be derived from the live orders."""
+    """The risk counters that cannot be derived from the live orders."""
 
     traded: dict[int, int] = field(default_factory=dict)
     """Lots bought minus sold since the position was set, by instrument."""
@@ -127,7 +127,7 @@ class RiskEntry:
     """End of the running grace period; None if none is running."""
     killed: bool = False
     positions: dict[int, int] = field(default_factory=dict)
-    """Positions as they were set, by instrument; a missing one is 0."""
+    """Baseline positions by instrument, to which traded lots are added. The default is 0."""
     counters: dict[str, RiskCounters] = field(default_factory=lambda: defaultdict(RiskCounters))
     """Counters by user for an account, and under the empty name for a session."""
 
@@ -183,7 +183,7 @@ class EngineState:
     assigned: list[Assignment] = field(default_factory=list)
     calendars: dict[str, Timetable] = field(default_factory=dict)
     calendar_draft: dict[int, Timetable] = field(default_factory=dict)
-    """At most one draft, by the session that started it."""
+    """The draft calendar, if any, keyed by the session that started it."""
     tasks: list[Task] = field(default_factory=list)
     """Unfinished tasks, oldest first."""
     started: list[Task] = field(default_factory=list)
@@ -215,7 +215,7 @@ class EngineState:
         return user in (owner, self.tenants.get(owner))
 
     def quota_used(self, owner: str, sessions: list[int]) -> int:
-        """Return the count against an owner's quota. For a tenant it is its own count plus its user's total."""
+        """Return the count against an owner's quota. A tenant is charged its own count plus its user's total."""
         charged_to = {owner, self.tenants.get(owner, "")} - {""}
         return sum(self.includes(user, self.user(session)) for user in charged_to for session in sessions)
 

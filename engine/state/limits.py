@@ -26,7 +26,7 @@ CALENDARS_MAX = 256
 CALENDAR_ENTRIES_MAX = 4_096
 """Maximum number of offsets and phase changes per calendar."""
 CALENDAR_DATE_MAX = 106_751
-"""Latest date in a calendar, in days since 1970."""
+"""Latest date in a calendar, in days since 1970: the last day that a 64-bit nanosecond time reaches."""
 SCHEDULE_MAX = 64
 """Maximum number of schedule entries per instrument."""
 SCHEDULE_INTERVAL_MIN_NS = 1_000_000_000
@@ -35,7 +35,7 @@ TRADES_RETAINED = 65_536
 RESTRICTED_USERS_MAX = 2**16
 RISK_ENTRIES_MAX = 65_536
 RISK_ENTRIES_OWN_MAX = 32_768
-"""Number of risk entries at which sessions can no longer create their own."""
+"""Once this many risk entries exist, sessions can no longer create entries for themselves."""
 RATE_INTERVAL_MIN_NS = 1_000_000
 RATE_INTERVAL_MAX_NS = 3_600_000_000_000
 GRACE_MAX_NS = 86_400_000_000_000

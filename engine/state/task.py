@@ -43,7 +43,7 @@ def start_task(state: EngineState, task: Task) -> None:
 
 
 def run(state: EngineState, tasks: list[Task], steps: int) -> int:
-    """Run up to `steps` steps, first task first, and return the number of unused steps.
+    """Run up to `steps` steps in queue order, and return the number of unused steps.
 
     A task that completes with the very last step still finishes, but no further task is examined. From logic version 5
     on, an interrupted task without priority moves to the back of the queue.
@@ -63,7 +63,7 @@ def run(state: EngineState, tasks: list[Task], steps: int) -> int:
 
 
 def defer(state: EngineState, unfinished: list[Task]) -> None:
-    """Queue the tasks that a frame has left unfinished: priority tasks after older ones of their kind, others last."""
+    """Queue a frame's unfinished tasks. Priority tasks go ahead of all ordinary tasks; the rest go to the back."""
     priority_tasks = [task for task in unfinished if task.has_priority and state.logic_version >= 5]
     insert_at = next((index for index, task in enumerate(state.tasks) if not task.has_priority), len(state.tasks))
     state.tasks[insert_at:insert_at] = priority_tasks

@@ -23,7 +23,7 @@ def name_of(padded: bytes) -> str:
 
 @dataclass
 class Timetable:
-    """Offsets by time, and phase changes by date, weekday and time."""
+    """A calendar's UTC offsets and phase changes, both sorted."""
 
     offsets: list[DraftCalendarOffset] = field(default_factory=list)
     phases: list[DraftCalendarPhase] = field(default_factory=list)

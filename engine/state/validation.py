@@ -26,7 +26,7 @@ CANCEL_ON_KNOWN = int(CancelOn.DISCONNECT | CancelOn.LOGOFF)
 
 
 def instrument(number: int, symbol: bytes, *sizes: int) -> Instrument:
-    """Build an instrument from its message fields. A zero byte inside the symbol is kept, so that it is rejected."""
+    """Build an instrument from its message fields. A zero byte inside the symbol is kept, so validation fails."""
     tick, lot = (Decimal(mantissa).scaleb(exponent) for mantissa, exponent in (sizes[:2], sizes[2:]))
     return Instrument(number, symbol.rstrip(b"\0").decode("latin-1"), tick, lot)
 

@@ -38,7 +38,7 @@ fn fill() -> Event {
     })
 }
 
-/// `tests/engine/test_outcome.py` builds the same events in Python.
+/// Returns the sample events. `tests/engine/test_outcome.py` builds the same events in Python.
 fn events() -> Vec<Event> {
     let (order_id, cl_ord_id, session, instrument) = (3, 11, 9, 7);
     let stop = Attributes {
@@ -123,6 +123,7 @@ fn events_of_an_older_schema_get_defaults_for_newer_fields() {
         let header = [block.len() as u16, template, 5301, 1].map(u16::to_le_bytes).concat();
         EventRow::from_body(&[&header, block].concat()).expect("an event")
     };
+    // Templates 42, 43 and 46 are `Filled`, `Reduced` and `MassCancelled`.
     assert_eq!(body(42, &[0; 46]).orig_cl_ord_id, 0);
     assert_eq!(body(43, &[0; 36]).reason, CancelReason::Requested as u8);
     assert_eq!(body(46, &[0; 4]).reason, MassCancelResponse::Completed as u8);

@@ -106,7 +106,7 @@ fn any_row() -> impl Strategy<Value = CommandRow> {
 
 proptest! {
     #[test]
-    fn any_bytes_give_events(messages in prop::collection::vec(prop::collection::vec(any::<u8>(), 0..80), 1..20)) {
+    fn any_bytes_get_a_reply(messages in prop::collection::vec(prop::collection::vec(any::<u8>(), 0..80), 1..20)) {
         let (mut engine, mut events) = (new_engine(), Vec::new());
         for message in &messages {
             events.clear();
@@ -116,7 +116,7 @@ proptest! {
     }
 
     #[test]
-    fn any_fields_after_a_valid_header_give_events(
+    fn arbitrary_fields_after_a_valid_header_get_a_reply(
         template in prop::sample::select((10u16..=17).chain(60..=68).collect::<Vec<_>>()),
         block in 0u16..100,
         fields in prop::collection::vec(any::<u8>(), 0..100),
@@ -128,7 +128,7 @@ proptest! {
     }
 
     #[test]
-    fn a_row_means_the_same_as_its_bytes(rows in prop::collection::vec(any_row(), 1..60)) {
+    fn a_row_and_its_sbe_encoding_produce_the_same_events(rows in prop::collection::vec(any_row(), 1..60)) {
         let (mut by_row, mut by_bytes) = (new_engine(), new_engine());
         let (mut events, mut actual, mut expected) = (Vec::new(), Vec::new(), Vec::new());
         by_row.apply_rows(&rows, &mut Vec::new(), |number, events| {

@@ -288,6 +288,7 @@ fn any_order() -> impl Strategy<Value = ExtendedOrder> {
         extended.order.account = account;
         extended.attributes.self_trade_prevention = prevention.into();
         extended.attributes.self_trade_group = group;
+        // `kind` is 0 for limit, 1 for market, 2 for stop-limit and 3 for stop.
         if kind > 1 {
             extended = stop(extended, price + 1);
         }

@@ -112,7 +112,7 @@ fn an_auction_collects_orders_and_ends_at_one_price() {
 }
 
 #[test]
-fn a_halt_keeps_the_book_of_an_auction_and_continuous_trading_uncrosses_it() {
+fn a_halted_auction_stays_crossed_until_continuous_trading_begins() {
     let mut engine = new_engine(1);
     set_phase(&mut engine, TradingPhase::ClosingAuction);
     enter(&mut engine, 1, Side::Sell, 4, 100);
@@ -251,7 +251,7 @@ fn a_schedule_rejects_invalid_and_excess_entries() {
 }
 
 #[test]
-fn rules_bound_prices_quantities_and_values() {
+fn instrument_rules_limit_price_quantity_and_value() {
     let mut engine = new_engine(1);
     let optional = |value| Optional::from(Some(value));
     let rules = SetInstrumentRules {

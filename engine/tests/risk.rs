@@ -115,7 +115,7 @@ fn session_limits_are_checked_before_account_limits() {
     assert_eq!(reason(&buy(&mut engine, 7, 1, 5)), None);
     assert_eq!(reason(&buy(&mut engine, 8, 1, 6)), Some(RejectReason::QuantityAboveMaximum), "from any session");
     assert_eq!(reason(&sell(&mut engine, 8, 1, 6)), None);
-    assert_eq!(reason(&replace(&mut engine, 1, 6)), Some(RejectReason::UnknownOrder), "it has traded");
+    assert_eq!(reason(&replace(&mut engine, 1, 6)), Some(RejectReason::UnknownOrder), "order 1 is filled");
 }
 
 #[test]
@@ -148,7 +148,7 @@ fn a_new_open_order_limit_counts_existing_orders() {
     assert_eq!(reason(&apply(&mut engine, 7, Command::New(ioc))), None, "an IOC order never rests");
     assert_eq!(reason(&replace(&mut engine, 3, 2)), None);
     sell(&mut engine, 8, 1, 1);
-    assert_eq!(reason(&buy(&mut engine, 7, 4, 1)), None, "one has traded");
+    assert_eq!(reason(&buy(&mut engine, 7, 4, 1)), None, "a fill has freed a slot");
 }
 
 #[test]
@@ -157,14 +157,14 @@ fn the_position_limit_includes_open_orders() {
     set_limits(&mut engine, SetLimits { position_max: Some(10).into(), ..NO_LIMITS });
     buy(&mut engine, 7, 1, 6);
     assert_eq!(reason(&buy(&mut engine, 7, 2, 5)), Some(RejectReason::PositionAboveMaximum));
-    assert_eq!(reason(&replace(&mut engine, 1, 10)), None, "its old quantity is taken out");
+    assert_eq!(reason(&replace(&mut engine, 1, 10)), None, "a replace releases the old quantity");
     assert_eq!(reason(&replace(&mut engine, 1, 11)), Some(RejectReason::PositionAboveMaximum));
     sell(&mut engine, 8, 1, 4);
-    assert_eq!(reason(&replace(&mut engine, 1, 10)), None, "what has traded is in the position");
+    assert_eq!(reason(&replace(&mut engine, 1, 10)), None, "filled lots are counted only once");
     assert_eq!(reason(&replace(&mut engine, 1, 11)), Some(RejectReason::PositionAboveMaximum));
     apply(&mut engine, 7, Command::Cancel(CancelOrder { orig_cl_ord_id: 1 }));
     assert_eq!(reason(&sell(&mut engine, 7, 3, 15)), Some(RejectReason::PositionAboveMaximum));
-    assert_eq!(reason(&sell(&mut engine, 7, 3, 14)), None, "4 long, 10 short after");
+    assert_eq!(reason(&sell(&mut engine, 7, 3, 14)), None, "from 4 long to 10 short");
     let set = SetPosition { scope: RiskScope::Session, id: 7, instrument: 1, position: -10 };
     apply(&mut engine, 9, Command::SetPosition(set));
     assert_eq!(reason(&sell(&mut engine, 7, 4, 1)), Some(RejectReason::PositionAboveMaximum));

@@ -83,7 +83,7 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_in_a_section_give_an_error_or_a_state(
+    fn an_arbitrary_section_is_rejected_or_round_trips(
         index in any::<prop::sample::Index>(),
         payload in prop::collection::vec(any::<u8>(), 0..200),
     ) {
@@ -255,7 +255,7 @@ fn the_same_trades_can_be_busted_after_a_reload() {
 }
 
 #[test]
-fn an_empty_venue_has_a_snapshot() {
+fn the_snapshot_of_an_empty_engine_round_trips() {
     let bytes = Engine::new().snapshot();
     assert!(load(&bytes).snapshot() == bytes);
     assert!(Engine::with_orders_max(7).snapshot() != bytes, "the order capacity is part of the state");

@@ -14,17 +14,17 @@ from seriatim.gateways.fix.message import HEADER_TAGS, Fields, Message, encode, 
 
 HEARTBEAT, TEST_REQUEST, RESEND_REQUEST, REJECT, SEQUENCE_RESET, LOGOUT, LOGON = "0", "1", "2", "3", "4", "5", "A"
 SESSION_KINDS = frozenset([HEARTBEAT, TEST_REQUEST, RESEND_REQUEST, SEQUENCE_RESET, LOGOUT, LOGON])
-"""Message types that the client handles itself. A Reject (3) goes to the caller, whose message it refers to."""
+"""Message types that the client handles itself. A Reject (3) is returned to the caller."""
 APPLICATION_VERSIONS = {"FIX.5.0": "7", "FIX.5.0SP1": "8", "FIX.5.0SP2": "9"}
 """Versions that use FIXT.1.1, with their DefaultApplVerID (1137)."""
 RESERVED_TAGS = frozenset([8, 9, 10, 34, 35, 49, 52, 56])
 """Header and trailer fields that the client sets itself."""
 RECEIVE_BYTES = 65_536
 SILENT_INTERVALS = 1.2
-"""Heartbeat intervals of silence before a TestRequest is sent. After as many again, the connection counts as lost."""
+"""Heartbeat intervals of silence before a TestRequest is sent. The response is due within the same time."""
 LOGOUT_S = 2.0
 WAIT_MIN_S = 0.01
-"""The shortest wait, so that data that has already arrived is read."""
+"""Minimum socket timeout, so that even a zero timeout reads buffered data."""
 NO_REPLY_HINT = (
     "See the acceptor's log: wrong password, CompIDs or version, duplicate logon, closed hours, or TLS mismatch"
 )

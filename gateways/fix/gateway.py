@@ -51,12 +51,12 @@ BUSY_TIMEOUT_S = 0.001
 """Poll timeout while a recorder query or a logon is pending."""
 STATUS_INTERVAL_S = 1.0
 LOGON_STATUS_DELAY_S = 0.1
-"""Time after which `gateway status` shows a logon. A burst of logons shares one write."""
+"""Delay before a logon appears in `gateway status`, so that a burst of logons needs only one write."""
 RECONNECT_WAIT_S = 2.0
 """Time that a logon waits for the same client's previous connection to be detected as closed."""
 TAKEOVER_WAIT_NS = 8_000_000_000
-"""Time that a logon waits for the venue to notice that the session's previous gateway is dead, which takes it five to
-six seconds. FIX engines give up on a logon after ten.
+"""Time that a logon waits for the venue to notice that the session's previous gateway is dead, which takes five to six
+seconds. FIX engines give up on a logon after ten seconds.
 """
 OUTAGE = "the venue has been unreachable for outage-timeout-s; the client should try another gateway"
 VENUE_REFUSES = "the venue refuses the session: "
@@ -75,12 +75,12 @@ class FixGateway:
         check_settings(config, FixConfig)
         self.config = config
         self._venue = config.venue
-        """The settings of the native link, with the members that have joined."""
+        """The settings of the native link, updated as cluster members join."""
         self._custom_admit = admit
         self._admit = admit or admission(config)
         self._counterparties = {counterparty.comp_id: counterparty for counterparty in config.counterparties}
         self._dictionary_texts: list[str] = []
-        """The dictionaries that the native loops have."""
+        """The dictionaries already passed to the native loops."""
         self._clients: dict[int, AdmittedClient] = {}
         self._subscribers: set[int] = set()
         self._recorder_pool = RecorderConnectionPool()
@@ -90,7 +90,7 @@ class FixGateway:
         self._lost_at: float | None = time.monotonic()
         """Start of the current outage; None while the gateway is connected."""
         self._is_refusing = False
-        """True once that outage has timed out."""
+        """True once the current outage has timed out."""
         self._next_status_at = 0.0
         self._stack = ExitStack()
 
@@ -343,7 +343,7 @@ class FixGateway:
             self._record_logon(client, 0, is_accepted=True)
 
     def _authenticate(self, client: int, logon: Logon, name: str) -> Claim | None:
-        """Return the session claim of a client that may log on. Refuse any other, and return None."""
+        """Return the client's session claim, or refuse the logon and return None."""
         hours = self.config.hours
         day = None if hours is None else hours.day_of(datetime.now(UTC))
         try:

@@ -23,7 +23,7 @@ HEADER_TAGS = frozenset(
 """Header fields, which are written first regardless of their position in the caller's list."""
 DATA_TAG_BY_LENGTH_TAG = {90: 91, 93: 89, 95: 96, 212: 213, 445: 446, 618: 619, 621: 622}
 DATA_TAG_BY_LENGTH_TAG |= {tag: tag + 1 for tag in (*range(348, 365, 2), 1184, 1401, 1403, 2351)}
-"""Data field by length field. A data field may contain SOH."""
+"""Maps each length tag to its data tag. A data field may contain SOH."""
 PASSWORD_TAGS = frozenset([96, 554, 925])
 """Fields that hold passwords."""
 

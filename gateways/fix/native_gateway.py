@@ -21,13 +21,13 @@ class Admission(NamedTuple):
     day_began_ns: int
     """Time of today's sequence number reset; 0 without daily resets."""
     cancel_after_ns: int
-    """Its orders are cancelled after this long without a connection; 0 for never."""
+    """Cancel-on-disconnect grace period; 0 disables it."""
     messages_per_s: int
     """Rate limit, beyond which input waits; 0 for no limit."""
     dictionary: int | None
     """Index among the configured dictionaries; None for the standard one of its FIX version."""
     takeover_wait_ns: int
-    """Time for which its logon may wait while the session has another logon at the venue."""
+    """How long the logon may wait for the session's previous logon at the venue to end."""
     is_drop_copy: bool
     keeps_good_till: bool
     keeps_on_logout: bool

@@ -24,8 +24,8 @@ PAGE_SESSIONS = 200
 
 
 class Operations:
-    """Handlers of operator requests. Call them in the thread that runs the gateway: while one waits, it serves the
-    other clients through `serve_until`.
+    """Handlers of operator requests. Call them in the thread that runs the gateway: a waiting handler serves clients
+    through `serve_until`.
     """
 
     def __init__(

@@ -1,4 +1,4 @@
-"""The venue's FIX sessions, from a recorder. They include those that are at another gateway, or not connected."""
+"""Queries a recorder for all FIX sessions, including disconnected sessions and those at other gateways."""
 
 import re
 from functools import lru_cache

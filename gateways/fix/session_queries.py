@@ -1,4 +1,4 @@
-"""Non-blocking queries of a recorder for the clients' events and checkpoints."""
+"""Non-blocking recorder queries for the clients' events and checkpoints."""
 
 from collections import deque
 from collections.abc import Collection
@@ -11,7 +11,7 @@ from seriatim.config import ClientConfig
 from seriatim.errors import PositionGone, SeriatimError
 
 RUNNING_MAX = 8
-"""Number of clients that catch up at once. Each holds a connection to the recorder meanwhile."""
+"""Maximum number of clients that catch up at once. Each holds a connection to the recorder."""
 
 
 class SessionQueries:

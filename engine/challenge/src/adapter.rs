@@ -1,4 +1,4 @@
-//! Translates the challenge's requests into commands of one session on one book, and the events into its reports.
+//! Translates challenge requests into engine commands (one session, one book), and engine events into reports.
 
 use crate::messages::{Header, Kind, Order, Report};
 use crate::queue::Writer;

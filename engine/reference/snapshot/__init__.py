@@ -35,7 +35,7 @@ SECTIONS: SectionCodecs = {
     b"TASK": (tasks.write, tasks.read),
     b"FILL": (trades.write, trades.read),
 }
-"""The sections after the first, in their order."""
+"""The writer and reader of each section after `VENU`, in file order."""
 SINCE = {b"USER": 5, b"TENA": 7, b"STAT": 7}
 """The logic version that introduced a section, if later than 1."""
 

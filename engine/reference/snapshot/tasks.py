@@ -29,7 +29,7 @@ NO_SESSION = 2**32 - 1
 
 
 def write(state: EngineState) -> bytes:
-    """Serialise the tasks, each after a byte for its kind."""
+    """Serialise the tasks, each prefixed with its kind byte."""
     return b"".join(_task(state, task) for task in state.tasks)
 
 

@@ -8,6 +8,7 @@ from seriatim.engine.state.limits import PRICE_MAX, QUANTITY_MAX, TRADES_RETAINE
 from seriatim.engine.state.snapshot.packing import SectionReader, pack
 from seriatim.schemas import Side
 
+# `struct` layouts.
 PARTY = "QQII"
 TRADE = PARTY + PARTY + "qqIB?"
 

@@ -279,7 +279,7 @@ impl Books {
         hash_of(self.secret, session, cl_ord_id)
     }
 
-    /// Reduces a live order by less than its leaves. It keeps its priority.
+    /// Reduces a live order, keeping its priority. `quantity` must be less than its open quantity.
     #[inline]
     pub fn reduce(&mut self, slot: u32, quantity: i64) {
         let order = &mut self.orders[slot];
@@ -327,7 +327,7 @@ impl Books {
         true
     }
 
-    /// Reduces a live order by less than its leaves and reports it.
+    /// Like [`Books::reduce`], but also updates the risk counters and emits `Reduced`.
     #[inline]
     pub(crate) fn reduce_live(&mut self, slot: u32, quantity: i64, reason: CancelReason, reporter: &mut Reporter) {
         if reporter.risk.is_active() {

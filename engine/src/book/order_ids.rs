@@ -13,7 +13,7 @@ use crate::collections::index::{Index, Secret, hash_of};
 #[derive(Debug, Default)]
 pub struct OrderIds {
     index: Index,
-    /// The order id under which each slot is indexed, or 0. That order may have ended since.
+    /// The order id under which each slot is indexed, or 0. The order may no longer be live.
     indexed: Vec<u64>,
     secret: Secret,
 }

@@ -1,4 +1,4 @@
-//! The slab of live orders. Each takes one cache line, and they are linked by slot number.
+//! The slab of live orders. Orders take one cache line each and are linked by slot number.
 
 use crate::collections::NONE;
 use crate::limits::{ORDERS_MAX, QUANTITY_MAX_LOTS};
@@ -128,7 +128,7 @@ impl Orders {
         self.slots.reserve(orders);
     }
 
-    /// Reserves capacity for `orders` more orders and writes to it, so that they cause no page faults.
+    /// Reserves capacity for `orders` more orders and pre-faults the memory.
     pub fn preallocate(&mut self, orders: usize) -> Result<(), TryReserveError> {
         self.slots.try_reserve(orders)?;
         let len = self.slots.len();

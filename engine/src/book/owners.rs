@@ -165,7 +165,7 @@ impl Owners {
         }
     }
 
-    /// Retains an owner that has become empty, and frees the one retained before if that is still empty.
+    /// Retains an owner that has become empty, and frees the previously retained owner if it is still empty.
     #[inline(never)]
     fn retain_empty(&mut self, owner: u32) {
         let previous = std::mem::replace(&mut self.retained_empty, owner);

@@ -12,9 +12,9 @@ use crate::book::ladder::{convert_price_key, ladder_of, opposite};
 use crate::collections::NONE;
 use crate::protocol::command::PrefetchHint;
 
-/// Commands between two stages. Executing them takes longer than a cache miss.
+/// Number of commands between two stages. Executing this many takes longer than a cache miss.
 const STRIDE: usize = 4;
-/// Stages from the hint to the last order that the command may touch.
+/// Number of pipeline stages: the length of a command's longest chain of dependent reads.
 const STAGES: usize = 5;
 /// Best distance, in commands, at which to call [`crate::Engine::prefetch`].
 pub const LOOKAHEAD: usize = STAGES * STRIDE;

@@ -7,8 +7,8 @@ use crate::protocol::command::SelfTradePrevention;
 use crate::protocol::event::{CancelReason, Cancelled, Event, Reduced};
 
 impl Books {
-    /// Returns true if trading with the order in `slot` would be a self-trade. Both must have the same user, and the
-    /// same self-trade group if the taker has one, else the same account if it has one, else the same session.
+    /// Returns true if trading with the order in `slot` would be a self-trade. The orders must belong to the same user
+    /// and match on the first of these that the taker has: self-trade group, account, session.
     pub fn is_self_trade(&self, taker: &Taker, slot: u32) -> bool {
         let maker = &self.orders[slot];
         let is_same_party = if taker.self_trade_group != 0 {
@@ -34,7 +34,7 @@ impl Books {
         }
     }
 
-    /// Decrements both orders by the smaller leaves, including an iceberg's reserve.
+    /// Decrements both orders by the smaller of their open quantities, including an iceberg's reserve.
     fn decrement(&mut self, taker: &mut Taker, slot: u32, reporter: &mut Reporter) {
         let leaves = self.orders[slot].leaves;
         let quantity = taker.leaves.min(leaves);
@@ -46,7 +46,7 @@ impl Books {
         self.reduce_taker(taker, quantity, reporter);
     }
 
-    /// Reduces the taker by `quantity`, or cancels it if that is all of its leaves.
+    /// Reduces the taker by `quantity`, or cancels it if nothing remains.
     fn reduce_taker(&self, taker: &mut Taker, quantity: i64, reporter: &mut Reporter) {
         let instrument = self.ladders.instrument(taker.ladder);
         let Taker { order_id, cl_ord_id, session, .. } = *taker;

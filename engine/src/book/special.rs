@@ -1,5 +1,5 @@
-//! Extra records for special orders, which keep plain orders within one cache line. An order is special if it has
-//! attributes or is anything other than a `GoodTillCancel` `Limit` order.
+//! Extra state of special orders, stored separately so that an `Order` fits one cache line. An order is special if it
+//! has attributes or is anything other than a `GoodTillCancel` `Limit` order.
 
 use crate::book::ladder::{book_of, convert_price_key, opposite};
 use crate::book::orders::{Order, Orders};
@@ -366,7 +366,7 @@ impl Specials {
         self.sides[ladder as usize].resting += 1;
     }
 
-    /// Records that an order leaves its queue, and returns what it displayed.
+    /// Records that an order leaves its queue, and returns its displayed quantity.
     pub fn on_leave(&mut self, index: u32) -> i64 {
         let SpecialOrderState { ladder, shown, .. } = self[index];
         self.sides[ladder as usize].resting -= 1;

@@ -1,7 +1,7 @@
 //! An indexed binary min-heap, ordered by key and then by order id. Items track their position, so any item can be
 //! removed.
 //!
-//! The order is total, so no outcome depends on the heap's internal layout.
+//! The ordering is total, so no outcome depends on the heap's internal layout.
 
 /// Position of an item that is not in a heap.
 pub const NOT_IN_HEAP: u32 = u32::MAX;

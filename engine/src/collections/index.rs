@@ -126,7 +126,7 @@ impl Index {
         self.table_mut(hash).put(hash, slot);
     }
 
-    /// Migrates one bucket, starting a migration if none is running. It finishes long before the new table is full.
+    /// Migrates one bucket, starting a migration if none is running. A migration ends long before the new table fills.
     #[cold]
     fn migrate_bucket<'k, K: 'k>(&mut self, key: impl Fn(u32) -> &'k K, hash_of: impl Fn(&K) -> u32) {
         if self.migrated_below == HASH_END {

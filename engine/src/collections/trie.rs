@@ -1,8 +1,8 @@
 //! A path-compressed trie with 64 children per node, from keys to `u32` values. The ladders map prices to levels with
 //! it, and `Owners` maps sessions to owner slots.
 //!
-//! Path compression keeps inner nodes fewer than leaves, and each step consumes at least 6 key bits. Nearby prices
-//! share a leaf or two.
+//! With path compression there are fewer inner nodes than leaves, and each step consumes at least 6 key bits. Nearby
+//! prices share a leaf or two.
 
 use crate::collections::NONE;
 use prefetch::prefetch;
@@ -10,7 +10,7 @@ use prefetch::prefetch;
 /// Key bits consumed per node.
 pub const STRIDE_BITS: u32 = 6;
 
-/// Covers the 2^(shift + 6) keys from `base`. A leaf has shift 0, and its links are the values.
+/// A trie node, which covers the 2^(shift + 6) keys from `base`. A leaf has shift 0, and its links are the values.
 #[derive(Clone, Debug)]
 #[repr(C, align(32))]
 struct Node {
@@ -248,7 +248,7 @@ impl Nodes {
         None
     }
 
-    /// Returns the value of the next key after `key`, which is in `leaf`, or `NONE`.
+    /// Returns the value of the next key after `key`, or `NONE`. `leaf` must cover `key`.
     pub fn next(&self, leaf: u32, key: u64) -> u32 {
         if let Some(value) = self.nodes[leaf as usize].above(key) {
             return value;

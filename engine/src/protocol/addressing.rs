@@ -32,13 +32,13 @@ impl OrderRef {
     }
 }
 
-/// A replace (FIX G) whose order and terms are checked. Price, stop price and quantity stay as they are where none is
-/// given.
+/// A replace (FIX G) that also verifies the order's identity and terms. An omitted price, stop price or quantity is
+/// left unchanged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ExtendedReplace {
     /// The order to replace.
     pub order: OrderRef,
-    /// The order's client order id from now on; 0 keeps it.
+    /// The new client order id; 0 keeps the current id.
     pub cl_ord_id: u64,
     /// The new price in ticks. For a `Stop` order, which has no limit price, it is the new stop price.
     pub price: Optional,
@@ -51,7 +51,7 @@ pub struct ExtendedReplace {
 }
 
 impl ExtendedReplace {
-    /// Creates a replace that changes and expects nothing.
+    /// Creates a replace with no changes and no expected terms.
     pub const fn of(order: OrderRef) -> Self {
         let none = Optional::NONE;
         Self { order, cl_ord_id: 0, price: none, stop_price: none, quantity: none, expected: ExpectedTerms::ANY }
@@ -80,7 +80,7 @@ pub struct ExpectedTerms {
 }
 
 impl ExpectedTerms {
-    /// Expects nothing.
+    /// Matches any order.
     pub const ANY: Self = Self {
         display_quantity: Optional::NONE,
         expire_time_ns: Optional::NONE,

@@ -7,7 +7,7 @@ pub use messages::{cancel_on::CancelOn, risk_scope::RiskScope, session_end::Sess
 /// Sets when the sending session's orders are cancelled automatically.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ConfigureSession {
-    /// The ways of ending a logon that cancel the orders. Unknown bits are preserved, so that validation can reject
+    /// When to cancel the orders: on disconnect, on logoff, or both. Unknown bits are kept, so validation can reject
     /// them.
     pub cancel_on: CancelOn,
     /// Time for which orders survive a disconnect without a new logon.
@@ -107,7 +107,7 @@ pub struct SetLimits {
     pub messages_max: Option<u32>,
     /// Maximum live orders.
     pub open_orders_max: Option<u32>,
-    /// The ways of ending a logon that cancel the orders. Unknown bits are preserved, so that validation can reject
+    /// When to cancel the orders: on disconnect, on logoff, or both. Unknown bits are kept, so validation can reject
     /// them.
     pub cancel_on: CancelOn,
 }

@@ -22,7 +22,8 @@ pub struct CalendarOffset {
     pub offset_seconds: i32,
 }
 
-/// A phase change at a local time, either every week or on one date. A date's changes replace its weekday's.
+/// A phase change at a local time, either every week or on one date. Dated entries override weekly entries for that
+/// day.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CalendarPhase {
     /// Days since 1970-01-01; 0 for a weekly change.

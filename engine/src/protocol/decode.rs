@@ -1,4 +1,4 @@
-//! Decodes commands. The generated decoders trust lengths, so those are checked first. The engine validates the values.
+//! Decodes commands. Lengths are checked here, because the generated decoders trust them; values are validated later.
 
 use crate::logic::{HALTS, ORDER_ADDRESSING, VENUE_CONTROLS};
 use crate::protocol::command::{CalendarCommand, CancelOrder, Command};

@@ -1,5 +1,5 @@
-//! Decodes the SBE events that a session receives into rows. Some kinds store a value in a column of another name, such
-//! as the trade id in `orig_cl_ord_id`; [`EventRow`] lists these.
+//! Decodes the SBE events that a session receives into rows. Some kinds reuse columns, as [`EventRow`] describes: for
+//! example, a fill stores its trade id in `orig_cl_ord_id`.
 
 use crate::protocol::event::{CancelReason, MassCancelResponse};
 use crate::protocol::message::current;

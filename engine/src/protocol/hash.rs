@@ -1,8 +1,8 @@
 //! The outcome hash: 64 bits over all events in canonical form, without time, seq or encoding, so the same accepted
 //! commands give the same hash in every run. It detects divergence but is not cryptographic.
 //!
-//! Arithmetic is on unsigned 64-bit words. `fold(a, b)` is the 128-bit product of a and b, its high half xor its low
-//! half.
+//! Arithmetic is on unsigned 64-bit words. `fold(a, b)` is the xor of the high and low halves of the 128-bit product of
+//! a and b.
 //!
 //! - An event is an even number of words, w0, w1, …, as [`digest`] lists them. w0 holds the event's template id in
 //!   bits 0..8, up to three small values in bits 8..32 and a 32-bit value in bits 32..64. Signed values are two's

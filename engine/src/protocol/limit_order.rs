@@ -1,4 +1,4 @@
-//! The fast-path form of the most common order. Its type makes most validation redundant, so the compiler can drop it.
+//! The fast-path form of the most common order. The type's invariants let the compiler eliminate most validation.
 
 use crate::limits::{PRICE_MAX_TICKS, QUANTITY_MAX_LOTS};
 use crate::protocol::command::{NewOrder, OrdType, Side, TimeInForce};

@@ -74,7 +74,7 @@ pub struct EventRow {
     pub index: u32,
     /// Instrument id.
     pub instrument: u32,
-    /// Account given by the client; for `Administered`, the instrument, session or account addressed.
+    /// Account given by the client; for `Administered`, the target instrument, session or account.
     pub account: u32,
     /// Template id of the rejected or administered command; instructions of an extended order.
     pub template: u16,

@@ -55,7 +55,7 @@ impl Engine {
         self.replace_at(session, slot, &resolved, events)
     }
 
-    /// Returns the slot of the session's live order that matches all of `target`.
+    /// Returns the slot of the session's live order that matches every field of `target`.
     fn resolve(&mut self, session: u32, target: &OrderRef) -> Result<u32, RejectReason> {
         let slot = match target.order_id {
             0 => self.books.order(session, target.orig_cl_ord_id),

@@ -83,7 +83,7 @@ impl OrderEntry {
 
 impl Engine {
     /// Returns true if any control applies to orders in this book; `is_continuous` is true in continuous trading.
-    /// Usually none does, and no [`OrderEntry`] has to be built.
+    /// Usually no control applies, so no [`OrderEntry`] has to be built.
     #[inline]
     pub(super) fn has_controls(&self, book: u32, is_continuous: bool) -> bool {
         self.logic_version >= VENUE_CONTROLS

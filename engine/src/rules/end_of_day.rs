@@ -1,6 +1,6 @@
 //! End of day: when an instrument closes, its Day orders are cancelled, oldest first. From logic version `TIMERS_FIRST`
 //! they are marked as expired immediately, so that none trades if the instrument reopens before all are cancelled.
-//! `AtTheOpening` and `AtTheClose` orders end in the same way, with their auction.
+//! `AtTheOpening` and `AtTheClose` orders are cancelled in the same way when their auction ends.
 
 use crate::book::special::period_end_reason;
 use crate::collections::NONE;

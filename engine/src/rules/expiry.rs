@@ -20,7 +20,7 @@ impl Engine {
     }
 
     /// Cancels a crossed book's expired orders, in order id order, before an uncross. From logic version 5 on, only
-    /// those at crossing prices. Takes no steps.
+    /// those at crossing prices. Does not count against the step budget.
     pub(super) fn cancel_expired(&mut self, book: u32, events: &mut Vec<Event>) {
         let mut expired_slots = if self.logic_version >= TIMERS_FIRST {
             self.books.expired_crossing(book, self.time_ns)

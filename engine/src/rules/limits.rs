@@ -64,7 +64,7 @@ impl Engine {
     }
 
     /// Returns the index of a session's risk entry, or of the operator's entry for an account, creating it if needed.
-    /// New entries, including other users' for the same account number, count the orders that are already live.
+    /// A new entry's counters include the orders already live, for every user of the account number.
     pub(super) fn risk_entry(&mut self, scope: Scope, id: u32) -> Result<u32, RejectReason> {
         if let Some(entry) = self.risk.entries.find(scope, id) {
             return Ok(entry);

@@ -12,7 +12,7 @@ use messages::assigned_kind::AssignedKind;
 
 impl Engine {
     /// Handles a logon, which normally ends the session's grace period. The first user given for a session owns it, so
-    /// call this before the session sends commands. Until then it belongs to the operator.
+    /// call this before the session sends commands. Until then the session belongs to the operator.
     pub fn session_opened(&mut self, session: u32, user: UserName) {
         self.stop_grace_at_logon(session);
         if self.logic_version < OWNERSHIP || user == OPERATOR {
@@ -27,7 +27,7 @@ impl Engine {
         }
     }
 
-    /// Returns true if `user` is the session's tenant or, if it has none, its user.
+    /// Returns true if `user` owns the session. A session with a tenant is owned by that tenant.
     pub fn is_owner(&self, session: u32, user: &UserName) -> bool {
         self.users.find(user) == Some(self.users.of(session))
     }
@@ -86,7 +86,8 @@ impl Engine {
         if is_rejected { Err(RejectReason::AnotherUsers) } else { Ok(()) }
     }
 
-    /// Returns true if a session may create its own risk entry. Its user must hold fewer entries than remain free.
+    /// Returns true if a session may create its own risk entry. Its user's entry count must be below the number of free
+    /// entries.
     pub(super) fn may_create_entry(&self, session: u32) -> bool {
         let (user, free) = (self.users.of(session), RISK_ENTRIES_OWN_MAX.saturating_sub(self.risk.entries.count()));
         free > 0

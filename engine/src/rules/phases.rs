@@ -19,7 +19,7 @@ fn requires_uncross(from: TradingPhase, to: TradingPhase) -> bool {
     to == TradingPhase::Continuous || (is_auction(from) && to != TradingPhase::Halt)
 }
 
-/// Returns false if the time in force is for an auction that does not collect orders in this phase.
+/// Returns true if `phase` accepts this time in force. Only auction-only orders are restricted.
 fn is_in_force(time_in_force: TimeInForce, phase: TradingPhase) -> bool {
     match time_in_force {
         TimeInForce::AtTheOpening => matches!(phase, TradingPhase::PreOpen | TradingPhase::OpeningAuction),
@@ -51,7 +51,7 @@ impl Engine {
         self.change_phases(session, set.instrument, PhaseChange::Halt(on), events)
     }
 
-    /// Changes the phase of one instrument at once, or starts a task that changes all.
+    /// Changes the phase of one instrument at once, or starts a task that changes every instrument.
     fn change_phases(
         &mut self,
         session: u32,

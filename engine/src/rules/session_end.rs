@@ -35,8 +35,8 @@ impl Engine {
         Ok(())
     }
 
-    /// Returns the session's risk entry, creating it if needed. `None` if there is none and the options are the
-    /// defaults.
+    /// Returns the session's risk entry, creating it if needed. Returns `None` instead of creating an entry for default
+    /// options.
     fn own_entry(&mut self, session: u32, cancel_on: CancelOn) -> Result<Option<u32>, RejectReason> {
         let entries = &self.risk.entries;
         if entries.find(Scope::Session, session).is_none() {
@@ -108,8 +108,8 @@ impl Engine {
         true
     }
 
-    /// Stops the grace period when a logon begins or ends, unless the session has asked that only `ConfigureSession`
-    /// ends it.
+    /// Stops the grace period when a logon begins or ends, unless the session has set the unconfirmed-logon flag. With
+    /// that flag, the client stops the period by sending `ConfigureSession`.
     pub(super) fn stop_grace_at_logon(&mut self, session: u32) {
         if !self.risk.cancel_on(session).get_unconfirmed_logon() {
             self.grace_periods.stop(session);

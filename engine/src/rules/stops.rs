@@ -1,5 +1,5 @@
-//! Stop orders. They are triggered one at a time when the last price reaches their stop price. Each may move the last
-//! price, so the search restarts after each.
+//! Stop orders. They are triggered one at a time when the last price reaches their stop price. A triggered stop may
+//! move the last price, so the search then restarts.
 
 use crate::book::ladder::{book_of, convert_price_key, ladder_of, opposite, side_of};
 use crate::book::special::SpecialOrderState;

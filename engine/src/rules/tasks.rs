@@ -2,8 +2,8 @@
 //! million orders delays no other command. Only phase changes take priority over other tasks.
 //!
 //! A frame (a command, a tick or the end of a logon) takes at most [`crate::limits::FRAME_STEPS_MAX`] steps. A
-//! command's own tasks start in its frame even if others are queued: they are appended, and the frame runs the queue
-//! from there.
+//! command's own tasks start in its frame even if others are queued: the new tasks are appended, and the frame skips
+//! the older ones.
 
 use crate::collections::NONE;
 use crate::engine::Engine;

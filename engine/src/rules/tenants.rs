@@ -1,5 +1,5 @@
-//! Tenants: clients of a gateway that have no user at the venue. Each is a separate owner, with its own accounts,
-//! self-trade groups and quotas, within the user whose sessions it uses.
+//! Tenants: clients of a gateway that have no user at the venue. A tenant logs on through the gateway's user, but has
+//! its own accounts, self-trade groups and quotas.
 
 use crate::engine::Engine;
 use crate::logic::TENANTS;

@@ -29,8 +29,8 @@ impl Engine {
     }
 
     /// Runs a tick. Scheduled phases go first, so that nothing trades after the close. Then come ended grace periods
-    /// and expiries. These stop at half of the budget: expired orders cannot trade anyway, whereas the orders that a
-    /// task is cancelling still can.
+    /// and expiries. Both yield to tasks once half of the budget is spent: expired orders cannot trade anyway, whereas
+    /// the orders that a task is cancelling still can.
     fn run_timers_first(&mut self, events: &mut Vec<Event>) {
         while !self.tasks.is_budget_spent() && self.apply_latest_scheduled(events) {}
         while self.tasks.steps() < FRAME_STEPS_MAX / 2 && self.end_next_grace() {}
@@ -39,8 +39,8 @@ impl Engine {
         while !self.tasks.is_budget_spent() && self.expire_next(events) {}
     }
 
-    /// Before logic version 5: runs tasks, then expiries, then scheduled phases, finishing the tasks of each before the
-    /// next.
+    /// Before logic version 5: runs tasks, then expiries, then scheduled phases, and finishes any resulting tasks
+    /// before the next timer.
     fn run_tasks_first(&mut self, events: &mut Vec<Event>) {
         loop {
             self.run_tasks(0, events);

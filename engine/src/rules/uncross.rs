@@ -10,8 +10,8 @@ use crate::protocol::command::Side;
 use crate::protocol::event::{Event, Uncrossed};
 
 impl Engine {
-    /// Returns the indicative auction result, or `None` if the book is not crossed or the instrument is unknown. Visits
-    /// the crossing levels, and their orders too on a side with special orders.
+    /// Returns the indicative auction result, or `None` if the book is not crossed or the instrument is unknown. Scans
+    /// the crossing levels, and also their orders if that side has special orders.
     pub fn indicative(&self, instrument: u32) -> Option<Uncross> {
         self.uncross_of(self.books.find(instrument)?)
     }

@@ -11,7 +11,7 @@ use crate::venue::users::{OPERATOR_NUMBER, UserName, is_user_name};
 use messages::set_user_status_codec;
 
 impl Engine {
-    /// Returns the status of a user or tenant, without what a tenant inherits from its user.
+    /// Returns the status of a user or tenant, excluding any status that a tenant inherits from its user.
     pub fn user_status(&self, name: &UserName) -> UserStatus {
         self.users.find(name).map(|user| self.statuses.of(user)).unwrap_or_default()
     }
@@ -102,7 +102,7 @@ impl Engine {
         if self.statuses_of(user).any(|status| status.killed) { Err(RejectReason::Killed) } else { Ok(()) }
     }
 
-    /// Returns true for an administrative command of a disabled user, which was in flight when its logon ended.
+    /// Returns true for an administrative command that was still in flight when its sender was disabled.
     #[inline]
     pub(crate) fn is_disabled_administrator(&self, session: u32, command: &Command) -> bool {
         self.statuses.restricted_count() != 0 && command.is_administration() && self.is_disabled(self.users.of(session))

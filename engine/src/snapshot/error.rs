@@ -17,7 +17,7 @@ pub struct SnapshotError {
 /// The kind of a [`SnapshotError`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SnapshotFault {
-    /// Wrong magic bytes. Holds those found, or zeros if there are fewer than eight.
+    /// Wrong magic bytes. Holds the actual bytes, or zeros if there are fewer than eight.
     Magic([u8; 8]),
     /// Unsupported format version.
     Version(u32),

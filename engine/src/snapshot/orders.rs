@@ -163,7 +163,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Reads an instrument and side, and returns their ladder. `rank_min` tracks that book sides come in sorted order.
+    /// Reads an instrument and side, and returns their ladder. `rank_min` is used to check the sort order.
     fn load_side(&self, reader: &mut Reader, rank_min: &mut u64) -> Result<u32, SnapshotError> {
         let instrument = reader.u32()?;
         let book = self.books.find(instrument).ok_or_else(|| reader.invalid("undefined instrument"))?;

@@ -52,7 +52,7 @@ impl<'a> Sections<'a> {
         self.bytes[self.cursor..].starts_with(&name)
     }
 
-    /// Reads the next section with `read`. It must have this name and be consumed completely.
+    /// Reads the next section with `read`, which must consume all of it. Fails if the section has another name.
     pub fn read<T>(
         &mut self,
         name: [u8; 4],
@@ -204,7 +204,7 @@ impl<'a> Reader<'a> {
         self.array().map(i128::from_le_bytes)
     }
 
-    /// Reads an `i64` whose minimum means absent.
+    /// Reads an `i64`, where `i64::MIN` means absent.
     #[inline]
     pub(crate) fn optional(&mut self) -> Result<Optional, SnapshotError> {
         let raw = self.i64()?;

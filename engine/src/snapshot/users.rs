@@ -55,7 +55,7 @@ impl Engine {
         Ok(())
     }
 
-    /// Reads a user's account and group ranges, and returns their number.
+    /// Reads a user's account and group ranges, and returns how many there are.
     fn load_assigned(&mut self, reader: &mut Reader, user: u32) -> Result<u32, SnapshotError> {
         let mut ranges = 0;
         for kind in KINDS {

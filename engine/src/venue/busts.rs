@@ -96,7 +96,7 @@ impl Busts {
         Ok(())
     }
 
-    /// Returns the trade with this id or ordinal number (both map to the same slot), which must still be in the ring.
+    /// Returns a trade that is still in the ring. `number` is its id or its ordinal; both map to the same slot.
     pub(crate) fn trade(&self, number: u64) -> &Trade {
         &self.ring[index_of(number)]
     }

@@ -23,7 +23,7 @@ pub(crate) struct Calendars {
     pub draft: Option<(u32, Timetable)>,
     /// Each instrument's calendar, and the time of its next phase change.
     assigned: BTreeMap<u32, (CalendarName, i64)>,
-    /// Those times and instruments, in firing order.
+    /// Each assignment's due time and instrument, in firing order.
     due: BTreeSet<(i64, u32)>,
 }
 
@@ -61,7 +61,7 @@ impl Calendars {
         }
     }
 
-    /// Removes a calendar and its assignments. Returns false if there is none of this name.
+    /// Removes a calendar and its assignments. Returns false if no calendar has this name.
     pub(crate) fn remove(&mut self, name: &CalendarName) -> bool {
         self.assigned.retain(|_, (calendar, _)| calendar != name);
         self.due.retain(|(_, instrument)| self.assigned.contains_key(instrument));

@@ -19,7 +19,7 @@ pub enum ListingStatus {
     },
 }
 
-/// One book of an amended instrument. Its sizes are multiples of units that all of the instrument's books share.
+/// One book of an amended instrument. `tick` and `lot` are expressed in units common to all of its books.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Revision {
     pub book: u32,
@@ -28,7 +28,7 @@ pub(crate) struct Revision {
 }
 
 impl Revision {
-    /// Returns the revisions of these books, or `None` if they are too many or their sizes too far apart.
+    /// Returns the revisions of these books, or `None` if there are too many or their sizes differ too much.
     pub(crate) fn of_books(books: &[(u32, &Instrument)]) -> Option<Vec<Self>> {
         let ticks = in_common_units(books.iter().map(|(_, terms)| terms.tick_size))?;
         let lots = in_common_units(books.iter().map(|(_, terms)| terms.lot_size))?;
@@ -42,7 +42,7 @@ impl Revision {
     }
 }
 
-/// Returns each size as a multiple of the greatest common divisor of all.
+/// Divides the sizes by their greatest common divisor. Returns `None` if a result is too large.
 fn in_common_units(sizes: impl Iterator<Item = Decimal> + Clone) -> Option<Vec<i128>> {
     let exponent = sizes.clone().map(|size| size.exponent).min()?;
     let integer =

@@ -36,7 +36,7 @@ pub(crate) struct Exposure {
 }
 
 /// Hooks for every change of a live order and for every trade. A taker, including a replaced or triggered order, is not
-/// live while it trades: it is removed before, and its remainder is added after.
+/// live while it trades: it is removed before matching, and its remainder is added afterwards.
 impl Risk {
     /// Returns true if there is any entry, so that the hooks must be called.
     #[inline]
@@ -52,7 +52,7 @@ impl Risk {
         }
     }
 
-    /// Uncounts a live order and its leaves.
+    /// Subtracts a live order and its open quantity from the counters.
     #[inline]
     pub(crate) fn on_removed(&mut self, order: Exposure) {
         if self.is_active() {
@@ -68,8 +68,8 @@ impl Risk {
         }
     }
 
-    /// Updates positions for a trade, and the open quantity of the maker (in an auction, of both orders). A filled
-    /// order is uncounted here, with no separate call.
+    /// Updates positions for a trade, and the open quantity of the maker (in an auction, of both orders). A fully
+    /// filled order is removed from the counters here, without a call to `on_removed`.
     #[inline]
     pub(crate) fn on_fill(&mut self, fill: &Fill, book: u32, users: &Users) {
         if self.is_active() {

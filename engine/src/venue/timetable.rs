@@ -7,7 +7,7 @@ use crate::protocol::command::{CalendarOffset, CalendarPhase, TradingPhase};
 const SECOND_NS: i64 = 1_000_000_000;
 const DAY_S: i64 = 86_400;
 
-/// Offsets by time, and phase changes by date, weekday and time. Only a complete timetable may be queried.
+/// A calendar's UTC offsets and phase changes, both sorted. Only a complete timetable may be queried.
 #[derive(Debug, Default)]
 pub(crate) struct Timetable {
     pub offsets: Vec<CalendarOffset>,
@@ -23,7 +23,7 @@ impl Timetable {
         self.offsets.len() + self.phases.len()
     }
 
-    /// Returns true if there is a weekly change, so that every time has a change before it and one after it.
+    /// Returns true if there is a weekly change, which guarantees a previous and a next change at any instant.
     pub(crate) fn is_complete(&self) -> bool {
         self.phases.first().is_some_and(|entry| entry.date == 0)
     }
@@ -84,9 +84,9 @@ impl Timetable {
     /// Returns the first Unix time at which the local clock reads `local_s` or later. Unlike a plain conversion, this
     /// keeps changes in order when the clock skips or repeats an hour.
     fn unix_time(&self, local_s: i64) -> i64 {
-        let begun = self.offsets.partition_point(|offset| i64::from(offset.since_seconds) <= local_s - DAY_S).max(1);
-        let mut time_s = local_s - i64::from(self.offsets[begun - 1].offset_seconds);
-        for next in &self.offsets[begun..] {
+        let index = self.offsets.partition_point(|offset| i64::from(offset.since_seconds) <= local_s - DAY_S).max(1);
+        let mut time_s = local_s - i64::from(self.offsets[index - 1].offset_seconds);
+        for next in &self.offsets[index..] {
             if time_s < i64::from(next.since_seconds) {
                 break;
             }

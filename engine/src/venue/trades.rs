@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 #[derive(Debug, Default)]
 pub(crate) struct Trades {
-    /// The last trade id. Only a restore makes it differ from the number of trades.
+    /// The last trade id. Equal to the number of trades unless a restore has skipped ids.
     pub(crate) last_id: u64,
     /// The ids that restores have skipped, ascending. Each length is a multiple of `TRADES_KEPT`, so that consecutive
     /// trades stay neighbours in the ring of bustable trades.

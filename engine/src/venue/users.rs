@@ -133,8 +133,8 @@ impl Users {
         owner == user || self.parent(owner) == Some(user)
     }
 
-    /// Returns the usage that counts against the quota of a user or tenant. A tenant's quota is carved from what
-    /// remains of its user's, so the user's total counts on top of its own. The operator has no quota to divide.
+    /// Returns the usage that counts against the quota of a user or tenant. Tenants share their user's remaining quota,
+    /// so a tenant is charged its own usage plus the user's total, unless that user is the operator.
     pub fn quota_used(&self, owner: u32, used_by: impl Fn(u32) -> u32) -> u32 {
         used_by(owner) + self.parent(owner).filter(|&user| user != OPERATOR_NUMBER).map_or(0, &used_by)
     }
@@ -155,7 +155,7 @@ impl Users {
         self.risk_entry_counts[user as usize] += 1;
     }
 
-    /// Returns the number of sessions with risk entries of a user other than the operator.
+    /// Returns how many of a user's sessions have risk entries. Not meaningful for the operator.
     pub fn risk_entry_count(&self, user: u32) -> u32 {
         self.risk_entry_counts.get(user as usize).copied().unwrap_or(0)
     }

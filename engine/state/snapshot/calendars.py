@@ -7,6 +7,7 @@ from seriatim.engine.state.snapshot.packing import SectionReader, pack
 from seriatim.engine.state.timetable import Timetable, is_valid_name, name_of
 
 NAMES, OFFSET, PHASE, ASSIGNMENT = "16s48s", "Ii", "IBIB", "I16sq"
+"""The `struct` layouts of the section's records."""
 
 
 def write(state: EngineState) -> bytes:

@@ -7,7 +7,9 @@ from typing import Any, TypeVar
 from seriatim.engine.errors import SnapshotError
 
 HEADER = "8sIIQ"
+"""Snapshot header: magic, format version, a reserved zero, and total length."""
 SECTION = "4sIQ"
+"""Section header: name, CRC-32C and payload length."""
 NONE = -(2**63)
 """Null value of an optional i64 ("i64?" in docs/internals/snapshot-format.md)."""
 

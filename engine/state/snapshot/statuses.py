@@ -17,7 +17,7 @@ def write_tenants(state: EngineState) -> bytes:
 
 
 def read_tenants(reader: SectionReader, state: EngineState) -> None:
-    """Read the tenants. Each must own a session. Unlike a user name, a tenant name contains a space."""
+    """Read the tenants. Each tenant must own a session. Unlike a user name, a tenant name contains a space."""
     owners = set(state.users.values())
     while reader.more:
         tenant = read_name(reader)

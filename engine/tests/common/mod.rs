@@ -159,7 +159,8 @@ impl Random {
         Step::Tick(self.below(wait_max_ns) as i64)
     }
 
-    /// Session 1 is the operator's, session 2 has its own user, and sessions 3 and 4 share one.
+    /// Returns a new epoch, an assignment or a logon. Session 1 is the operator's, session 2 has its own user, and
+    /// sessions 3 and 4 share one.
     fn ownership_step(&mut self, session: u32) -> Step {
         let users = [[0; 16], [b'a'; 16], [b'b'; 16], [b'b'; 16]];
         let kind = self.choose(&[AssignedKind::Account, AssignedKind::SelfTradeGroup]);
@@ -171,8 +172,8 @@ impl Random {
         }
     }
 
-    /// Adds many orders, usually more than one frame's step budget, then a task over all of them, during which
-    /// scheduled phases may fall due.
+    /// Adds many orders, usually more than one frame's step budget, then starts a task that scans them all. Scheduled
+    /// phases may fall due while the task runs.
     fn burst(&mut self, session: u32, steps: &mut Vec<Step>) {
         let count = 250 + self.below(40);
         let template = NewOrder { ord_type: OrdType::Limit, time_in_force: TimeInForce::Day, ..self.order() };

@@ -31,7 +31,7 @@ const FIELD_WIDTHS: [(u16, &[usize]); 22] = [
     (118, &[4]),
 ];
 
-/// Boundary values for fields of eight, four and one bytes.
+/// Boundary values for 8-byte fields.
 const I64_BOUNDARIES: [i64; 17] = [
     0,
     1,

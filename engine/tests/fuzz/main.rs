@@ -115,7 +115,7 @@ impl CheckedEngine {
     }
 }
 
-/// A rejected command changes only the hash and, if it reached the risk checks, the rate counters.
+/// Asserts that a rejected command changed only the hash and, if it reached the risk checks, the rate counters.
 fn assert_unchanged(before: &[u8], after: &[u8], reason: RejectReason) {
     use RejectReason::*;
     let counts_towards_rate = matches!(

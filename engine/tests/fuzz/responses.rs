@@ -57,9 +57,9 @@ fn expected_reject(session: u32, command: &Command) -> Rejected {
 }
 
 fn are_retirement_events(events: &[Event], reason: CancelReason) -> bool {
-    let follows =
+    let is_retirement_effect =
         |event| is_cancelled(event, reason) || is_phase_change(event) || matches!(event, Event::InstrumentDefined(_));
-    events.first().is_some_and(is_administered) && events[1..].iter().all(follows)
+    events.first().is_some_and(is_administered) && events[1..].iter().all(is_retirement_effect)
 }
 
 fn is_matching_event(event: &Event) -> bool {

@@ -92,7 +92,7 @@ impl Client {
         self.handler.offsets.arrived = start + stream.len() as u64;
         while self.can_receive(now_ns) {
             if self.session.is_new() {
-                self.session.set_next_out(self.handler.next_number()); // the node does not know an operator's setting
+                self.session.set_next_out(self.handler.next_number()); // an operator may have renumbered it
                 self.begin_day();
             }
             let mut context = Context { handler: &mut self.handler, instruments, now_ns };
@@ -185,7 +185,7 @@ impl Client {
         self.session.log_out(text, now_ns, &mut Context { handler: &mut self.handler, instruments, now_ns });
     }
 
-    /// Returns the next command for the node. It stays the next one until [`Client::command_sent`].
+    /// Returns the next command for the node. The same command is returned until [`Client::command_sent`].
     pub fn command(&self) -> Option<&[u8]> {
         self.handler.command()
     }
@@ -216,8 +216,8 @@ impl Client {
         self.handler.on_event(event);
     }
 
-    /// Reports that the session was logged on again after the node had treated it as disconnected. Later
-    /// events are of this epoch of the log.
+    /// Reports that the session was logged on again after the node had treated it as disconnected. Later events belong
+    /// to `epoch`.
     pub fn resume(&mut self, epoch: u32) {
         self.handler.epoch = epoch;
         self.handler.confirm_logon();
@@ -238,14 +238,14 @@ impl Client {
         self.handler.on_recorded_events(recorded);
     }
 
-    /// Reports that the recorder lacks events of the [`Query::Events`] that began with `first`. An error is the reason
-    /// for closing the connection at once.
+    /// Reports that the recorder no longer has all events for the [`Query::Events`] starting at `first`. On error, the
+    /// caller must close the connection at once.
     pub fn on_events_gone(&mut self, first: u64) -> Result<(), &'static str> {
         self.handler.on_events_gone(first)
     }
 
-    /// Delivers the result of the [`Query::Checkpoint`] for `event`. An error is the reason for closing the connection
-    /// at once.
+    /// Delivers the result of the [`Query::Checkpoint`] for `event`. On error, the caller must close the connection at
+    /// once.
     pub fn on_checkpoint(&mut self, event: u64, checkpoint: SessionState, now_ns: i64) -> Result<(), &'static str> {
         self.handler.on_checkpoint(event, checkpoint, now_ns)
     }

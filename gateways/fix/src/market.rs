@@ -1,6 +1,6 @@
 //! Market data, served on a separate port. Nothing here goes through the log: a session lasts as long as its
-//! connection. Each client is sent the difference between the current book and the one it last saw, so updates are
-//! conflated for a slow client and it delays no other.
+//! connection. Each client is sent the difference between the current book and the one it last saw, so a slow client
+//! gets conflated updates and does not delay the others.
 
 pub mod book_copy;
 pub mod entries;

@@ -120,7 +120,7 @@ pub struct Session {
     day_began_ns: i64,
     /// The next outbound message is number 1, without `ResetSeqNumFlag` (141): both sides know the schedule.
     resets_next_outbound: bool,
-    /// The sequence numbers predate a restore, so the client's may be ahead of them.
+    /// The sequence numbers predate a restore, so the client's numbers may be higher.
     is_stale: bool,
     parser: Parser,
     body: Vec<u8>,
@@ -183,7 +183,7 @@ impl Session {
         self.state == State::New
     }
 
-    /// Returns true once a logon was accepted, also after the session has ended.
+    /// Returns true once a logon was accepted, even after the session has ended.
     pub fn is_accepted(&self) -> bool {
         self.is_accepted
     }

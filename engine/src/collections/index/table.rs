@@ -163,7 +163,7 @@ impl Table {
         hash.wrapping_shr(self.shift) as usize
     }
 
-    /// Returns the lowest hash of a bucket, or 2^32 for the one past the last.
+    /// Returns the lowest hash of a bucket, or 2^32 if `home` equals the capacity.
     #[inline]
     pub fn first_hash(&self, home: usize) -> u64 {
         (home as u64) << self.shift

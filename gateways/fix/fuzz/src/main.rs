@@ -1,5 +1,5 @@
-//! Fuzzes the gateway and a node with a client's byte stream. The tests share all code but this file, so they can
-//! replay the inputs that the fuzzer finds.
+//! Fuzzes the gateway and a node with a client's byte stream. The modules below are shared with the tests, which can
+//! therefore replay the fuzzer's findings.
 #![no_main]
 
 #[path = "../../tests/market/client_book.rs"]

@@ -38,7 +38,7 @@ pub struct Admission {
 }
 
 impl Admission {
-    /// Builds the client's profile. Its own dictionary applies only to the FIX version that it was written for.
+    /// Builds the client's profile. A custom dictionary applies only to the FIX version that it was written for.
     /// `dictionaries` holds the standard ones, followed by the configured ones.
     pub fn profile(
         &self,
@@ -200,6 +200,6 @@ pub enum QueryResult {
     Events(RecordedEvents),
     /// The recorder no longer has all requested events. Holds the request's first event number.
     EventsGone(u64),
-    /// The event that the request named, and the session's state.
+    /// The requested event number, and the session's state.
     Checkpoint(u64, Box<SessionState>),
 }

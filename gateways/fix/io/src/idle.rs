@@ -1,4 +1,5 @@
-//! The idle strategy of the order entry loop. A client's message ends a park, and parks are short after recent work.
+//! The idle strategy of the order entry loop. Client input wakes the parked thread. Parks are shorter after recent
+//! work.
 
 use gateways_io::park::wait_readable;
 use std::os::fd::RawFd;
@@ -6,7 +7,7 @@ use std::time::Duration;
 
 const SPINS: u32 = 50;
 const YIELDS: u32 = 50;
-/// Time after the last work in which a response from the venue is likely.
+/// A response from the venue is likely for this long after the last work.
 const RESPONSE_WINDOW_NS: i64 = 5_000_000;
 const PARK: Duration = Duration::from_micros(20);
 /// Kept short because the venue cannot wake a thread that waits on sockets.

@@ -19,7 +19,7 @@ pub struct ClientLogon {
     pub logon: Vec<u8>,
 }
 
-/// Parses the first message; `None` until it is complete. An error is the reason for closing the connection.
+/// Parses the first message; `None` until it is complete. On error, the caller must close the connection.
 pub fn parse_logon(stream: &[u8]) -> Result<Option<ClientLogon>, Box<str>> {
     let logon = match find(stream) {
         ScanResult::Message(message) => message,

@@ -18,7 +18,7 @@ impl Lookups {
         is_idle
     }
 
-    /// Ends the running lookup. Returns its clients, and whether another one has to be started.
+    /// Ends the running lookup. Returns its clients, and whether another lookup must be started.
     pub fn finish(&mut self) -> (Vec<ClientId>, bool) {
         let served = std::mem::replace(&mut self.running, std::mem::take(&mut self.next));
         (served, !self.running.is_empty())

@@ -74,7 +74,7 @@ pub struct MarketAgent {
     /// Clients to log out, with the text.
     logouts: Vec<(ClientId, Box<str>)>,
     last_tick_ns: i64,
-    /// Time at which the loop ends at the latest, once it is stopping.
+    /// The shutdown deadline; `None` until a stop is requested.
     stop_deadline_ns: Option<i64>,
 }
 

@@ -78,7 +78,7 @@ impl MessageLog {
         }
     }
 
-    /// Adds bytes that are not a message. They may be a logon with a wrong length or checksum.
+    /// Logs garbled bytes. Passwords are masked, because the bytes may be a logon with a wrong length or checksum.
     fn add_garbled(&mut self, bytes: &[u8]) {
         for field in bytes.split_inclusive(|byte| *byte == SOH) {
             let tag = field.split(|byte| *byte == b'=').next().unwrap_or_default();

@@ -28,13 +28,13 @@ const TICK_NS: i64 = 50_000_000;
 
 /// The settings of the order entry loop.
 pub struct OrderSettings {
-    /// The settings of its link.
+    /// The settings of the link to the venue.
     pub link: Config,
     /// The venue's channels.
     pub channels: Channels,
     /// The port for market data, or 0 if there is none.
     pub market_port: u16,
-    /// True if it keeps a message log.
+    /// True if the message log is enabled.
     pub logs_messages: bool,
 }
 
@@ -51,7 +51,7 @@ pub struct OrderAgent {
     shared: SharedState,
     inbox: Receiver<OrderMessage>,
     last_tick_ns: i64,
-    /// Time at which the loop ends at the latest, once it is stopping.
+    /// The shutdown deadline; `None` until a stop is requested.
     stop_deadline_ns: Option<i64>,
     idle: SocketIdleStrategy,
     latencies: Arc<PublishedLatencies>,

@@ -32,9 +32,9 @@ use std::sync::mpsc::Sender;
 const TIMEOUT_NS: i64 = 10_000_000_000;
 /// Interval at which a logon is repeated while its session is in use. Each refusal costs a cluster a commit.
 pub const TAKEOVER_RETRY_NS: i64 = 200_000_000;
-/// Events that are read for one client before the other clients are served.
+/// Maximum events read for one client before the other clients are served.
 const EVENTS_PER_CYCLE: usize = 8 * EVENTS_PER_BATCH;
-/// Events that are read before they are converted to messages.
+/// Number of events read at a time, before conversion to messages.
 const EVENTS_PER_BATCH: usize = 4_096;
 /// Close reason after a restore. A `Logout` cannot be appended to the lost history, so it is sent at the next logon.
 const RESTORED: &str = "the venue was restored from a backup";
@@ -70,7 +70,7 @@ impl SharedState {
         self.venue.is_usable() && self.venue.link.session(slot).is_logged_on()
     }
 
-    /// Takes a session's new logon, and the events that it has missed. An error is the reason for closing.
+    /// Takes a session's new logon, and the events that it has missed. `Err` holds the close reason.
     pub fn take_logon(&mut self, slot: Slot) -> Result<Option<(Logon, Option<Missed>)>, Box<str>> {
         match self.venue.is_usable().then(|| self.venue.link.take_logon(slot)).flatten() {
             Some((Logon { relaxed_epoch: 1.., .. }, _)) => {
@@ -96,8 +96,8 @@ enum Phase {
     New,
     /// The conductor is authenticating the `Logon`.
     Authenticating { comp_ids: CompIds, version: Version },
-    /// The link is logging the session on. While the session is in use, it tries again at `retry_ns`, for `wait_ns` in
-    /// all.
+    /// The link is logging the session on. While the session is in use, the logon is retried at `retry_ns` until
+    /// `wait_ns` has elapsed.
     LoggingOn { slot: Slot, profile: Profile, wait_ns: i64, retry_ns: Option<i64> },
     /// The session is open.
     Active(Box<ActiveSession>),
@@ -181,7 +181,7 @@ impl OrderConnection {
         }
     }
 
-    /// Does the connection's pending work. Returns true if there may be more at once.
+    /// Does the connection's pending work. Returns true if more work may be ready.
     pub fn serve(&mut self, shared: &mut SharedState, now_ns: i64) -> bool {
         let has_read = self.transport.read(&mut shared.buffer);
         if self.close_reason.is_some() {
@@ -280,13 +280,13 @@ impl OrderConnection {
         Some(slot)
     }
 
-    /// Returns true if the venue has opened the session. An error is the reason for closing.
+    /// Returns true if the venue has opened the session. `Err` holds the close reason.
     fn complete_logon(&mut self, shared: &mut SharedState, now_ns: i64) -> Result<bool, Box<str>> {
         let Phase::LoggingOn { slot, ref profile, wait_ns, ref mut retry_ns } = self.phase else { return Ok(false) };
         if self.transport.close_reason().is_none() && retry_ns.take_if(|retry_ns| now_ns >= *retry_ns).is_some() {
             shared.venue.link.log_on(slot, now_ns).map_err(describe)?;
         }
-        // Checking a session that has not failed would limit the time for which it waits for the venue.
+        // Check only failed sessions: `check_session` would time out a logon that is waiting for the venue.
         if shared.venue.link.session(slot).has_failed() {
             match shared.venue.link.check_session(slot, now_ns) {
                 Err(Error::LogonRefused(RefusalReason::SessionInUse)) if now_ns - self.progress_ns < wait_ns => {
@@ -343,7 +343,7 @@ struct ServeResult {
 }
 
 impl ActiveSession {
-    /// Processes the client's input, commands and events, and writes the output. An error is the reason for closing.
+    /// Processes the client's input, commands and events, and writes the output. `Err` holds the close reason.
     fn serve(
         &mut self,
         id: ClientId,

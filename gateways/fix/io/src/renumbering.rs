@@ -21,7 +21,7 @@ enum Phase {
     Sending { commands: VecDeque<Vec<u8>>, last_sent: u64 },
 }
 
-/// A change in progress.
+/// A sequence number change in progress.
 pub struct RenumberingTask {
     numbers: Renumbering,
     slot: Slot,

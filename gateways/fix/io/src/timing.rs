@@ -50,7 +50,7 @@ struct Sent {
     sent_ns: i64,
 }
 
-/// The timestamps of one client's commands that await a report. It stops allocating once it has grown.
+/// The timestamps of one client's commands that await a report. Allocation-free in the steady state.
 #[derive(Default)]
 pub struct InFlight {
     sent: VecDeque<Sent>,

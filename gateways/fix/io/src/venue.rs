@@ -14,7 +14,7 @@ const REPORT_INTERVAL_NS: i64 = SECOND_NS;
 pub struct VenueLink {
     /// The state machine.
     pub link: Link<AeronTransport>,
-    /// The number of the connection that the conductor knows of.
+    /// The number of the connection last reported to the conductor.
     reported: Option<u64>,
     /// The number of the last connection for which the conductor has supplied the instruments.
     released: u64,

@@ -26,7 +26,7 @@ pub enum Annotation {
     Receipt(u64),
     /// The message is a copy of this event's report, which predates a reset.
     CopyOf(u64),
-    /// With this message, a drop copy has all reports of a source up to an event.
+    /// The drop copy's position in a source: all reports up to `event` have been copied.
     DropCopy {
         /// The source.
         session: u32,

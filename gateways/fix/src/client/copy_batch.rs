@@ -36,8 +36,8 @@ impl CopyBatch {
         Self { last_event, skips_copies_after, ..Self::default() }
     }
 
-    /// Queues the command that copies the message of an event, if that is a report or a notice. The notice of a
-    /// restore is not copied but rewritten at the logon: it makes the client discard reports, so it must come first.
+    /// Queues the command that copies the message of an event, if that is a report or a notice. A restore notice makes
+    /// the client discard reports and must therefore precede the copies, so it is regenerated at logon instead.
     pub fn copy(&mut self, event: u64, sent: &SentMessage, next_in: u64, commands: &mut SliceQueue) {
         let is_report = [EXECUTION_REPORT, CANCEL_REJECT, MASS_CANCEL_REPORT].contains(&sent.kind)
             || (sent.kind == NEWS && !news::is_restored(sent.fields));

@@ -4,7 +4,7 @@ use crate::client::annotation::Annotation;
 use recorder::encoding::{Decoder, Encoder};
 use std::collections::BTreeMap;
 
-/// The positions of one session. They are empty unless it is a drop copy.
+/// How far a drop copy session has copied each source. Empty for other sessions.
 #[derive(Debug, Default)]
 pub struct CopyPositions {
     by_source: BTreeMap<u32, u64>,
@@ -24,7 +24,7 @@ impl CopyPositions {
     }
 
     /// Returns the newest FIX session that the drop copy knows of. Ids ascend, so a source with a higher id was created
-    /// since, and is copied from its first event.
+    /// later and is copied from its first event.
     pub fn newest_session(&self) -> Option<u32> {
         (self.newest_session > 0).then_some(self.newest_session)
     }

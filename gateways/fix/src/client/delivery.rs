@@ -21,7 +21,7 @@ pub struct Delivery {
     logged: u64,
     /// The time of the newest receipt in the log that advanced the confirmed position.
     receipt_ns: i64,
-    /// The client has confirmed all messages up to here. The next message of the session layer logs it.
+    /// The client has confirmed all messages up to here. This position is logged with the next session-level message.
     confirmed: u64,
     /// All reports up to here have been carried over the last reset, or did not have to be.
     copied: u64,
@@ -104,7 +104,7 @@ impl Delivery {
         self.last_report
     }
 
-    /// Returns the last event whose message a resend may not gap-fill.
+    /// Returns the last event whose message must be resent rather than gap-filled.
     pub fn last_resendable(&self) -> u64 {
         self.last_report.max(self.last_reject)
     }
@@ -141,8 +141,8 @@ impl Delivery {
         self.last_before_logon > self.settled().max(self.last_before_reset)
     }
 
-    /// Returns the last settled event if the client confirms all messages up to `event`. It cannot confirm a report
-    /// that it was never sent.
+    /// Returns the last settled event once the client confirms all messages up to `event`. Reports that were never sent
+    /// stay unsettled.
     pub fn settled_by(&self, event: u64) -> u64 {
         let sent =
             if self.pending_carry_over().is_some() { 0 } else { self.unsent.map_or(event, |(first, _)| first - 1) };
@@ -230,8 +230,8 @@ impl Delivery {
         }
     }
 
-    /// Returns true if the gateway's `Logout` at this event responds to the client's. Any other gives its reason, in
-    /// `Text` or in a `Reject` just before it.
+    /// Returns true if the gateway's `Logout` at this event responds to the client's. Every other `Logout` gives a
+    /// reason, in `Text` or in a `Reject` just before it.
     fn is_logout_response(&self, number: u64, fields: &[u8]) -> bool {
         !self.is_disconnected && field(fields, TEXT).is_none() && self.last_reject + 1 != number
     }

@@ -62,7 +62,7 @@ struct SourceRead {
     /// An application message was skipped since the last logged position. Until a later position is logged, a
     /// recorder retains that message for this session.
     has_unlogged_skip: bool,
-    /// Reports could not be copied, and the client has yet to learn that.
+    /// Some reports could not be copied, and the client has not been notified yet.
     has_loss: bool,
 }
 
@@ -137,7 +137,8 @@ impl Copier {
         read.history.continue_at(progress.cursor.next_event);
     }
 
-    /// Returns true until a list has arrived. The `Logon` waits for it, so that every later report is copied.
+    /// Returns true until the first source list arrives. The `Logon` waits for that list, so that every later report is
+    /// copied.
     pub(super) fn awaits_sources(&self) -> bool {
         self.newest_session.is_none() && self.lists.is_empty()
     }

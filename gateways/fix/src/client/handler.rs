@@ -165,7 +165,7 @@ pub(super) struct OrderEntryHandler {
     close_reason: Option<Box<str>>,
 }
 
-/// The handler together with what it needs during a call into the session layer.
+/// The handler and its inputs for a call into the session layer.
 pub(super) struct Context<'a> {
     pub handler: &'a mut OrderEntryHandler,
     pub instruments: &'a Instruments,

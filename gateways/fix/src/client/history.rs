@@ -10,7 +10,7 @@ use std::collections::VecDeque;
 pub const NO_CHECKPOINT: &str = "the recorder has neither the session's events nor a checkpoint; upgrade the recorder";
 /// Events per query: about 12 MiB, including the commands.
 const EVENTS_PER_QUERY: u64 = 65_536;
-/// A checkpoint is requested if it may replace more events than this. Fewer are replayed about as quickly.
+/// A checkpoint is requested if it may replace more events than this. Below that, a replay is about as fast.
 const REPLAYED_EVENTS_MAX: u64 = 4_096;
 
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
@@ -69,7 +69,7 @@ impl HistoryRead {
         Some(Query::Events { first: self.first_requested, last: self.last_requested })
     }
 
-    /// Returns true if the checkpoint for this event is awaited, and not the late result of an earlier read.
+    /// Returns true if a checkpoint query for `event` is pending. Filters out late results of earlier reads.
     pub fn awaits_checkpoint(&self, event: u64) -> bool {
         self.checkpoint == CheckpointQuery::Pending && event == self.last_skippable
     }

@@ -7,7 +7,7 @@ const HEADER_BYTES: usize = 16;
 /// Alignment of each command, in bytes.
 const ALIGNMENT: usize = 8;
 
-/// A session event as a recorder has it.
+/// A session event read from a recorder.
 pub struct RecordedEvent<'a> {
     /// Its number in the session.
     pub number: u64,

@@ -17,8 +17,8 @@ pub struct Renumbering {
 }
 
 impl Renumbering {
-    /// Returns the commands to send while no client is connected. Their messages are only logged. The arguments are as
-    /// in [`NodeLogon`](super::NodeLogon).
+    /// Returns the commands to send while no client is connected. Their FIX messages are logged but not sent. The
+    /// arguments are as in [`NodeLogon`](super::NodeLogon).
     pub fn commands(self, next_in: u64, is_stale: bool) -> Vec<Vec<u8>> {
         let (mut commands, mut command, mut fields) = (Vec::new(), Vec::new(), Vec::new());
         if is_stale {

@@ -1,4 +1,4 @@
-//! Replay of a session's events. An old report must show the order as it was at that time.
+//! Replays a session's events, so that a regenerated report shows the order as it was when first reported.
 
 use crate::client::cursor::LogCursor;
 use crate::session::resend::Resender;
@@ -22,7 +22,7 @@ pub struct Replay {
     pub first_event: u64,
     /// The event of the last message.
     pub last_event: u64,
-    /// Use of the messages.
+    /// Why the messages are regenerated.
     pub purpose: Purpose,
 }
 

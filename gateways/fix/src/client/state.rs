@@ -32,13 +32,13 @@ pub struct SessionState {
     pub resend_cache: ResendCache,
     /// The reports that the client is known to have.
     pub(super) delivery: Delivery,
-    /// Its positions in its sources, if the session is a drop copy.
+    /// How far each source has been copied, if the session is a drop copy.
     pub copies: CopyPositions,
     /// Number of the event with which the outbound sequence began.
     pub sequence_start: u64,
-    /// `MsgSeqNum` (34) of that event: 1, unless it is an operator's reset.
+    /// `MsgSeqNum` (34) of the `sequence_start` event: 1, unless that event is an operator's reset.
     pub(super) first_number: u64,
-    /// Time of that event; 0 before it.
+    /// Time of the `sequence_start` event; 0 until it is applied.
     pub sequence_start_ns: i64,
     /// The value of [`Profile::cancel_after_ns`](crate::client::Profile) last sent to the node.
     pub cancel_after_ns: i64,

@@ -40,10 +40,10 @@ pub struct Feed {
     pub changed: Vec<u32>,
     /// Instruments rebuilt from a snapshot in this cycle. Some of their trades may be missing.
     pub rebuilt: BTreeSet<u32>,
-    /// Trades that some client has yet to be sent, oldest first. `dropped_trades` came before them.
+    /// Trades not yet sent to every client, oldest first. The first has position `dropped_trades`.
     trades: VecDeque<Trade>,
     dropped_trades: u64,
-    /// By retired id: the id that has its symbol now.
+    /// Maps each retired instrument id to the id that now has its symbol.
     moved: BTreeMap<u32, u32>,
     /// Number of listings already added to `instruments`.
     listed: usize,
@@ -91,7 +91,7 @@ impl Feed {
         self.updated_ns.get(instrument as usize).copied().filter(|time_ns| *time_ns > 0)
     }
 
-    /// Returns the id that the subscribers to an instrument's symbol follow now.
+    /// Returns the id that has taken over a retired instrument's symbol, or else `instrument` itself.
     pub fn current_id(&self, instrument: u32) -> u32 {
         self.moved.get(&instrument).copied().unwrap_or(instrument)
     }

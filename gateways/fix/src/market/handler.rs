@@ -24,10 +24,10 @@ use crate::wire::tags::TEXT;
 use crate::wire::write::CompIds;
 use std::rc::Rc;
 
-/// No updates are written while this much output is unsent. They are conflated until the client has read it.
+/// Maximum unsent output. At this limit, updates are conflated until the client catches up.
 const OUT_BYTES_MAX: usize = 256 * 1024;
-/// Trades sent to one client per duty cycle. A message with all of them is below 64 KiB, which every FIX engine
-/// accepts.
+/// Maximum trades sent to one client per duty cycle. A message with this many stays below 64 KiB, which every FIX
+/// engine accepts.
 const TRADES_PER_CYCLE: usize = 512;
 /// Input is blocked while this many bytes of requests are waiting.
 const WAITING_BYTES_MAX: usize = 64 * 1024;
@@ -59,7 +59,7 @@ pub(super) struct MarketDataHandler {
     close_reason: Option<Box<str>>,
 }
 
-/// The handler together with what it needs during a call into the session layer.
+/// The handler and its inputs for a call into the session layer.
 pub(super) struct Context<'a> {
     pub handler: &'a mut MarketDataHandler,
     pub feed: &'a Feed,
@@ -249,8 +249,8 @@ impl MarketDataHandler {
         }
     }
 
-    /// Responds to a request. Returns false if it must wait for the feed or for an instrument, which it never does once
-    /// `is_timed_out`.
+    /// Responds to a request. Returns false if the request must wait for the feed or for an instrument. Always responds
+    /// if `is_timed_out` is set.
     fn respond(&mut self, message: &Message, feed: &Feed, now_ns: i64, is_timed_out: bool) -> bool {
         let is_unknown = |symbol| feed.instruments.find(symbol).is_none();
         let must_wait = !is_timed_out && (!feed.is_current() || symbols_of(message).any(is_unknown));

@@ -17,7 +17,7 @@ const REJECT_FIELDS: [&[u8]; 3] = [b"\x0135=3\x01", b"\x01371=779\x01", b"\x0137
 pub enum UpdateTime {
     /// Snapshots before FIX 5.0 have no such field.
     Undefined,
-    /// Not sent so far. Holds the first snapshot-only requests that were served, by instrument, to serve them again.
+    /// Not sent so far. Holds the snapshot-only requests already served, in case they must be served again.
     Omitted(Vec<(u32, Rc<Request>)>),
     /// The client requires it.
     Required,

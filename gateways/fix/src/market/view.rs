@@ -59,7 +59,7 @@ impl BookView {
         &self.request
     }
 
-    /// Marks the book as changed. If it `is_rebuilt`, the next message is a snapshot.
+    /// Marks the book as changed. If `is_rebuilt` is set, the next message is a snapshot.
     pub fn mark_changed(&mut self, is_rebuilt: bool) {
         self.is_dirty = true;
         self.needs_snapshot |= is_rebuilt;

@@ -1,4 +1,4 @@
-//! The form of a report in a drop copy session.
+//! Formats execution reports for a drop copy session.
 
 use super::Source;
 use crate::client::copy_batch::STATUS_EXEC_ID;

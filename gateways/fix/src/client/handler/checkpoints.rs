@@ -1,5 +1,5 @@
-//! Continues a read of the session's history from a recorder's checkpoint. If that skips messages which the client
-//! needs, it gets a `News` (B) instead.
+//! Continues a read of the session's history from a recorder's checkpoint. If required messages are skipped, the client
+//! gets a `News` (B) in their place.
 
 use super::OrderEntryHandler;
 use crate::client::history::NO_CHECKPOINT;
@@ -15,7 +15,7 @@ use crate::wire::write::Body;
 const EVENTS_DELETED: &str = "the recorder has deleted events that this connection has missed";
 
 impl OrderEntryHandler {
-    /// Returns true if nothing of this connection is in the log, so that no missed event has to become a message.
+    /// Returns true if this connection has logged nothing yet, so that missed events need not be sent to the client.
     pub(super) fn can_skip_missed_events(&self) -> bool {
         self.awaits_logon_response && self.commands.is_empty()
     }
@@ -68,7 +68,7 @@ impl OrderEntryHandler {
         self.end_replay_if_finished(now_ns);
     }
 
-    /// Continues the carry-over after `last_gone`. With `is_loss`, logs a `News` (B) in place of the reports up to it.
+    /// Continues the carry-over after `last_gone`. With `is_loss`, logs a `News` (B) in place of the lost reports.
     fn skip_carry_over(&mut self, last_gone: u64, is_loss: bool) {
         let (Some(batch), Some((_, last))) = (&mut self.batch, self.state.delivery.pending_carry_over()) else {
             return;

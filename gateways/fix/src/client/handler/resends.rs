@@ -80,8 +80,8 @@ impl OrderEntryHandler {
         }
     }
 
-    /// Writes a message that takes no sequence number, instead of a heartbeat that cannot be logged. Returns false if
-    /// the client would not expect one.
+    /// Writes a keep-alive that consumes no sequence number, for use while heartbeats cannot be logged. Returns false
+    /// if no keep-alive can be sent now.
     pub fn keep_alive(&mut self, now_ns: i64) -> bool {
         if self.awaits_logon_response || self.is_resetting() || !self.outbox.output().is_empty() {
             return false;

@@ -7,7 +7,7 @@ use crate::trading::instruments::Instruments;
 const POLL_INTERVAL_NS: i64 = 1_000_000_000;
 
 impl OrderEntryHandler {
-    /// Subscribes a client that has logged on, if its settings say so.
+    /// Subscribes the client at logon if `gets_session_status` is set.
     pub(super) fn begin_session_status(&mut self) {
         if self.options.gets_session_status {
             self.entry.responder.subscribe_to_session_status();
