@@ -35,7 +35,7 @@ class SimulatedLink:
 
 
 class SimulatedClient(Client):
-    """A `seriatim.Client` on a simulated network; `SimulatedVenue.client` returns one logged on. Every `timeout_s` is
+    """A `seriatim.Client` on a simulated network, as returned by `SimulatedVenue.client`. Every `timeout_s` is
     in virtual seconds, and `poll` does not advance time.
 
     Events are received whenever virtual time passes, as if another thread were waiting for events.
@@ -106,7 +106,7 @@ class SimulatedClient(Client):
 
 
 def _retry_ns(error: BaseException) -> float:
-    """Return the time for which a first logon is repeated after this error."""
+    """Return how long to retry the first logon after this error."""
     reason = error.reason if isinstance(error, LogonRefused) else None
     if isinstance(error, Disconnected) or reason == RefusalReason.INTAKE_STOPPED:
         return TIMEOUT_S * 1e9

@@ -85,7 +85,7 @@ class FailoverVenue(ABC):
 
     @abstractmethod
     def client(self, *, session: int = 0, last_event: int | tuple[int, int] | None = None, name: str = "") -> Client:
-        """Return a logged-on client of the operator."""
+        """Return a logged-on client that acts as the operator."""
 
     @abstractmethod
     def receiver(self, *, books: Books | None = None) -> Receiver:

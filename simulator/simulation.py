@@ -132,7 +132,7 @@ class RunResult:
     trace: int
     """Hash of every step."""
     exercised: dict[str, int]
-    """The statistics of the run, by the names in `COUNTS` or `CLUSTER_COUNTS`; `real_clients` adds some."""
+    """The statistics of the run, by the names in `COUNTS` or `CLUSTER_COUNTS`; `real_clients` adds more names."""
     violation: str | None
     """The first violated invariant."""
 
@@ -152,7 +152,7 @@ def run(simulation: Simulation) -> RunResult:
 def shrink(
     simulation: Simulation, outcome_of: Callable[[Simulation], RunResult] = run
 ) -> tuple[Simulation, RunResult] | None:
-    """Reduce faults, clients and steps as far as the run still fails. Return None if it does not fail."""
+    """Reduce faults, clients and steps as long as the run still fails. Return None if it does not fail."""
 
     def run_if_failing(simulation: Simulation) -> tuple[Simulation, RunResult] | None:
         outcome = outcome_of(simulation)

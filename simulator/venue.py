@@ -118,7 +118,7 @@ class SimulatedVenue(FailoverVenue):
         fallback: bool = False,
     ) -> SimulatedClient:
         """Return a logged-on client. The arguments select its session as in `seriatim.Client`; by default it is a new
-        one. With `fallback` it changes to gRPC while UDP is blocked, which needs a single node.
+        one. With `fallback` it switches to gRPC while UDP is blocked, which needs a single node.
         """
         if fallback and len(self.members) > 1:
             raise ConfigError("the gRPC fallback is simulated only with a single node; omit fallback, or nodes")

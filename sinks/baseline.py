@@ -23,9 +23,7 @@ def oldest_mark(log: EventLog) -> Mark:
 
 
 def common_baseline(log: EventLog, checkpoint: Checkpoint) -> Baseline | None:
-    """Return the last state that the log provably shares with a store whose history has diverged from it; None if that
-    is older than the log.
-    """
+    """Return the last state that the log provably shares with a diverged store; None if that state predates the log."""
     proof = Proof.decode(checkpoint.epochs)
     seq = _first_divergent_seq(log, proof) if proof.spans else START.seq
     if seq > START.seq and seq > proof.first.seq:

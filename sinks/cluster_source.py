@@ -1,4 +1,4 @@
-"""A sink's source on any host: the replay services of a cluster's recorders, of which it follows one at a time."""
+"""A sink's remote event source. It reads from the replay service of one cluster recorder at a time."""
 
 import time
 from collections import deque
@@ -65,7 +65,7 @@ class RemoteCursor:
         self.next_seq, self.is_at_end = checkpoint.seq, False
 
     def _open(self) -> RemoteSource:
-        """Continue after the last event that was returned, which the recorder checks against its history."""
+        """Open a stream after the last returned event. The recorder checks that position against its history."""
         recorders, event = self._recorders, self._checkpoint.event
         last = self._proof.last if self._proof.spans else Mark(0, 0, 0)
         after = LogPosition(recorders.journal, last.seq, last.epoch, last.time_ns if last.seq else None)

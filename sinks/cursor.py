@@ -50,9 +50,9 @@ class Cursor:
         return not stopped.wait(seconds) and self._log.next_seq - self.next_seq >= events_max
 
     def idle_checkpoint(self) -> Checkpoint | None:
-        """Return the checkpoint after the commands without events that followed the last batch, if there are any."""
-        is_further = bool(self._proof.spans) and not self._next_event and self.next_seq > self._checkpoint.seq
-        return Checkpoint(self.next_seq, 0, self._proof.encode()) if is_further else None
+        """Return the checkpoint past any eventless commands read since the last batch; None if there were none."""
+        has_advanced = bool(self._proof.spans) and not self._next_event and self.next_seq > self._checkpoint.seq
+        return Checkpoint(self.next_seq, 0, self._proof.encode()) if has_advanced else None
 
     def verify(self) -> bool:
         """Check that the position is on the log's history. Return False if the log has not reached it."""
@@ -66,7 +66,7 @@ class Cursor:
             self._seek()
             return self.verify()
         except PositionGone as gone:
-            if gone.seq <= self._last_read.seq:  # the log has that seq, but is of another history from its start on
+            if gone.seq <= self._last_read.seq:  # the log has that seq, but the whole log belongs to another history
                 raise LogRewound(gone.seq) from None
             self._continue_at_start(gone.seq)
             return True

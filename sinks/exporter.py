@@ -36,7 +36,7 @@ class BatchLimit:
         self._full_batches = 0
 
     def of(self, store: Store) -> int:
-        """Return the most events to write at once."""
+        """Return the maximum number of events in the next batch."""
         return min(self._limit or store.events_max, store.events_max)
 
     def on_refused(self, events: int) -> None:
@@ -54,7 +54,7 @@ class BatchLimit:
 class Exporter:
     """Copies events to a store. Other threads may read its public attributes and set `stopped`.
 
-    `address` is the store's, whose password must stay out of the log.
+    `address` is the store's address. It is used only to redact the password from log messages.
     """
 
     def __init__(
@@ -78,7 +78,7 @@ class Exporter:
         self.has_failed = False
         """True from a failure until the store has accepted a batch or passed a check, not merely been reopened."""
         self.is_standby = False
-        """True from finding that another sink writes to the store until this one has written."""
+        """Set when another sink is found writing to the store; cleared when this sink writes a batch."""
         self.seq = self.events = 0
 
     def run(self) -> None:
@@ -183,7 +183,7 @@ class Exporter:
                 return
 
     def _await_log(self, store: Store, cursor: EventCursor) -> None:
-        """Wait for a log that ends before the store. Its next events show whether it lags or was restored."""
+        """Wait for the log to catch up with the store. The log's next events show whether it lagged or was restored."""
         problem = (
             f"the store is ahead of the event log, which ends with seq {cursor.end_seq}: the recorder is behind, or "
             "the journal was restored"

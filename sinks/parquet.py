@@ -208,14 +208,14 @@ class ParquetStore(Closeable):
         """
         seq, instruments = baseline.checkpoint.seq, {instrument.id: instrument for instrument in baseline.instruments}
         with _translated_errors(self._folder):
-            with_lost_rows = [path for name in history.TABLES for path in files.files_from(self._folder / name, seq)]
+            affected_files = [path for name in history.TABLES for path in files.files_from(self._folder / name, seq)]
             is_changed = instruments != self._instruments
             stale = list(self._folder.glob(f"{INSTRUMENTS}/*.parquet")) if is_changed else []
             new = chain(
-                self._rows_before(seq, with_lost_rows),
+                self._rows_before(seq, affected_files),
                 self._instruments_file(baseline.instruments if is_changed else ()),
             )
-            removals = [str(path.relative_to(self._folder)) for path in (*with_lost_rows, *stale)]
+            removals = [str(path.relative_to(self._folder)) for path in (*affected_files, *stale)]
             self._directory.commit(baseline.checkpoint._asdict(), new, removals)
         self._instruments = instruments
 

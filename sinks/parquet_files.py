@@ -1,4 +1,4 @@
-"""Operations on the files that the Parquet sink has written: finding a trade's day, taking rows back, and merging."""
+"""Operations on the files that the Parquet sink has written: finding a trade's day, undoing rows, and merging."""
 
 import os
 from collections.abc import Iterable, Iterator

@@ -8,7 +8,7 @@ IN_URL = re.compile(r":(?!//)(.*)@", re.DOTALL)
 """Matches the password in a URL, up to the last `@`, because the password may contain unescaped delimiters."""
 IN_PARAMETER = re.compile(r"password\s*=\s*('(?:\\.|[^'])*'|[^\s&]*)")
 FRAGMENT = re.compile(r"\w{4,}")
-"""A part that a parser may have cut out of a password. Shorter ones would match ordinary words."""
+"""Matches a password fragment that a parser may quote. Shorter fragments would match ordinary words."""
 
 
 def redact(message: str, address: str) -> str:

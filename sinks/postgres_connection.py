@@ -45,7 +45,7 @@ BUSY_STATES = "25", "40", "53", "55P03", "57014"
 (53), lock timeout (55P03) and statement timeout (57014).
 """
 MISPLACED_AT = re.compile(r"\w+://[^?]*[/@][^?]*@")
-"""Matches a URI in which libpq would take a part of the password for the host, the port or the database."""
+"""Matches a URI in which libpq would mistake part of the password for the host, the port or the database."""
 INVALID_ADDRESS = (
     "invalid PostgreSQL address: expected postgresql://USER@HOST:PORT/DATABASE, with special characters "
     "percent-encoded. Put the password in ~/.pgpass or PGPASSWORD"
@@ -53,12 +53,12 @@ INVALID_ADDRESS = (
 
 
 def connect(address: str) -> Connection:
-    """Connect, to a writable server if there is one. Parameters in the address override the defaults."""
+    """Connect, preferring a writable server. Parameters in the address override the defaults."""
     settings = _parse(address)
     with ExitStack() as stack:
         first = stack.enter_context(closing(_connect(settings)))
-        is_chosen = "target_session_attrs" in settings or "PGTARGETSESSIONATTRS" in os.environ
-        if not is_chosen and is_read_only(first):
+        has_target_attrs = "target_session_attrs" in settings or "PGTARGETSESSIONATTRS" in os.environ
+        if not has_target_attrs and is_read_only(first):
             # The address, a service file or DNS may list further servers.
             with suppress(psycopg.OperationalError):
                 return _connect({**settings, "target_session_attrs": "read-write"})
@@ -78,12 +78,12 @@ def _connect(settings: dict[str, Any]) -> Connection:
 
 
 def location_of(address: str, connection: Connection) -> str:
-    """Return `HOST:PORT/DATABASE`. It names the sink's claim, so it lists all hosts and survives a failover."""
+    """Return `HOST:PORT/DATABASE` with all hosts, so that the name of the sink's claim survives a failover."""
     pgconn = connection.pgconn
     host, port, database = (name.decode(errors="replace") for name in (pgconn.host, pgconn.port, pgconn.db))
     # psycopg passes the hosts to libpq one by one, unless they are in a service file, which only libpq reads.
-    of_libpq = {option.keyword.decode(): (option.val or b"").decode(errors="replace") for option in pgconn.info}
-    for setting in (partial(_setting, address), of_libpq.__getitem__):
+    libpq_options = {option.keyword.decode(): (option.val or b"").decode(errors="replace") for option in pgconn.info}
+    for setting in (partial(_setting, address), libpq_options.__getitem__):
         if "," in setting("host"):
             return f"{setting('host')}:{setting('port').strip(',') or DEFAULT_PORT}/{database}"
     return f"{host}:{port}/{database}"
@@ -113,7 +113,7 @@ def transaction(connection: Connection) -> Iterator[None]:
 
 
 def interrupt(connection: Connection) -> None:
-    """End the statement that another thread waits for, and the connection."""
+    """Cancel the statement that another thread is running, and shut down the connection."""
     with suppress(psycopg.Error, OSError), socket.socket(fileno=os.dup(connection.fileno())) as duplicate:
         with suppress(psycopg.Error):  # a server that waits on a lock does not notice a closed connection
             connection.cancel_safe(timeout=CANCEL_TIMEOUT_S)

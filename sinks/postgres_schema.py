@@ -77,6 +77,6 @@ MIGRATIONS = (
     """,
 )
 """The tables hold ticks and lots; the views convert them to decimal prices and quantities. The table `place` holds the
-position in the event log from which the sink continues, and `busts` each side of each bust, so that it can be undone
-after a restore.
+position in the event log from which the sink continues, and `busts` holds both sides of each bust, so that the bust can
+be undone after a restore.
 """

@@ -160,7 +160,7 @@ def _write_trades(connection: Connection, events: np.ndarray) -> None:
 
 
 def _write_sides(connection: Connection, trades: np.ndarray) -> None:
-    """Add both sides of trades and busts to the positions, and record those of the busts."""
+    """Add both sides of trades and busts to the positions, and record each bust's sides in `busts`."""
     makers = trades.copy()
     makers["order_id"], makers["session"] = trades["contra_order_id"], trades["contra_session"]
     makers["side"] = Side.BUY + Side.SELL - trades["side"]

@@ -1,4 +1,4 @@
-"""Identifies the history that a store holds. Seqs repeat after a restore; together with epoch and time they do not."""
+"""Identifies the history that a store holds. Seqs repeat after a restore, but (seq, epoch, time) is unique."""
 
 from dataclasses import dataclass
 from typing import NamedTuple
@@ -6,7 +6,7 @@ from typing import NamedTuple
 import numpy as np
 
 EPOCHS_MAX = 64
-"""Epochs that a proof remembers, which bounds it at 5 kB. Each start of a node and each election begins an epoch."""
+"""Maximum epochs in a proof, which keeps it within 5 kB. Each node start and each election begins an epoch."""
 
 
 class Mark(NamedTuple):
@@ -23,7 +23,7 @@ class Mark(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Proof:
-    """The first and the last command that a store has of each of its latest epochs, oldest first.
+    """A fingerprint of a store's history: the first and last stored command of each recent epoch, oldest first.
 
     The last command alone would show that the log has another history, but not where the two diverge once backups of
     different ages have been restored in turn.

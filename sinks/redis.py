@@ -1,10 +1,10 @@
 """Redis sink: streams of orders, executions and trades, and hashes of open orders and positions.
 
 Each batch is written in one transaction with its checkpoint, from which the sink resumes after a crash. Redis does not
-roll a transaction back if one of its commands fails, so the sink first checks that none can, under WATCH.
+roll a transaction back if one of its commands fails, so the sink first checks under WATCH that no command can fail.
 
 An entry's id is `SEQ-EVENT`. Seqs repeat after a restore, but ids must rise for readers and consumer groups, so each
-take-back adds `IDS_PER_RESTORE` to the first part of all later ids.
+take-back (undoing the events that a restore lost) adds `IDS_PER_RESTORE` to the first part of all later ids.
 """
 
 import secrets
@@ -53,7 +53,7 @@ FORMAT = 2
 IDS_PER_RESTORE = 10**15
 """More seqs than a journal reaches in 30 years at a million per second."""
 CHUNK = 1_000
-"""Entries, fields or keys per command, so that it fits a script, needs little memory and does not block others."""
+"""Maximum items per command. A small command fits in a script, needs little memory and does not block other clients."""
 NODES_REFRESH_S = 10.0
 RESET_LEASE, RESET_LEASE_MS = PREFIX + "reset", 5_000
 """Key and lifetime of the lease that a sink holds during a reset. Each of the reset's transactions renews it."""

@@ -32,7 +32,7 @@ CONNECT_TIMEOUT_S = 5.0
 TIMEOUT_S = 30.0
 BUSY_ERRORS = AskError, BusyLoadingError, ClusterDownError, ReadOnlyError, TryAgainError
 BUSY_CODES = "BUSY ", "MISCONF ", "NOREPLICAS "
-"""Errors without a class: another client's script is running, the server cannot save, or it has too few replicas."""
+"""Transient errors without an exception class: a script is running, saving fails, or there are too few replicas."""
 INVALID_ADDRESS = (
     "invalid Redis address; expected a URL such as redis://localhost:6379/0, with special characters percent-encoded"
 )
@@ -61,7 +61,7 @@ def connect(address: str, key: str, known_nodes: list[Node]) -> Any:
         try:
             return _connect_to(address, node, key)
         except MovedError as error:
-            # An empty host in the redirection stands for that of the responding node.
+            # An empty host in the redirection means the responding node's host.
             host = error.host or (node[0] if node else _split(address).hostname) or "localhost"
             candidates.insert(0, (host, error.port))
             errors[node] = error
@@ -74,7 +74,7 @@ def connect(address: str, key: str, known_nodes: list[Node]) -> Any:
 def cluster_nodes(client: Any) -> list[Node]:
     """Return the nodes of the server's cluster, the server itself last because it is the one that may have failed.
 
-    Empty without a cluster, or without the permission to ask.
+    The list is empty if the server is standalone or refuses CLUSTER NODES.
     """
     try:
         # CLUSTER SLOTS would omit a replica that has not replicated anything yet.

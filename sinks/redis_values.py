@@ -16,7 +16,7 @@ from seriatim.sinks.store import LiveOrder
 IMMUTABLE_FIELDS = "session", "account", "symbol", "side"
 """The immutable fields of an open order's hash, copied from the order's first stream entry."""
 EXACT = Context(prec=100)
-"""More digits than any price, quantity or position has. Operators such as unary minus would round to 28."""
+"""A context that never rounds a price, quantity or position. Operators such as unary minus round to 28 digits."""
 
 Entry = tuple[tuple[int, int], dict[str, Any]]
 """The seq and event of a row, and its fields."""

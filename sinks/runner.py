@@ -37,7 +37,7 @@ def run_sink(
     directory of the venue's media driver. `take_back` allows undoing events that a restore has lost. No message
     contains the password in `address`.
 
-    Raises ConfigError if the store cannot be used, and PositionGone if the log lacks the events that continue it.
+    Raises ConfigError if the store cannot be used, and PositionGone if the log lacks the store's next events.
     """
 
     def open_source() -> EventSource:
@@ -74,7 +74,7 @@ def _export(exporter: Exporter, result: Future[None]) -> None:
 
 
 def _stop(exporter: Exporter, result: Future[None]) -> None:
-    """Wait for the export to end. A store that is still being opened cannot be interrupted, and is left behind."""
+    """Wait for the export to end. A store that is still being opened cannot be interrupted, and is abandoned."""
     exporter.stopped.set()
     while not wait([result], GRACE_S).done and (store := exporter.store) is not None:
         store.interrupt()

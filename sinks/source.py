@@ -44,7 +44,7 @@ class EventCursor(Protocol):
         ...
 
     def idle_checkpoint(self) -> Checkpoint | None:
-        """Return the checkpoint after the commands without events that followed the last batch, if there are any."""
+        """Return the checkpoint past any eventless commands read since the last batch; None if there were none."""
         ...
 
 

@@ -16,7 +16,7 @@ class StoreUnavailable(SeriatimError):
 
 
 class StoreBusy(StoreUnavailable):
-    """The store responds, so its address is valid, but it accepts no writes for now. Even a starting sink waits."""
+    """The store responds, so its address is valid, but it accepts no writes for now. Retried even at start-up."""
 
     location = ""
     """The store's location, if it was being opened."""
@@ -47,7 +47,7 @@ class Checkpoint(NamedTuple):
     event: int
     """Index among the events of the command `seq`."""
     epochs: str = ""
-    """The encoded `Proof` of the store's history, a span per epoch. Empty in a new store or an older release's."""
+    """The encoded `Proof` of the store's history, or empty if the store is new or from an older release."""
 
     @classmethod
     def after(cls, events: Events) -> "Checkpoint":

@@ -14,8 +14,8 @@ pub use session::{ClientSession, EGRESS_FRAME_BYTES_MIN, RESEND_DELAY_NS, RESPON
 
 use crate::session::gateway_numbers::GatewayNumbers;
 
-/// Lowest correlation id of a `Connect` or a logon. It is far above any command number, with which it shares a field of
-/// `Refused`.
+/// Lowest correlation id of a `Connect` or a logon. It is far above any command number, because `Refused` carries both
+/// in the same field.
 pub const CORRELATION_ID_MIN: u64 = 1 << 62;
 
 /// Destination of outbound frames.

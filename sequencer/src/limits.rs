@@ -70,11 +70,11 @@ pub const COPY_SOURCES_MAX: usize = 1 << 12;
 /// Quota of idempotency keys, under 200 MB in total. The last keys are reserved for the operator.
 pub const KEYS: Quota = Quota { max: 1 << 20, reserved: 1 << 14 };
 
-/// Maximum keys evicted before one frame, which takes tens of microseconds.
+/// Maximum keys evicted per frame. Evicting this many takes tens of microseconds.
 pub const KEY_EVICTIONS_MAX: usize = 64;
 
-/// A frame with at least this many events is *long*, and its events are encoded lazily. It is four times the steps of
-/// background work that the engine does in one frame. Fewer events take under 0.1 ms to encode.
+/// A frame with at least this many events is *long*, and its events are encoded lazily. The threshold is four times the
+/// engine's limit on background steps per frame. Fewer events take under 0.1 ms to encode.
 pub const LONG_FRAME_EVENTS: usize = 4 * FRAME_STEPS_MAX as usize;
 
 /// Maximum retained events of long frames, at 104 bytes each: enough for two orders that each trade with every resting

@@ -26,7 +26,7 @@ use streams::IngressStreams;
 
 /// Frames executed between flushes: their events are still in the L1 cache then, and clients process them in parallel.
 const FRAMES_PER_FLUSH: usize = 128;
-/// Frames that a duty cycle executes in addition to as many as it has stamped.
+/// Backlog frames that a duty cycle may execute beyond the number that it has stamped.
 const FRAMES_PER_CYCLE_EXTRA: usize = 512;
 /// Maximum frames executed in one duty cycle.
 pub const FRAMES_PER_CYCLE_MAX: usize = 32 * FRAMES_PER_FLUSH;
@@ -38,11 +38,11 @@ const HEARTBEAT_INTERVAL_NS: i64 = 1_000_000_000;
 pub trait Journal {
     /// Returns the index of the last persisted block.
     fn persisted(&mut self) -> u64;
-    /// Returns true if it can accept a block.
+    /// Returns true if the journal can accept a block.
     fn is_free(&self) -> bool;
     /// Starts writing a block. Its bytes stay unchanged until it is persisted.
     fn write(&mut self, index: u64, block: &[u8]);
-    /// Returns true if it cannot write, in which case new commands are refused.
+    /// Returns true if the journal cannot write, in which case new commands are refused.
     fn is_stopped(&self) -> bool;
 }
 
@@ -227,7 +227,7 @@ impl<A: ResponseStreams> Node<A> {
     }
 
     /// Executes as many frames as this cycle has stamped, plus part of the backlog that waited for the disk. Executing
-    /// all of it would delay the ingress and make the journal's next block small.
+    /// the whole backlog would delay the ingress and make the journal's next block small.
     #[inline]
     fn execute(&mut self, newly_stamped: usize, observer: &mut impl NodeObserver) -> Result<usize, BlockError> {
         let flushes = (newly_stamped + FRAMES_PER_CYCLE_EXTRA).min(FRAMES_PER_CYCLE_MAX).div_ceil(FRAMES_PER_FLUSH);

@@ -7,24 +7,25 @@ use engine::{OPERATOR, UserName};
 pub struct Quota {
     /// Total number of units.
     pub max: u32,
-    /// Number of units, the last ones, that only the operator may take.
+    /// Number of units that only the operator may take.
     pub reserved: u32,
 }
 
 /// Result of a quota check for one more unit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum QuotaStatus {
-    /// The user may take one.
+    /// The user may take another unit.
     Available,
-    /// The user already has as many as are left for the others.
+    /// The user already holds at least as many units as remain for other users.
     UserLimit,
-    /// None is left.
+    /// No units are left.
     Full,
 }
 
 impl Quota {
-    /// Checks if `user`, who has `held` of the `in_use` units in use, may take another. A user must hold fewer than are
-    /// left, so a single user gets half and some always remain for the next. The operator may take whatever is left.
+    /// Checks if `user`, who holds `held` of the `in_use` units, may take another. A user must hold fewer units than
+    /// remain, so a single user gets at most half and leaves the rest for other users. The operator may take whatever
+    /// is left.
     pub fn check(self, user: UserName, held: u32, in_use: u32) -> QuotaStatus {
         let left = if user == OPERATOR { self.max } else { self.max - self.reserved }.saturating_sub(in_use);
         match left {

@@ -210,7 +210,7 @@ impl Replica {
         self.epoch_settings
     }
 
-    /// Returns true if the logons stay open in this next epoch, because it only marks a change of leader.
+    /// Returns true if `epoch` only marks a change of leader, so that logons stay open.
     pub fn keeps_logons(&self, epoch: u32, durability: Durability) -> bool {
         let is_cluster = [self.epoch_settings.durability, durability] == [Durability::Quorum; 2];
         is_cluster && Some(epoch) == self.position.epoch.checked_add(1)
@@ -234,7 +234,7 @@ impl Replica {
         &self.events
     }
 
-    /// Returns the last frame's events, which the egress takes if they are many, and the drop copy subscriptions.
+    /// Returns the last frame's events and the drop copy subscriptions. The egress may take a large event buffer.
     #[inline]
     pub(crate) fn events_and_copies(&mut self) -> (&mut Vec<Event>, &DropCopies) {
         (&mut self.events, self.sessions.copies())

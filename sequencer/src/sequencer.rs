@@ -278,8 +278,8 @@ impl Sequencer {
         self.grant = Some((self.positions.stamped, end));
     }
 
-    /// Stamps the end of each logon of a closed connection. Returns false if capacity ran out first; call it again
-    /// then.
+    /// Stamps the end of each logon of a closed connection. Returns false if capacity ran out first; the caller must
+    /// then retry.
     pub fn disconnect(&mut self, connection: ConnectionId) -> bool {
         while self.has_capacity(NODE_COMMAND_BYTES_MAX) {
             let Some((session, epoch)) = self.intake.detach(connection) else { return true };
@@ -301,7 +301,7 @@ impl Sequencer {
     }
 
     /// Returns the index and bytes of the block to commit now. With `fsync` that is whatever has accumulated; with
-    /// `relaxed`, where no client waits for it, a block that is full or old enough.
+    /// `relaxed`, where no client waits for the commit, it is a block that is full or old enough.
     pub fn next_block(&mut self) -> Option<(u64, &[u8])> {
         if !self.blocks.has_sealed() && self.is_seal_due() && self.blocks.can_seal() {
             self.blocks.seal(self.positions.stamped);

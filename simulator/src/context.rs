@@ -12,7 +12,7 @@ pub const STEP_NS: (i64, i64) = (500, 60_000);
 /// Weight of a node when a step picks its actor; each client has weight 1.
 pub const NODE_WEIGHT: u64 = 2;
 
-/// The surroundings of an actor's step.
+/// The shared state passed to each actor's step.
 pub struct Context {
     /// Virtual time, in nanoseconds since the Unix epoch.
     pub now_ns: i64,

@@ -1,6 +1,6 @@
 //! The kinds of fault that the simulator injects.
 
-/// A kind of fault. Those from `Loss` on need a cluster.
+/// A kind of fault. `Loss` and all later variants need a cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Fault {
@@ -68,8 +68,8 @@ pub enum Fault {
     Transfer,
     /// An operator removes a member, or adds one on a machine with an empty disk.
     Reconfigure,
-    /// The members may start with the previous logic version. An operator restarts one with the newest, and asks for an
-    /// upgrade.
+    /// The members may start with the previous logic version. An operator restarts a member with the newest version,
+    /// and requests an upgrade.
     Upgrade,
     /// All members and clients are lost. A new cluster continues from one member's disk, under a new generation.
     Recover,

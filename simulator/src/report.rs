@@ -17,9 +17,9 @@ pub enum Count {
     Blocks,
     /// Node crashes.
     Crashes,
-    /// Commits interrupted by a crash that reached the disk.
+    /// Commits that were in progress at a crash and reached the disk.
     CommitsKept,
-    /// Commits interrupted by a crash that were lost.
+    /// Commits that were in progress at a crash and were lost.
     CommitsLost,
     /// Graceful restarts.
     Restarts,
@@ -41,7 +41,7 @@ pub enum Count {
     Rivals,
     /// Takeover attempts by another user.
     Intruders,
-    /// Commands that their session's user had no role for.
+    /// Commands denied because the user lacked the required role.
     Denied,
     /// Duplicates that got their stored outcome.
     RepeatsAnswered,
@@ -169,7 +169,7 @@ pub enum Count {
     Pauses,
     /// Crashes of all members at once.
     PowerCuts,
-    /// Writes of which a crash kept some sectors.
+    /// Writes that a crash left partly on disk.
     TornWrites,
     /// Stalled disk faults.
     StalledDisks,
@@ -197,11 +197,11 @@ pub enum Count {
     Recoveries,
     /// Committed blocks that a recovery's survivor lacked.
     BlocksAbandoned,
-    /// Changes from UDP to the fallback.
+    /// Switches from UDP to the fallback.
     Fallbacks,
-    /// Changes from the fallback to UDP.
+    /// Switches from the fallback to UDP.
     ReturnsToUdp,
-    /// Changes from one member to another.
+    /// Switches from one member to another.
     LeadersFollowed,
     /// Recorders that were absent, stalled or lagging.
     RecorderOutages,

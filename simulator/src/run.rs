@@ -4,7 +4,7 @@ use crate::report::RunReport;
 use crate::world::{World, WorldConfig};
 
 /// Steps per actor within which the venue must settle once faults stop. With three clients that is 0.75 s, eight times
-/// what it takes, and too short for a client's one-second resend timeout to hide a lost response.
+/// the usual settling time, but too short for a client's one-second resend timeout to hide a lost response.
 const SETTLE_STEPS: u64 = 5_000;
 
 /// A violated invariant.

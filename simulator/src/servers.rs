@@ -31,7 +31,8 @@ impl Servers {
         }
     }
 
-    /// Runs one step of a node. Returns a fault to aim at it, if it has reached a critical moment.
+    /// Runs one step of a node. Returns a fault to inject into the node if it is at a critical moment, such as an
+    /// election.
     pub fn step(&mut self, node: usize, context: &mut Context) -> Option<Injection> {
         match self {
             Self::Single(host) => {
@@ -42,7 +43,7 @@ impl Servers {
         }
     }
 
-    /// Injects a fault of the machines or of the network between them. A lasting one ends at `end_ns`.
+    /// Injects a fault of the machines or of the network between them. A lasting fault ends at `end_ns`.
     pub fn inject(&mut self, (fault, target): Injection, end_ns: i64, context: &mut Context) {
         match self {
             Self::Single(host) => host.inject(fault, end_ns, context),

@@ -1,10 +1,10 @@
-//! The recent history of a venue whose clients the caller controls, for the report of a failed test.
+//! The recent history of a test-driven venue, shown when the test fails.
 
 use crate::faults::Fault;
 use engine::rows::EventRow;
 use std::collections::VecDeque;
 
-/// Entries that are kept.
+/// Maximum number of entries; the oldest are dropped.
 const ENTRIES_MAX: usize = 1_000;
 
 /// One entry of the timeline. A leading `usize` is the index of a client, unless stated otherwise.

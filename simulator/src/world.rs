@@ -33,8 +33,8 @@ const FAULT_DURATION_NS: (i64, i64) = (1_000_000, 60_000_000);
 /// decisions, such as a return to UDP, need a stable connection.
 const FAULTS_KEPT_ONE_IN: [u64; 3] = [1, 4, 32];
 
-/// [`WorldConfig::session_expiry_ns`] of complete runs. It exceeds most reconnects, so abandoned sessions expire, and
-/// occasionally a live one.
+/// [`WorldConfig::session_expiry_ns`] of complete runs. Most reconnects take less time, so abandoned sessions expire
+/// but live sessions rarely do.
 pub const SESSION_EXPIRY_NS: i64 = 60_000_000;
 
 /// Parameters of a world.
@@ -44,7 +44,7 @@ pub struct WorldConfig {
     pub seed: u64,
     /// 1 for a single node; otherwise the number of members.
     pub nodes: usize,
-    /// `Quorum` for a cluster, and only then.
+    /// `Quorum` if and only if this is a cluster.
     pub durability: Durability,
     /// Time without a logon after which a session expires.
     pub session_expiry_ns: i64,

@@ -9,7 +9,7 @@ fn config(seed: u64) -> WorldConfig {
     WorldConfig::standard(1, seed)
 }
 
-/// A few seeds, for the assertions of a debug build; `tests/simulator` runs many more.
+/// Runs a few seeds with debug assertions enabled; `tests/simulator` runs many more.
 #[test]
 fn no_seed_violates_an_invariant() {
     for seed in 0..10 {
@@ -49,7 +49,7 @@ fn a_command_is_refused_explicitly_after_a_query_has_closed_the_refused_number()
 }
 
 #[test]
-fn an_older_learner_that_is_added_while_an_upgrade_commits_is_no_violation() {
+fn a_learner_on_an_older_release_may_be_added_while_an_upgrade_commits() {
     assert_cluster_passes(&[3_768, 79_038]);
 }
 

@@ -14,7 +14,7 @@ def main() -> None:
 
 
 def resume_collection() -> None:
-    """Enable the garbage collector. Objects that exist by now are frozen, which shortens its pauses and the exit."""
+    """Enable the garbage collector. Objects that exist by now are frozen, which speeds up collections and exit."""
     gc.freeze()
     gc.enable()
 

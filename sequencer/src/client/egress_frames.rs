@@ -101,7 +101,7 @@ impl Opened {
         let (header, body) = frame.split_at_checked(EVENT_HEADER_BYTES)?;
         let fields = event_codec::EventDecoder::default().wrap(ReadBuf::new(header), MESSAGE_HEADER_BYTES, 0, 0);
         let relaxed_epoch = if fields.durability() == Durability::Relaxed { fields.epoch() } else { 0 };
-        opened(body, &MessageHeader::read(body)?, fields.seq(), fields.epoch(), relaxed_epoch)
+        read_opened(body, &MessageHeader::read(body)?, fields.seq(), fields.epoch(), relaxed_epoch)
     }
 }
 
@@ -114,7 +114,7 @@ pub fn read_resend(frame: &[u8]) -> Option<(u64, bool)> {
     Some((fields.correlation_id(), fields.copies() == Boolean::True))
 }
 
-fn opened(body: &[u8], header: &MessageHeader, seq: u64, log_epoch: u32, relaxed_epoch: u32) -> Option<Opened> {
+fn read_opened(body: &[u8], header: &MessageHeader, seq: u64, log_epoch: u32, relaxed_epoch: u32) -> Option<Opened> {
     let body = body.get(..MESSAGE_HEADER_BYTES + usize::from(header.block_length))?;
     let version = header.version.min(SBE_SCHEMA_VERSION);
     let fields = session_opened_codec::SessionOpenedDecoder::default();

@@ -69,7 +69,7 @@ pub struct ClientSession {
     ended: bool,
     last_event: LastEvent,
     missed: Option<Missed>,
-    /// The session's position in its drop copies. Each copy that is read sets it.
+    /// The session's position in its drop copies. Updated as each copy is read.
     pub copies: CopyPosition,
     /// True if the log numbers events.
     has_event_numbers: bool,
@@ -369,9 +369,9 @@ impl ClientSession {
         Some(())
     }
 
-    /// Handles the end of this logon. Only a logoff ends the session; otherwise the client must log on again. The
-    /// latter happens if the node loses the connection to which the logon was moving, and reports the end on the old
-    /// connection.
+    /// Handles the end of this logon. Only a logoff ends the session; otherwise the client must log on again. A logon
+    /// ends without a logoff if the node loses the connection to which the logon was moving, and reports the end on the
+    /// old connection.
     fn on_logon_ended(&mut self, end: SessionEnd) {
         match end {
             SessionEnd::Logoff => self.ended = true,

@@ -28,7 +28,7 @@ impl<P: Default> Pages<P> {
         self.newest.get_mut(number.wrapping_sub(self.first)).or_else(|| find_mut(&mut self.earlier, number))
     }
 
-    /// Returns a page, which is added if necessary.
+    /// Returns a page, creating it if necessary.
     pub fn get_or_default(&mut self, number: usize) -> &mut P {
         if number < self.first {
             return self.earlier.entry(number).or_default();

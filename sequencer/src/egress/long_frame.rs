@@ -71,11 +71,11 @@ impl LongFrame {
 
 /// The long frames that some connection has not finished reading.
 pub struct LongFrames {
-    /// Number of events from which a frame counts as long.
+    /// A frame with at least this many events counts as long.
     pub events_min: usize,
     /// Maximum number of retained events. The newest frame is always retained.
     pub events_max: usize,
-    /// The oldest first.
+    /// The tracked frames, oldest first.
     frames: Vec<Weak<LongFrame>>,
 }
 

@@ -1,5 +1,5 @@
-//! The newest events of all sessions, which a follower keeps in memory. If it becomes the leader, it resends those that
-//! a client has not received from its predecessor, so that a failover needs no recorder.
+//! The newest events of all sessions, which a follower keeps in memory. After becoming the leader, it resends the
+//! events that clients did not receive from the old leader, so that a failover needs no recorder.
 
 use super::envelope::Envelope;
 use crate::collections::by_session::BySession;
@@ -40,7 +40,7 @@ impl Delivery {
     }
 }
 
-/// A ring of deliveries, in which those of each session are linked.
+/// A ring buffer of deliveries. Each session's deliveries form a linked list within it.
 pub struct RecentEvents {
     deliveries: Vec<Delivery>,
     capacity: usize,

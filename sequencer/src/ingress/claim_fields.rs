@@ -15,7 +15,7 @@ pub const CLAIM_BYTES: usize = MESSAGE_HEADER_BYTES + claim_codec::SBE_BLOCK_LEN
 /// Length in schema version 5, which ends before the tenant.
 const CLAIM_BYTES_MIN: usize = MESSAGE_HEADER_BYTES + 81;
 
-/// Fields of a `Claim` message. The default stands for a logon without one.
+/// Fields of a `Claim` message. The default stands for a logon without a claim.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ClaimFields {
     /// Name of the session to find or create.
@@ -28,7 +28,7 @@ pub struct ClaimFields {
     pub tenant: Option<SessionName>,
     /// Client tag to store with the session, unless it is all zeros.
     pub tag: ClientTag,
-    /// The last event that the client has, if it continues from one.
+    /// The last event that the client has received, if the logon continues an earlier event stream.
     pub last_event: Option<u64>,
     /// The client's position in its drop copies, if it asks a new leader to resend what it has missed.
     pub copies: Option<CopyPosition>,

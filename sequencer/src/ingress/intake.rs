@@ -63,7 +63,7 @@ pub struct Claim {
     pub tenant: Option<SessionName>,
     /// Stored with the session, unless it is all zeros.
     pub tag: ClientTag,
-    /// The last event that the client has, if it continues from one.
+    /// The last event that the client has received, if the logon continues an earlier event stream.
     pub last_event: Option<u64>,
     /// The client's position in its drop copies, if it asks a new leader to resend what it has missed.
     pub copies: Option<CopyPosition>,
@@ -433,8 +433,8 @@ impl Overlay {
         }
     }
 
-    /// Decides on an outcome query. It closes its number immediately unless that number is stamped, which fixes the
-    /// query's result before it is executed.
+    /// Decides on an outcome query. Unless the queried command is already stamped, its number is closed immediately, so
+    /// the result is fixed before the query is executed.
     #[cold]
     fn query(&mut self, frame: CommandFrame) -> Verdict {
         let Some(number) = frame.queried().filter(|_| frame.acked_through < self.next_number) else {

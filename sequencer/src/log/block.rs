@@ -27,7 +27,7 @@ pub struct Stamp {
     pub epoch: u32,
 }
 
-/// A block being filled, and after [`Block::seal`] a block of the log.
+/// A block under construction. [`Block::seal`] completes it for the log.
 pub struct Block {
     /// Buffer for header and frames; empty until the first [`Block::clear`].
     bytes: Box<[u8]>,

@@ -74,7 +74,7 @@ pub struct CommandFrame<'a> {
     pub session_epoch: u32,
     /// The checksum of the body.
     pub crc: u32,
-    /// The SBE message that it carries.
+    /// The enclosed SBE message.
     pub body: &'a [u8],
     /// Header and body.
     pub bytes: &'a [u8],

@@ -4,7 +4,7 @@ use crate::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
 use engine::logic::{KEYS_ACROSS_SCHEMAS, SCHEMA_VERSION_OF_KEYS};
 use messages::{ReadBuf, origin_codec};
 
-/// Idempotency key: chosen at random by a client, or a hash of a key that it was given.
+/// Idempotency key: either random or the hash of a caller-supplied key.
 pub type CommandKey = [u8; 16];
 
 /// Gateway data attached to a command.

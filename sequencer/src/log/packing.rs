@@ -25,7 +25,7 @@ const CRC: usize = 8;
 const PIECE_WORDS: usize = u8::BITS as usize;
 /// Number of frame lengths for which a model is kept.
 const MODELS: usize = 64;
-/// The words of a new order's frame.
+/// Length of a new order's frame, in words.
 const NEW_ORDER_WORDS: usize = CRC + 1 + NEW_ORDER_BODY_BYTES.div_ceil(WORD_BYTES);
 
 /// Packs a block's frames into the start of `packed` and returns the packed length. Returns `None` if they are not
@@ -115,8 +115,8 @@ impl Default for History {
 }
 
 impl History {
-    /// Advances to the frame of `length` words that follows `before`, and returns its prediction. Returns `None` if it
-    /// is too short for a command.
+    /// Advances to the frame of `length` words that follows `before`, and returns its prediction. Returns `None` if the
+    /// frame is too short for a command.
     #[inline(always)]
     fn predict<'a>(&'a mut self, before: &'a [Word], length: usize) -> Option<Prediction<'a>> {
         let last = &before[std::mem::replace(&mut self.last, before.len())..];

@@ -32,9 +32,10 @@ pub trait Ingress {
     fn refresh(&mut self) -> usize;
     /// Returns the id of the stream at `index`. Ids are never reused.
     fn name(&self, index: usize) -> i64;
-    /// Passes complete messages of one stream to `take`, up to a fair limit or until `take` stops it. Returns a work
-    /// count, such as the number of fragments. An error means that the ingress has failed permanently.
-    fn receive(&mut self, index: usize, take: &mut dyn FnMut(&[u8]) -> PollAction) -> Result<usize, String>;
+    /// Passes complete messages of one stream to `on_message`, up to a fairness limit or until the callback ends the
+    /// poll. Returns a work count, such as the number of fragments. An error means that the ingress has failed
+    /// permanently.
+    fn receive(&mut self, index: usize, on_message: &mut dyn FnMut(&[u8]) -> PollAction) -> Result<usize, String>;
 }
 
 /// Result of handling a message, as in Aeron's controlled poll.

@@ -22,7 +22,7 @@ pub struct Leadership {
 }
 
 impl Leadership {
-    /// Decodes the frame at the start of `bytes`, if it is of this kind.
+    /// Decodes the frame at the start of `bytes`, if it is a `Leadership` message.
     #[inline]
     pub fn read(bytes: &[u8]) -> Option<Self> {
         MessageHeader::read(bytes).filter(|header| header.template == leadership_codec::SBE_TEMPLATE_ID)?;

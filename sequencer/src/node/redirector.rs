@@ -39,8 +39,8 @@ impl<A: ResponseStreams> Redirector<A> {
         let mut work = 0;
         for index in 0..ingress.refresh() {
             let connection = self.streams.connection(ingress.name(index), index, &mut self.connections);
-            let mut take = |message: &[u8]| self.respond(connection, message, leader);
-            work += ingress.receive(index, &mut take).map_err(NodeError::Ingress)?;
+            let mut on_message = |message: &[u8]| self.respond(connection, message, leader);
+            work += ingress.receive(index, &mut on_message).map_err(NodeError::Ingress)?;
         }
         self.flush();
         self.streams.collect_unseen(&mut self.closed);

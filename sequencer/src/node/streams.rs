@@ -38,7 +38,7 @@ impl IngressStreams {
         self.first
     }
 
-    /// Marks the stream with id `name` as seen and returns its connection. A new one is added to `responses`.
+    /// Marks the stream with id `name` as seen and returns its connection. A new stream is added to `responses`.
     /// `slot_hint` is its likely slot.
     #[inline]
     pub fn connection(&mut self, name: i64, slot_hint: usize, responses: &mut impl ResponseStreams) -> ConnectionId {
@@ -54,7 +54,7 @@ impl IngressStreams {
         (1..).zip(&self.slots).filter(|(_, slot)| slot.is_some()).map(|(connection, _)| connection)
     }
 
-    /// Forgets all in-flight bytes, whose blocks were discarded.
+    /// Resets the in-flight byte counts after their blocks have been discarded.
     pub fn clear_in_flight(&mut self) {
         self.in_flight = InFlightTable::default();
     }
@@ -94,8 +94,8 @@ impl IngressStreams {
         correlation_id == 0 || last != Some(correlation_id)
     }
 
-    /// Closes a connection's response stream. Its client may never have got the challenge, so a repeat of its `Connect`
-    /// counts as new.
+    /// Closes a connection's response stream. Its client may never have received the challenge, so a repeat of its
+    /// `Connect` counts as new.
     #[cold]
     pub fn cut(&mut self, connection: ConnectionId, responses: &mut impl ResponseStreams) {
         responses.cut(connection);

@@ -96,8 +96,8 @@ impl Replica {
         applied
     }
 
-    /// Adds the session's gateway state to the state hash. It is a separate step so that other sessions do not pay for
-    /// it.
+    /// Adds the session's gateway state to the state hash. It is a separate step so that sessions without gateway state
+    /// avoid the cost.
     fn hash_gateway_state(&mut self, session: u32) {
         let numbers = self.sessions.get(session).map(|session| session.numbers).unwrap_or_default();
         let hash_input = [numbers.next_in, numbers.counts_from, u64::from(self.keys.count()), u64::from(session)];

@@ -32,9 +32,9 @@ impl Replica {
     /// Makes the next epoch on this replica open a new generation, and returns its number. Returns `None` if the ids
     /// are exhausted.
     ///
-    /// The generation follows from the journal's age, so that a later restore skips the ids of an earlier one,
-    /// whichever backup each began with. If the backup has already used higher ids, the generation follows from those
-    /// ids and the time since the backup's last frame.
+    /// The generation is derived from the journal's age, so that a later restore skips the ids of an earlier one,
+    /// whichever backup each began with. If the backup has already used higher ids, the generation is derived from
+    /// those ids and the time since the backup's last frame.
     pub fn plan_generation(&mut self, created_ns: i64, now_ns: i64) -> Option<u32> {
         let last_id = self.engine.last_order_id().max(self.engine.last_trade_id());
         let used = u32::try_from(last_id / IDS_PER_GENERATION + 1).ok()?;

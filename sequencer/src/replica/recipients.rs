@@ -4,8 +4,8 @@ use engine::Recipient;
 use engine::event::Event;
 
 /// Calls `deliver` with the session, event index and side of each delivery. A trade goes to its maker first. `sender`
-/// is the session whose command caused the events, or 0; if none of them is its own, it gets the last one as the
-/// response.
+/// is the session whose command caused the events, or 0; if no event belongs to the sender, the sender gets the last
+/// event as the response.
 #[inline(always)]
 pub fn each_recipient(events: &[Event], sender: u32, mut deliver: impl FnMut(u32, usize, Recipient)) {
     let mut has_response = sender == 0;

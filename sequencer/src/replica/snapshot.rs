@@ -82,7 +82,7 @@ impl Replica {
         writer.finish()
     }
 
-    /// Decodes a snapshot. One from another cluster's log is refused.
+    /// Decodes a snapshot. A snapshot of another cluster's log is refused.
     pub fn load(bytes: &[u8], cluster: &ClusterId) -> Result<Self, SnapshotError> {
         Self::load_with_ledger(bytes, cluster).map(|(replica, _)| replica)
     }

@@ -10,10 +10,10 @@ use messages::refusal_reason::RefusalReason;
 use messages::session_end::SessionEnd;
 use std::collections::{BTreeSet, VecDeque};
 
-/// An assignment to the operator, which clears all others.
+/// Sentinel: an assignment to the operator clears all assignments.
 const CLEAR_ASSIGNMENTS: Assigned = Assigned { user: OPERATOR, kind: AssignedKind::Account, first: 1, last: u32::MAX };
 
-/// A node command that follows from a new user list.
+/// A node command needed to apply a new user list.
 enum Change {
     List { user: UserName, is_listed: bool },
     Assign(Assigned),
@@ -114,7 +114,7 @@ impl Sequencer {
     }
 
     /// Returns true if a user is disabled or removed. The node's own list decides who is removed, because right after a
-    /// start its changes are stamped but not yet executed.
+    /// start the list's changes are stamped but not yet executed.
     fn is_disabled(&self, name: &UserName) -> bool {
         let status = self.replica.engine().user_status(name);
         status.disabled || (status.listed || status.removed) && !self.access.listed.contains(name)

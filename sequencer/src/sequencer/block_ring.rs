@@ -87,7 +87,7 @@ impl BlockRing {
         Some((self.submitted, self.ring[slot].bytes()))
     }
 
-    /// Returns the block that the journal gets next, as far as it is filled.
+    /// Returns the block that the journal gets next. It may still be filling.
     #[inline]
     pub fn upcoming(&self) -> (u64, &[u8]) {
         (self.submitted + 1, self.ring[slot(self.submitted + 1)].bytes())

@@ -16,7 +16,7 @@ impl LastTick {
     }
 
     /// Returns true if the next tick may be stamped: the last one has been executed, or a scheduled phase change has
-    /// become due since, which must not wait.
+    /// become due since that tick. Phase changes must not wait.
     pub fn allows_another(&self, executed: u64, replica: &Replica, now_ns: i64) -> bool {
         let became_due = |phase_ns| self.time_ns < phase_ns && phase_ns <= now_ns;
         self.seq <= executed || replica.engine().next_phase().is_some_and(became_due)

@@ -6,8 +6,8 @@ use crate::log::block::{Block, Stamp};
 use crate::log::frame::{CommandFrame, FrameError, SEQUENCED_HEADER_BYTES, aligned};
 
 impl Sequencer {
-    /// Handles the command at the start of `bytes`, and stamps it if it is its session's next. The caller must have
-    /// checked capacity.
+    /// Handles the command at the start of `bytes`, and stamps it if it has the session's next number. The caller must
+    /// have checked capacity.
     pub fn on_command(&mut self, connection: ConnectionId, bytes: &[u8]) -> Result<CheckedCommand, FrameError> {
         let frame = CommandFrame::read(bytes)?;
         let verdict = self.intake.check_command(connection, &frame, self.replica.sessions());
@@ -18,8 +18,8 @@ impl Sequencer {
         Ok(CheckedCommand::of(&frame, verdict))
     }
 
-    /// Stamps a *run*: consecutive next commands of one session at the start of `bytes`, as far as the open block has
-    /// space. Calls `stamped` for each. Returns the remaining bytes, whose first command may need
+    /// Stamps a *run*: one session's consecutively numbered commands at the start of `bytes`, as long as the open block
+    /// has space. Calls `stamped` for each. Returns the remaining bytes, whose first command may need
     /// [`Sequencer::on_command`].
     #[inline]
     pub fn on_run<'a>(

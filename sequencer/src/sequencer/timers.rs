@@ -46,7 +46,7 @@ impl Sequencer {
     }
 
     /// Stamps the expiry of sessions that have been detached for too long. Candidates come from the executed state; the
-    /// intake vetoes those with a logon stamped since.
+    /// intake vetoes any session with a logon that is stamped but not yet executed.
     fn expire_sessions(&mut self) {
         let expiry_ns = self.config.session_expiry_ns;
         if expiry_ns == 0 {

@@ -138,7 +138,7 @@ impl Session {
     }
 }
 
-/// All sessions of the log. Of expired sessions only the ids are kept.
+/// All sessions of the log. Only the id of an expired session is kept.
 #[derive(Default)]
 pub struct Sessions {
     by_id: ById<Session>,

@@ -1,5 +1,5 @@
 //! Tenants: clients of a gateway that have no user at the venue. The gateway's user opens their sessions and gives each
-//! tenant a label; the engine treats every tenant as an owner of its own.
+//! tenant a label; the engine treats every tenant as a separate owner.
 
 use crate::quota::{Quota, QuotaStatus};
 pub use crate::session::names::ClientTag;
@@ -62,14 +62,14 @@ impl Usage {
         }
     }
 
-    /// Checks if the holder may take one more while `all` are in use. A tenant's quota comes out of its user's, so that
-    /// a user gains nothing by inventing tenants. The operator has no quota to divide.
-    pub fn check(&self, quota: Quota, holder: QuotaHolder, all: u32) -> QuotaStatus {
+    /// Checks if the holder may take another unit, given the total `in_use`. A tenant's quota comes out of its user's,
+    /// so that a user gains nothing by inventing tenants. The operator has no quota to divide.
+    pub fn check(&self, quota: Quota, holder: QuotaHolder, in_use: u32) -> QuotaStatus {
         let count = |name: UserName| self.0.get(&name).copied().unwrap_or(0);
         match holder.tenant {
-            None => quota.check(holder.user, count(holder.user), all),
-            Some(tenant) if holder.user == OPERATOR => quota.check(tenant, count(tenant), all),
-            Some(tenant) => quota.check(tenant, count(tenant) + count(holder.user), all),
+            None => quota.check(holder.user, count(holder.user), in_use),
+            Some(tenant) if holder.user == OPERATOR => quota.check(tenant, count(tenant), in_use),
+            Some(tenant) => quota.check(tenant, count(tenant) + count(holder.user), in_use),
         }
     }
 }
@@ -81,28 +81,28 @@ mod tests {
     const QUOTA: Quota = Quota { max: 70, reserved: 10 };
 
     /// Takes units until the holder's quota is exhausted, and returns their number.
-    fn fill(usage: &mut Usage, all: &mut u32, user: UserName, tenant: Option<u8>) -> u32 {
+    fn fill(usage: &mut Usage, in_use: &mut u32, user: UserName, tenant: Option<u8>) -> u32 {
         let (holder, before) =
-            (QuotaHolder { user, tenant: tenant.map(|label| tenant_name(&user, &[label; 64])) }, *all);
-        while usage.check(QUOTA, holder, *all) == QuotaStatus::Available {
+            (QuotaHolder { user, tenant: tenant.map(|label| tenant_name(&user, &[label; 64])) }, *in_use);
+        while usage.check(QUOTA, holder, *in_use) == QuotaStatus::Available {
             usage.add(holder);
-            *all += 1;
+            *in_use += 1;
         }
-        *all - before
+        *in_use - before
     }
 
     #[test]
     fn each_tenant_of_the_operator_has_a_quota_like_a_user() {
-        let (mut usage, mut all) = (Usage::default(), 0);
-        assert_eq!([1, 2].map(|label| fill(&mut usage, &mut all, OPERATOR, Some(label))), [30, 15]);
+        let (mut usage, mut in_use) = (Usage::default(), 0);
+        assert_eq!([1, 2].map(|label| fill(&mut usage, &mut in_use, OPERATOR, Some(label))), [30, 15]);
     }
 
     #[test]
     fn the_tenants_of_a_user_divide_its_quota() {
-        let (mut usage, mut all) = (Usage::default(), 0);
-        let taken = [1, 2, 3, 4, 5].map(|label| fill(&mut usage, &mut all, [b'a'; 16], Some(label)));
+        let (mut usage, mut in_use) = (Usage::default(), 0);
+        let taken = [1, 2, 3, 4, 5].map(|label| fill(&mut usage, &mut in_use, [b'a'; 16], Some(label)));
         assert_eq!(taken, [20, 7, 2, 1, 0]);
-        assert_eq!(fill(&mut usage, &mut all, [b'a'; 16], None), 0);
-        assert_eq!(fill(&mut usage, &mut all, [b'b'; 16], None), 15);
+        assert_eq!(fill(&mut usage, &mut in_use, [b'a'; 16], None), 0);
+        assert_eq!(fill(&mut usage, &mut in_use, [b'b'; 16], None), 15);
     }
 }

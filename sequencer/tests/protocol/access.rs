@@ -1,4 +1,4 @@
-//! A disabled user, or one removed from the list, has no logon on any route.
+//! A disabled user, or one removed from the list, cannot log on, either directly or through a gateway.
 
 use crate::harness::{CONNECTION, TestSequencer, body, command, instrument, new_order, takeover};
 use crate::names::user;

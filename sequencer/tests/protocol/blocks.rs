@@ -64,7 +64,7 @@ fn blocks_are_applied_in_order_and_once() {
 }
 
 #[test]
-fn a_full_block_is_followed_by_the_next_and_a_stalled_journal_stops_intake_without_loss() {
+fn a_stalled_journal_fills_the_block_ring_and_stops_intake_without_loss() {
     let mut node = TestSequencer::new(Fsync);
     let logon = node.log_on();
     let body = vec![1; COMMAND_BODY_BYTES_MAX];

@@ -334,7 +334,7 @@ fn a_gap_at_an_acknowledged_command_reports_it_as_lost() {
 }
 
 #[test]
-fn any_bytes_are_read_without_a_panic() {
+fn corrupt_or_truncated_messages_cause_no_panic() {
     let mut node = TestSequencer::new(Fsync);
     let (attached, mut client, mut out) = logged_on_client(&mut node);
     client.send(&new_order(1), &mut out);

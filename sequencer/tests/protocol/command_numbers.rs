@@ -79,7 +79,7 @@ fn a_new_logon_ends_the_old_one() {
 }
 
 #[test]
-fn a_session_is_not_open_to_another_connection() {
+fn a_command_from_another_connection_is_refused() {
     let mut node = TestSequencer::new(Fsync);
     let logon = node.log_on();
     let bytes = command(logon, 1, &new_order(1));

@@ -1,4 +1,4 @@
-//! A member responds to a repeated `Connect` only if it has closed the response stream of the first.
+//! A member responds to a repeated `Connect` only if the earlier response stream has been closed.
 
 use crate::egress_harness::RecordingOutboxes;
 use crate::harness::TestSequencer;
@@ -17,12 +17,12 @@ impl Ingress for RepeatingClient {
     fn name(&self, _: usize) -> i64 {
         1
     }
-    fn receive(&mut self, _: usize, take: &mut dyn FnMut(&[u8]) -> PollAction) -> Result<usize, String> {
+    fn receive(&mut self, _: usize, on_message: &mut dyn FnMut(&[u8]) -> PollAction) -> Result<usize, String> {
         let mut root = [0; 64];
         let length = message!(connect_codec::ConnectEncoder, &mut root, |connect| {
             connect.correlation_id(7).response_stream(1).protocol_version(PROTOCOL_VERSION)
         });
-        take(&[&root[..length], &[9, 0], b"aeron:ipc"].concat());
+        on_message(&[&root[..length], &[9, 0], b"aeron:ipc"].concat());
         Ok(1)
     }
 }

@@ -208,8 +208,8 @@ fn the_subscribers_of_one_session_are_limited() {
     assert_eq!(results(&mut node), expected);
 }
 
-/// For each claim, opens that many sessions that subscribe to a session of the first claim. Returns how many succeed,
-/// and the last result, per claim.
+/// Opens a source session with the first claim. Then, for each `(claim, count)`, opens `count` sessions that subscribe
+/// to the source. Returns each claim's number of successful subscriptions and its last result.
 fn subscription_results(logic_version: u32, requests: &[(Claim, usize)]) -> (Vec<usize>, Vec<Event>) {
     let mut node = TestSequencer::new(Fsync);
     let (durability, tick_interval_ns, session_expiry_ns) = (Fsync, SECOND_NS, 0);

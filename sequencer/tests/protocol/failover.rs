@@ -21,7 +21,7 @@ fn leader(node: TestSequencer) -> EgressHarness {
     EgressHarness { node, egress: Egress::new(RecordingOutboxes::default(), Quorum) }
 }
 
-/// Returns the successor of a leader whose client has an order with cancel on disconnect, and that client's claim.
+/// Places an order with cancel on disconnect, then fails over. Returns the new leader and the client's resume claim.
 fn successor(durability: Durability) -> (EgressHarness, Claim) {
     let mut old = leader(TestSequencer::new(Quorum));
     let logon = old.log_on(Claim { instance: CLIENT, ..Claim::default() }, 1);
@@ -73,13 +73,13 @@ fn a_single_node_inherits_no_logon() {
 
 /// Lets two sessions trade, one of which subscribes to the other's drop copies. Returns the log, the subscriber's logon
 /// and the frames sent to the subscriber.
-fn traded() -> (Vec<Vec<u8>>, Logon, Vec<Vec<u8>>) {
+fn trade_with_drop_copies() -> (Vec<Vec<u8>>, Logon, Vec<Vec<u8>>) {
     let mut harness = leader(TestSequencer::new(Quorum));
     let [source, subscriber] = [1, 2].map(|connection| harness.log_on(Claim::default(), connection));
     harness.send(1, &command(source, 1, &instrument()));
     harness.send(2, &command(subscriber, 1, &drop_copy(source.session, true)));
     for round in 0..4 {
-        // Trades between the two, and of the source with itself, which has two copies in one frame.
+        // A trade between the two sessions, then a self-trade by the source, which yields two copies in one frame.
         harness.send(1, &command(source, 2 + 3 * round, &new_order(10 + round)));
         harness.send(2, &command(subscriber, 2 + round, &sell_order(20 + round)));
         harness.send(1, &command(source, 3 + 3 * round, &new_order(30 + round)));
@@ -93,7 +93,7 @@ fn traded() -> (Vec<Vec<u8>>, Logon, Vec<Vec<u8>>) {
 
 #[test]
 fn a_resend_continues_the_old_leaders_stream_and_flags_missing_drop_copies() {
-    let (log, logon, frames) = traded();
+    let (log, logon, frames) = trade_with_drop_copies();
     let mut outcomes = std::collections::BTreeSet::new();
     for capacity in [1, 2, 7, 30, 1_000] {
         let (mut replica, mut recent) = (Replica::default(), RecentEvents::after(0, capacity));

@@ -48,7 +48,7 @@ fn bust(node: &mut TestSequencer, trade_id: u64) -> bool {
     matches!(node.executed.0.last().expect("a frame").2[..], [Event::TradeBusted(_)])
 }
 
-fn continuing(session: u32, last_event: u64) -> Claim {
+fn claim_after_event(session: u32, last_event: u64) -> Claim {
     Claim { session, last_event: Some(last_event), ..Claim::default() }
 }
 
@@ -115,23 +115,27 @@ fn only_a_client_that_is_ahead_of_the_backup_has_lost_its_position() {
     let mut node = TestSequencer::new(Fsync);
     let session = trade(&mut node).session;
     let events = node.sequencer.replica().sessions().get(session).expect("the session").event_count;
-    assert_eq!(node.sequencer.lost_position(&continuing(session, events + 1)), None, "there was no restore");
+    assert_eq!(node.sequencer.lost_position(&claim_after_event(session, events + 1)), None, "there was no restore");
     let mut node = restored(&node.log, Fsync, SECOND_NS);
-    let named = Claim { name: Some([b'a'; 64]), ..continuing(0, 1) };
+    let named_claim = Claim { name: Some([b'a'; 64]), ..claim_after_event(0, 1) };
     for stage in ["before the epoch is executed", "after it", "after a restart"] {
         let lost = |claim: Claim| node.sequencer.lost_position(&claim);
-        assert_eq!(lost(continuing(session, events)), None, "{stage}");
-        assert_eq!(lost(continuing(session, events + 1)), Some(events), "{stage}");
-        assert_eq!(lost(Claim { resumes: true, instance: 9, ..continuing(session, 2) }), Some(2), "{stage}");
-        assert_eq!((lost(continuing(session + 1, 1)), lost(named)), (Some(0), Some(0)), "{stage}");
+        assert_eq!(lost(claim_after_event(session, events)), None, "{stage}");
+        assert_eq!(lost(claim_after_event(session, events + 1)), Some(events), "{stage}");
+        assert_eq!(lost(Claim { resumes: true, instance: 9, ..claim_after_event(session, 2) }), Some(2), "{stage}");
+        assert_eq!((lost(claim_after_event(session + 1, 1)), lost(named_claim)), (Some(0), Some(0)), "{stage}");
         node.advance_and_settle();
         if stage == "after it" {
             node = node.restarted(Fsync);
         }
     }
-    node.sequencer.open_session(continuing(session, events), CONNECTION).expect("a logon");
+    node.sequencer.open_session(claim_after_event(session, events), CONNECTION).expect("a logon");
     node.advance_and_settle();
-    assert_eq!(node.sequencer.lost_position(&continuing(session, events + 1)), None, "an event of this generation");
+    assert_eq!(
+        node.sequencer.lost_position(&claim_after_event(session, events + 1)),
+        None,
+        "an event of this generation"
+    );
 }
 
 #[test]

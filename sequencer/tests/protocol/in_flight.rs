@@ -5,8 +5,7 @@ use messages::durability::Durability::{self, Fsync, Relaxed};
 use sequencer::ingress::in_flight::{InFlightBytes, InFlightTable};
 use sequencer::limits::SENDER_IN_FLIGHT_BYTES_MAX;
 
-/// Sends orders until the in-flight limit stops them, and returns their bytes. If it never does, gives up at twice the
-/// limit.
+/// Sends orders until the in-flight limit stops them, and returns the bytes sent. Gives up at twice the limit.
 fn flood(node: &mut TestSequencer, in_flight: &mut InFlightBytes) -> usize {
     let logon = node.log_on();
     let mut sent_bytes = 0;

@@ -85,7 +85,7 @@ fn a_different_claim_starts_a_new_logon_and_cancels_the_orders() {
 }
 
 #[test]
-fn a_client_logs_on_again_if_the_connection_that_its_logon_was_moving_to_is_lost() {
+fn a_client_must_log_on_again_if_the_new_connection_is_lost_during_a_move() {
     let (mut harness, attached, resume) = harness();
     let mut client = ClientSession::new(logon(attached, 4));
     harness.send(UDP, &command(attached, 4, &new_order(2)));

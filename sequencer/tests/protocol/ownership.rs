@@ -21,7 +21,7 @@ fn log_on(node: &mut TestSequencer, name: UserName) -> Attached {
     node.sequencer.open_session(claim, CONNECTION).expect("a new session")
 }
 
-fn order_of_account(cl_ord_id: u64, account: u32) -> Vec<u8> {
+fn order_for_account(cl_ord_id: u64, account: u32) -> Vec<u8> {
     let mut body = new_order(cl_ord_id);
     body[36..40].copy_from_slice(&account.to_le_bytes()); // the account field of `NewOrder`
     body
@@ -54,7 +54,7 @@ fn an_account_belongs_to_its_user_until_an_epoch_omits_the_assignment() {
     let (desk, other, operator) = (log_on(&mut node, DESK), log_on(&mut node, OTHER), node.log_on());
     node.send(&command(operator, 1, &instrument()));
     for (logon, number, account) in [(desk, 1, 7), (other, 1, 7), (operator, 2, 8), (other, 2, 9)] {
-        node.send(&command(logon, number, &order_of_account(number, account)));
+        node.send(&command(logon, number, &order_for_account(number, account)));
         node.advance_and_settle();
     }
     let refused = Some(RejectReason::AnotherUsers);
@@ -62,7 +62,7 @@ fn an_account_belongs_to_its_user_until_an_epoch_omits_the_assignment() {
     node.settle();
     let mut node = node.restarted(Fsync);
     let other = log_on(&mut node, OTHER);
-    node.send(&command(other, 1, &order_of_account(1, 7)));
+    node.send(&command(other, 1, &order_for_account(1, 7)));
     node.settle();
     assert_eq!(reasons(&node, 1), [None]);
     assert_snapshots_match_replay(&node.log);
@@ -76,10 +76,10 @@ fn the_upgrade_splits_a_shared_account_into_one_per_user() {
     for (logon, number, body) in [
         (operator, 1, instrument()),
         (operator, 2, open_orders_max(7, 3)),
-        (desk, 1, order_of_account(1, 7)),
-        (other, 1, order_of_account(1, 7)),
-        (other, 2, order_of_account(2, 7)),
-        (desk, 2, order_of_account(2, 7)),
+        (desk, 1, order_for_account(1, 7)),
+        (other, 1, order_for_account(1, 7)),
+        (other, 2, order_for_account(2, 7)),
+        (desk, 2, order_for_account(2, 7)),
     ] {
         node.send(&command(logon, number, &body));
         node.advance_and_settle();
@@ -91,7 +91,7 @@ fn the_upgrade_splits_a_shared_account_into_one_per_user() {
     let mut node = TestSequencer::with_logic_version(OWNERSHIP, Fsync, replica, node.log);
     let (desk, other) = (log_on(&mut node, DESK), log_on(&mut node, OTHER));
     for (logon, number) in [(desk, 1), (desk, 2), (desk, 3), (other, 1), (other, 2)] {
-        node.send(&command(logon, number, &order_of_account(number, 7)));
+        node.send(&command(logon, number, &order_for_account(number, 7)));
         node.advance_and_settle();
     }
     assert_eq!(reasons(&node, 5), [None, None, full, None, full]);
@@ -108,7 +108,7 @@ fn a_reload_moves_and_frees_accounts_within_the_epoch() {
     node.send(&command(operator, 1, &instrument()));
     node.sequencer.replace_users(&[DESK, OTHER], &[account(OTHER, 8)], |_, _, _| false);
     for (logon, number, account) in [(desk, 1, 8), (other, 1, 8), (other, 2, 7)] {
-        node.send(&command(logon, number, &order_of_account(number, account)));
+        node.send(&command(logon, number, &order_for_account(number, account)));
     }
     node.settle();
     assert_eq!(reasons(&node, 3), [Some(RejectReason::AnotherUsers), None, None]);

@@ -69,7 +69,7 @@ proptest! {
 }
 
 #[test]
-fn orders_of_one_session_take_less_than_a_sixth_in_format_2_and_a_25th_in_format_3() {
+fn orders_of_one_session_compress_6x_in_format_2_and_25x_in_format_3() {
     let mut node = TestSequencer::new(Fsync);
     let logon = node.log_on();
     for number in 1..1_000 {

@@ -46,7 +46,7 @@ fn expired_after_long_absence(mut node: TestSequencer, logic_version: u32) -> Ve
 }
 
 #[test]
-fn a_name_a_position_or_a_kill_switch_keeps_a_session_from_version_7_on() {
+fn since_version_7_a_name_position_or_kill_switch_prevents_session_expiry() {
     for logic_version in [PERSISTENT_SESSIONS - 1, PERSISTENT_SESSIONS] {
         let mut node = TestSequencer::with_logic_version(logic_version, Fsync, Replica::default(), Vec::new());
         let [operator, long, short, killed, adjusted] = [(); 5].map(|()| node.log_on());
@@ -61,7 +61,7 @@ fn a_name_a_position_or_a_kill_switch_keeps_a_session_from_version_7_on() {
 }
 
 #[test]
-fn a_session_that_is_flat_or_released_again_expires() {
+fn a_session_expires_once_its_position_is_flat_and_its_kill_switch_is_released() {
     let mut node = TestSequencer::new(Fsync);
     let [operator, first_trader, second_trader, buyer, seller] = [(); 5].map(|()| node.log_on());
     let released = [

@@ -1,4 +1,4 @@
-//! The fast paths for decoding a frame agree with the general one, or decline.
+//! Each fast frame decoder either agrees with the general decoder or returns `None`.
 
 use crate::harness::{cancel, frame, logoff, new_order};
 use sequencer::limits::BLOCK_HEADER_BYTES;

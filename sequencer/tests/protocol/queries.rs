@@ -70,7 +70,7 @@ fn not_executed_closes_the_number_permanently_before_and_after_the_query_is_exec
 }
 
 #[test]
-fn a_query_ahead_closes_only_its_number_which_is_skipped_later() {
+fn querying_a_future_number_closes_only_that_number() {
     let mut node = TestSequencer::new(Fsync);
     let logon = node.log_on();
     assert_eq!(node.send(&query(logon, 3)), Verdict::Stamp);
@@ -152,7 +152,7 @@ fn an_invalid_query_is_refused_and_suppresses_no_later_refusal() {
 }
 
 #[test]
-fn a_query_of_another_logon_is_refused() {
+fn a_query_from_a_replaced_logon_is_refused() {
     let mut node = TestSequencer::new(Fsync);
     let old = node.log_on();
     node.sequencer.open_session(takeover(old.session), CONNECTION).expect("known");

@@ -151,7 +151,7 @@ proptest! {
     }
 
     #[test]
-    fn any_bytes_are_a_frame_or_an_error(bytes in prop::collection::vec(any::<u8>(), 0..256)) {
+    fn decoding_arbitrary_bytes_never_panics(bytes in prop::collection::vec(any::<u8>(), 0..256)) {
         let _ = sequencer::log::frame::CommandFrame::read(&bytes);
         let _ = sequencer::log::frame::SequencedFrame::read(&bytes);
         let _ = sequencer::log::block::SealedBlock::read(&bytes);

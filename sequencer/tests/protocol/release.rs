@@ -86,7 +86,7 @@ fn a_jump_of_the_clock_is_an_error() {
 }
 
 #[test]
-fn the_next_epoch_begins_with_a_stamp_of_its_own_and_no_earlier_than_the_last() {
+fn a_restart_opens_a_new_epoch_without_moving_time_backwards() {
     let mut node = TestSequencer::new(Fsync);
     node.sequencer.advance_time(node.now_ns + 50 * SECOND_NS).expect("a small step");
     node.settle();

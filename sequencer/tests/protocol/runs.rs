@@ -64,7 +64,7 @@ fn two_session_node(durability: Durability) -> (TestSequencer, [Attached; 2]) {
 
 proptest! {
     #[test]
-    fn runs_give_the_verdicts_and_the_log_of_single_commands(
+    fn batched_and_single_stamping_give_the_same_verdicts_and_log(
         durability in prop::sample::select(vec![Fsync, Relaxed]),
         messages in prop::collection::vec((0..12, prop::collection::vec((0..5_usize, 0..64_u8), 1..30)), 1..20),
     ) {
@@ -103,7 +103,7 @@ proptest! {
 }
 
 #[test]
-fn a_run_ends_with_its_block_and_with_the_window() {
+fn a_run_ends_when_the_block_or_the_window_is_full() {
     let (mut node, [logon, _]) = two_session_node(Fsync);
     let first_block = node.sequencer.open_block();
     let frames: Vec<_> = (1..=SESSION_WINDOW + 1).map(|number| command(logon, number, &new_order(number))).collect();

@@ -62,7 +62,7 @@ fn a_long_detached_session_expires_and_its_id_is_not_reused() {
 }
 
 #[test]
-fn a_logon_that_is_stamped_before_the_session_expires_keeps_it() {
+fn a_stamped_but_unexecuted_logon_prevents_expiry() {
     let mut node = TestSequencer::new(Fsync);
     let logon = node.log_on();
     node.sequencer.disconnect(CONNECTION);
@@ -76,7 +76,7 @@ fn a_logon_that_is_stamped_before_the_session_expires_keeps_it() {
 }
 
 #[test]
-fn under_load_sessions_expire_as_well() {
+fn sessions_expire_under_load() {
     let mut node = TestSequencer::new(Fsync);
     let idle = node.log_on();
     node.sequencer.disconnect(CONNECTION);
@@ -212,7 +212,7 @@ fn a_resuming_logon_does_not_take_a_session_back_from_a_later_instance() {
 }
 
 #[test]
-fn a_new_session_cannot_be_resumed_and_the_next_logon_gets_its_id() {
+fn resuming_without_a_session_is_refused_and_consumes_no_id() {
     let mut node = TestSequencer::new(Fsync);
     let no_session = Claim { instance: 1, resumes: true, ..Claim::default() };
     assert_eq!(node.sequencer.open_session(no_session, CONNECTION), Err(RefusalReason::UnknownSession));

@@ -37,8 +37,8 @@ impl Ingress for &SharedBuffer {
     fn name(&self, _: usize) -> i64 {
         1
     }
-    fn receive(&mut self, _: usize, take: &mut dyn FnMut(&[u8]) -> PollAction) -> Result<usize, String> {
-        take(self.bytes());
+    fn receive(&mut self, _: usize, on_message: &mut dyn FnMut(&[u8]) -> PollAction) -> Result<usize, String> {
+        on_message(self.bytes());
         Ok(1)
     }
 }

@@ -83,7 +83,7 @@ fn every_command_of_the_engine_needs_a_role() {
 }
 
 #[test]
-fn only_the_owner_and_the_operator_may_log_on_to_a_session_also_after_a_restart() {
+fn only_the_owner_and_the_operator_may_log_on_to_a_session_even_after_a_restart() {
     let mut node = TestSequencer::new(Fsync);
     let first = node.sequencer.open_session(user_claim(b'a', 0, TRADE), CONNECTION).expect("a new session").session;
     for round in 0..2 {
@@ -104,7 +104,7 @@ fn only_the_owner_and_the_operator_may_log_on_to_a_session_also_after_a_restart(
 }
 
 #[test]
-fn an_open_session_from_before_users_gives_the_operator_and_a_truncated_one_gives_none() {
+fn open_session_decodes_to_the_operator_in_schema_0_and_to_none_if_truncated() {
     let open_session_body = |version: u8, length: u8| {
         let header = [length, 0, 30, 0, 0xb5, 0x14, version, 0]; // block length, template, schema id, version
         [header.as_slice(), &vec![0; usize::from(length)]].concat()

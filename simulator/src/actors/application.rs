@@ -29,19 +29,20 @@ const RETRY_NS: i64 = 2_000_000;
 
 /// A simulated program that uses one session of a link.
 pub struct Application {
-    /// Its session.
+    /// The slot of the application's session in the link.
     pub slot: Slot,
     /// The application makes no call before this time.
     pub idle_until_ns: i64,
-    /// Its last logon was refused because its user is disabled. It keeps trying, and the run does not wait for it.
+    /// True if the last logon was refused because the user is disabled. Retries continue, but the run may end
+    /// meanwhile.
     pub is_locked_out: bool,
     random: Random,
     workload: Workload,
-    /// True if its link has no recorder, or waits only briefly for one.
+    /// True if the link has no recorder, or waits only briefly for one.
     may_miss_events: bool,
     /// 0 before the first logon.
     session: u32,
-    /// The call that it waits for.
+    /// The call in progress.
     call: Option<(Wait, Reservation)>,
     /// Command number of the last logoff, or 0. No command is sent until the logoff has its response.
     logoff: u64,
@@ -56,7 +57,7 @@ impl Application {
         Self { slot, idle_until_ns, is_locked_out, random, workload, may_miss_events, session, call, logoff, checker }
     }
 
-    /// Makes its next calls.
+    /// Makes the application's next calls to the link.
     pub fn step(&mut self, link: &mut SimulatedLink, context: &mut Context, generates_commands: bool) {
         if context.now_ns < self.idle_until_ns {
             return;
@@ -189,7 +190,7 @@ impl Application {
         }
     }
 
-    /// Closes its session, and the link unless that is shared. The pending commands are discarded.
+    /// Closes the session, and also the link unless the link is shared. The pending commands are discarded.
     fn close(&mut self, link: &mut SimulatedLink, context: &mut Context) {
         self.end_call(link);
         if link.config().is_shared {
@@ -208,7 +209,7 @@ impl Application {
         link.log_on(self.slot, clock_ns(context.now_ns)).expect("the session is closed");
     }
 
-    /// Continues as a new process would, which knows only the session and its last event.
+    /// Simulates a process restart: only the session id and the last event are remembered.
     fn restart(&mut self, link: &mut SimulatedLink, context: &mut Context) {
         self.close(link, context);
         let last_event = link.session(self.slot).events().last_taken();
@@ -227,7 +228,8 @@ impl Application {
         (self.session, self.checker) = Default::default();
     }
 
-    /// Compares its events with the log's. Without a logon it cannot know what a `relaxed` crash has lost.
+    /// Compares the received events with the log's. A locked-out application cannot know what a `relaxed` crash has
+    /// lost.
     pub fn check(&self, checker: &mut Checker) {
         if !self.is_locked_out || checker.durability() != Durability::Relaxed {
             checker.record(self.checker.check_events(self.session, checker.session_log()));
@@ -238,7 +240,7 @@ impl Application {
     }
 }
 
-/// Asks for a new session, half of the time with a name.
+/// Returns a claim for a new session, half of the time with a name.
 fn new_claim(random: &mut Random) -> Claim {
     let claim = Claim::new(random.next_u64());
     if random.one_in(2) { Claim { name: session_name(claim.instance), ..claim } } else { claim }

@@ -59,20 +59,20 @@ pub struct SimulatedClient {
     session: u32,
     /// Session id in the last logon request.
     requested: u32,
-    /// Random id that distinguishes it from other clients of the same session.
+    /// Random id that distinguishes this client from others that use the same session.
     instance: u64,
     /// Set after a logoff, which no command may follow.
     is_logging_off: bool,
     /// True if the next logon is to take the session back from a client that has taken it over.
     reclaims: bool,
-    /// Its last logon was refused because a user is disabled. It keeps trying, and the run does not wait for it.
+    /// True if the last logon was refused because a user is disabled. Retries continue, but the run may end meanwhile.
     is_locked_out: bool,
-    /// The nodes that it connects to.
+    /// The nodes that the client connects to.
     pub members: MemberList,
     state: ConnectionState,
     out: Outbox,
     workload: Workload,
-    /// Slow consumer fault: it reads nothing before this time.
+    /// Slow consumer fault: the client reads nothing before this time.
     pub stalled_until_ns: i64,
     responses: ResponseChecker,
     event_stream: EventStreamChecker,
@@ -106,7 +106,7 @@ impl SimulatedClient {
         }
     }
 
-    /// Returns its current connection.
+    /// Returns the current connection.
     pub fn connection(&self) -> Option<ChannelId> {
         match self.state {
             ConnectionState::Down { .. } => None,
@@ -114,22 +114,22 @@ impl SimulatedClient {
         }
     }
 
-    /// Returns its user.
+    /// Returns the client's user.
     pub fn user(&self) -> User {
         self.user
     }
 
-    /// Returns its session id, once it has one.
+    /// Returns the session id, once it is assigned.
     pub fn session(&self) -> Option<u32> {
         self.core.as_ref().map(ClientSession::id)
     }
 
-    /// Returns its next command number, and the number up to which it has responses.
+    /// Returns the next command number and the last acknowledged command number.
     pub fn numbers(&self) -> (u64, u64) {
         self.core.as_ref().map_or((1, 0), |core| (core.next_number(), core.acked_through()))
     }
 
-    /// Returns true if it is logged on with no command pending, or is locked out.
+    /// Returns true if the client is logged on with no command pending, or is locked out.
     pub fn is_settled(&self) -> bool {
         self.is_locked_out || matches!(self.state, ConnectionState::Open { .. }) && !self.has_pending()
     }
@@ -139,17 +139,17 @@ impl SimulatedClient {
         acked + 1 < next
     }
 
-    /// Returns true if its last logon was refused because its user is disabled.
+    /// Returns true if the last logon was refused because the user is disabled.
     pub fn is_locked_out(&self) -> bool {
         self.is_locked_out
     }
 
-    /// Returns the record of its session events, unless it is locked out.
+    /// Returns the record of received session events, unless the client is locked out.
     pub fn event_stream(&self) -> Option<&EventStreamChecker> {
         Some(&self.event_stream).filter(|_| !self.is_locked_out)
     }
 
-    /// Abandons its connection. Messages already sent stay in transit.
+    /// Abandons the connection. Messages already sent stay in transit.
     pub fn disconnect(&mut self, now_ns: i64, network: &mut Network) {
         if let Some(connection) = self.connection().and_then(|id| network.get_mut(id)) {
             connection.closed_ns = Some(now_ns + CLOSE_NOTICED_NS);
@@ -157,7 +157,7 @@ impl SimulatedClient {
         self.state = ConnectionState::Down { until_ns: now_ns + self.random.between(0, 2_000_000) };
     }
 
-    /// Numbers and sends a command, if it is logged on and its window is not full. Returns the number.
+    /// Numbers and sends a command, if the client is logged on and its window is not full. Returns the number.
     fn send(&mut self, body: &[u8], checker: &mut Checker) -> Option<u64> {
         let core = self.core.as_mut().filter(|core| core.window_remaining() > 0)?;
         let ConnectionState::Open { .. } = self.state else { return None };
@@ -356,7 +356,7 @@ impl SimulatedClient {
         }
     }
 
-    /// Handles the end of a logon after its own logoff: it logs on to the same session again.
+    /// Reconnects to the same session after the client's own logoff.
     fn log_on_again(&mut self, context: &mut Context) {
         self.disconnect(context.now_ns, &mut context.network);
         self.core = None;

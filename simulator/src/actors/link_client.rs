@@ -16,7 +16,7 @@ use sequencer::session::users::User;
 
 /// Longer than the outages of a run.
 const RECONNECT_NS: i64 = 120 * SECOND_NS;
-/// With the fault `cut`, a path or a recorder is disturbed in one of this many steps, for a time in this range.
+/// With the fault `cut`, a path or a recorder is disturbed once in this many steps, for a duration in `DISTURBED_NS`.
 const DISTURBED_ONE_IN: u64 = 400;
 const DISTURBED_NS: (i64, i64) = (1_000_000, 8 * SECOND_NS / CLOCK_RATE);
 
@@ -115,7 +115,7 @@ impl LinkClient {
         let is_controlled = self.is_controlled();
         self.wire.carry(&mut self.link.transport, context, |command, context| {
             if is_controlled {
-                context.checker.pending_discarded(command.session); // a test may discard them at any time
+                context.checker.pending_discarded(command.session); // a test may discard commands at any time
                 self.sent.push((command.number, command.body.to_vec()));
             }
             context.checker.submitted((command.session, command.number), command.body);
@@ -142,7 +142,7 @@ impl LinkClient {
         Some(sessions.find(|session| session.is_logged_on())?.logon().ok()?.session)
     }
 
-    /// Describes a session that still awaits a logon, a response or an event. `epoch` is that of the log.
+    /// Describes a session that still awaits a logon, a response or an event. `epoch` is the log's epoch.
     pub fn unsettled(&self, checker: &Checker, epoch: u32) -> Option<String> {
         let awaited_by = |slot| match self.applications.iter().find(|application| application.slot == slot) {
             Some(application) if application.is_locked_out => None,

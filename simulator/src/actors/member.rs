@@ -22,7 +22,7 @@ pub struct SimulatedMember {
     index: usize,
     /// The peers in its cluster file.
     pub peers: Vec<MemberId>,
-    /// Present while it serves clients as the leader.
+    /// Present while the member serves clients as the leader.
     leadership: Option<NodeChecker>,
     /// Limit on the size of the open block, so that blocks fit a small disk. Client messages beyond it are delayed.
     block_bytes: usize,
@@ -39,7 +39,7 @@ impl SimulatedMember {
         Self { core, index, peers, leadership: None, block_bytes, has_valid_hash, is_idle: false }
     }
 
-    /// Returns true if it serves clients although a later leader has committed a block.
+    /// Returns true if the member serves clients although a later leader has committed a block.
     pub fn is_superseded(&self) -> bool {
         self.leadership.as_ref().is_some_and(|leadership| leadership.superseded_after.is_some())
     }

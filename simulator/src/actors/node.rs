@@ -102,7 +102,7 @@ pub fn scale_down(node: &mut Node<Outbound>, heartbeat_interval_ns: i64) {
     node.sequencer.in_flight_bytes_max = IN_FLIGHT_BYTES_MAX;
 }
 
-/// Passes a duty cycle's output to the network. `node` checks it, unless it comes from a follower.
+/// Passes a duty cycle's output to the network. `node` checks the output, and is `None` for a follower.
 pub fn deliver(outbound: &mut Outbound, mut node: Option<&mut NodeChecker>, context: &mut Context) {
     for (connection, channel_id, message) in outbound.sent.drain(..) {
         if let Some(node) = &mut node {

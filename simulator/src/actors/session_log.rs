@@ -1,5 +1,4 @@
-//! An in-memory recorder: each session's events from the committed log. Reconnecting clients read missed events from
-//! it.
+//! An in-memory record of each session's committed events, from which reconnecting clients recover missed events.
 
 use engine::rows::EventRow;
 use messages::filled_codec;

@@ -1,4 +1,4 @@
-//! The simulated users: the operator, and traders of whom every second one may also observe.
+//! The simulated users: the operator and the traders. Every second trader also has the observe role.
 
 use messages::assigned_kind::AssignedKind;
 use messages::roles::Roles;
@@ -9,7 +9,7 @@ pub fn intruder() -> User {
     User { name: *b"stranger\0\0\0\0\0\0\0\0", ..User::default() }
 }
 
-/// Returns the gateway user, which logs on on behalf of others with no more than their roles.
+/// Returns the gateway user, which acts for other users and is limited to their roles.
 pub fn gateway() -> User {
     User {
         name: *b"gateway\0\0\0\0\0\0\0\0\0",

@@ -30,9 +30,10 @@ pub struct Workload {
     recent_ids: Vec<u64>,
     controls: Controls,
     origins: Origins,
-    /// Its orders lie far from the mid price and accumulate, so that a mass cancel takes several frames.
+    /// True if the client's orders rest far from the mid price and accumulate, so that a mass cancel takes several
+    /// frames.
     accumulates: bool,
-    /// Sends only when it has all responses, like a strategy whose next order depends on them.
+    /// True if the client waits for all responses before sending, like a strategy that reacts to each result.
     waits: bool,
     admin_role: AdminRole,
 }
@@ -68,12 +69,12 @@ impl Workload {
         Self { last_id: 0, recent_ids, controls, origins, accumulates, waits, admin_role }
     }
 
-    /// Returns true if it sends larger bursts than others.
+    /// Returns true if the client sends larger bursts than others.
     pub fn is_bursty(&self) -> bool {
         self.accumulates
     }
 
-    /// Returns true if it sends only when it has all responses.
+    /// Returns true if the client waits for all responses before sending.
     pub fn waits_for_responses(&self) -> bool {
         self.waits
     }
@@ -150,7 +151,7 @@ impl Workload {
         })
     }
 
-    /// Returns an order with mostly compatible attributes; the engine rejects the others.
+    /// Returns an order with random attributes. Most combinations are valid; the engine rejects the rest.
     fn extended_order(&mut self, random: &mut Random, now_ns: i64) -> Vec<u8> {
         let cl_ord_id = self.next_id(random);
         let (instrument_id, account) =

@@ -14,9 +14,9 @@ use std::collections::BTreeSet;
 pub struct ApplicationChecker {
     /// The events, in the order of their numbers; `None` for one that was reported as missed.
     events: Vec<Option<EventRow>>,
-    /// Its drop copies. The flag is true if a copy must directly follow the previous one in the log.
+    /// The drop copies received. The flag is true if a copy must directly follow the previous one in the log.
     copies: Vec<(CopyId, bool)>,
-    /// False from a reported gap, or a change of its subscriptions, until the next drop copy.
+    /// Cleared by a reported gap or a subscription change; set again by the next drop copy.
     has_all_copies: bool,
     /// The numbers of the commands without a response.
     pub pending: BTreeSet<u64>,

@@ -1,5 +1,5 @@
 //! Checks cancel on disconnect, as configured by a session or by its risk limits. With a grace period the orders are
-//! cancelled only when it ends, and not at all if the session logs on again before then.
+//! cancelled only when the period ends, and not at all if the session logs on again before then.
 
 use engine::event::{CancelReason, Event};
 use messages::durability::Durability;

@@ -30,8 +30,8 @@ pub struct Checker {
     durability: Durability,
     follower: Replica,
     last_header_hash: HeaderHash,
-    /// Bodies that clients submitted under each id. There is one, unless `relaxed` lost the log's tail and clients
-    /// started over, or a client discarded its pending commands.
+    /// Bodies that clients submitted under each id. Each id has one body, unless `relaxed` lost the log's tail and
+    /// clients started over, or a client discarded its pending commands.
     submitted: BTreeMap<CommandId, Vec<Vec<u8>>>,
     /// Sessions whose client has closed and discarded its pending commands.
     discarding_sessions: BTreeSet<u32>,
@@ -56,7 +56,7 @@ pub struct Checker {
     own_events: BTreeMap<CommandId, u32>,
     /// The state hash and the number of events of each committed frame; the first has seq 1.
     results: Vec<(u64, usize)>,
-    /// State hashes of the live engine by seq, where that is ahead of the committed log.
+    /// State hashes of the live engine for the seqs that are not committed yet.
     live_hashes: BTreeMap<u64, u64>,
     /// The highest seq that a node has executed for its clients.
     executed: u64,
@@ -212,7 +212,7 @@ impl Checker {
         }
     }
 
-    /// Compares a node's state hash with the follower's at `seq`, now or once that is committed.
+    /// Compares a node's state hash with the follower's at `seq`, now or once `seq` is committed.
     pub fn check_state_hash(&mut self, seq: u64, state_hash: u64) {
         match self.result(seq) {
             Some((hash, _)) => self.compare_hashes(seq, state_hash, hash),

@@ -27,7 +27,7 @@ pub const CLUSTER_ID: ClusterId = *b"simulated venue.";
 pub struct Heartbeat {
     /// The sender's id.
     pub leader: MemberId,
-    /// Its term.
+    /// The sender's term.
     pub term: u64,
     /// The commit index for the receiver.
     pub commit: u64,
@@ -37,7 +37,7 @@ pub struct Heartbeat {
 pub struct ConsensusChecker {
     /// The leader of each term, and its last membership.
     leaders: BTreeMap<u64, (MemberId, Membership)>,
-    /// The voters of which a majority must hold the committed log.
+    /// A majority of these voters must hold the committed log.
     holders: MemberSet,
     /// The members with which each term's leader last opened an epoch.
     epoch_members: BTreeMap<u64, MemberSet>,
@@ -117,7 +117,7 @@ impl ConsensusChecker {
         index.checked_sub(1).map_or(LogEnd::START, |slot| self.stored[slot as usize].1)
     }
 
-    /// Checks a member's Raft after a duty cycle that it began in `term_before`.
+    /// Checks a member's Raft state after a duty cycle that it began in `term_before`.
     pub fn check(&mut self, consensus: &Consensus, term_before: u64, context: &mut Context) -> Result<(), String> {
         let (id, commit) = (consensus.config().id, consensus.commit());
         // The leader's membership may have changed in this cycle, after the commit.

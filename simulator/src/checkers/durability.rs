@@ -15,7 +15,7 @@ type Header = [u8; BLOCK_HEADER_BYTES];
 /// The log and the hard state that a disk holds.
 #[derive(Clone, Default)]
 struct DurableLog {
-    /// The member whose disk it is.
+    /// The member that owns the disk.
     id: MemberId,
     state: HardState,
     checkpointed: u64,

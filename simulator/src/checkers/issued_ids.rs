@@ -1,4 +1,4 @@
-//! Checks that no order, trade or session id is issued twice, also in histories that a recovery has abandoned.
+//! Checks that no order, trade or session id is issued twice, even counting histories that a recovery has abandoned.
 
 use engine::event::Event;
 use sequencer::replica::Applied;

@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 pub struct MembershipChecker {
     committed: Membership,
     newest: Membership,
-    /// Voter, candidate and term of the requests whose membership was not older than that on the voter's disk.
+    /// The (voter, candidate, term) of each vote request whose membership was at least as new as the voter's.
     allowed_votes: BTreeSet<(MemberId, MemberId, u64)>,
 }
 
@@ -46,7 +46,7 @@ impl MembershipChecker {
         if term > self.committed.version.term && membership.version.number < self.committed.version.number {
             return Err(format!("member {id} leads term {term} with {membership:?}, after {:?}", self.committed));
         }
-        self.note(membership);
+        self.update_newest(membership);
         Ok(())
     }
 
@@ -68,7 +68,7 @@ impl MembershipChecker {
         if new.members().any(|id| !old.contains(id) && id <= old.last_id.into()) {
             return Err(format!("{new:?} uses an id again"));
         }
-        self.note(new);
+        self.update_newest(new);
         self.on_committed(old, disks)
     }
 
@@ -81,7 +81,7 @@ impl MembershipChecker {
         Ok(())
     }
 
-    fn note(&mut self, membership: Membership) {
+    fn update_newest(&mut self, membership: Membership) {
         self.newest = std::cmp::max_by_key(self.newest, membership, |membership| membership.version);
     }
 }

@@ -21,7 +21,7 @@ use sequencer::sequencer::CheckedCommand;
 use sequencer::session::users::OPERATOR;
 use std::collections::BTreeSet;
 
-/// The expectations of one node.
+/// The checkers and expected state for one node.
 pub struct NodeChecker {
     delivery: DeliveryChecker,
     refusals: RefusalChecker,

@@ -23,7 +23,7 @@ pub struct DiskImage {
 }
 
 impl DiskImage {
-    /// Returns the contents of a disk without blocks. A new member's has no `participants`.
+    /// Returns the contents of a disk without blocks. `participants` is empty for a new member.
     pub fn empty(wal_bytes: usize, salt: u64, participants: MemberSet) -> Self {
         let (_, mut file) = Ring::create(wal_bytes, salt, HardState { participants, ..HardState::default() }, 0);
         file.resize(wal_bytes, 0);
@@ -44,9 +44,9 @@ impl DiskImage {
 /// The result of a write that a crash interrupts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Interrupted {
-    /// All of it reaches the disk.
+    /// The whole write reaches the disk.
     Kept,
-    /// None of it does.
+    /// Nothing reaches the disk.
     Lost,
     /// Each sector is written, left as it was, or garbled.
     Torn,
@@ -98,7 +98,7 @@ impl MemberDisk {
         self.now_ns >= self.faults.full_until_ns.max(self.faults.stalled_until_ns)
     }
 
-    /// Advances time, and completes the write in progress if it is due. Returns its offset then.
+    /// Advances time, and completes the write in progress if it is due. Returns the completed write's offset.
     pub fn advance(&mut self, now_ns: i64) -> Option<usize> {
         self.now_ns = now_ns;
         let (record, _) = self.writing.take_if(|(_, due_ns)| now_ns >= self.faults.stalled_until_ns.max(*due_ns))?;

@@ -164,14 +164,14 @@ impl Ingress for NetworkIngress<'_> {
         i64::from(self.ids[index])
     }
 
-    fn receive(&mut self, index: usize, take: &mut dyn FnMut(&[u8]) -> PollAction) -> Result<usize, String> {
+    fn receive(&mut self, index: usize, on_message: &mut dyn FnMut(&[u8]) -> PollAction) -> Result<usize, String> {
         let Some(channel) = self.network.get_mut(self.ids[index]) else { return Ok(0) };
         for count in 0..MESSAGES_PER_POLL {
             let Some(message) = channel.up.first(self.now_ns).filter(|_| self.budget_bytes > 0) else {
                 return Ok(count);
             };
             self.budget_bytes = self.budget_bytes.saturating_sub(message.len());
-            let action = take(message);
+            let action = on_message(message);
             if action == PollAction::Abort {
                 return Ok(count);
             }

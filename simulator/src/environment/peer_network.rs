@@ -1,4 +1,4 @@
-//! The simulated network between members. Each direction between two of them has its own faults.
+//! The simulated network between members. Each direction of each link has its own faults.
 
 use crate::environment::random::Random;
 use crate::report::{Count, RunReport};
@@ -10,8 +10,8 @@ const LATENCY_NS: (i64, i64) = (5_000, 150_000);
 /// Messages that a member reads per duty cycle, as in production.
 const MESSAGES_PER_POLL: usize = 96;
 
-/// Returns the index of a member's machine. Its first member has the id index + 1, and a successor's id is higher by a
-/// multiple of the number of machines.
+/// Returns the index of a member's machine. A machine's first member has id `index + 1`; each replacement's id is
+/// higher by a multiple of the number of machines.
 pub fn machine_of(id: MemberId, machines: usize) -> usize {
     (id as usize - 1) % machines
 }
@@ -23,13 +23,13 @@ pub struct Link {
     pub blocked_until_ns: i64,
     /// True if the sender notices that the link is blocked, as with back pressure.
     pub has_back_pressure: bool,
-    /// A third of the messages is lost.
+    /// A third of the messages are lost.
     pub lossy_until_ns: i64,
     /// Messages are late, but keep their order within a lane.
     pub slow_until_ns: i64,
-    /// A third of the messages arrives again later.
+    /// A third of the messages arrive again later.
     pub duplicating_until_ns: i64,
-    /// A third of the messages is late, and others overtake it.
+    /// A third of the messages are delayed and may be overtaken.
     pub reordering_until_ns: i64,
     /// Arrival time of the last in-order message in each lane.
     last_due_ns: [i64; 2],
@@ -162,8 +162,8 @@ impl Peers for PeerPort {
         !self.refusing[machine_of(to, self.refusing.len())]
     }
 
-    fn receive(&mut self, take: &mut dyn FnMut(MemberId, &[u8])) -> usize {
-        self.received.iter().for_each(|message| take(message.from, &message.bytes));
+    fn receive(&mut self, on_message: &mut dyn FnMut(MemberId, &[u8])) -> usize {
+        self.received.iter().for_each(|message| on_message(message.from, &message.bytes));
         self.received.len()
     }
 }

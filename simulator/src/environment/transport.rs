@@ -1,4 +1,4 @@
-//! The client's [`Transport`] as queues. The client's [`Wire`](super::wire::Wire) connects them to the network.
+//! An in-memory [`Transport`] made of queues. The client's [`Wire`](super::wire::Wire) connects them to the network.
 
 use crate::actors::outbound::{outbox, take};
 use crate::context::START_NS;

@@ -16,7 +16,7 @@ use std::rc::Rc;
 /// Delay until the node notices a closed connection. A client that reconnects sooner moves its logon.
 pub const CLOSE_NOTICED_NS: i64 = 5_000_000;
 const DELAY_NS: (i64, i64) = (1_000, 300_000);
-/// A lossy path retransmits one in this many messages, which delays it by `RETRANSMISSION_NS`.
+/// A lossy path loses one in this many messages. Retransmission delays each lost message by `RETRANSMISSION_NS`.
 const LOST_ONE_IN: u64 = 3;
 const RETRANSMISSION_NS: i64 = 400_000;
 

@@ -25,7 +25,7 @@ use journal::record::PAGE_BYTES;
 use sequencer::node::Node;
 use sequencer::sequencer::SequencerConfig;
 
-/// The counters that mark a critical moment of a member.
+/// Counters of state transitions. A member whose step increments any of them is at a *critical moment*.
 const TRANSITIONS: [Count; 10] = [
     Count::Votes,
     Count::Elections,
@@ -38,7 +38,7 @@ const TRANSITIONS: [Count; 10] = [
     Count::LearnersPromoted,
     Count::VotersRemoved,
 ];
-/// The faults that are aimed at a member at such a moment.
+/// The faults that may target a member at a critical moment. Repeated entries are more likely.
 const AIMED: [Fault; 11] = [
     Fault::Crash,
     Fault::Crash,
@@ -238,7 +238,7 @@ impl Cluster {
         self.hosts.iter().map(describe).collect::<Vec<_>>().join(", ")
     }
 
-    /// Runs one step of a machine. Returns a fault to aim at it, if it has reached a critical moment.
+    /// Runs one step of a machine. Returns a fault to inject if its member is at a critical moment.
     pub fn step(&mut self, index: usize, context: &mut Context) -> Option<Fault> {
         let transitions = |report: &RunReport| TRANSITIONS.map(|counter| report.get(counter));
         let (transitions_before, elections_before) =

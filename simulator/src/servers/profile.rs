@@ -1,5 +1,5 @@
-//! The settings of a simulated cluster and its mix of faults. Both vary by seed: a run with few kinds of fault drives
-//! each of them further than one with all (swarm testing, Groce et al. 2012).
+//! The settings of a simulated cluster and its mix of faults. Both vary by seed: a run with few kinds of fault
+//! exercises each kind more deeply than a run with all kinds (swarm testing, Groce et al. 2012).
 
 use crate::context::{NODE_WEIGHT, STEP_NS};
 use crate::environment::random::Random;
@@ -29,7 +29,7 @@ pub struct Profile {
     pub retained_bytes: usize,
     /// Maximum duration of a checkpoint.
     pub checkpoint_lag_ns: i64,
-    /// A client generates commands in one of this many of its steps.
+    /// A client generates commands once in this many steps, on average.
     pub commands_one_in: u64,
     /// Range of the duration of a lasting fault.
     pub fault_duration_ns: (i64, i64),
@@ -39,8 +39,8 @@ pub struct Profile {
     pub initial_logic_version: u32,
     /// The faults that may be injected.
     pub faults: Faults,
-    /// The seed's faults, each as often as its weight. It is independent of `faults`, so that removing one kind from a
-    /// failing run leaves the schedule of the others.
+    /// The seed's faults, each repeated in proportion to its weight. The list is independent of `faults`, so that
+    /// removing one kind from a failing run does not change the schedule of the others.
     mix: Vec<Fault>,
     fault_one_in: u64,
     aimed_one_in: u64,

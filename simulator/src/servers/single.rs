@@ -10,7 +10,7 @@ use sequencer::log::block::BlockError;
 use sequencer::node::Node;
 use sequencer::sequencer::SequencerConfig;
 
-/// A fault is injected in one of this many steps, on average.
+/// A fault is injected once in this many steps, on average.
 pub const FAULT_ONE_IN: u64 = 120;
 const DOWN_NS: (i64, i64) = (100_000, 10_000_000);
 const CLOCK_BACK_NS: (i64, i64) = (1, 2_000_000_000);
@@ -75,7 +75,7 @@ impl SingleHost {
         context.random.one_in(FAULT_ONE_IN).then(|| context.random.pick(&self.faults.injectable()))?
     }
 
-    /// Injects a fault of the machine. A lasting one ends at `end_ns`.
+    /// Injects a fault of the machine. A lasting fault ends at `end_ns`.
     pub fn inject(&mut self, fault: Fault, end_ns: i64, context: &mut Context) {
         match fault {
             Fault::Crash => self.crash(context),

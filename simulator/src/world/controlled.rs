@@ -40,7 +40,7 @@ pub struct ControlledWorld {
     scheduled: u64,
     /// For each client: the number of its events already in the timeline, and the session epoch of its logon.
     observed: Vec<(u64, Option<u32>)>,
-    /// The ends of the caller's own faults, which also apply to new clients.
+    /// End times of the caller's own faults, which also apply to new clients.
     udp_blocked_until_ns: i64,
     recorder_absent_until_ns: i64,
     held: Vec<Held>,
@@ -69,7 +69,7 @@ impl ControlledWorld {
         }
     }
 
-    /// Adds a client of the operator, whose link is closed and has no session. Returns its index.
+    /// Adds a client that acts as the operator, and returns its index. Its link starts closed and without a session.
     pub fn add_client(&mut self, has_fallback: bool, timeout_ns: i64) -> usize {
         let WorldConfig { nodes, clients, .. } = self.world.config;
         let config = Config {
@@ -96,7 +96,7 @@ impl ControlledWorld {
         self.observed.len() - 1
     }
 
-    /// Returns a number that follows from the seed.
+    /// Returns a random number determined by the seed.
     pub fn random(&mut self) -> u64 {
         self.world.context.random.next_u64()
     }
@@ -179,7 +179,7 @@ impl ControlledWorld {
         }
     }
 
-    /// Returns true if the node is running, or a leader is and the other members have caught up with it.
+    /// Returns true if the node is running, or if a leader is running and the other members have caught up with it.
     pub fn has_converged(&self) -> bool {
         self.world.servers.node().is_some()
     }

@@ -32,7 +32,7 @@ impl World {
         self.inject_for(injection, duration_ns);
     }
 
-    /// Injects a fault. A lasting one ends after `duration_ns`.
+    /// Injects a fault. A lasting fault ends after `duration_ns`.
     pub fn inject_for(&mut self, (fault, target): Injection, duration_ns: i64) {
         let end_ns = self.context.now_ns + duration_ns;
         self.context.report.mix_into_trace(fault as u64);
@@ -71,7 +71,7 @@ impl World {
         self.rivals.clear();
     }
 
-    /// Returns an index into `clients` followed by `links`.
+    /// Returns a random index into the concatenation of `clients` and `links`.
     fn random_client(&mut self) -> Option<usize> {
         let count = (self.clients.len() + self.links.len()) as u64;
         (count > 0).then(|| self.context.random.below(count) as usize)
@@ -99,7 +99,7 @@ impl World {
         }
     }
 
-    /// Corrupts only bodies, where nothing but the frame's CRC reveals the damage.
+    /// Flips a bit in the body of a command in transit. Only the frame's CRC can reveal the damage.
     fn corrupt(&mut self) {
         let Some(id) = self.context.random.pick(&self.context.network.ids()) else { return };
         let channel = self.context.network.get_mut(id);

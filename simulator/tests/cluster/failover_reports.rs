@@ -62,7 +62,8 @@ fn hashicorp_696_a_leader_that_was_deposed_during_a_transfer_serves_when_it_lead
     scenario.finish();
 }
 
-/// <https://github.com/hashicorp/raft/pull/487>: under load the successor lacked the newest entries, and lost.
+/// <https://github.com/hashicorp/raft/pull/487>: under load the successor lacked the newest entries, and lost the
+/// election.
 #[test]
 fn hashicorp_487_a_transfer_under_load_takes_one_term() {
     let mut scenario = Scenario::with(3, 0, |profile| profile.commands_one_in = 2);
@@ -125,8 +126,8 @@ fn openraft_2080_a_leader_without_a_majority_releases_its_last_follower() {
     scenario.finish();
 }
 
-/// <https://github.com/tikv/tikv/issues/14368>: the followers of a restarted leader still took it for their leader, and
-/// ignored its requests for votes.
+/// <https://github.com/tikv/tikv/issues/14368>: the followers of a restarted leader still considered it their leader,
+/// and ignored its requests for votes.
 #[test]
 fn tikv_14368_a_leader_that_restarts_at_once_does_not_renew_its_lease() {
     let mut scenario = Scenario::new(3);

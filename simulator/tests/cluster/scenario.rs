@@ -122,7 +122,7 @@ impl Scenario {
         self.roles::<1>()[0]
     }
 
-    /// Runs until further commands of clients have been executed.
+    /// Runs until more client commands have been executed.
     #[track_caller]
     pub fn expect_progress(&mut self) {
         let executed = self.count(Count::Executed);

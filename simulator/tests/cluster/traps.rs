@@ -9,9 +9,9 @@ use simulator::report::Count;
 use simulator::run::run;
 use simulator::world::{World, WorldConfig};
 
-/// A few seeds, for the assertions of a debug build; `tests/simulator` runs many more.
+/// Runs a few seeds with debug assertions enabled; `tests/simulator` runs many more.
 #[test]
-fn random_runs_pass_and_repeat() {
+fn random_runs_pass_and_are_deterministic() {
     for (nodes, seed) in [(3, 0), (3, 1), (5, 2)] {
         let outcome = run(WorldConfig::standard(nodes, seed), 5_000);
         assert_eq!(outcome.1, None, "seed {seed}");
@@ -127,7 +127,7 @@ fn a_wiped_member_is_refused_by_a_restarted_peer_that_has_never_led() {
 }
 
 #[test]
-fn a_cluster_starts_without_a_member_whose_first_start_comes_after_the_leader_has_died() {
+fn a_member_that_first_starts_after_the_leader_dies_completes_the_majority() {
     let mut scenario = Scenario::unstarted(3, 0, |_| {});
     scenario.inject(Fault::Pause, 2, 4 * FAILOVER);
     scenario.expect_progress();
@@ -185,7 +185,7 @@ fn a_leader_that_cannot_commit_stays_if_no_other_voter_could() {
     scenario.finish();
 }
 
-/// In an idle cluster the dead voter has every block, and its last report counts for three election timeouts.
+/// In an idle cluster the dead voter has every block, and its last report stays valid for three election timeouts.
 #[test]
 fn a_voter_is_not_removed_just_after_another_has_crashed() {
     let mut scenario = Scenario::with(3, 0, |profile| profile.tick_interval_ns = 1_000_000_000);

@@ -1,11 +1,11 @@
-"""The base class of all errors. It is apart from `seriatim.errors`, which loads the native library."""
+"""The base class of all errors. It is separate from `seriatim.errors`, which loads the native library."""
 
 import copyreg
 from typing import Any
 
 
 class SeriatimError(Exception):
-    """Base class of all errors of this package. Each can be pickled with its attributes, and so cross processes."""
+    """Base class of all errors of this package. Each pickles with its attributes, for use across processes."""
 
     __module__ = "seriatim.errors"
 

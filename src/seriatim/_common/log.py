@@ -1,4 +1,4 @@
-"""The logger of all parts. It never raises, so a logging failure cannot stop a node or a service."""
+"""The logger that all components use. It never raises, so a logging failure cannot stop a node or a service."""
 
 from contextlib import suppress
 from typing import Any, ClassVar, Protocol
@@ -21,7 +21,7 @@ class Log:
     """A named logger. A record that cannot be written is dropped."""
 
     handler: ClassVar[Handler] = staticmethod(emit_to_structlog)
-    """Destination of all records. The command line installs its own, because structlog is slow to import."""
+    """Destination of all records. The command line replaces this handler, because structlog is slow to import."""
 
     def __init__(self, name: str) -> None:
         self._name = name

@@ -7,7 +7,7 @@ T = TypeVar("T")
 
 
 def loads_older_pickles(cls: type[T]) -> type[T]:
-    """Give defaults to the fields that a pickle of a frozen dataclass with slots lacks. Put it above `dataclass`,
+    """Make a frozen, slotted dataclass use defaults for fields missing from a pickle. Apply above `dataclass`,
     which replaces a class's own `__setstate__` on Python 3.11.2.
     """
 

@@ -29,7 +29,7 @@ def free_ports(count: int, taken: Collection[int] = (), width: int = 1) -> list[
 
 
 def reserve(port: int) -> bool:
-    """Keep a free port from other callers for a minute, in which its server can start. False if it is in use.
+    """Reserve a port for a minute, so that its server has time to start. Return False if the port is in use.
 
     A closed connection leaves the port in TIME_WAIT. Then this function cannot bind it, but a server with
     SO_REUSEADDR can, provided that the closed socket had that option too.

@@ -38,7 +38,7 @@ UNSUPPORTED_FORMATS = {
 
 
 OpenCallback = Callable[[BinaryIO], None]
-"""Receives the file as it is on disk, whose position shows the progress of reading."""
+"""Called with the raw file, before any decompression. The file's offset shows how much has been read."""
 
 
 @contextmanager

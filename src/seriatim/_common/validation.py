@@ -162,7 +162,7 @@ def check_keys(table: Any, known: Collection[str], what: str) -> None:
 
 
 def path_in(folder: Path, name: str, value: Any) -> Path:
-    """Resolve a path from a settings file in `folder`. Raises ConfigError; `name` labels the setting in it."""
+    """Resolve a path from a settings file in `folder`. Raises ConfigError, which calls the setting `name`."""
     try:
         return folder / os.path.expanduser(_validator(Path).validate_python(value))
     except ValidationError:

@@ -1,4 +1,4 @@
-"""Runs the blocking steps of an asyncio object in a thread of its own, and loses no result to a cancellation."""
+"""Runs the blocking steps of an asyncio object in a dedicated thread. Cancellation never loses a result."""
 
 import os
 from collections.abc import Callable

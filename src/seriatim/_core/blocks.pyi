@@ -14,7 +14,7 @@ def locate_commands(data: Buffer, rows: NDArray[Any]) -> bool:
     """Fill a `COMMAND_ROW` array. False unless the blocks are valid and hold exactly that many commands."""
 
 def pack(block: Buffer, format_version: int) -> tuple[bytearray, int] | None:
-    """A buffer that starts with the packed block, and that block's length; None if it is invalid or may not shrink."""
+    """Pack a block. Return a buffer and the packed length; None if the block is invalid or might not shrink."""
 
 def unpack(data: Buffer, block_bytes: int) -> tuple[bytearray, int] | None:
     """Unpack the block at the start of `data`. Return it and the bytes consumed, or None if it is invalid."""

@@ -9,7 +9,7 @@ __all__ = ["DepthSampler", "QueueWatch"]
 
 @final
 class QueueWatch:
-    """Follows the queue positions of these orders, each from its next event on."""
+    """Tracks the queue position of each order in `order_ids`, starting at that order's next event."""
 
     def __new__(cls, order_ids: Sequence[int]) -> Self: ...
     def apply(self, replica: Replica, blocks: Buffer) -> bytearray:
@@ -21,7 +21,7 @@ class DepthSampler:
 
     def __new__(cls, instrument: int, depth: int, times_ns: Sequence[int]) -> Self: ...
     def apply(self, replica: Replica, blocks: Buffer) -> None:
-        """Execute blocks, and take the samples that fall before any of their commands."""
+        """Execute blocks, and take the samples that are due before each command."""
 
     def finish(self, replica: Replica) -> bytearray:
         """Take the remaining samples. Return all, as `DepthRow`s of `dataset/src/depth_samples.rs`."""

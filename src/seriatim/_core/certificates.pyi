@@ -6,7 +6,7 @@ def generate(cluster_id: bytes, member_ids: Sequence[int]) -> list[tuple[str, st
     """The certificate and key, as PEM, of a new authority and then of each member."""
 
 def issue(cluster_id: bytes, member_id: int, ca_pem: bytes, ca_key_pem: bytes) -> tuple[str, str] | None:
-    """The certificate and key of a further member; None unless the key is that of this cluster's authority."""
+    """The certificate and key of an additional member; None unless `ca_key_pem` belongs to this cluster's authority."""
 
 def expiries(pem: bytes) -> list[tuple[int, str]]:
     """The expiry, in Unix seconds, and the common name of each well-formed certificate."""

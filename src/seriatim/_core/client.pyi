@@ -21,7 +21,7 @@ class Request:
 
     @property
     def number(self) -> int:
-        """The number of its command, once that is sent."""
+        """The command number, available once the command has been sent."""
     def step(self) -> bool:
         """Advance without blocking. Returns True once `finish` will not block; call `finish` before other requests."""
     def wait(self) -> bool:
@@ -56,7 +56,7 @@ class Session:
     def log_on(self) -> Request: ...
     def logged_on(self) -> Request: ...
     def send(self, rows: NDArray[Any]) -> int | None:
-        """Send COMMAND rows and return how many; None while it is not logged on."""
+        """Send COMMAND rows and return how many; None while the session is not logged on."""
     def send_encoded(self, commands: list[bytes]) -> tuple[int, int]: ...
     def command(
         self, message: object, key: str | bytes | None, key_life_s: float, next_in: int | None, awaits_response: bool, /

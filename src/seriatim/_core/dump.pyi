@@ -36,4 +36,4 @@ class Dump:
 
     @property
     def last_written(self) -> int:
-        """The seq of the last of them."""
+        """The seq of the last message written."""

@@ -62,4 +62,4 @@ def apply_to_order_states(states: NDArray[Any], events: NDArray[Any]) -> None:
     """Apply `EVENT` rows to `ORDER_STATE` rows, which are sorted by order id. Raises `EngineError`."""
 
 def measure_clock(each_ns: NDArray[Any]) -> None:
-    """Fill a uint32 array with empty measurements: the clock's share in the time of a single command."""
+    """Fill a uint32 array with timings of no work, to measure the clock's overhead in a per-command timing."""

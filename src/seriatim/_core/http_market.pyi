@@ -25,15 +25,15 @@ class MarketGateway:
         """Take over the descriptor of a non-blocking listening socket, even on failure. Raises ConfigError.
 
         `tls` is the certificate chain, the key, and the clients' authorities, as PEM. A client is sent `per_second`
-        messages per instrument unless it requests another rate. `public` allows that many clients without a key, in
-        total and per address.
+        messages per instrument unless it requests another rate. `public` is the maximum number of clients without a
+        key, in total and per address.
         """
 
     def run(self) -> None:
         """Run in the calling thread until the gateway is stopped."""
 
     def replace_keys(self, key_hashes: list[bytes]) -> None:
-        """Accept only these keys, and close the WebSockets of others."""
+        """Accept only these keys, and close the WebSockets that use any other key."""
 
     def replace_tls(self, pems: tuple[bytes, bytes, bytes | None]) -> None:
         """Use these certificates from now on, and close connections that are no longer trusted. Raises ConfigError."""
@@ -47,7 +47,7 @@ class MarketGateway:
         """True if the books are current, but the bars are missing."""
 
     def load_history(self, snapshot: Buffer) -> None:
-        """Take the publisher's price history, unless it is too old to be continued. Raises SnapshotRefused."""
+        """Load the publisher's price history, unless it is too old to be continued. Raises SnapshotRefused."""
 
     def subscriber_counts(self) -> tuple[int, int]:
         """The number of subscribers, and the number disconnected as slow consumers."""

@@ -43,13 +43,13 @@ class OrderCodec:
 class OrderTracker:
     """An owner's orders, executions and positions. For one thread at a time.
 
-    A query returns JSON. That is empty if the order is unknown or the history is no longer retained, and None if
+    A query returns JSON. The result is empty if the order is unknown or the history is no longer retained, and None if
     the codec does not know an instrument yet.
     """
 
     def __new__(cls, codec: OrderCodec) -> Self: ...
     def start_at(self, checkpoint: bytes, restored_epoch: int) -> bool:
-        """Take the state of a recorder's checkpoint; False if it cannot be read. A restore precedes the events from
+        """Load the state from a recorder's checkpoint; False if it cannot be read. A restore precedes the events from
         `restored_epoch` on.
         """
 
@@ -89,7 +89,7 @@ class OrderTracker:
     def live_orders(self) -> bytes | None: ...
     def order(self, order_id: int) -> bytes | None: ...
     def entered_order(self, order_id: int) -> bytes | None:
-        """An order's state in the response to its entry."""
+        """An order's state as reported in the order entry response."""
 
     def mark_restored(self) -> None:
         """Record that a restore precedes all events that are applied from now on."""

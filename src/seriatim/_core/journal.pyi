@@ -43,4 +43,4 @@ def recover(folder: str, end: Position) -> tuple[list[bytes], str | None]:
     """The committed stored blocks after `end` in a log without a writer, and any damage after them. Raises OSError."""
 
 def read_logged(folder: str, end: Position) -> tuple[list[bytes], str | None]:
-    """All stored blocks that continue `end` in a member's log, committed or not, or else its damage. Raises OSError."""
+    """All stored blocks after `end` in a member's log, committed or not, or a damage report. Raises OSError."""

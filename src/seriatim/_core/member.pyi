@@ -13,7 +13,7 @@ class Member:
     """
 
     def __new__(cls, node_config: dict[str, Any], config: dict[str, Any], replica: Replica) -> Self:
-        """Take over `replica`, even on failure. It has applied exactly the blocks in the segments."""
+        """Take over `replica`, even on failure. The replica must have applied exactly the blocks in the segments."""
 
     def run(self) -> int:
         """Run in the calling thread, once. Return 0 if the member was stopped, and otherwise the index through which it

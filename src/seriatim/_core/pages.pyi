@@ -27,8 +27,8 @@ class PageFile:
 
 @final
 class SegmentScan:
-    """The blocks among `indexes` in a segment's raw bytes. The hashes are those of the block before the first index and
-    of the last one, if they are known. Raises OSError.
+    """Scans a segment's raw bytes for the blocks in `indexes`. `previous_hash` is the hash of the block before that
+    range and `last_hash` the hash of its last block, if known. Raises OSError.
     """
 
     def __new__(

@@ -27,7 +27,7 @@ class Recording:
     def hash_at(self, seq: int) -> int | None: ...
 
 def session_events(rows: NDArray[Any], eventless: Sequence[tuple[int, int, int]], session: int) -> bytearray:
-    """One session's `EVENT` rows among those of whole commands. `eventless` is sorted by seq."""
+    """Select one session's `EVENT` rows. `rows` must cover whole commands, and `eventless` is sorted by seq."""
 
 def answered_commands(commands: Buffer, rows: NDArray[Any], bytes_max: int) -> tuple[int, bytes]:
     """Select the commands that a session's events respond to, up to the first that does not fit into `bytes_max`.

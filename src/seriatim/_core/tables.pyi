@@ -14,13 +14,13 @@ _Exported: TypeAlias = tuple[int, Any, list[tuple[str, int, list[tuple[int, int]
 
 @final
 class Scan:
-    """One pass over some columns of a table, from a replica's position. `ledger` is of the same position."""
+    """One pass over some columns of a table, from a replica's position. `ledger` must be at that position."""
 
     def __new__(
         cls, name: str, columns: Sequence[str], decimals: int, replica: Replica, ledger: Ledger | None, first_seq: int
     ) -> Self: ...
     def apply(self, replica: Replica, blocks: Buffer) -> int:
-        """Execute blocks, and return the bytes of the rows that were not taken yet."""
+        """Execute blocks, and return the size in bytes of the rows that await `take`."""
 
     def has_unseen_bust(self) -> bool:
         """True once a trade older than the replica's first position was busted. Its ids and users may be missing."""

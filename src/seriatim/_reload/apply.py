@@ -116,7 +116,7 @@ def _reload(process: LocalProcess) -> Outcome:
 
 @contextmanager
 def _locked(folder: Path) -> Iterator[None]:
-    """Exclude other changes. The lock is not on the directory itself, which the `seriatim cluster` commands lock."""
+    """Serialize changes with a lock file, because the `seriatim cluster` commands lock the directory itself."""
     with (folder / ".seriatim-admin.lock").open("a") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         yield
@@ -127,7 +127,7 @@ def _content(path: Path) -> bytes | None:
 
 
 def _write(path: Path, content: bytes | None) -> None:
-    """Replace or remove a file atomically and durably. It keeps its group, but no other account may read it."""
+    """Replace or remove a file atomically and durably. Only its owner and group keep their permissions."""
     if content is None:
         path.unlink()
     else:

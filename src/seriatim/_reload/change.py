@@ -61,7 +61,7 @@ class Change:
         if self.action == "add":
             if own_file.exists() and read_key(own_file) != self.secret.encode():
                 raise ConfigError(f"{own_file} holds another key; rotate the key, or remove that file if it is unused")
-            edited = self._added(text, [self.name], table, entry)
+            edited = self._with_entry(text, [self.name], table, entry)
             return {retiring_file(own_file): None, own_file: f"{self.secret}\n".encode(), file: edited.encode()}
         key_file = path_in(file.parent, "key-file", (entry or {}).get("key-file"))
         if self.action != "remove":
@@ -86,14 +86,14 @@ class Change:
         parent, secret_key = GATEWAY_TABLES[self.target]
         path = parent, self.name
         if self.action == "add":
-            return self._added(text, path, {secret_key: self.secret, **self.table}, entries.get(self.name))
+            return self._with_entry(text, path, {secret_key: self.secret, **self.table}, entries.get(self.name))
         if self.action == "rotate":
             return with_string(text, path, secret_key, self.secret)
         if self.target == "fix" and len(entries) == 1:
             raise ConfigError("without its last client, any local program could log on; rotate the password instead")
         return without_table(text, path)
 
-    def _added(self, text: str, path: Sequence[str], table: dict[str, Any], entry: dict[str, Any] | None) -> str:
+    def _with_entry(self, text: str, path: Sequence[str], table: dict[str, Any], entry: dict[str, Any] | None) -> str:
         if entry not in (None, table):
             raise ConfigError(f"{self.name!r} exists with other settings; rotate its secret, or edit the file")
         return text if entry else with_table(text, path, table)

@@ -1,4 +1,4 @@
-"""Requests to the running processes of this system account on this machine, such as to reload their settings.
+"""Control requests, such as a settings reload, to local processes that run under the same system account.
 
 Each process has a Unix socket and a description in a private directory in shared memory. Unlike a signal, a request
 has a response, and reaches other containers that share the memory.

@@ -24,7 +24,7 @@ from seriatim.schemas import CodecError, Connect, decode
 ACCEPT_INTERVAL_S = 0.002
 """Interval between checks for new connections."""
 PARK_MIN_S, PARK_MAX_S = 0.0001, 0.001
-"""Bounds of the park between two polls of an idle connection. It doubles until a message arrives."""
+"""Minimum and maximum sleep between polls of an idle connection. The sleep doubles until a message arrives."""
 SUBSCRIBE_TIMEOUT_S = 1.0
 """Time within which a client's response subscription must be connected."""
 LINGER_S = 1.0
@@ -172,7 +172,7 @@ class RelayedConnection:
         deadline = time.monotonic() + SUBSCRIBE_TIMEOUT_S
         while self._responses is not None:
             result = self._responses.offer(message)
-            if result >= 0 or self._has_client_closed:  # the gateway's last responses then have no reader
+            if result >= 0 or self._has_client_closed:  # a closed client needs no more responses
                 return
             if result is OfferResult.NOT_CONNECTED and time.monotonic() > deadline:
                 raise ValueError("the client is gone")

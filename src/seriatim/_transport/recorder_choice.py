@@ -10,7 +10,7 @@ STEP_MAX_S = 0.05
 """Maximum time that one poll counts towards a timeout, because a connection advances only when it is polled."""
 
 _preferred: dict[tuple[str, ...], str] = {}
-"""By list of recorders: the one that this process asks first, so that not every query waits for a dead one."""
+"""Maps each list of recorders to the recorder to ask first, so that queries do not keep waiting for a dead recorder."""
 
 
 def prefer_recorder_of(config: ClientConfig, leader_channel: str) -> None:
@@ -27,7 +27,7 @@ class RecorderChoice:
         self.channel = _preferred.get(self._channels, self._channels[0])
         """The recorder to ask; empty if the client has none."""
         self._timeouts = 0
-        self._lacking: set[str] = set()
+        self._channels_without_data: set[str] = set()
         self._waited_s = self._polled_at = 0.0
 
     def is_overdue(self, now: float, *, is_reached: bool) -> bool:
@@ -48,8 +48,8 @@ class RecorderChoice:
 
     def should_ask_others(self, channel: str) -> bool:
         """Record that the recorder on `channel` lacks the data. Return False if all others have been tried."""
-        is_new = channel not in self._lacking
-        self._lacking.add(channel)
+        is_new = channel not in self._channels_without_data
+        self._channels_without_data.add(channel)
         return is_new and len(self._channels) > 1
 
     def return_to(self, channel: str) -> None:

@@ -175,7 +175,7 @@ class RecorderConnectionPool:
             return bool(self._idle) and time.monotonic() - self._idle[-1][0] >= IDLE_TIMEOUT_S
 
     def close(self) -> None:
-        """Close the idle connections, which blocks. The pool stays usable."""
+        """Close the idle connections. This call blocks. The pool stays usable."""
         with self._lock:
             idle, self._idle = self._idle, []
         for _, connection in idle:

@@ -111,7 +111,7 @@ class RecorderQuery:
                 return
 
     def _use(self, connection: RecorderConnection) -> Iterator[str]:
-        """Begin to send the request over `connection`, and return the steps."""
+        """Begin to send the request over `connection`, and return the iterator that drives the attempt."""
         connection.on_message = self._on_message
         self._connection, self._connecting = connection, connection.connecting(self._config.key, self._request)
         return self._connecting

@@ -79,7 +79,7 @@ def new_stream_id() -> int:
 
 
 PROTOCOL_VERSION = 2
-"""The version that a `Connect` to a node names."""
+"""The protocol version sent in a `Connect` to a node."""
 
 
 def new_correlation_id() -> int:

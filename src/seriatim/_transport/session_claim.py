@@ -22,7 +22,7 @@ class Claim:
     session: int = 0
     """The session's id; 0 for a new session, or for the one called `name`."""
     resumes: bool = False
-    """True if this instance has had the session. The logon is then refused if another has taken it since."""
+    """True if this instance held the session before. The logon is then refused after another client's takeover."""
     name: str = ""
     """The name by which the user finds the session again."""
     on_behalf_of: str = ""
@@ -55,13 +55,13 @@ class Claim:
 
 def check_session_name(name: str, what: str = "session name") -> None:
     """Raise ConfigError unless `name` is a valid session name. An empty name stands for an unnamed session."""
-    if not isinstance(name, str) or not (name.isprintable() and _is_short(name)):
+    if not isinstance(name, str) or not (name.isprintable() and _fits_name_limit(name)):
         raise ConfigError(
             f"{name!r} is not a valid {what}: it must be one line of at most {SESSION_NAME_BYTES_MAX} bytes in UTF-8"
         )
 
 
-def _is_short(name: str) -> bool:
+def _fits_name_limit(name: str) -> bool:
     try:
         return len(name.encode()) <= SESSION_NAME_BYTES_MAX
     except UnicodeEncodeError:  # half of a surrogate pair

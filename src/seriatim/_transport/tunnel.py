@@ -11,7 +11,7 @@ class TunnelBroken(AeronError):
 
 
 class TunnelEnd:
-    """Encrypts the messages for a publication, and decrypts those of the opposite direction."""
+    """Encrypts outbound messages for a publication, and decrypts inbound packets."""
 
     def __init__(self, tunnel: Tunnel, publication: ExclusivePublication) -> None:
         self._tunnel, self._publication = tunnel, publication

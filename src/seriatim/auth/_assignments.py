@@ -11,7 +11,7 @@ NUMBER_MAX = 2**32 - 1
 """Highest account or self-trade group number. The lowest is 1, since 0 means none."""
 
 RANGES_MAX = 65_536
-"""Maximum number of ranges of all users: a node appends all of them to the log at each start."""
+"""Maximum number of ranges across all users: a node appends all of them to the log at each start."""
 
 Span = tuple[int, int]
 """First and last number of an inclusive range."""
@@ -20,7 +20,7 @@ RANGE = re.compile(r"(\d+)\s*-\s*(\d+)", re.ASCII)
 
 
 def spans(numbers: Sequence[int | range], what: str) -> list[Span]:
-    """Merge numbers and ranges into ascending, disjoint spans. Raises ConfigError; `what` names the list in it."""
+    """Merge numbers and ranges into ascending, disjoint spans. Raises ConfigError, which calls the list `what`."""
     if not isinstance(numbers, Sequence) or isinstance(numbers, str | bytes | range):
         raise ConfigError(f"{what} is {numbers!r}; it must be a list, such as [7, range(100, 200)]")
     merged: list[Span] = []

@@ -15,7 +15,7 @@ DEFECTS = {
     "extended key usage": "it is not for servers; issue it with extendedKeyUsage=serverAuth",
     "not valid yet": "it is not valid yet; wait until it is, or correct this machine's clock",
 }
-"""Reasons for which every client refuses a certificate, by a fragment of the rustls error message."""
+"""Defects that make every client refuse a certificate, keyed by a fragment of the rustls error message."""
 
 
 def one_ca(ca: bytes | None, ca_file: Path | str | None) -> bytes | None:
@@ -58,7 +58,7 @@ def read_server_certificate(certificate: Path | None, key: Path | None) -> Serve
         ) from None
     if (expiry := first_expiry(certificate)) and expiry.not_after < datetime.now(UTC):
         raise ConfigError(f"{certificate} expired on {expiry.not_after:%Y-%m-%d}, so clients would refuse it; renew it")
-    # The clients' authority is unknown here. Any will do, because rustls checks for these defects before the issuer.
+    # The clients' authority is unknown here. Any CA will do: rustls checks for these defects before the issuer.
     refusal = handshake_error(generate_authority()[0].encode(), loaded)
     for fragment, defect in DEFECTS.items():
         if fragment in refusal:
@@ -79,6 +79,6 @@ def handshake_error(ca: bytes, certificate: ServerCertificate) -> str:
 
 
 def reload_server_certificate(current: ServerCertificate | None, certificate: Path | None, key: Path | None) -> None:
-    """Read the files again, for the handshakes from now on. Raises ConfigError, and then changes nothing."""
+    """Reload the certificate and key for future handshakes. On ConfigError, `current` is unchanged."""
     if current is not None and (new := read_server_certificate(certificate, key)) is not None:
         current.replace(new)

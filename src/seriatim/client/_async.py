@@ -40,7 +40,7 @@ class AsyncClient(BaseClient):
     """
 
     _disconnects = 0
-    """The number of disconnects so far. It ensures that a task that resumes late does not close a newer connection."""
+    """The number of disconnects so far. It keeps a task that resumes late from closing a newer connection."""
 
     @cached_property
     def _waiters(self) -> Waiters:
@@ -175,5 +175,5 @@ class AsyncClient(BaseClient):
 
     async def orders(self) -> SessionOrders:
         """See `Client.orders`. The query runs in a thread."""
-        known = LastEvent(*self._session.last_known_event)
-        return await asyncio.to_thread(live_orders, self._link.recorder_config(), self.session, known)
+        last_known = LastEvent(*self._session.last_known_event)
+        return await asyncio.to_thread(live_orders, self._link.recorder_config(), self.session, last_known)

@@ -26,8 +26,9 @@ class Client(BaseClient):
     """One session on a venue: it sends commands and receives events. As a context manager it connects and closes.
 
     It numbers its commands and resends the unanswered ones after a reconnect, so that each is executed exactly once.
-    Events that it missed meanwhile come first, from a recorder; if none has them, a row of kind `EVENTS_MISSED` counts
-    them. A background thread keeps the logon alive and sends the commands while the program does something else.
+    Events missed while disconnected are fetched from a recorder and delivered first; if no recorder has them, a row of
+    kind `EVENTS_MISSED` gives their count. A background thread keeps the logon alive and sends the commands while the
+    program does something else.
 
     Any thread or signal handler may use it, and an interrupted call loses no event. A forked child gets UsedAfterFork.
 
@@ -60,7 +61,7 @@ class Client(BaseClient):
             raise_or_attach(error, pending)
 
     def connect(self) -> None:
-        """Connect and log on; after `close`, to the same session.
+        """Connect and log on. After `close`, this logs on to the same session again.
 
         Raises NoAnswer if no node responds in time, Disconnected without a media driver, LogonRefused, and ConfigError
         if it is connected already.
@@ -128,7 +129,7 @@ class Client(BaseClient):
         """Send one command like `submit`, wait for its response, and return its events or its outcome. Raises
         OutcomeUnknown after `timeout_s` without an event.
 
-        Other events are kept for `poll`, as are the command's own if the call is interrupted.
+        Other events are kept for `poll`, as are the command's own events if the call is interrupted.
         """
         return events_of(self._session.command(message, key, key_life_s, next_in, True))
 
@@ -161,7 +162,7 @@ class Client(BaseClient):
     def orders(self) -> SessionOrders:
         """Return the session's live orders from a recorder, as of this client's last event or a later one.
 
-        Raises NoRecorder without one, and NoAnswer if it does not reach that event in time.
+        Raises NoRecorder if there is no recorder, and NoAnswer if the recorder does not reach that event in time.
         """
-        known = LastEvent(*self._session.last_known_event)
-        return live_orders(self._link.recorder_config(), self.session, known)
+        last_known = LastEvent(*self._session.last_known_event)
+        return live_orders(self._link.recorder_config(), self.session, last_known)

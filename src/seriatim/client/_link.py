@@ -23,7 +23,7 @@ class Link:
             for session in link.ready(timeout_s=0.1):
                 print(session.session, session.poll())
 
-    Each session is a `Client`. One with 64 MiB of unread events is disconnected without affecting the others, and
+    Each session is a `Client`. A session with 64 MiB of unread events is disconnected without affecting the others, and
     recovers its missed events when it is polled again.
 
     A program with an event loop passes `waits=False`, watches `fileno()`, and calls `ready()` until that
@@ -137,7 +137,7 @@ class Link:
 
     def ready(self, timeout_s: float = 0.0) -> "list[LinkSession]":
         """Return the sessions that have something to read, waiting up to `timeout_s` for one. A session is returned
-        again when it gets more, or if a poll leaves some.
+        again when more events arrive, or if a poll leaves events unread.
 
         Raises Disconnected if the node has been unreachable for `reconnect_s`.
         """
@@ -149,7 +149,7 @@ class Link:
         return self._link.core.fileno()
 
     def set_key(self, key: bytes) -> None:
-        """Change to the user's new key. Once the node accepts it, open logons outlast the old key."""
+        """Switch to the user's new key. Once the node accepts that key, revoking the old key ends no open logon."""
         self._link.set_credentials(key, self.config.tls_ca)
         self.config = self._link.config
 
@@ -196,7 +196,7 @@ class LinkSession(Client):
         return self._owner._link
 
     def connect(self) -> None:
-        """Log on; after `close`, to the same session."""
+        """Log on. After `close`, this logs on to the same session again."""
         correlation_id = self._owner._request_logon(self)
         try:
             self._owner.await_logon(correlation_id)

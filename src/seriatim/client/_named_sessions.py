@@ -9,7 +9,7 @@ from seriatim.config import ClientConfig
 from seriatim.schemas import NamedSessionsRequest
 
 NAMED_SESSION = np.dtype([("session", "<u4"), ("has_orders", "<u4"), ("name", "S64"), ("tag", "V16")])
-"""A row of the recorder's reply."""
+"""A row of the recorder's reply to a `NamedSessionsRequest`."""
 FIX_SESSION = np.dtype(
     [
         *((name, "<u4") for name in ("session", "is_connected")),
@@ -18,7 +18,7 @@ FIX_SESSION = np.dtype(
         ("owner", "S16"),
     ]
 )
-"""A row of its reply to a `FixSessionsRequest`."""
+"""A row of the recorder's reply to a `FixSessionsRequest`."""
 
 
 class NamedSession(NamedTuple):
@@ -27,7 +27,7 @@ class NamedSession(NamedTuple):
     session: int
     name: str
     client_tag: bytes
-    """The tag that a logon set last; zeros for none."""
+    """The tag most recently set by a logon; all zeros if none was set."""
     has_orders: bool
     """True if the session has a live order."""
 

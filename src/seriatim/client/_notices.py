@@ -1,4 +1,4 @@
-"""The log entries of the native client, which calls these functions."""
+"""Logging callbacks for the native client."""
 
 from seriatim._common.log import Log
 

@@ -34,7 +34,7 @@ class LastEvent(NamedTuple):
     """A position in a session's events: the program has received this event and all earlier ones."""
 
     number: int
-    """0 before the first."""
+    """The event's number in its session; 0 before the first event."""
     epoch: int = 0
     """The log's epoch at that time if it was `relaxed`, because a crash may then reassign the last numbers; else 0."""
 
@@ -243,7 +243,7 @@ class BaseClient:
 
 
 def close_dropped(close: Callable[[], object], sessions: Iterable[core.Session]) -> None:
-    """Run `close` in a thread if a dropped client or link has unconfirmed commands, which would be lost with it."""
+    """Run `close` in a thread if a garbage-collected client or link would otherwise lose unconfirmed commands."""
     with suppress(UsedAfterFork):
         if not sys.is_finalizing() and any(session.has_unconfirmed for session in sessions):
             threading.Thread(target=close, name="seriatim-close", daemon=False).start()

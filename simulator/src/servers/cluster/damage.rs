@@ -64,8 +64,8 @@ impl Cluster {
                 context.checker.require(pairs.all(|(new, old)| new == old), || "a corrupt block was recovered".into());
                 host.disk.image = image;
             }
-            // A documented limit: corruption of the newest record passes for a torn write. This flip is therefore not
-            // applied.
+            // A documented limit: corruption of the newest record is indistinguishable from a torn write. This flip is
+            // therefore not applied.
             Ok(_) if before.ring.newest_record().contains(&offset) => {}
             Ok(_) => {
                 context.checker.report_violation(|| format!("bit rot in byte {offset} lost data without an error"))
@@ -89,7 +89,7 @@ impl Cluster {
             DiskImage::empty(self.profile.wal_bytes, context.random.next_u64(), MemberSet::default().with(host.id));
         let old = host.backup.take().unwrap_or(empty);
         self.back_up(index);
-        // With an older membership it could form a majority that no longer exists.
+        // With an older membership the follower could form a majority that no longer exists.
         let number = self.checker.membership.committed().version.number;
         let is_current = |wal: &Recovered| wal.state.membership.version.number.max(1) == number;
         let lacks_blocks = |wal: &Recovered| old.checkpointed + (wal.blocks.len() as u64) < heartbeat.commit;

@@ -9,7 +9,7 @@ use crate::faults::Fault;
 use crate::report::Count;
 use cluster::ports::Lane;
 
-/// Maximum error of a wall clock. It far exceeds a run's length, so a jump cannot pass for slewing.
+/// Maximum error of a wall clock. It far exceeds a run's length, so a jump cannot be mistaken for slewing.
 const SKEW_NS_MAX: i64 = 50_000_000_000;
 
 impl Cluster {
@@ -107,16 +107,16 @@ impl Cluster {
     }
 
     /// Keeps a paused leader paused while its newly elected successor hands over, so that it finds the blocks of two
-    /// later terms when it resumes. Returns true if the caller is to stop that successor.
+    /// later terms when it resumes. Returns true if the caller must stop that successor.
     pub(super) fn extend_leader_pause(&mut self, context: &mut Context) -> bool {
         let Some(host) = self.leader().map(|index| &mut self.hosts[index]) else { return false };
-        let is_chosen = context.now_ns < host.paused_until_ns
+        let should_extend = context.now_ns < host.paused_until_ns
             && self.profile.faults.has(Fault::Restart)
             && !context.random.one_in(4);
-        if is_chosen {
+        if should_extend {
             host.paused_until_ns = host.paused_until_ns.max(context.now_ns + self.profile.election_timeout_ns);
         }
-        is_chosen
+        should_extend
     }
 
     fn impair_links(&mut self, index: usize, impair: impl Fn(&mut Link)) {

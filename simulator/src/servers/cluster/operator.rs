@@ -10,7 +10,7 @@ use cluster::request::Request;
 use journal::membership::{MemberSet, Membership};
 
 impl Cluster {
-    /// Makes a request of the member with this index, if it is running.
+    /// Sends a request to the member with this index, if it is running.
     pub fn request(&mut self, index: usize, request: Request, context: &mut Context) {
         let host = &mut self.hosts[index];
         if let Process::Running(member) = &mut host.process
@@ -31,7 +31,7 @@ impl Cluster {
         self.any_leader(context).inspect(|leader| self.request(*leader, Request::Transfer(successor), context));
     }
 
-    /// Restarts a machine with the newest release, and asks for an upgrade whether or not all have it.
+    /// Restarts a machine with the newest release, and asks for an upgrade even if other machines run an older release.
     pub(super) fn upgrade(&mut self, end_ns: i64, context: &mut Context) {
         let older = (0..self.hosts.len()).filter(|index| self.hosts[*index].release < engine::LOGIC_VERSION);
         if let Some(index) = context.random.pick(&older.collect::<Vec<_>>()).filter(|_| context.random.one_in(2)) {
@@ -83,7 +83,7 @@ impl Cluster {
         context.report.count(Count::NewMembers);
     }
 
-    /// Returns the ids that a current cluster file lists beside this machine's.
+    /// Returns the ids of this machine's peers, as an up-to-date cluster file lists them.
     pub(super) fn peers_of(&self, index: usize) -> Vec<MemberId> {
         self.hosts.iter().map(|host: &Host| host.id).filter(|id| *id != self.hosts[index].id).collect()
     }
