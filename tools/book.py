@@ -50,12 +50,12 @@ BOOKS_SHOWN = 4
 
 @dataclass(frozen=True, slots=True)
 class PastMoment:
-    """The moment of books that are shown with --at."""
+    """The point in the journal that --at selects."""
 
     seq: int
     time_ns: int
     day_volumes: dict[int, tuple[int, int]] | None
-    """Lots and trades by instrument, which the books lack. None if that history was truncated."""
+    """The day's volume and trade count by instrument, which past books lack. None if that history was truncated."""
 
 
 @click.command("book")
@@ -133,7 +133,7 @@ def journal_books(journal: Path, key_file: Path | None, at: Moment | None) -> tu
 
 
 def day_volume(books: Books, instrument: int, moment: PastMoment | None) -> tuple[int, int] | tuple[None, None]:
-    """The lots and the number of trades of a listed instrument's day, if they are known."""
+    """A listed instrument's volume in lots and its trade count for the day, if known."""
     if moment is not None:
         return (None, None) if moment.day_volumes is None else moment.day_volumes.get(instrument, (0, 0))
     stats = books.statistics(instrument)

@@ -18,7 +18,7 @@ from seriatim.tools.output import emit
 
 
 class TlsFiles(NamedTuple):
-    """The files for encrypted UDP: the authority, and the identity of nodes and recorders."""
+    """The files for encrypted UDP: a certificate and key for the CA, and another pair for nodes and recorders."""
 
     ca: Path
     ca_key: Path
@@ -32,7 +32,7 @@ class TlsFiles(NamedTuple):
 
 
 def write_tls_files(folder: Path, *, renew: bool = False) -> TlsFiles:
-    """Create an authority and a server's identity, or with `renew` replace only the latter. Raises ConfigError."""
+    """Create a CA and a server certificate. With `renew`, keep the existing CA. Raises ConfigError."""
     files = TlsFiles(*(folder / name for name in ("ca.pem", "ca.key", "server.pem", "server.key")))
     try:
         if not renew:
@@ -47,7 +47,7 @@ def write_tls_files(folder: Path, *, renew: bool = False) -> TlsFiles:
 
 
 def _issue(files: TlsFiles) -> tuple[str, str]:
-    """A new certificate and key, which a trial handshake has checked against the authority."""
+    """Issue a server certificate and key, and verify them against the CA with a trial handshake."""
     ca, ca_key = read_pem(files.ca), read_pem(files.ca_key)
     with suppress(ValueError):
         certificate, key = tls.issue(ca_key.decode())

@@ -98,7 +98,7 @@ def command(
         --channel 'aeron:udp?control=127.0.0.1:9303|control-mode=dynamic' \\
         --requests 'aeron:udp?endpoint=127.0.0.1:9304'
     """
-    journal = journal.resolve()  # "." has no name from which to derive the public log's
+    journal = journal.resolve()  # the public log is named after the journal, and "." has no name
     if settings["cluster"] is not None:
         settings |= member_settings(journal, settings)
     config = PublisherConfig(

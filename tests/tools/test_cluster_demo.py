@@ -65,7 +65,7 @@ def test_the_catch_up_benchmark_measures_the_leader_before_and_meanwhile(tmp_pat
 
 
 @pytest.mark.parametrize("command", [("demo",), ("bench", "path")], ids=" ".join)
-def test_a_cluster_refuses_another_durability(
+def test_a_cluster_refuses_relaxed_durability(
     tmp_path: Path, command: tuple[str, ...], monkeypatch: pytest.MonkeyPatch
 ):
     monkeypatch.chdir(tmp_path)

@@ -1,4 +1,4 @@
-"""The demo's trader, which may run for days."""
+"""The demo's trader uses bounded memory, because it may run for days."""
 
 from collections.abc import Collection
 from pathlib import Path

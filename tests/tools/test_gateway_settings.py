@@ -1,4 +1,4 @@
-"""Options of `seriatim up` and `seriatim gateway` against the settings files."""
+"""How the options of `seriatim up` and `seriatim gateway` interact with the settings files."""
 
 import json
 import os

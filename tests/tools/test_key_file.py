@@ -41,15 +41,15 @@ KEY = "66f2c3505d12d7a9"
 
 
 @pytest.mark.parametrize(
-    "held",
+    "content",
     [
         *(KEY + suffix for suffix in ("", "\n", "\n\n", "\r\n", "\r\n\r\n", "\r", " \n", "\n  \n", "\t\n")),
         *(f"{prefix}{KEY}\n" for prefix in (" ", "\n", "\r\n")),
     ],
 )
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
-def test_a_text_key_ignores_surrounding_whitespace_and_encoding(path: Path, held: str, encoding: str):
-    path.write_bytes(held.encode(encoding))
+def test_a_text_key_ignores_surrounding_whitespace_and_encoding(path: Path, content: str, encoding: str):
+    path.write_bytes(content.encode(encoding))
     assert read_key(path) == KEY.encode()
 
 
@@ -83,7 +83,7 @@ def test_every_configuration_takes_a_key_or_the_file_that_holds_it(
 
 
 @pytest.mark.parametrize("name", CONFIGURATIONS)
-def test_the_bytes_of_a_key_file_are_its_key(name: str, path: Path):
+def test_the_raw_contents_of_a_key_file_are_accepted_as_the_key(name: str, path: Path):
     configure = CONFIGURATIONS[name]
     write_key(path)
     key = read_key(path)

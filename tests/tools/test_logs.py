@@ -39,7 +39,7 @@ LINES = [
 
 @pytest.mark.parametrize("form", ["json", "text", "colours"])
 @pytest.mark.parametrize(("level", "event", "details"), LINES)
-def test_a_line_is_as_structlog_would_write_it(form: str, level: str, event: str, details: dict):
+def test_a_line_matches_the_output_of_structlog(form: str, level: str, event: str, details: dict):
     now = datetime(2026, 12, 24, 9, 30, 1, 250_000, UTC)
     fields = {**details, "event": event, "level": level}
     if form == "json":

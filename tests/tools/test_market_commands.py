@@ -65,7 +65,7 @@ def test_without_a_journal_or_a_publisher_the_error_suggests_both(tmp_path: Path
     assert "--once requires JOURNAL" in run("trades", "--once", code=2)
 
 
-def test_a_running_market_is_followed_by_its_journal_and_by_its_publisher(tmp_path: Path):
+def test_live_trades_can_be_followed_from_the_journal_or_the_publisher(tmp_path: Path):
     with market(tmp_path, None) as venue:
         sources = (str(venue.venue.journal),), ("--aeron-dir", venue.venue.aeron_dir)
         command = [*SERIATIM, "trades"]

@@ -37,7 +37,7 @@ def test_operations_on_a_dead_node_raise(node_process: NodeProcess):
         node_process.stop()
 
 
-def test_an_unknown_client_setting_is_named(node_process: NodeProcess):
+def test_the_error_names_an_unknown_client_setting(node_process: NodeProcess):
     with pytest.raises(ConfigError, match=r"unknown client setting 'foo'; the settings are aeron_dir, "):
         node_process.client(foo=1)
 

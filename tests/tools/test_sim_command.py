@@ -32,7 +32,7 @@ def sim(*arguments: object) -> dict[str, Any]:
         (" crash, cut ", ("crash", "cut")),
     ],
 )
-def test_faults_are_named(text: str, names: tuple[str, ...]):
+def test_a_fault_list_is_parsed(text: str, names: tuple[str, ...]):
     assert faults_of(text) == names
 
 

@@ -80,7 +80,7 @@ def record(journal: Path, log: Path) -> None:
 
 
 def read(name: str, journal: Path, last_seq: int) -> dict[str, float]:
-    """Run a reader, with an empty cache of snapshots. As a script, it does not import the other benchmarks."""
+    """Run a reader with an empty snapshot cache. It runs as a script, to avoid importing the other benchmarks."""
     with tempfile.TemporaryDirectory(dir=journal.absolute().parent) as cache:
         arguments = query_reader.__file__, name, str(journal), str(last_seq)
         return json.loads(run(f"the reader {name!r}", *arguments, XDG_CACHE_HOME=cache))

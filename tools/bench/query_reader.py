@@ -18,7 +18,7 @@ from seriatim.dataset.journal import open_journal
 PASSES = 3
 MOMENTS = 20
 EARLIEST_SEQ = 100
-"""By this seq the instrument is defined."""
+"""The earliest seq to query, chosen so that the instrument is already defined."""
 BARS = """SELECT time_bucket(INTERVAL 1 minute, time), first(price ORDER BY seq, event), max(price), min(price),
 last(price ORDER BY seq, event), sum(quantity) FROM trades GROUP BY 1"""
 
@@ -93,7 +93,7 @@ READERS: dict[str, Callable[[Path, int], Metrics]] = {
 
 
 def peak_resident_bytes() -> int:
-    """This process's greatest resident memory. `getrusage` would report its parent's, if that is greater."""
+    """This process's peak resident memory. `getrusage` would report the parent's peak if that were higher."""
     return int(Path("/proc/self/status").read_text().partition("VmHWM:")[2].split()[0]) * 1024
 
 

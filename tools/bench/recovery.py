@@ -26,7 +26,7 @@ LOAD_S = 1.0
 RATE_MAX = 10e6
 """Upper bound of a node's commands per second. It keeps the last load runs short, so that they overshoot little."""
 FAR_PRICE = 1
-"""The price of a buy order that trades with nothing."""
+"""A bid price so low that the order never trades."""
 
 
 def measure(commands: int, behind: int, resting: int, folder: Path) -> dict[str, Any]:

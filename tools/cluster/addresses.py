@@ -69,7 +69,7 @@ def address_plan(*, nodes: int | None, hosts: str | None, **ports: Any) -> Addre
 
 
 def cluster_fields(file: Path) -> dict[str, Any]:
-    """A new cluster, for `--json`."""
+    """The `--json` description of a new cluster."""
     cluster = load_cluster(file)
     return {
         "cluster_file": str(file),

@@ -17,7 +17,7 @@ VENUE_TABLE = f'[venue]\ncluster = "{CLUSTER_FILE}"\nkey-file = "{OPERATOR_KEY_F
 def open_cluster(directory: Path, nodes: int | None, retention: RetentionPolicy = KEEP_ALL) -> SupervisedCluster | None:
     """The cluster in a venue's directory, not started yet; None for a single node. A new venue gets `nodes` members.
 
-    Raises ConfigError if an existing venue has another number of nodes.
+    Raises ConfigError if an existing venue has a different number of nodes.
     """
     file = directory / CLUSTER_FILE
     if not file.exists() and not (directory / "journal").exists() and nodes not in (None, 1):

@@ -86,7 +86,7 @@ def recover_command(
 
 
 def print_loss(result: dict[str, Any]) -> None:
-    """Print where the kept log ends, and what the others have."""
+    """Print where the survivor's log and the other reachable logs end, and what a recovery would lose."""
     print(f"The log of {result['survivor']} ends {_end_text(result)}.")
     for other in result["others"]:
         print(f"The log of {other['name']} ends {_end_text(other)}.")

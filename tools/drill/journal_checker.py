@@ -75,7 +75,7 @@ def _record_epochs(history: JournalHistory, block: Block) -> None:
 
 
 def _record_first_events(history: JournalHistory, rows: np.ndarray) -> None:
-    """Record each command's first event for its own session. Events caused by ticks or others have no number."""
+    """Record the first event of each response. Events caused by ticks or other sessions have no command number."""
     own = rows[rows["number"] > 0]
     _, first_events = np.unique(own["seq"], return_index=True)
     for session, number, seq, order_id, kind in own[_COMPARED_COLUMNS][first_events].tolist():

@@ -115,7 +115,7 @@ def _kill_repeatedly(run: KillRun, options: KillDrillOptions, on_progress: Calla
 
 
 def _await_second_segment(run: KillRun) -> None:
-    """Let the first node fill a segment, because later ones may all be killed too early for that."""
+    """Wait for a segment rollover before the first kill, because later runs may all be too short to fill one."""
     deadline = time.monotonic() + RESPONSE_TIMEOUT_S
     while scan(run.venue.journal).segments == [1] and time.monotonic() < deadline:
         run.traders.await_responses()

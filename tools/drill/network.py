@@ -66,7 +66,7 @@ class Network:
         return ["nsenter", f"--net=/proc/{self._pids[host]}/ns/net"]
 
     def run_on(self, host: int, function: Callable[[], object]) -> None:
-        """Call a function in a thread of this process whose sockets are on a host."""
+        """Call `function` in a thread that has entered the host's network namespace."""
 
         def enter_and_call() -> None:
             with open(f"/proc/{self._pids[host]}/ns/net", "rb") as namespace:

@@ -1,7 +1,7 @@
 """`seriatim drill power`: traces a node's writes and syncs, simulates power cuts at many points, and recovers.
 
 A real node with a real client runs under the I/O tracer. It is killed, restarted, stopped and restarted again, so that
-recoveries are cut too. A recorder takes snapshots continuously and the node truncates its journal. A child process then
+cuts also hit recovery. A recorder takes snapshots continuously and the node truncates its journal. A child process then
 opens each disk image as a starting node would.
 """
 

@@ -2,8 +2,8 @@
 
 python -m seriatim.tools.drill.recovery_worker [MUTANT]
 
-It reads one directory per line from standard input and prints a JSON object for each. Corrupt pages may crash it; the
-parent then knows which image did.
+It reads one directory per line from standard input and prints a JSON object for each. If corrupt pages crash the
+worker, the parent knows which image was the cause.
 """
 
 import json

@@ -2,8 +2,8 @@
 
 python -m seriatim.tools.drill.switch DELAY_MS LOSS SEED HOST...
 
-It creates the device `portHOST` for each host and prints an empty line. A frame goes to the host that the last byte of
-its destination names. For each line of standard input it prints its counts as JSON, and it exits at end of input.
+It creates the device `portHOST` for each host and prints an empty line. The last byte of a frame's destination MAC
+selects the host. The switch prints its counts as JSON for each line of standard input, and exits at end of input.
 """
 
 import fcntl
@@ -32,7 +32,7 @@ class Switch:
         self._ports = {MAC_PREFIX + bytes([host]): port for host, port in ports.items()}
         self._delay_s, self._loss, self._rng = delay_s, loss, random.Random(seed)
         self._queue: deque[tuple[float, int, bytes]] = deque()
-        """Arrival time, destination and content of the frames on their way."""
+        """Arrival time, destination and content of the frames in flight."""
         self._forwarded, self._dropped, self._delays_s = 0, 0, 0.0
 
     def run_until_readable(self, descriptor: int) -> None:
@@ -73,7 +73,7 @@ class Switch:
 
 
 def open_tap(name: str) -> int:
-    """Create a TAP device, which lasts as long as the returned descriptor, in whichever namespace it is moved to."""
+    """Create a TAP device. It exists until the returned descriptor is closed, even if moved to another namespace."""
     descriptor = os.open("/dev/net/tun", os.O_RDWR | os.O_NONBLOCK)
     fcntl.ioctl(descriptor, TUNSETIFF, struct.pack("16sH22x", name.encode(), IFF_TAP | IFF_NO_PI))
     return descriptor

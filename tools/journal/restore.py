@@ -42,7 +42,7 @@ class RestoreResult:
     replaced: str | None
     """The directory to which the previous journal was moved."""
     replaced_seq: int | None
-    """The last seq of that journal, if it can be read."""
+    """The last seq of the previous journal, if it can be read."""
 
 
 @click.command("restore", short_help="Replace a journal with its backup.")

@@ -23,8 +23,8 @@ def write_snapshot(
 ) -> dict[str, Any]:
     """Replay a journal up to the block that contains `at_seq` (default: the commit position) and write a snapshot.
 
-    It goes to `path`, or without one into the journal, for the next start. The replay begins at an existing snapshot if
-    possible.
+    The snapshot is written to `path` or, by default, into the journal for the node's next start. The replay begins at
+    an existing snapshot if possible.
 
     Raises `JournalError`, BadBlockError, PoisonMessage, OverrideRefused, UnknownLogic, OSError, or SnapshotRefused if
     the log ends before `at_seq` or `path` is an existing file other than a snapshot.

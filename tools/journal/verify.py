@@ -56,7 +56,7 @@ def verify_command(
 
 
 def listed_gaps(gaps: list[Gap], as_json: bool) -> dict[str, list[Any]]:
-    """The field of a result that lists gaps. In JSON all bounds are inclusive, and null if they are unknown."""
+    """Format the gaps as a result field. In JSON all bounds are inclusive, and null if they are unknown."""
 
     def fields(gap: Gap) -> dict[str, Any]:
         last_index, last_seq = (None if end is None else end - 1 for end in (gap.end_index, gap.end_seq))
@@ -77,7 +77,7 @@ def _check_journal(folder: Path) -> Report:
     try:
         damaged = snapshot_store.damaged_snapshots(folder)
         missing = snapshot_store.missing_snapshot(folder, Log("seriatim.journal")) if report.whole else None
-    except (JournalDamaged, NotAJournal):  # the report has the problem with `meta`
+    except (JournalDamaged, NotAJournal):  # the report already lists the problem with `meta`
         return report
     report.problems.extend(filter(None, [missing, *damaged]))
     return report

@@ -81,7 +81,7 @@ def market_view(
 
 
 def check_one_source(journal: Path | None, channel: str, cluster: Path | None) -> None:
-    """Raise UsageError if a cluster file comes with another source."""
+    """Raise UsageError if --cluster is combined with JOURNAL or --channel."""
     if cluster is not None and (journal is not None or channel != IPC):
         raise click.UsageError("The cluster file names the publishers; omit JOURNAL and --channel.")
 

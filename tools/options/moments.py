@@ -20,7 +20,7 @@ FORMS = "a seq, or a time such as 10:15 (UTC), '10:15 New York' or 2026-01-05T10
 
 
 class SeqOrTime(click.ParamType):
-    """A moment of a journal."""
+    """A point in a journal, given as a seq or a time."""
 
     name = "moment"
 

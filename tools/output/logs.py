@@ -53,7 +53,7 @@ class LogStream:
 
 
 def above_progress_bar(file: TextIO) -> TextIO:
-    """The stream to write to: while rich shows a progress bar on `file`, its proxy, which prints above the bar."""
+    """Return `file` or, while rich shows a progress bar on it, the proxy that prints above the bar."""
     return sys.stderr if getattr(sys.stderr, "rich_proxied_file", None) is file else file
 
 

@@ -24,7 +24,7 @@ pc: Any = pyarrow.compute
 ROW_GROUP_BYTES = 24 << 20
 """The size of a Parquet row group in memory. The writer keeps about 2 KB for each column of each group written."""
 ENCODING_SAMPLE_ROWS = 32_768
-"""CSV is held back for this many rows, which decide whether it needs a byte order mark."""
+"""Number of CSV rows that are buffered to decide whether the output needs a byte order mark."""
 SPREADSHEET_DIGITS = 15
 """A spreadsheet keeps this many digits of a number, and replaces the others with zeros."""
 SAFE_DIGITS = rf"^(0|[1-9][0-9]{{0,{SPREADSHEET_DIGITS - 1}}})?$"
@@ -78,7 +78,7 @@ def print_json(batches: Iterable[pa.RecordBatch]) -> None:
 
 
 def print_csv(reader: pa.RecordBatchReader, *, verbatim: bool) -> None:
-    """Print CSV in UTF-8, with a header. Unless `verbatim`, text is marked as such for a spreadsheet."""
+    """Print CSV in UTF-8, with a header. Unless `verbatim`, escape cells that a spreadsheet would alter."""
     names = [_text_array(name) for name in reader.schema.names]
     header = _csv_lines(names if verbatim else list(map(_spreadsheet_cells, names)))
     cells = as_text if verbatim else _spreadsheet_cells

@@ -85,12 +85,12 @@ class RunningVenue:
                 component.supervised.spawn()
 
     def stop(self) -> None:
-        """Stop all components, the last one first."""
+        """Stop all components, in reverse start order."""
         for component in reversed(self.components):
             stop_component(component)
 
     def reload(self, stopped: Event) -> None:
-        """Check the whole venue file, and then apply it. If a process refuses, the others return to the old tables."""
+        """Check the whole venue file, and then apply it. If a process refuses, all revert to the old settings."""
         try:
             venue = read_venue_file(self.directory)
             files = settings_files(self.directory, venue, self.users_file, self.aeron_dir)
@@ -102,13 +102,13 @@ class RunningVenue:
             self.send(steps)
         except Exception:
             self.files.write()
-            self._reload_or_log(self.components)  # also if nothing was applied, so that they reopen their logs
+            self._reload_or_log(self.components)  # even if nothing was applied, so that they reopen their logs
             raise
         self.venue, self.files = venue, files
         self.update_sinks()
 
     def poll(self) -> None:
-        """Reload the components that a reload could not reach."""
+        """Retry the reload for components that were still starting."""
         if self._pending_reload:
             self._reload_or_log(self._pending_reload)
 
@@ -149,7 +149,7 @@ class RunningVenue:
 
 
 def _await_recorder(aeron_dir: str, stopped: Event) -> None:
-    """Wait until the recorder knows the instruments that the node has now. Raises NoAnswer if it does not advance."""
+    """Wait until the recorder has caught up with the node's current seq. Raises NoAnswer if it stalls."""
     target, last_seq, deadline = node_counts(aeron_dir).get("executed seq"), 0, time.monotonic() + TIMEOUT_S
     while not stopped.wait(POLL_S):
         seq = next((each.value for each in counts(aeron_dir) if (each.who, each.name) == ("recorder", "seq")), 0)

@@ -33,7 +33,7 @@ HEADER = f"# Generated from {VENUE_FILE}. Edit that file instead.\n"
 
 @dataclass(frozen=True, slots=True)
 class SettingsFiles:
-    """The files by purpose: `http` and `fix`, and if in use `key`, `users` and `grpc`."""
+    """The files by purpose: `http` and `fix`, and optionally `key`, `users` and `grpc`."""
 
     paths: dict[str, Path]
     generated: dict[str, str] = field(default_factory=dict)
@@ -168,7 +168,7 @@ def _gateway_table(directory: Path, name: str, given: Mapping[str, Any]) -> dict
     """Add the connection and the first API key. Values of the wrong type are left for the gateway's reader."""
     table, connection = dict(given), _connection(directory)
     if name == "grpc":
-        connection.pop("key-file", None)  # its clients have their own
+        connection.pop("key-file", None)  # gRPC clients log on with their own keys
     if isinstance(own := table.get("venue", {}), dict):
         table["venue"] = connection | own
     keys, secret = table.get("key", {}), read_secret(directory)

@@ -48,7 +48,7 @@ def test_the_default_is_a_png_named_after_the_journal(tmp_path: Path, monkeypatc
 
 
 @pytest.mark.parametrize("is_cancelled", [False, True])
-def test_a_single_order_is_drawn_and_its_symbol_stays_text(tmp_path: Path, is_cancelled: bool):
+def test_a_single_order_is_drawn_and_its_symbol_is_escaped(tmp_path: Path, is_cancelled: bool):
     script, symbol = Script(), "<b>$\\x$--></b>"
     script.send(OPERATOR, Instrument(2, symbol, Decimal("1E-8"), Decimal("1E-8")))
     script.send(OPERATOR, NewOrder(1, 2, Side.BUY, 1, 1))
@@ -61,7 +61,7 @@ def test_a_single_order_is_drawn_and_its_symbol_stays_text(tmp_path: Path, is_ca
     assert ET.fromstring(page[page.index("<svg") : page.index("</svg>") + 6]).tag.endswith("svg")
 
 
-def test_what_cannot_be_drawn_is_an_error_and_writes_nothing(tmp_path: Path):
+def test_an_invalid_plot_request_fails_and_writes_nothing(tmp_path: Path):
     empty, day, path = Script().write(tmp_path / "empty"), trading_day(100).write(tmp_path / "day"), tmp_path / "p.png"
     assert "no book changed" in error_of("journal", "plot", empty, path)
     assert "the book of OAK did not change" in error_of("journal", "plot", empty, path, "--symbol", "OAK")

@@ -46,7 +46,7 @@ STATE_KEYS = ("seq", "outcome_hash", "state_hash", "header_hash", "live_orders",
 
 @pytest.fixture(scope="module")
 def full_journal(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Two epochs; orders of every kind, limits, an auction, a schedule, a drop copy, the end of a logon."""
+    """A journal of two epochs, with every kind of order, limits, an auction, a schedule, a drop copy and a logoff."""
     folder = tmp_path_factory.mktemp("rich") / "journal"
     for epoch in range(2):
         with (
@@ -179,7 +179,7 @@ def test_nothing_but_a_snapshot_is_overwritten(full_journal: Path, tmp_path: Pat
     assert {path.name for path in tmp_path.iterdir()} == {"letter", "link", "inside", "pipe"}
 
 
-def test_a_missing_directory_is_named(full_journal: Path, tmp_path: Path):
+def test_the_error_names_a_missing_directory(full_journal: Path, tmp_path: Path):
     (tmp_path / "letter").write_text("Dear Sir")
     for folder in ("nowhere", "letter"):
         with pytest.raises(FileNotFoundError, match=f"the directory {tmp_path / folder} does not exist"):
@@ -202,7 +202,7 @@ def test_a_file_that_is_not_a_snapshot_is_not_read_to_its_end(full_journal: Path
             journal_state(full_journal, snapshot=path)
 
 
-def test_a_damaged_file_is_named(full_journal: Path, tmp_path: Path):
+def test_the_error_names_a_damaged_snapshot_file(full_journal: Path, tmp_path: Path):
     file = tmp_path / "snapshot"
     write_snapshot(full_journal, file)
     flip(file, file.stat().st_size // 2)

@@ -39,7 +39,7 @@ def sql(*arguments: object) -> str:
     return output_of("journal", "sql", *arguments)
 
 
-def test_a_query_gives_the_reference_engine_s_totals_in_every_format(day: tuple[Path, list[Filled]], tmp_path: Path):
+def test_query_totals_match_the_reference_engine_in_every_format(day: tuple[Path, list[Filled]], tmp_path: Path):
     folder, fills = day
     query = "SELECT symbol, count(*) AS n, sum(price * quantity) AS value FROM trades GROUP BY 1"
     value = Decimal(sum(fill.price * fill.quantity for fill in fills)) / 100
@@ -70,7 +70,7 @@ def test_parquet_holds_the_rows_of_a_table(day: tuple[Path, list[Filled]], table
     assert written.equals(expected.cast(written.schema, safe=False))
 
 
-def test_text_stays_text_in_a_spreadsheet(tmp_path: Path):
+def test_csv_escapes_text_that_a_spreadsheet_would_convert(tmp_path: Path):
     script, names = Script(), (*CHANGED_BY_A_SPREADSHEET, *LEFT_ALONE)
     session = script.log_on("bob", "DESK")
     for number, name in enumerate(names):
@@ -112,13 +112,13 @@ def test_every_type_has_a_form_in_json_and_csv(day: tuple[Path, list], value: st
     assert sql(day[0], f"SELECT {value} AS v", "--csv") == f"v\n{in_csv}\n"
 
 
-def test_columns_with_one_name_are_all_kept(day: tuple[Path, list[Filled]], tmp_path: Path):
+def test_columns_with_duplicate_names_are_all_kept(day: tuple[Path, list[Filled]], tmp_path: Path):
     assert list(json.loads(sql(day[0], "SELECT 1 AS a, 2 AS a", "--json")).values()) == [1, 2]
     sql(day[0], "SELECT 1 AS a, 2 AS a", "--parquet", tmp_path / "p")
     assert pyarrow.parquet.read_table(tmp_path / "p").num_columns == 2
 
 
-def test_an_export_s_memory_depends_on_neither_cores_nor_batches(day: tuple[Path, list[Filled]], tmp_path: Path):
+def test_an_export_uses_one_thread_and_merges_batches_into_row_groups(day: tuple[Path, list[Filled]], tmp_path: Path):
     assert json.loads(sql(day[0], "SELECT current_setting('threads') AS n", "--json")) == {"n": 1}
     sql(day[0], "FROM range(100000)", "--parquet", tmp_path / "p")
     assert pyarrow.parquet.read_metadata(tmp_path / "p").num_row_groups == 1
@@ -130,7 +130,7 @@ def test_csv_does_not_import_pandas(day: tuple[Path, list[Filled]]):
     assert ("duckdb" in imports, "pandas" in imports) == (True, False)
 
 
-def test_the_first_rows_decide_on_a_byte_order_mark(day: tuple[Path, list[Filled]]):
+def test_non_ascii_text_in_the_first_rows_adds_a_byte_order_mark(day: tuple[Path, list[Filled]]):
     text = sql(day[0], "SELECT if(range = 32767, 'é', 'e') AS v FROM range(50000)", "--csv")
     assert text == "\N{BYTE ORDER MARK}v\n" + "e\n" * 32767 + "é\n" + "e\n" * 17232
 
@@ -158,7 +158,7 @@ def test_a_failed_query_keeps_the_previous_file(day: tuple[Path, list], query: s
     assert [(path.name, path.read_text()) for path in tmp_path.iterdir()] == [("p", "before")]
 
 
-def test_a_file_that_cannot_be_written_is_named(day: tuple[Path, list], tmp_path: Path):
+def test_the_error_names_an_unwritable_output_file(day: tuple[Path, list], tmp_path: Path):
     path = tmp_path / "missing" / "p"
     assert error_of("journal", "sql", day[0], "FROM trades", "--parquet", path).endswith(f"directory: '{path}'")
 
@@ -208,7 +208,7 @@ def test_ctrl_c_stops_a_query(day: tuple[Path, list[Filled]]):
         "WITH w(a) AS (SELECT price FROM trades) SELECT a FROM w",
     ],
 )
-def test_leaving_out_unnamed_columns_changes_no_result(day: tuple[Path, list[Filled]], query: str):
+def test_column_pruning_does_not_change_results(day: tuple[Path, list[Filled]], query: str):
     assert sql(day[0], query, "--json") == sql(day[0], f"SELECT 1; {query}", "--json")  # two statements: no pruning
 
 

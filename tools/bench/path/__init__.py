@@ -62,7 +62,7 @@ def measure_and_plot(settings: PathSettings, folder: Path, report: Path) -> Path
     with optional_extra("plot"):
         from seriatim.tools.bench.path.latency_chart import render  # noqa: PLC0415 - optional
 
-    with replacing(report) as file:  # first, so that a wrong path wastes no run
+    with replacing(report) as file:  # opened first, so that a bad path fails before the run
         result = measure(settings, folder)
         nodes = "one node" if settings.nodes == 1 else f"{settings.nodes} members"
         durability, transport = result.fields["durability"], result.fields["client_transport"]
@@ -83,7 +83,7 @@ def measure_node(settings: PathSettings, folder: Path) -> PathResult:
             with Client(venue.client_config(timeout_s=TIMEOUT_S)) as client:
                 wait_prepared(venue.journal)
                 own = OwnVenue(client, settings)
-                closed_loop, write_us = measure_beside_writes(own, settings, folder)
+                closed_loop, write_us = measure_with_write_baseline(own, settings, folder)
                 rates = measure_rates(own, settings)
                 advance_to(2 * seconds)
             state = venue.stop()
@@ -108,10 +108,12 @@ def measure_node(settings: PathSettings, folder: Path) -> PathResult:
     return beside_peer(fields, rates, settings, folder)
 
 
-def measure_beside_writes(own: OwnVenue, settings: PathSettings, folder: Path) -> tuple[ClosedLoop, dict[str, float]]:
+def measure_with_write_baseline(
+    own: OwnVenue, settings: PathSettings, folder: Path
+) -> tuple[ClosedLoop, dict[str, float]]:
     """Measure the closed loop, and time a disk write and flush between its latency rounds.
 
-    Next to a spinning node, a write takes up to 3 % longer than alone.
+    A spinning node slows these writes by up to 3 %.
     """
     path = folder / "written"
     writes_ns: list[int] = []

@@ -1,7 +1,7 @@
 """`seriatim bench path --nodes`: the order path through a cluster on this machine, and then through a single node.
 
-In both the client sends over IPC, so the difference is the cost of replication. The members share this machine's cores
-and its disk, which those of a real cluster do not.
+Both runs use an IPC client, so the difference is the cost of replication. The members share this machine's cores
+and disk, unlike in a real cluster.
 """
 
 from collections.abc import Iterator

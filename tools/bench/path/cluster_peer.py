@@ -20,7 +20,7 @@ from seriatim.tools.runtime.scratch import scratch_folder
 
 KILLS = 3
 BEFORE_KILL_S = 1.0
-"""Single orders precede each kill for this long."""
+"""How long the client sends single orders before each kill."""
 
 
 def measure_failover(start: Callable[[], AbstractContextManager[Contender]], kills: int) -> dict[str, int]:
@@ -34,7 +34,7 @@ def measure_failover(start: Callable[[], AbstractContextManager[Contender]], kil
 
 
 def beside_peer(own: dict[str, Any], rates: list[RateResult], settings: PathSettings, folder: Path) -> PathResult:
-    """Add the peer's results and the ratios to ours, if requested. Its failover is measured only if ours was."""
+    """Extend our results with the peer's, and with ratios, if requested. Failover is compared only if `own` has it."""
     fields, systems = own | rate_fields(rates), {"Seriatim": rates}
     if not settings.with_peer:
         return PathResult(fields, systems)

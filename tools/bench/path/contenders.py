@@ -30,9 +30,9 @@ from seriatim.tools.supervisor.node import UDP_INGRESS, SupervisedNode
 TIMEOUT_S = 30.0
 WARM_UP_S = 0.2
 JIT_PERIODS, JIT_S = 2, 10.0
-"""Minimum warm-up before a comparison. The seconds are per member, because the JVMs compile on the same cores."""
+"""Minimum JIT warm-up before a comparison: load periods, and seconds per member (the JVMs share the cores)."""
 ROUND_S = 0.25
-"""Round trips alternate between idle strategies at this interval, because disk latency drifts by half in seconds."""
+"""Round trips alternate between idle strategies at this interval, as disk latency can drift 50 % within seconds."""
 
 Sender = Callable[[int, float, int | None], LoadResult]
 """A load function `(window, seconds, rate)`. Without a rate per second, it sends as fast as possible."""
@@ -58,7 +58,7 @@ class PathSettings:
     with_peer: bool = False
 
     def summary(self) -> dict[str, Any]:
-        """The fields that head a result."""
+        """The settings printed at the top of a result."""
         return {
             "nodes": self.nodes,
             "durability": self.durability if self.nodes == 1 else "quorum",
@@ -77,7 +77,7 @@ class ClosedLoop(NamedTuple):
     idle_for_rtt: str
 
     def own_fields(self) -> dict[str, Any]:
-        """The fields of our side's result."""
+        """The result fields for Seriatim, as opposed to the peer."""
         return {
             "orders_per_second": round(self.loaded.per_second),
             "rtt_us": self.rtt_us,
@@ -168,7 +168,7 @@ def udp_venue(settings: PathSettings, folder: Path) -> Iterator[OwnVenue]:
 def measure_closed_loop(
     contender: Contender, settings: PathSettings, after_round: Callable[[float], None] = lambda _: None
 ) -> ClosedLoop:
-    """Measure single round trips, and then throughput. In a comparison, further periods of load come first.
+    """Measure single round trips, and then throughput. In a comparison, warm-up periods of load come first.
 
     `after_round(seconds)` runs after each latency round, to interleave a baseline.
     """

@@ -9,7 +9,7 @@ from seriatim.tools.bench.path.contenders import Contender, PathSettings
 from seriatim.tools.bench.percentiles import NAMES, percentiles_us
 
 MESSAGES_MAX = 50_000_000
-"""Limit on the messages at one rate, because each one's latency is kept."""
+"""Maximum messages per rate. It bounds memory, because every latency is stored."""
 LATENCY_MAX_NS = 2**32 - 1
 """The highest latency that our load generator can record. The peer's latencies are capped at it too."""
 SUSTAINED_SHARE = 0.98
@@ -32,7 +32,7 @@ class RateResult(NamedTuple):
 
 
 class PathResult(NamedTuple):
-    """The fields of a benchmark's result, and each system's rates for the chart."""
+    """A benchmark's result fields, and each system's open-loop results for the chart."""
 
     fields: dict[str, Any]
     systems: dict[str, list[RateResult]]
@@ -63,7 +63,7 @@ def best_at_each_rate(runs: Iterable[Sequence[RateResult]]) -> list[RateResult]:
 
 
 def rate_fields(results: Sequence[RateResult]) -> dict[str, Any]:
-    """The field `open_loop` of a result, with each measure by rate; nothing without rates."""
+    """The field `open_loop` of a result, with each metric keyed by rate. Empty if no rates were measured."""
     latencies_us = {str(each.rate): percentiles_us(each.latencies_ns) for each in results}
     fields = {
         "per_second": {str(each.rate): round(each.per_second) for each in results},

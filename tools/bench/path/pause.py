@@ -30,7 +30,7 @@ WARM_UP = 20
 def measure(
     durabilities: tuple[str, ...], idle_mode: str, pause_s: float, seconds: float, folder: Path
 ) -> dict[str, Any]:
-    """Run the benchmark with its journals in `folder`. Each node idles for `seconds`, then gets orders for as long."""
+    """Run the benchmark with its journals in `folder`. Nodes idle, then receive orders, for `seconds` each."""
     result: dict[str, Any] = {"idle_mode": idle_mode, "pause_ms": pause_s * 1e3}
     with progress("measuring", len(durabilities)) as advance_to:
         for done, durability in enumerate(durabilities):

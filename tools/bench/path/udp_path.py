@@ -1,4 +1,4 @@
-"""`seriatim bench path --transport`: the order path over loopback UDP, plain or encrypted, beside an Aeron Cluster."""
+"""`seriatim bench path --transport`: the order path over loopback UDP, plain or encrypted, against an Aeron Cluster."""
 
 from functools import partial
 from pathlib import Path
@@ -10,7 +10,7 @@ from seriatim.tools.output import progress
 
 
 def measure_udp(settings: PathSettings, folder: Path, *, with_failover: bool = False) -> PathResult:
-    """Run the benchmark with its files in `folder`. Each failover has a new cluster."""
+    """Run the benchmark with its files in `folder`. Each failover is measured on a new cluster."""
     start = partial(udp_venue, settings, folder)
     with progress("measuring", 4 if settings.with_peer else 1) as advance_to:
         with start() as own:

@@ -196,7 +196,7 @@ def output(command: list[str], seconds: float) -> str:
 
 
 def published(flow: NDArray[np.void]) -> NDArray[np.int32]:
-    """Rows of `COMMAND` as the published flow has them: an array (n, 5) of op, id, side, price and quantity."""
+    """Convert `COMMAND` rows to the published flow's format: an (n, 5) array of op, id, side, price and quantity."""
     cancels = flow["kind"] == CommandKind.CANCEL_ORDER
     immediate = flow["time_in_force"] == TimeInForce.IMMEDIATE_OR_CANCEL
     rows = np.empty((len(flow), 5), "<i4")

@@ -47,6 +47,6 @@ def driver_folder(stack: ExitStack) -> str:
 
 
 def member_list(nodes: int) -> str:
-    """Aeron's list of members: each one's id from 0 and its endpoints on loopback, the ingress first."""
+    """Aeron's `clusterMembers` string: each member's zero-based id and loopback endpoints, starting with ingress."""
     members = ((str(index), *(f"127.0.0.1:{free_port()}" for _ in range(ENDPOINTS))) for index in range(nodes))
     return "|".join(map(",".join, members))

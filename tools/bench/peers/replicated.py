@@ -71,7 +71,7 @@ def buffer_properties() -> dict[str, int]:
 
 
 def timeout_properties(timeout_ns: int) -> dict[str, int]:
-    """Aeron's properties for a cluster that waits this long for a silent leader, and for a ballot."""
+    """Aeron's properties that set the leader heartbeat timeout and the election timeout to `timeout_ns`."""
     timeouts = ("leader.heartbeat.timeout", "election.timeout")
     intervals = ("leader.heartbeat.interval", "election.status.interval")
     return {

@@ -22,7 +22,7 @@ class Holdings:
     positions: dict[int, int] | None = None
     """Net position by session."""
     levels: dict[int, int] | None = None
-    """Resting quantity by price in ticks; negative for offers."""
+    """Resting quantity by price in ticks. Offer prices are negated."""
 
 
 def difference(found: Holdings, expected: Holdings) -> str:
@@ -56,7 +56,7 @@ class YearsChecker:
             self.add_violation("ids", f"{kind} {issued} was {known[issued]}, and is now {meaning}")
 
     def check_holdings(self, group: str, name: str, found: Holdings, expected: Holdings) -> None:
-        """Compare one of the `clients` or `stores` with the journal."""
+        """Compare a client or a store with the journal. `group` is "clients" or "stores"."""
         self.compared[group] += 1
         if text := difference(found, expected):
             self.add_violation(group, f"{name}: {text}")
@@ -67,7 +67,7 @@ class YearsChecker:
         return {**counts, "examples": list(self.examples), "passed": not self.examples}
 
     def add_violation(self, group: str, example: str) -> None:
-        """Count a violation of the `ids`, `clients` or `stores`."""
+        """Count a violation in `group`: "ids", "clients" or "stores"."""
         self.violations[group] += 1
         if len(self.examples) < EXAMPLES_MAX:
             self.examples.append(f"day {self.day}: {example}")

@@ -15,14 +15,14 @@ class Incident(StrEnum):
     LOST_LOGS = "lost_logs"
     """A crash that destroys the event log and the public log, which are rebuilt from the truncated journal."""
     RESTORE = "restore"
-    """A crash after which one of the last backups is restored, beside logs that are ahead of it."""
+    """A crash, then a restore of a recent backup. The event log and the public log survive, ahead of the journal."""
     LOST_DISK = "lost_disk"
     """A restore onto an empty disk."""
 
 
 RESTORES = Incident.RESTORE, Incident.LOST_DISK
 DECK = (*Incident, Incident.BACKUP, *[Incident.NONE] * 4)
-"""The incidents of twelve days."""
+"""Twelve days' worth of incidents, which are shuffled and drawn without replacement."""
 
 
 def draw_incidents(days: int, seed: int, *, has_failures: bool = True) -> list[Incident]:

@@ -1,4 +1,4 @@
-"""A complete venue in child processes. Its logs are truncated as early as their readers allow."""
+"""A complete venue in child processes. Its logs are truncated as far as their readers allow."""
 
 import subprocess
 import sys

@@ -1,4 +1,4 @@
-//! A load on the sessions of one link: each keeps a window of commands in flight, and every acknowledgement is timed.
+//! A load generator for many sessions on one link. Each keeps a window of commands in flight, and every ack is timed.
 
 use crate::session::{Load, LoadResult, is_fill, shifted};
 use client::config::MS_NS;

@@ -1,5 +1,5 @@
-//! A load on one session: it repeats a list of commands, with a full window or at a fixed rate, and times each
-//! acknowledgement.
+//! A load generator for one session. It repeats a list of commands, with a full window or at a fixed rate, and times
+//! each acknowledgement.
 
 use aeron_io::idle::IdleStrategy;
 use aeron_io::parking::{Parker, announce_park, wait_for_sender};
@@ -24,7 +24,7 @@ pub struct Load<'a> {
     pub duration: Duration,
 }
 
-/// When a session's load sends, and how it waits.
+/// The send rate and idle strategy of a load.
 #[derive(Clone, Copy, Debug)]
 pub struct Pacing {
     /// Commands per second of an open loop. Latency then counts from the time at which a command was due, so a stall
@@ -41,7 +41,7 @@ pub struct LoadResult {
     pub commands: u64,
     /// Events read.
     pub events: u64,
-    /// Fills among them.
+    /// Fill events read.
     pub fills: u64,
     /// Time from the first command to the last acknowledgement.
     pub elapsed_ns: u64,
