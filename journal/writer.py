@@ -291,7 +291,7 @@ class JournalWriter(Closeable):
         on_durable(index)
 
     def append_stored(self, values: Sequence[bytes | memoryview]) -> None:
-        """Durably append committed blocks, as another journal's segments store them. Raises as `append`; after
+        """Durably append committed blocks, given in another journal's stored form. Raises as `append`; after
         `JournalFull`, `position` tells how many were appended.
         """
         with self._writing():
@@ -595,7 +595,7 @@ def _check_chain(values: Sequence[bytes | memoryview], end: Position) -> None:
 
 
 def _batches(values: Sequence[bytes | memoryview], bytes_max: int) -> Iterator[Sequence[bytes | memoryview]]:
-    """Split values into batches of at most `bytes_max`, or of one value."""
+    """Split values into batches of at most `bytes_max`. A larger value gets a batch of its own."""
     start = size_bytes = 0
     for offset, value in enumerate(values):
         size_bytes += len(value)
@@ -612,8 +612,8 @@ def _make_folder(folder: Path) -> list[Path]:
     make_folder(folder)
     contents = scan(folder)
     if not contents.has_meta:
-        # Sync the parents, or a power cut could lose the directory. An existing one may have just been created by a
-        # start that was killed.
+        # Sync the parents, or a power cut could lose the directory. Do so even if it already exists: a process may
+        # have created it and been killed before syncing.
         for path in missing or [folder]:
             sync_parent(path)
     if not contents.has_meta and (contents.foreign or contents.segments):

@@ -32,7 +32,7 @@ class AsyncReceiver(BaseReceiver, AsyncCloseable):
         self._stream_error: AeronError | None = None
 
     def _maintain(self) -> None:
-        """Do everything that may block."""
+        """Connect, reconnect and open lines. Runs on the worker thread, because these steps may block."""
         if not self._has_connected:
             self._connect()
             self._has_connected = True

@@ -66,7 +66,7 @@ class BaseReceiver:
         self._start()
 
     def _start(self) -> None:
-        """Complete the construction."""
+        """Run the subclass's initialization, at the end of `__init__`."""
         raise NotImplementedError
 
     def _channels_of(self, publishers: Sequence[PublisherChannels]) -> list[ReceiverChannels]:
@@ -128,7 +128,7 @@ class BaseReceiver:
 
     @property
     def is_silent(self) -> bool:
-        """True if nothing has been received for two seconds, or nothing yet through this media driver."""
+        """True if nothing has been received for two seconds, or nothing at all through the current media driver."""
         self._check_not_forked()
         streams = self._link.service
         return streams is None or streams.is_silent

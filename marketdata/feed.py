@@ -1,4 +1,4 @@
-"""A publisher's resources at a media driver: its streams, snapshot cycles and request service."""
+"""A publisher's resources on a media driver: its streams, snapshot cycles and request service."""
 
 import time
 from collections.abc import Callable
@@ -32,7 +32,7 @@ COUNTERS = ("public number", "public seq", "packets sent", "packets left out", "
 
 
 class Feed:
-    """A publisher's streams, snapshot cycles and request service at one media driver."""
+    """A publisher's streams, snapshot cycles and request service on one media driver."""
 
     def __init__(
         self, aeron: Aeron, config: PublisherConfig, cluster_id: bytes, market: MarketReplica, history: PacketHistory
@@ -80,7 +80,7 @@ class Feed:
 
 
 class FeedOpener:
-    """Opens a `Feed` at each new media driver. Raises ServiceTaken if another publisher has one of its channels,
+    """Opens a `Feed` on each new media driver. Raises ServiceTaken if another publisher has one of its channels,
     ConfigError if one of them cannot be used.
     """
 

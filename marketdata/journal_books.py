@@ -76,7 +76,7 @@ def books_of(market: MarketReplica) -> Books:
 
 
 def take(books: Books, packets: Packets) -> None:
-    """Apply a replica's packets."""
+    """Apply a replica's packets to `books`."""
     books.take(packets.data, packets.offsets, packets.lengths)
 
 

@@ -29,7 +29,7 @@ REFUSALS = MarketRequestEnd.GONE, MarketRequestEnd.FAILED, MarketRequestEnd.UNSU
 
 def subscriber_channel(uri: str) -> Channel:
     """Return a publisher's channel with a subscriber's defaults. It is untethered, so that a receiver that does not
-    read is evicted and delays no other.
+    read is evicted and does not delay the others.
     """
     channel = Channel.parse(uri).with_defaults(tether=False)
     if "control" in channel.parameters and "endpoint" not in channel.parameters:
@@ -38,7 +38,7 @@ def subscriber_channel(uri: str) -> Channel:
 
 
 class Line:
-    """The streams between a receiver and one publisher. `index` is unique among its lines. Raises Aeron's errors."""
+    """The streams between a receiver and one publisher. `index` is unique per receiver. Raises Aeron's errors."""
 
     def __init__(self, aeron: Aeron, books: Books, channels: ReceiverChannels, index: int) -> None:
         self._books, self._batch, self.channels = books, MessageBatch(), channels
@@ -102,7 +102,7 @@ class Line:
                     return
 
     def poll_snapshots(self, *, are_needed: bool) -> None:
-        """Read the snapshot cycle, which avoids eviction even if no snapshot is needed."""
+        """Drain the snapshot stream to avoid eviction, and apply the snapshots if `are_needed`."""
         batch = self._batch
         for _ in range(POLLS_MAX):
             if not self._snapshots.poll_batch(batch):
@@ -139,7 +139,7 @@ class Line:
         return True
 
     def close(self) -> None:
-        """Close its streams."""
+        """Close the line's streams."""
         self._received_at = -math.inf
         self._stack.close()
 

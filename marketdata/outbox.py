@@ -1,4 +1,4 @@
-"""A stream of packets. Under back pressure they are queued briefly, and then dropped.
+"""An outgoing packet stream. Under back pressure, packets are queued briefly, and then dropped.
 
 Receivers request what was dropped, or take a snapshot. So a subscriber that does not read delays the others on its
 channel only briefly: it is untethered, and Aeron evicts it.
@@ -12,7 +12,7 @@ from seriatim.marketdata.replica import Packets
 
 QUEUED_BYTES_MAX = 8 << 20
 STALL_TIMEOUT_S = 2.0
-"""Longer than a driver takes to evict a subscriber that does not read."""
+"""The queue is dropped after this long without progress. A driver evicts a stalled subscriber sooner."""
 EVICTION_TIMEOUT_NS = 200_000_000
 """An untethered subscriber that has not read for this long is evicted at the driver's next timer check."""
 RESTING_TIMEOUT_NS = 1_000_000_000
@@ -22,7 +22,7 @@ TERM_BYTES = 4 << 20
 
 
 def publisher_channel(uri: str) -> Channel:
-    """Return the channel with a publisher's defaults, under which it waits for no subscriber."""
+    """Return the channel with a publisher's defaults, which keep slow subscribers from blocking it."""
     channel = Channel.parse(uri).with_defaults(
         untethered_window_limit_timeout_ns=EVICTION_TIMEOUT_NS,
         untethered_resting_timeout_ns=RESTING_TIMEOUT_NS,

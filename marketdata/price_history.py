@@ -21,7 +21,7 @@ CHUNK_HEADER = struct.Struct("<II")
 CHUNK_BYTES = 4_096
 """Half of the longest message on a channel with Aeron's smallest term."""
 HISTORY_BYTES_MAX = 1 << 30
-"""More than the history of the maximum number of instruments."""
+"""Size limit of a received history; enough for the maximum number of instruments."""
 TERM_BYTES = 1 << 20
 TIME_SLICE_S = 0.001
 """Time spent on sending per duty cycle, before incremental messages are served again."""
@@ -63,7 +63,7 @@ class HistorySender:
 
 
 class HistorySubscriber:
-    """Reassembles the price history at one media driver. Raises Aeron's errors."""
+    """Reassembles the price history from its chunks. Raises Aeron's errors."""
 
     def __init__(self, aeron: Aeron, lines: list[Line]) -> None:
         self._aeron, self._lines, self._line = aeron, lines, lines[0]
@@ -91,7 +91,7 @@ class HistorySubscriber:
         return None
 
     def unsubscribe(self) -> None:
-        """Let the publisher stop sending."""
+        """Close the subscription, so that the publisher can stop sending."""
         if self._subscription is not None:
             self._subscription.close()
             self._subscription, self._received = None, bytearray()

@@ -4,7 +4,7 @@
                                         │
                                         └──▶ public log ──▶ requests
 
-It publishes only what is on the node's disk, whatever the durability, so no public message is ever retracted and
+It publishes only what is on the node's disk, in any durability mode, so no public message is ever retracted and
 numbers are the same after any restart. It is off the order path, and waits for no subscriber.
 
 A restore does retract messages, and the journal's snapshots hold no message numbers. So after a restore, or

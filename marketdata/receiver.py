@@ -19,16 +19,16 @@ class Receiver(BaseReceiver, Closeable):
     It survives restarts of the publisher and the media driver by requesting the messages that it missed. No number is
     skipped or repeated, unless a gap cannot be filled; a snapshot then restores the books.
 
-    `channel` is the publisher's channel, in a subscriber's form. `requests` is the publisher's request channel, by
+    `channel` is the channel on which to subscribe to the feed. `requests` is the publisher's request channel, by
     default IPC if `channel` is IPC. Without one, or if `asks` is false, a gap invalidates all books until the next
     snapshots. Responses arrive on `response_channel`, by default at the local address that routes to the publisher.
     `books` can be a subclass of `Books` that observes the packets.
 
     For redundant publishers, pass `cluster` (a cluster file) or `publishers` (a list) in place of `channel` and
     `requests`. The receiver subscribes to all, and applies each message from whichever delivers it first. It is
-    current while one of them is, and any of them serves its gaps and snapshots.
+    current while any publisher is current, and can request retransmissions and snapshots from any of them.
 
-    Raises ConfigError, also if no media driver is running.
+    Raises ConfigError for invalid arguments, or if no media driver is running.
     """
 
     def _start(self) -> None:

@@ -1,4 +1,4 @@
-"""A replica that also encodes the public messages of each block as packets, natively and many per call."""
+"""A replica that also encodes the public messages of each block as packets, in native code."""
 
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -76,8 +76,8 @@ class MarketReplica(Replica):
 
     @classmethod
     def continuing(cls, replica: Replica, feed: int) -> Self:
-        """Take over a plain replica. The books and last prices are its engine's, while the other statistics and the
-        bars start empty, and message numbers at 1.
+        """Take over a plain replica. The books and last prices come from its engine. The other statistics and the
+        bars start empty, and message numbers start at 1.
         """
         loaded = cls.adopt(replica.release())
         loaded._market = core.Market.from_replica(loaded._native, feed)

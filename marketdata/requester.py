@@ -34,7 +34,7 @@ class PacketHistory(Protocol):
         ...
 
     def packets(self, from_number: int, to_number: int) -> Packets:
-        """Return the first packets of the range, or none if there are none."""
+        """Return the first packets of the range, or an empty `Packets` if they are unavailable."""
         ...
 
 

@@ -54,9 +54,9 @@ class PublisherChannels:
     """The channels at which a receiver reaches one of several publishers."""
 
     channel: str
-    """The channel on which it publishes."""
+    """The channel on which the publisher sends the feed."""
     requests: str | None = None
-    """The channel on which it receives requests; by default IPC if `channel` is IPC, and otherwise none."""
+    """The channel on which the publisher receives requests; by default IPC if `channel` is IPC, and otherwise none."""
 
 
 def publishers_of(cluster: ClusterConfig | Path | str) -> tuple[PublisherChannels, ...]:
@@ -72,7 +72,7 @@ class ReceiverChannels:
     """The channels of a receiver's line to one publisher."""
 
     channel: str
-    """The publisher's channel, in a subscriber's form."""
+    """The channel on which to subscribe to the publisher's feed."""
     requests: str | None = None
     """The publisher's request channel; None to send no requests."""
     response: str | None = None

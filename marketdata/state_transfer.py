@@ -1,4 +1,4 @@
-"""Takes over the numbering of a cluster's feed from another member, for a publisher whose own journal begins too late.
+"""Copies the feed's numbering from another cluster member, for a publisher whose journal lacks the start of the log.
 
 Message numbers depend on the whole log, and only a publisher's snapshots store them. The other member retains all
 blocks after its publisher's oldest snapshot, so it can also supply the blocks from there to the start of this journal.

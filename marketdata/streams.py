@@ -1,4 +1,4 @@
-"""A receiver's resources at a media driver: a line to each publisher, and the recovery of gaps."""
+"""A receiver's resources on a media driver: a line to each publisher, and gap recovery."""
 
 import time
 from collections.abc import Sequence
@@ -21,8 +21,8 @@ if that is longer. An attempt blocks the other lines, and a name lookup can be s
 
 
 class ReceiverStreams:
-    """A receiver's streams at one media driver. `requests_sent` is the number of requests sent earlier. Raises Aeron's
-    errors, but not for one of several publishers whose channel the driver refuses.
+    """A receiver's streams on one media driver. `requests_sent` is the number of requests sent earlier. Raises Aeron's
+    errors. A channel that the driver refuses is skipped, as long as another line is open.
     """
 
     def __init__(self, aeron: Aeron, books: Books, channels: Sequence[ReceiverChannels], requests_sent: int) -> None:
@@ -37,7 +37,7 @@ class ReceiverStreams:
         self._has_received = False
 
     def open_lines(self) -> None:
-        """Open the lines that are not open yet, if an attempt is due. That blocks."""
+        """Open the lines that are not open yet, if an attempt is due. May block."""
         if not self._unopened or (started_at := time.monotonic()) < self._reopen_at:
             return
         refusals: dict[str, Exception] = {}

@@ -1,4 +1,4 @@
-/* Exports the initialisation function of `seriatim._core`, because the link hides the Rust library's own symbols. */
+/* Exports the initialisation function of `seriatim._core`, because the linker hides the Rust library's own symbols. */
 #include <Python.h>
 
 PyObject *PyInit_seriatim_core(void);

@@ -28,7 +28,7 @@ AWAITING_SNAPSHOT = Hold(
 
 
 class Checkpointer:
-    """The checkpoints of a replica that is at the end of the event log in `folder`. Rebuilds the ledger if the replica
+    """Takes checkpoints of a replica at the end of the event log in `folder`. Rebuilds the ledger if the replica
     has none, calling `on_progress` with each seq reached. Raises `EventLogDamaged`.
     """
 

@@ -1,4 +1,4 @@
-"""A replica with a ledger of orders and positions, from which gateways and sinks continue without earlier events."""
+"""A replica with a ledger of orders and positions, which lets gateways and sinks resume without earlier events."""
 
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack

@@ -44,7 +44,7 @@ class Recorder(LogBuilder):
         self.config = config
         self._certificate = read_server_certificate(config.tls_certificate, config.tls_key)
         self.events = 0
-        """Events recorded since it was started."""
+        """Events recorded since the recorder started."""
 
     def reload(self, config: RecorderConfig) -> None:
         """Replace the keys, users and certificate, and end the followers that have lost access. Call it between two

@@ -21,7 +21,7 @@ class Recorded:
     sessions: list[tuple[int, int]]
     """Each session with a command in the blocks, and its first command number."""
     first_events: list[tuple[int, int]]
-    """Each session that gets events, and its first event number. Empty before events were numbered."""
+    """Each session that gets events, and its first event number. Empty before logic version 6."""
     eventless: list[tuple[int, int, int]]
     """Seq, session and number of the commands that no event refers to."""
     gateway_commands: bytes

@@ -50,8 +50,8 @@ class VenueState:
 
 
 def venue_state(log: EventLog, at_seq: int | None = None) -> VenueState:
-    """The state after `at_seq`, or at the end of a log that ends before it. The default is the oldest state from which
-    the log continues.
+    """The state after `at_seq`, or at the end of the log if that is earlier. The default is the oldest state that
+    the log can reconstruct.
 
     Raises PositionGone with the seq of that oldest state if `at_seq` precedes it, `EventLogDamaged`,
     `EventLogMismatch`, and `HistoryTruncated` if the log is truncated meanwhile.

@@ -127,7 +127,7 @@ def is_same_schema(first: bytes, second: bytes) -> bool:
 
 
 def without_descriptions(ir: bytes) -> list[bytes]:
-    """The bytes between the descriptions. Unlike `read_ir`, this keeps time units, epochs and deprecations."""
+    """Cut the descriptions out of an IR. Unlike `read_ir`, this keeps time units, epochs and deprecations."""
 
     def skip(position: int, fields: int) -> int:
         for _ in range(fields):

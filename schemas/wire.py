@@ -43,7 +43,7 @@ class WireType(Generic[T]):
 
 
 class Primitive(WireType[T]):
-    """A number: the item is the value."""
+    """A number, which `struct` packs and unpacks without conversion."""
 
     def __init__(self, name: str, code: str, size: int) -> None:
         self.name = name

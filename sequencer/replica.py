@@ -40,7 +40,7 @@ class State:
     header_hash: bytes
     """SHA-256 of the last block's header."""
     generation: int = 1
-    """1, or higher after each restore from a backup: the epoch with which the last restore began."""
+    """The first epoch after the latest restore from a backup; 1 if the log was never restored."""
 
     def as_dict(self) -> dict[str, Any]:
         """The state for JSON: hashes in hexadecimal."""

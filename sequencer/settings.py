@@ -41,7 +41,7 @@ class SessionSettings:
     last_event: int = 0
     """The number of its last event; 0 before logic version 6, which introduced event numbers."""
     name: str = ""
-    """The name by which its user finds it again; empty if it has none."""
+    """The name under which its user can resume the session; empty if unnamed."""
     tenant: str = ""
     """The label of the tenant (a gateway's client) that owns it; empty if it has none."""
 

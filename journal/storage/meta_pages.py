@@ -83,8 +83,8 @@ def _appended_entries(path: Path) -> int:
 
 
 def _read_file(path: Path) -> tuple[tuple[MetaPage, MetaPage], int]:
-    """The meta pages and the size of one file, which may be replaced meanwhile. A file that a truncation has just
-    removed is not damaged: it raises FileNotFoundError.
+    """Read the meta pages and the file size through one descriptor, because the file may be replaced concurrently.
+    Raises FileNotFoundError, not `JournalDamaged`, if a truncation has just removed the file.
     """
     if not (path.is_file() if path.is_symlink() else stat.S_ISREG(path.stat().st_mode)):
         raise JournalDamaged("not a file", path)

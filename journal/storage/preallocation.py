@@ -114,7 +114,7 @@ class _Stopped(Exception):
 
 
 class Preallocator:
-    """Keeps `spares` preallocated segment files ready. A thread creates them, and sleeps in the kernel while it writes:
+    """Keeps `spares` preallocated segment files ready. A thread creates them, and releases the GIL during I/O:
     on two cores a separate process would cost the writer more than this thread's brief use of the GIL.
 
     `log_bytes` returns the log's current size; files grow with it, up to `segment_bytes`. The thread pauses while

@@ -43,7 +43,7 @@ def last_recent_block(folder: Path) -> Block | None:
 
 def recoverable_blocks(folder: Path, end: Position) -> StoredBlocks:
     """The committed blocks that the last writer left after `end`, the end of the segments. Raises `JournalDamaged` if
-    one is lost that may have been acknowledged.
+    a possibly acknowledged block is lost.
     """
     return recoverable_wal(folder, end) or StoredBlocks([block.data for block in recoverable_tail(folder, end)])
 

@@ -15,7 +15,7 @@ FREE_SPACE_DIVISOR = 4
 
 
 def segments_bytes(folder: Path, segments: Iterable[int]) -> int:
-    """Total size of the segments with these first indices. One that is truncated meanwhile counts as 0."""
+    """Total size of the segments with these first indices. A segment deleted meanwhile counts as 0."""
     total_bytes = 0
     for first_index in segments:
         with suppress(FileNotFoundError):

@@ -34,7 +34,7 @@ class SyncMarker:
         self._updated_at = self._settled_at = _uptime_s()
 
     def update(self, *, seems_in_sync: bool) -> None:
-        """Call this several times a second, also while the member is behind."""
+        """Call this several times a second, even while the member is behind."""
         now = _uptime_s()
         if now - self._updated_at > IN_SYNC_S:
             self._settled_at = now + self._settle_s
@@ -44,7 +44,7 @@ class SyncMarker:
 
 
 def _uptime_s() -> float:
-    """Unlike `time.monotonic`, this includes the time that the machine was suspended."""
+    """Seconds since boot. Unlike `time.monotonic`, this includes time spent suspended."""
     return time.clock_gettime(time.CLOCK_BOOTTIME)
 
 

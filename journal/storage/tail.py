@@ -41,7 +41,7 @@ def remove_tail(folder: Path) -> None:
 
 def recoverable_tail(folder: Path, end: Position) -> list[Block]:
     """The blocks that a crashed writer left in the tail after `end`, the end of the segments. Raises `JournalDamaged`
-    if a block is missing that precedes others or was published as durable: it may have been acknowledged.
+    if a missing block precedes others or was published as durable: it may have been acknowledged.
     """
     blocks: list[Block] = []
     for block in remaining_tail(folder):

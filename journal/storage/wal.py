@@ -2,7 +2,7 @@
 to a segment. An LMDB commit writes to several places before its flush; a record of the WAL is a single write.
 
 `wal` holds the records. `wal-index` publishes the committed blocks, and readers continue there at the end of the
-segments. Only Rust (`journal/io`) reads and writes their contents; this module allocates the files and calls it.
+segments. Only Rust (`journal/io`) reads and writes their contents; this module allocates the files and wraps that code.
 """
 
 import errno
@@ -53,7 +53,7 @@ class Wal:
         """The `file_key` of both files."""
 
     def batches(self, end: Position, bytes_max: int) -> Iterator[list[memoryview]]:
-        """The blocks after `end` that are published by now, checked and in their stored form. A batch has as many as
+        """The blocks after `end` published so far, checked and in their stored form. A batch has as many as
         fit into `bytes_max`, but at least one. Raises OSError.
         """
         last_index = None
@@ -158,7 +158,7 @@ def logged_blocks(folder: Path, end: Position) -> list[bytes]:
 
 
 def _allocate_index(folder: Path) -> None:
-    """Create the index file if needed, and allocate it, so that a full disk cannot keep a block from readers."""
+    """Create the index file if needed, and allocate it, so that a full disk cannot prevent publishing a block."""
     fd = os.open(folder / WAL_INDEX_NAME, os.O_RDWR | os.O_CREAT, PRIVATE)
     try:
         os.fchmod(fd, file_mode(folder))

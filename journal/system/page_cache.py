@@ -1,4 +1,4 @@
-"""Recycles the page cache of a closed segment for its successor, if that was not preallocated."""
+"""Recycles the page cache of a closed segment for a successor that was not preallocated."""
 
 import os
 from pathlib import Path

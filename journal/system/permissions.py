@@ -26,13 +26,14 @@ def file_mode(folder: Path) -> int:
         except FileNotFoundError:
             pass
     non_owner_bits = stat.S_IMODE(folder.stat().st_mode) & 0o077
+    # The group has r-x, and others have no access.
     return GROUP_READS if non_owner_bits & 0o057 == 0o050 else PRIVATE
 
 
 def lock_mode(folder: Path) -> int:
     """The mode of LMDB's lock files in this directory. Readers need write access to them."""
     mode = file_mode(folder)
-    return mode | 0o020 if mode & 0o044 == 0o040 else mode
+    return mode | 0o020 if mode & 0o044 == 0o040 else mode  # add g+w if the group may read and others may not
 
 
 def make_folder(folder: Path) -> None:

@@ -1,4 +1,4 @@
-//! The write-ahead log against a model, under torn writes and bit flips.
+//! Checks the write-ahead log against a model, under torn writes and bit flips.
 
 use journal::membership::{Membership, MembershipVersion};
 use journal::record::{HEADER_BYTES, HardState, PAGE_BYTES};
@@ -31,7 +31,7 @@ impl Wal {
         Self { ring, file, model: Model::default(), checkpointed: 0 }
     }
 
-    /// Encodes a record in a new term that replaces up to `replaced` blocks. Returns it with the model after it.
+    /// Encodes a record in a new term that replaces up to `replaced` blocks. Also returns the resulting model.
     fn encode(&mut self, replaced: u64, lengths: &[usize]) -> Option<(Record, Model)> {
         let (mut record, mut next) = (Record::default(), self.model.clone());
         let kept = (next.log.len() as u64).saturating_sub(replaced).max(self.checkpointed);
@@ -98,12 +98,12 @@ proptest! {
     ) {
         // A torn write can complete an earlier attempt at the same record. Neither was acknowledged.
         let (mut wal, mut attempts) = (Wal::new(), Vec::new());
-        for (replaced, lengths, torn_sectors, checkpointed_more) in steps {
-            wal.checkpointed = (wal.checkpointed + checkpointed_more / 2).min(wal.model.log.len() as u64);
+        for (replaced, lengths, torn_sectors, checkpoint_advance) in steps {
+            wal.checkpointed = (wal.checkpointed + checkpoint_advance / 2).min(wal.model.log.len() as u64);
             let Some((record, next)) = wal.encode(replaced / 2, &lengths) else { continue };
             wal.write(&record, torn_sectors.unwrap_or(u64::MAX));
             if torn_sectors.is_some() {
-                let recovered = wal.recover().expect("a torn write is no damage");
+                let recovered = wal.recover().expect("a torn write is not damage");
                 attempts.push(next);
                 let is_recovered = |model: &Model| {
                     let skipped = wal.checkpointed as usize;

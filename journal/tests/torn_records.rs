@@ -8,7 +8,7 @@ use std::ops::Range;
 const FILE_BYTES: usize = 17 * PAGE_BYTES;
 const SECTOR_BYTES: usize = 512;
 
-/// Recovers `file`, and writes the part of the next record that lies within `written`.
+/// Recovers `file`, and writes the part of the next record that lies within `written`. Returns the record's offset.
 fn write(file: &mut [u8], state: HardState, blocks: &[&[u8]], written: Range<usize>) -> usize {
     let (mut ring, mut record) = (recover(file, 0).expect("an intact log").ring, Record::default());
     assert!(ring.append(state, 1, blocks.iter().copied(), &mut record));

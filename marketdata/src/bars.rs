@@ -51,7 +51,7 @@ impl Bar {
 /// An instrument's bars of one length.
 #[derive(Debug, Default)]
 pub(crate) struct Series {
-    /// Oldest first. An interval without trades has none.
+    /// Oldest first. An interval without trades has no bar.
     pub bars: VecDeque<Bar>,
     /// The aggregate of the settled (no longer bustable) trades in the latest interval that has such trades.
     pub settled: Bar,
@@ -89,8 +89,8 @@ impl Bars {
         }
     }
 
-    /// Recomputes the bars around `time_ns` after the bust in message `number`. `trades` are the remaining bustable
-    /// ones with their times, oldest first.
+    /// Recomputes the bars containing `time_ns` after the bust in message `number`. `trades` are the remaining bustable
+    /// trades with their times, oldest first.
     pub fn recompute(&mut self, number: u64, time_ns: i64, trades: &[&(i64, RecentTrade)]) {
         for (Series { bars, settled }, interval_s) in self.0.iter_mut().zip(INTERVALS_S) {
             let time_s = start_s(time_ns, interval_s);

@@ -1,4 +1,4 @@
-//! A receiver's packet buffers: packets beyond a gap, and the history with which a snapshot is caught up.
+//! A receiver's packet buffers: packets beyond a gap, and recent packets to replay on top of a snapshot.
 
 use crate::decode::messages_of;
 use crate::limits::{AHEAD_BYTES_MAX, HISTORY_BYTES_MAX};

@@ -23,7 +23,7 @@ use std::collections::BTreeMap;
 /// The commands that retire an instrument id.
 const RETIREMENTS: [u16; 2] = [amend_instrument_codec::SBE_TEMPLATE_ID, delist_instrument_codec::SBE_TEMPLATE_ID];
 
-/// The first logic version under which a bust also corrects the day's prices. Earlier logs keep their messages.
+/// The first logic version under which a bust also corrects the day's prices. Older logs replay unchanged.
 pub(crate) const BUSTS_CORRECT_PRICES: u32 = 7;
 
 /// An event that contradicts earlier ones, which means a bug in the engine or in the builder.

@@ -9,14 +9,14 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct Days {
     /// Instruments whose trading day has ended.
     pub closed: BTreeSet<u32>,
-    /// By instrument: the last trade id before its current day.
+    /// The last trade id before each instrument's current day.
     pub boundaries: BTreeMap<u32, u64>,
-    /// By instrument: the statistics of the trades that are too old to be busted.
+    /// The statistics of each instrument's trades that are too old to be busted.
     pub settled: BTreeMap<u32, Statistics>,
 }
 
 impl Days {
-    /// Starts a new day after this trade if the instrument was closed, and returns true if so.
+    /// If the instrument was closed, starts a new day after trade `last_trade_id` and returns true.
     pub fn begin(&mut self, instrument: u32, last_trade_id: u64) -> bool {
         let was_closed = self.closed.remove(&instrument);
         if was_closed {

@@ -73,7 +73,7 @@ pub fn messages_of(body: &[u8]) -> impl Iterator<Item = (EventPosition, Message)
 }
 
 fn block_length(template: u16) -> Option<u16> {
-    macro_rules! of {
+    macro_rules! match_template {
         ($($codec:ident),*) => {
             match template {
                 $($codec::SBE_TEMPLATE_ID => Some($codec::SBE_BLOCK_LENGTH),)*
@@ -81,7 +81,7 @@ fn block_length(template: u16) -> Option<u16> {
             }
         };
     }
-    of!(
+    match_template!(
         instrument_listed_codec,
         order_added_codec,
         order_executed_codec,

@@ -24,7 +24,7 @@ macro_rules! public {
 /// Writes a message, SBE header included, to the front of `buffer` and returns its length.
 ///
 /// # Panics
-/// If `buffer` is shorter; [`crate::limits::MESSAGE_BYTES_MAX`] is always enough.
+/// If `buffer` is too short; [`crate::limits::MESSAGE_BYTES_MAX`] is always enough.
 #[inline]
 pub fn encode(position: &EventPosition, message: &Message, buffer: &mut [u8]) -> usize {
     match *message {

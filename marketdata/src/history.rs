@@ -25,7 +25,7 @@ impl PriceHistory {
         Self { recent: trades.into_iter().map(|trade| (i64::MIN, trade)).collect(), bars: BTreeMap::new() }
     }
 
-    /// Adds the trade of message `number`. Returns the trade that this settles, if any.
+    /// Adds the trade of message `number`. Returns the trade, if any, that is now too old to bust.
     pub fn add(&mut self, number: u64, time_ns: i64, trade: RecentTrade) -> Option<RecentTrade> {
         let oldest = if self.recent.len() >= TRADES_KEPT { self.recent.pop_front() } else { None };
         let settled = oldest.filter(|(_, trade)| !trade.is_busted);
@@ -60,8 +60,8 @@ impl PriceHistory {
         valid_trades(&self.recent, instrument).map(|(_, trade)| trade)
     }
 
-    /// Returns an instrument's bars of one length, from the oldest that has changed after message `number`. They
-    /// include the empty ones.
+    /// Returns an instrument's bars of one length, starting at the oldest bar changed after message `number`.
+    /// Bars emptied by busts are included.
     pub fn bars(&self, instrument: u32, interval_s: i64, number: u64) -> impl Iterator<Item = &Bar> + Clone {
         let index = INTERVALS_S.iter().position(|length_s| *length_s == interval_s);
         let series = self.bars.get(&instrument).zip(index).map(|(bars, index)| &bars.0[index]);

@@ -1,7 +1,7 @@
 //! Market data limits, each with its reason.
 
 /// Longest packet: Aeron's default MTU of 1,408 bytes minus its 32-byte header. Packets are never fragmented, so each
-/// loss affects only one.
+/// lost datagram costs only one packet.
 pub const PACKET_BYTES_MAX: usize = 1_376;
 
 /// Longest public message, SBE header included.
@@ -21,10 +21,10 @@ pub const INDICATION_NS_PER_ORDER: i64 = 1_000;
 /// Longest such pause, which bounds how stale an indication can be.
 pub const INDICATION_INTERVAL_MAX_NS: i64 = 100_000_000;
 
-/// Bars per instrument and bar interval: as many as the widest screen shows.
+/// Maximum bars per instrument and interval: enough to fill a chart on the widest screen.
 pub const BARS_KEPT: usize = 512;
 
-/// Total bars per bar interval: [`BARS_KEPT`] for each of 1,000 active instruments. All seven intervals take 200 MB.
+/// Maximum bars per interval: [`BARS_KEPT`] for each of 1,000 active instruments. All seven intervals take 200 MB.
 pub const ALL_BARS_KEPT: usize = 512_000;
 
 const _: () = assert!(MESSAGE_BYTES_MAX < PACKET_BYTES_MAX / 8, "a packet holds several messages");

@@ -34,7 +34,7 @@ pub struct Listing {
 }
 
 impl Listing {
-    /// Returns the flags of a message that states the phase.
+    /// Returns the flags for this instrument's `MarketPhase` message.
     pub(crate) fn flags(&self) -> u8 {
         if self.is_retired { RETIRED } else { 0 }
     }

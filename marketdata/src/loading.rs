@@ -47,8 +47,8 @@ impl SnapshotLoads {
         self.0.is_empty()
     }
 
-    /// Starts a snapshot and returns true, unless another stream's snapshot of the instrument is making progress. One
-    /// that has not advanced since a competing start may have lost a piece, and is replaced.
+    /// Starts a snapshot and returns true, unless another stream's snapshot of the instrument is making progress. A
+    /// snapshot that has not advanced since a competing start may have lost a piece, and is replaced.
     pub fn begin(&mut self, source: u32, piece: &SnapshotPiece) -> bool {
         let current = self.0.get_mut(&piece.instrument);
         let may_begin = current

@@ -1,5 +1,5 @@
 //! Market data packets. Each holds as many messages as fit one network frame, after a header with the number of the
-//! first.
+//! first message.
 
 use crate::encode::encode;
 use crate::limits::{MESSAGE_BYTES_MAX, PACKET_BYTES_MAX};
@@ -60,7 +60,7 @@ impl PacketBuffer {
         !fits
     }
 
-    /// Returns each packet, for the caller to write its header, with its message count.
+    /// Returns each packet's bytes and message count, so that the caller can write the header.
     pub fn headers(&mut self) -> impl Iterator<Item = (&mut [u8], u16)> {
         let (mut rest, mut consumed) = (&mut self.bytes[..], 0);
         self.bounds.iter().map(move |bounds| {
@@ -94,7 +94,7 @@ pub struct Packetizer {
     feed: u64,
     next_number: u64,
     instruments: u32,
-    /// By packet: its feed, its first message number, and the number of instruments listed before it.
+    /// Each packet's feed id, its first message number, and the number of instruments listed before it.
     packet_starts: Vec<(u64, u64, u32)>,
     packets: PacketBuffer,
 }
@@ -116,7 +116,7 @@ impl Packetizer {
         Self { next_number, instruments, ..Self::new(feed) }
     }
 
-    /// Begins a new feed at this time, because the numbers so far may have been given to other messages. The feed id
+    /// Begins a new feed at `time_ns`, because a lost history may already have used the next numbers. The feed id
     /// changes, and the numbers skip ahead to the microseconds since 1970. That is beyond any earlier feed that has
     /// averaged under a million messages a second, and below 2^53, which JSON readers keep exact.
     pub fn begin_feed(&mut self, time_ns: i64) {

@@ -65,7 +65,7 @@ pub struct Receiver {
     listed: u32,
     /// Number of instruments listed before `end_number`.
     listed_by_end: u32,
-    /// By instrument with a valid book: the first message number that applies to it.
+    /// Maps each instrument with a valid book to the number of the first message to apply to that book.
     valid: BTreeMap<u32, u64>,
     /// The highest number in `valid`. It exceeds `next_number` while a snapshot is ahead of the stream.
     valid_from: u64,

@@ -33,13 +33,13 @@ pub fn snapshot(
 pub fn messages<'a>(book: &'a Book, listing: &Listing) -> impl Iterator<Item = Message> + 'a {
     let instrument = listing.instrument;
     let orders = [Side::Buy, Side::Sell].into_iter().flat_map(move |side| book.queue(instrument, side));
-    of_listing(listing).into_iter().chain(orders.map(|order| {
+    listing_messages(listing).into_iter().chain(orders.map(|order| {
         let RestingOrder { order_id, price, shown, side, .. } = order;
         Message::OrderAdded { order_id, price, shown, side }
     }))
 }
 
-fn of_listing(listing: &Listing) -> [Message; 4] {
+fn listing_messages(listing: &Listing) -> [Message; 4] {
     let terms = listing.terms;
     [
         Message::InstrumentListed { symbol: terms.symbol, tick_size: terms.tick_size, lot_size: terms.lot_size },

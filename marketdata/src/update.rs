@@ -4,7 +4,7 @@
 use crate::message::{EventPosition, Message, OptionalSide, Side};
 use messages::*;
 
-/// The price of a row that has none.
+/// Sentinel for an absent price.
 pub const NO_PRICE: i64 = i64::MIN;
 
 /// One public message as a row. Fields that do not apply to its kind are 0.

@@ -8,8 +8,8 @@ from seriatim.sequencer.node import COUNTER_TYPE_ID
 
 POLL_INTERVAL_S = 0.05
 SEARCH_INTERVAL_S = 0.5
-"""Interval of searching all of the driver's counters for a newer node; a search takes longer with more clients. It is
-shorter than the second after which Aeron, by default, reuses a freed counter's slot.
+"""How often to scan the driver's counters for a newer node; a scan takes longer with more clients. This must be
+less than the time after which Aeron reuses a freed counter's slot, by default one second.
 """
 HASH_MASK = 2**64 - 1
 

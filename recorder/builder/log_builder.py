@@ -85,7 +85,7 @@ class LogBuilder(ABC):
     """Follows a journal and writes a log derived from it. A context manager: entering recovers the log, `run` continues
     it, and leaving closes it.
 
-    `on_progress(seq)` is called a few times a second until it has caught up.
+    `on_progress(seq)` is called a few times a second until the service has caught up.
 
     If a cluster member's journal ends before the log does, entering waits for the missing blocks. It raises
     RecorderFailed if `stopped()` becomes true meanwhile.
@@ -101,7 +101,7 @@ class LogBuilder(ABC):
     row: ClassVar[np.dtype] = EVENT
     """The dtype of the records' rows."""
     commit_interval_s: ClassVar[float] = COMMIT_INTERVAL_S
-    """Commit interval once it has caught up."""
+    """Commit interval once the service has caught up."""
     rest_s: ClassVar[float] = 0.0
     """Pause after reading, so that blocks accumulate: reading ten at once costs little more than reading one."""
 
@@ -112,7 +112,7 @@ class LogBuilder(ABC):
         self._stopped = stopped
         self.log = Log(f"seriatim.{self.who}")
         self.recorded = 0
-        """Commands recorded since it was started."""
+        """Commands recorded since the service started."""
         self._is_stale = False
         """True if the journal may lag the cluster: its member is down, behind or without a leader."""
         self._on_progress = on_progress
@@ -279,7 +279,7 @@ class LogBuilder(ABC):
 
     def _await_node_recovery(self) -> bool:
         """Wait for a node's recovery, because after a power cut the journal's last block may be unreachable until then.
-        Return True if it happened, and the journal should be read again.
+        Return True if the node has recovered, and the journal should be read again.
         """
         folder = self._settings.journal
         if is_end_known(folder):
@@ -293,8 +293,8 @@ class LogBuilder(ABC):
         return False
 
     def _restore_within_log(self) -> list[SegmentEnd]:
-        """Restore the newest snapshot that the log reaches, and return the valid segments from there on. They include
-        the one with the snapshot's seq, so a non-empty log always has a hash to compare.
+        """Restore the newest snapshot within the log, and return the valid segments from there on. They include
+        the segment with the snapshot's seq, so a non-empty log always has a hash to compare.
         """
         folder, is_untruncated = self._settings.log, self._reader.first_index == 1
         first_seqs = segments(folder)
@@ -354,7 +354,7 @@ class LogBuilder(ABC):
         self._quarantine(first_seq, "of another history", problem)
 
     def _can_replay_from(self, seq: int) -> bool:
-        """True if the journal has `seq`, and a snapshot before it unless the whole log is to be rebuilt."""
+        """True if the journal can be replayed from `seq`. A partial rebuild also needs a snapshot before `seq`."""
         try:
             self._reader.seek_seq(seq)
             if seq > segments(self._settings.log)[0]:

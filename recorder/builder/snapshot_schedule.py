@@ -16,7 +16,7 @@ from seriatim.sequencer.replica import Replica
 
 PAUSE_FACTOR = 20
 """The pause after a snapshot, as a multiple of its duration. A large venue's snapshot takes about a second. The pause
-ends early after `history_interval` commands, so that reading a past moment never needs a long replay.
+ends early after `history_interval` commands, so that a point-in-time query never needs a long replay.
 """
 
 

@@ -7,7 +7,7 @@ messages that begin with `MARK`.
 from seriatim.recorder.event_log.session_commands import seal, unseal
 
 MARK = b"attribut"
-"""Prefix of an attribution message. It has the 8 bytes of an SBE header, but is not a valid header."""
+"""Prefix of an attribution message. It is cut to 8 bytes, the size of an SBE header, but is not a valid header."""
 
 
 def attribution_messages(attribution: bytes, bytes_max: int) -> list[bytes]:

@@ -1,4 +1,4 @@
-"""Checkpoints in the event log: of a named session as of one of its events, and of the venue as of a seq. See
+"""Checkpoints in the event log. Each holds a named session's state after an event, or the venue's after a seq. See
 docs/internals/checkpoint-format.md.
 """
 
@@ -69,8 +69,8 @@ def payload_of(value: Any) -> bytes:
 
 
 def session_checkpoint(log: EventLog, session: int, event: int) -> StoredCheckpoint | None:
-    """The newest checkpoint at or before `event`. Without one: the empty checkpoint if the log has the session's first
-    event, or else the oldest checkpoint, or None. Raises `EventLogDamaged`.
+    """The newest checkpoint at or before `event`. Falls back to the empty checkpoint if the log has the session's
+    first event, then to the oldest checkpoint, then to None. Raises `EventLogDamaged`.
     """
     if (found := _replay_start(log, session, event)) is None:
         return None

@@ -14,8 +14,8 @@ class LogClaim(Closeable):
     """Keeps the part of the event log in `folder` that a reader still needs. A context manager.
 
     `who` names the reader and is part of a file name. `location`, such as a database's address, distinguishes readers
-    of one name. A new claim holds the whole log. It stays in effect after `close`, until an operator releases it or the
-    disk is nearly full.
+    with the same name. A new claim holds the whole log. It stays in effect after `close`, until an operator releases it
+    or the disk is nearly full.
 
     If the directory is not writable or another process has the same claim, this logs a warning and has no effect.
     """

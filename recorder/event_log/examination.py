@@ -97,7 +97,7 @@ class Examination(Closeable):
             os.setpriority(os.PRIO_PROCESS, self._child.pid, NICENESS)
 
     def poll(self) -> SegmentEnd | None:
-        """The first corrupt segment, if any, returned once after the examination has finished. Never blocks."""
+        """Return the first corrupt segment, if any, on the first call after the examination ends. Never blocks."""
         if self._child is None or self._child.poll() is None:
             return None
         exit_code, self._child = self._child.returncode, None

@@ -167,7 +167,7 @@ def write_meta(folder: Path, cluster_id: bytes, row: np.dtype = EVENT) -> None:
 
 
 def write_start(folder: Path, first_seq: int) -> None:
-    """Record durably that everything before `first_seq` is truncated, and not lost. The record is a file's name, so
+    """Record durably that everything before `first_seq` was truncated on purpose. The seq goes in a file name, so
     that a log can be truncated on a full disk.
     """
     path = folder / f"{START_PREFIX}{first_seq}"

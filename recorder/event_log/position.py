@@ -96,7 +96,7 @@ def check_position(log: EventLog, position: LogPosition) -> bool:
     """True if `position` is on the log's history. False if the log has not reached it, and nothing contradicts it yet.
 
     Raises LogRewound with the seq at which the histories diverge, FollowRefused for another journal's position, and
-    PositionGone if the part of the log that would decide it was truncated.
+    PositionGone if the part of the log needed for the check was truncated.
     """
     return check_history(LogHistory(log), position)
 

@@ -1,5 +1,5 @@
-"""Sets the end of a log aside before a rebuild. It is never deleted, because it may hold events that the journal has
-lost.
+"""Sets the end of a log aside before a rebuild. Those records are never deleted, because they may hold events that
+the journal has lost.
 """
 
 import itertools

@@ -46,7 +46,7 @@ LAST_READS_MAX = 1_024
 READ_BATCH_BYTES = 256 << 10
 """Consecutive small records are merged into one read of up to this size."""
 SEQ_MAX = 2**64 - 1
-# A directory's mtime can miss the second of two changes within one clock tick.
+# Forces a periodic scan, because a directory's mtime can miss the second of two changes within one clock tick.
 _POLLS_PER_SCAN = 64
 
 
@@ -77,7 +77,7 @@ class EventLog(Closeable):
         self._first_seqs: list[int] = []
         """The first seq of each segment, ascending. It also identifies the segment."""
         self._last_reads: OrderedDict[int, tuple[int, int]] = OrderedDict()
-        """By session: the first event number of the last read, and its segment."""
+        """The first event number and the segment of each session's last read."""
         self._folder_mtime_ns = -1
         self.changes = 0
         """Increases whenever this reader notices that files were added, removed or replaced."""
@@ -456,7 +456,7 @@ def _entries(cursor: Any, first: bytes, end: bytes) -> Iterator[tuple[bytes, Any
 
 
 def _session_records(cursor: Any, session: int, event: int, batch_bytes: int) -> dict[int, Any]:
-    """By first seq: the record in which a session's events begin with `event`, and its later ones up to `batch_bytes`.
+    """The records that hold a session's events from `event` on, up to `batch_bytes`, keyed by their first seq.
     The index skips the records of other sessions, which are most of the log if the session is quiet.
     """
     records: dict[int, Any] = {}

@@ -102,7 +102,7 @@ class Record:
     @classmethod
     def decode(cls, *records: Any, row: np.dtype = EVENT, with_gaps: bool = False) -> "Record":
         """Decode consecutive records of one epoch as a single record, because at low load each holds one command. Stops
-        before one that is corrupt or, unless `with_gaps`, does not follow. The result is a copy.
+        at the first corrupt record, and at the first gap unless `with_gaps` is set. The result is a copy.
 
         Raises `EventLogDamaged` if the first record's length or checksum is wrong.
         """

@@ -19,7 +19,7 @@ def seal(data: bytes) -> bytes:
 
 
 def unseal(value: Any, what: str = "the commands stored with a record") -> bytes:
-    """A copy of a sealed value without its checksum. Raises `EventLogDamaged` if it does not match."""
+    """A copy of a sealed value without its checksum. Raises `EventLogDamaged` on a checksum mismatch."""
     crc, data = value[:_CRC_BYTES], bytes(value[_CRC_BYTES:])
     if int.from_bytes(crc, "little") != crc32c(0, data):
         raise EventLogDamaged(f"{what}: the checksum does not match")

@@ -53,7 +53,7 @@ BATCH_BYTES = 32 << 20
 SPACE_FACTOR = 2
 """Segment space needed per byte of a batch, because pages are not completely filled."""
 CHECKPOINT_FACTOR = 8
-"""Minimum size of a segment per byte of the checkpoints that it begins with, so that they do not crowd out records."""
+"""A segment is at least this many times the size of its initial checkpoints, so that they do not crowd out records."""
 COMMIT_ATTEMPTS = 3
 """Commit attempts on EIO, which LMDB also reports for a disk that was only briefly full. A real disk fault persists."""
 _READ_ONLY = (errno.EROFS, errno.EACCES, errno.EPERM)
@@ -226,7 +226,7 @@ class EventLogWriter(Closeable):
             cursor.putmulti(self._checkpoints)
 
     def enter(self) -> None:
-        """Open the last segment for writing, so that `check_location` detects a move. Raises `JournalError`, OSError."""
+        """Open the last segment for writing, so `check_location` detects a move. Raises `JournalError`, OSError."""
         if self._environment is not None:
             return
         first_seqs = segments(self.folder)

@@ -76,8 +76,8 @@ def follow(
     venue's certificate authority, and encrypts a UDP `channel`.
 
     `after`, in place of `from_seq`, is the `position` of an earlier follower. If a restore or the crash of a `relaxed`
-    node has removed it from the history, LogRewound is raised, at once or as soon as the log shows it. For another
-    journal's position it is FollowRefused.
+    node has removed it from the history, LogRewound is raised, at once or as soon as the log shows it. A position from
+    another journal raises FollowRefused.
 
     `from_index` is a position among the events of `from_seq`. `epoch` is the epoch in which the follower saw the
     previous seq; if the crash of a `relaxed` node has rolled that seq back, LogRewound is raised. `behind_max` is the

@@ -20,7 +20,7 @@ class AsyncFollower(AsyncCloseable):
     context manager.
 
     A thread opens and reads the source, so the event loop never blocks. A wait that is cancelled or times out loses
-    nothing: the next one returns its batch.
+    nothing: the batch is returned by the next wait.
     """
 
     def __init__(self, open_follower: Callable[[], Follower]) -> None:

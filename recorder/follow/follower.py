@@ -39,8 +39,8 @@ class Follower(Closeable):
 
     @property
     def position(self) -> LogPosition | None:
-        """The position of the last command or event that was returned, to pass to `follow` as `after`. Before the first
-        one, it is this follower's own `after`.
+        """The position of the last command or event that was returned, to pass to `follow` as `after`. Initially it is
+        the `after` that this follower was opened with.
         """
         return position_of(self._item, self._batch_position)
 

@@ -6,7 +6,7 @@ from seriatim.recorder.event_log.position import Span
 
 
 class JournalHistory:
-    """The `History` of a reader's journal. It moves the reader."""
+    """The `History` of a reader's journal. Queries change the reader's position."""
 
     def __init__(self, reader: JournalReader) -> None:
         self._reader = reader

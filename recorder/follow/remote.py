@@ -37,7 +37,7 @@ log = Log("seriatim.follow")
 PAUSE_S = 0.001
 RECONNECT_PAUSE_S = 0.25
 CONNECT_POLLS_MIN = 12
-"""A connection advances only when it is polled, so an attempt times out after no fewer polls than this."""
+"""Minimum number of polls before a connection attempt can time out, because it advances only when polled."""
 STALLED_HEARTBEATS_MAX = 3
 """A recorder is stuck after this many `FollowPosition` heartbeats in a row that report data which it does not send."""
 FAILOVER_REASONS = FollowEnd.GONE, FollowEnd.FAILED, FollowEnd.TOO_MANY
@@ -125,7 +125,7 @@ class RemoteSource:
 
     @property
     def has_caught_up(self) -> bool:
-        """True once the log has been returned up to where it ended when a connection began. A recorder does not
+        """True once `poll` has returned everything that the log held at connect time. A recorder does not
         confirm this while its member is cut off from the cluster.
         """
         return self._caught_up_seq is not None and self.next_seq >= self._caught_up_seq

@@ -125,7 +125,7 @@ class JournalSource:
         return replica
 
     def watch_skips(self, replica: Replica, key: bytes) -> None:
-        """Give a new replica the skips of this journal, and of any that replaces it. Raises OverrideRefused."""
+        """Apply the skip overrides of this journal, or of its replacement, to a replica. Raises OverrideRefused."""
         SkipWatch(lambda: self._reader, key).attach(replica)
 
     def continue_after(self, index: int) -> None:

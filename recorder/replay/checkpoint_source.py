@@ -20,7 +20,7 @@ class CheckpointSource(SessionResponse):
         super().__init__(request.session, is_allowed)
         self._log, self._replica, self._event = log, replica, request.last_event
         self._awaited_seq = 0
-        """The seq that the log must reach before it counts as lacking the session's events."""
+        """Once the log has passed this seq, stop waiting for a stored checkpoint and use the ledger's."""
         self._is_sent = False
 
     @property

@@ -71,8 +71,8 @@ Query = (
     EventsRequest | OrdersRequest | InstrumentsRequest | NamedSessionsRequest | CheckpointRequest | FixSessionsRequest
 )
 RESPONSES_MAX_S = 0.25
-"""Upper limit of the time per duty cycle for query responses. Together they get as long as the rest of the cycle took:
-logons wait for them, and with fixed time slices a busy recorder would starve them.
+"""Maximum time per duty cycle for query responses. Up to this limit, their budget equals the time that the rest of the
+cycle took. With fixed time slices a busy recorder would starve the responses, and so delay logons.
 """
 END_REFRESH_CYCLES = 64
 """The end of the journal is refreshed once per this many duty cycles, and for each request."""

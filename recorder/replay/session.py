@@ -47,7 +47,7 @@ class ReplaySession:
         self.user = ""
         """The authenticated user; empty for the operator."""
         self.key: bytes | None = None
-        """The key that authenticated its last request."""
+        """The key that authenticated the follower's last request."""
         self.ended = False
         self.is_evicted = False
         self._quota = SendQuota(bytes_per_s, STALLED_S)

@@ -10,13 +10,13 @@ use std::collections::BTreeMap;
 const WITHOUT_COSTS: u8 = 1;
 const WITH_COSTS: u8 = 2;
 
-/// Executions per checkpoint: enough for a client that polls for them to bridge a restore.
+/// Maximum executions per checkpoint: enough that a polling client can resume after a restore.
 pub const EXECUTIONS_KEPT: usize = 100;
 
 /// The fields that a gateway appended to a command; see [`engine::trailer`].
 pub type Fields = Box<[u8]>;
 
-/// A session's state after event `last_event`. The default is the state before the first.
+/// A session's state after event `last_event`. The default is the state before the first event.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SessionCheckpoint {
     /// Number of the last event that it includes.
@@ -42,7 +42,7 @@ pub struct SessionCheckpoint {
     pub last_evicted: u64,
     /// The encoded [`GatewayState`](crate::gateway_state::GatewayState); empty if the session has none.
     pub gateway: Vec<u8>,
-    /// By instrument: the cost of the position over all accounts.
+    /// The cost basis of each instrument's position, over all accounts.
     pub costs: BTreeMap<u32, CostBasis>,
 }
 
@@ -51,7 +51,7 @@ pub struct SessionCheckpoint {
 pub struct LiveOrder {
     /// The current state.
     pub now: Order,
-    /// The state after the entering command, if a later one has affected the order.
+    /// The state after the entering command, if a later command has affected the order.
     pub entered: Option<Box<Order>>,
     /// The seq of the entering command.
     pub seq: u64,

@@ -5,7 +5,7 @@ use engine::command::Side;
 use engine::rows::EventRow;
 use messages::filled_codec;
 
-/// Units of [`CostBasis::cost`] per tick and lot. A hundred million of the largest orders still fit in an `i128`.
+/// Fixed-point scale of [`CostBasis::cost`]. A hundred million of the largest orders still fit in an `i128`.
 pub const COST_SCALE: i128 = 1_000_000;
 
 /// A session's trading in one instrument. Its realized profit is `cost` less `paid`, so rounding never changes the sum

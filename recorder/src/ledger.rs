@@ -1,4 +1,4 @@
-//! The ledger: every session's live orders and positions, and for named sessions all that a checkpoint holds. It is a
+//! The ledger: every session's live orders and positions, plus full checkpoint state for named sessions. It is a
 //! fold over the records of the event log, and never runs in a node.
 
 use crate::checkpoint::{Execution, LiveOrder, Position, SessionCheckpoint};
@@ -35,7 +35,7 @@ pub struct Record<'a> {
     pub epoch: u32,
 }
 
-/// The accounts of a trade, which its bust does not name.
+/// The accounts of a trade, kept because a bust event does not carry them.
 #[derive(Clone, Copy)]
 struct TradeAccounts {
     trade_id: u64,
@@ -166,12 +166,12 @@ impl<G: GatewayState> Ledger<G> {
         }
     }
 
-    /// Returns true if it has missed orders or trades at the beginning of the log.
+    /// Returns true if the ledger has missed orders or trades at the beginning of the log.
     pub fn is_partial(&self) -> bool {
         self.is_partial
     }
 
-    /// Returns the volumes of the current day; `None` if it has missed trades, or was encoded without them.
+    /// Returns the volumes of the current day; `None` if the ledger has missed trades, or was encoded without them.
     pub fn day_volumes(&self) -> Option<&DayVolumes> {
         self.day_volumes.as_ref()
     }
@@ -210,8 +210,8 @@ impl<G: GatewayState> Ledger<G> {
         bytes
     }
 
-    /// Returns session, event number and encoding of each checkpoint that is due, or with `all` of every named session.
-    /// Schedules their next ones, so the caller must store them.
+    /// Returns `(session, event number, bytes)` for each checkpoint that is due; with `all`, for every named session.
+    /// The caller must store them, because this also schedules each session's next checkpoint.
     pub fn take_checkpoints(&mut self, all: bool) -> Vec<(u32, u64, Vec<u8>)> {
         let mut ids = std::mem::take(&mut self.due);
         if all {

@@ -121,8 +121,8 @@ impl<G: GatewayState> SessionLedger<G> {
         account
     }
 
-    /// Adds the live orders that the ledger has not seen accepted, and continues after `last_event`, which is not later
-    /// than `stamp`. Returns true if an order was missing.
+    /// Adds the live orders whose acceptance the ledger missed, and resumes numbering after `last_event`. `stamp` is at
+    /// or after that event. Returns true if an order was missing.
     pub fn fill_gap(&mut self, live: impl Iterator<Item = engine::LiveOrder>, last_event: u64, stamp: Stamp) -> bool {
         let mut lacked_order = false;
         for order in live {

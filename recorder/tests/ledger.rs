@@ -1,4 +1,4 @@
-//! The ledger on hand-made records. `tests/recorder/test_checkpoints.py` compares it with a replay of real sessions.
+//! Tests the ledger on synthetic records. `tests/recorder/test_checkpoints.py` tests it on real sessions.
 
 use engine::index::Secret;
 use engine::order_state::Order;
@@ -86,6 +86,7 @@ fn apply_history(ledger: &mut Ledger<Collected>) -> (Vec<EventRow>, [(u64, u32, 
         event(administered_codec::SBE_TEMPLATE_ID, 6, 0, 0, 0),
     ];
     let eventless = [(4, 3, 4), (5, 1, 5)];
+    // Each entry is a seq, a body length of 8 bytes, and the body.
     let commands = Vec::from_iter((1..=5_u64).flat_map(|seq| [seq, 8, seq]).flat_map(u64::to_le_bytes));
     ledger.apply(Record { rows: &rows, eventless: &eventless, commands: &commands, epoch: 1 }, None);
     (rows, eventless)

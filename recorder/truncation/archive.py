@@ -28,8 +28,8 @@ COPY_BYTES = 1 << 20
 
 
 def add_segment_snapshots(archive: Path, end_index: int, key: bytes, log: WarningLogger) -> None:
-    """Give each segment before block `end_index` a snapshot, so that no seq needs a long replay. Logs a failure,
-    which loses nothing.
+    """Give each segment before block `end_index` a snapshot, so that no seq needs a long replay. A failure is
+    only logged, because no data is lost.
     """
     try:
         with JournalReader(archive) as reader:
@@ -63,7 +63,7 @@ def archive_segment(folder: Path, first_seq: int, archive: Path, cluster_id: byt
 
 
 def _copy(source: Path, target: Path) -> None:
-    """Copy the used pages of a segment, and compare the copy with the disk."""
+    """Copy the used pages of a segment, and verify that the copy has reached the disk."""
     unfinished, remaining = unfinished_path(target), used_bytes(source)
     with source.open("rb") as original, open(unfinished, "wb", opener=open_new) as copy:
         while data := original.read(min(remaining, COPY_BYTES)):

@@ -15,7 +15,7 @@ from seriatim.journal.storage.claims import WarningLogger, readers
 from seriatim.journal.storage.meta_pages import used_bytes
 
 SEGMENTS_MIN = 2
-"""Every start of a node reads the last two segments."""
+"""Minimum number of segments to keep: a starting node reads the last two segments."""
 FREE_SEGMENTS_MIN = 3
 """A disk without space for this many more segments is nearly full."""
 
@@ -70,7 +70,7 @@ class Excess:
         return min(holds, key=lambda hold: hold.first_needed).reason
 
     def held_bytes(self, *holds: Hold) -> dict[str, int]:
-        """By holder: the size of the segments in excess that it needs, if any."""
+        """Map each holder to the size of the excess segments that it needs, omitting those that need none."""
         sizes = {hold.name: sum(self._sizes[len(self.removable(hold)) : self.count]) for hold in holds}
         return {name: size for name, size in sizes.items() if size}
 

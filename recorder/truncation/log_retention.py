@@ -129,7 +129,7 @@ class LogRetention(Closeable):
         return last.time_ns if last is not None else 0
 
     def _current_holds(self, own_holds: list[Hold], excess: Excess) -> list[Hold]:
-        """The holds of the claims, and those of the writer that have not lapsed."""
+        """The holds of readers' claims, plus the writer's own holds that have not lapsed."""
         is_full = lacks_space(self._folder, self._settings.segment_bytes)
         lapsed = set(excess.held_bytes(*(hold for hold in own_holds if hold.lapses))) if is_full else set()
         for name in sorted(lapsed - self._lapsed):

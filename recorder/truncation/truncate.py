@@ -1,4 +1,4 @@
-"""Truncates a journal from the front, by whole segments, as far as they are no longer needed.
+"""Truncates a journal by removing its oldest segments once they are no longer needed.
 
 Recovery needs the blocks after the newest few snapshots, and each reader the blocks after its claim. A command is
 removed only if an event log holds its events, which is verified by reading them again. The new start is durable before
@@ -56,7 +56,7 @@ class TruncationResult:
     kept_bytes: int
     """Size of the remaining segments' content."""
     held_bytes: dict[str, int]
-    """By holder: the bytes beyond the policy that it holds back."""
+    """The bytes that each holder retains in excess of the policy."""
 
 
 def truncate(
@@ -151,7 +151,7 @@ def _too_few_snapshots(count: int) -> str:
 
 
 def _snapshot_problem(reader: JournalReader, key: bytes) -> str:
-    """The problem if too few of the snapshots for recovery load, else empty."""
+    """Return an error message if too few recovery snapshots can be loaded, else an empty string."""
     valid_count = 0
     for index in recovery_snapshots(reader.folder):
         with suppress(SnapshotRefused, HistoryTruncated, OSError):  # recovery logs it and uses another
@@ -167,7 +167,7 @@ def is_nearly_full(folder: Path) -> bool:
 
 
 def _log_problem(folder: Path, last_seq: int, *, is_archived: bool) -> str:
-    """The problem if the derived logs do not durably cover the commands up to `last_seq`, else empty."""
+    """Return an error message if the derived logs do not durably cover the commands up to `last_seq`, else empty."""
     first_seq, event_logs = journal_start(folder), 0
     for reader in readers(folder):
         log = reader.claimed.log

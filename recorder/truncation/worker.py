@@ -24,7 +24,7 @@ from seriatim.recorder.truncation.truncate import ARCHIVE, TruncationResult, hel
 from seriatim.sequencer.node.retention import USAGE, RetentionSettings
 
 INTERVAL_S, PAUSE_FACTOR = 2.0, 10
-"""The pause between attempts is at least `INTERVAL_S`, and `PAUSE_FACTOR` times the last attempt's duration."""
+"""The pause between attempts is `PAUSE_FACTOR` times the last attempt's duration, but at least `INTERVAL_S`."""
 NICENESS = 10
 
 

@@ -30,7 +30,7 @@ def avoiding_core(core: int | None) -> Iterator[None]:
 
 
 def _pin_to(core: int) -> None:
-    """Pin this thread to `core`: only trying shows whether that is allowed."""
+    """Pin this thread to `core`, which also tests that the process may use it. Raises ConfigError."""
     try:
         os.sched_setaffinity(THIS_THREAD, {core})
     except (OSError, OverflowError) as error:

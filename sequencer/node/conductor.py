@@ -2,7 +2,7 @@
 
 main thread          starts and stops everything, and otherwise sleeps
 agent thread         native: receives, stamps and executes commands, and sends responses
-journal thread       appends blocks to the write-ahead log natively; any that does not fit is an LMDB commit from
+journal thread       appends blocks to the write-ahead log natively; if one does not fit, commits it to LMDB from
                      Python, which releases the GIL while it waits for the disk
 checkpoint thread    moves blocks from the write-ahead log to segments, in batches
 watchdog thread      checks the node's environment, and logs the agent's warnings

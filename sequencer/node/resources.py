@@ -55,7 +55,7 @@ def check_driver(stack: ExitStack, config: NodeConfig) -> None:
 
 
 def start_own_driver(stack: ExitStack, config: NodeConfig) -> None:
-    """Start the embedded media driver until `stack` closes, if the node has one."""
+    """Run the node's embedded media driver, if it has one, until `stack` closes."""
     if config.own_driver:
         stack.enter_context(start_driver(config.aeron_dir, config.low_latency and needs_hot_driver(config.ingress)))
         # Not earlier: a starting driver empties its directory.
@@ -97,7 +97,7 @@ class NodeResources:
         )
 
     def _publish_free_bytes(self) -> None:
-        # The watchdog reports a moved journal, and the agent an Aeron client that has timed out.
+        # These errors are reported elsewhere: a moved journal by the watchdog, an Aeron timeout by the agent.
         with suppress(OSError, DriverTimeoutError, ClientTimeoutError, ConductorServiceTimeoutError):
             disk = os.statvfs(self._config.journal)
             self._free_bytes.value = disk.f_bavail * disk.f_frsize

@@ -89,7 +89,7 @@ class Retention(Closeable):
 
 
 def start_retention(stack: ExitStack, config: NodeConfig, log: Log) -> Retention | None:
-    """Start the child process until `stack` closes, unless the node keeps its whole journal."""
+    """Run the child process until `stack` closes, unless the node keeps its whole journal."""
     if config.retention.keeps_all:
         return None
     archive = None if config.archive is None else str(config.archive)

@@ -22,7 +22,7 @@ class WatchedJournal(Protocol):
 class Watchdog:
     """Runs the checks twice a second, and logs each finding once.
 
-    While the journal is away from its path, it stops the intake of commands, because a restart would not find them.
+    Stops command intake while the journal is missing from its path, because a restart would not find new commands.
     """
 
     def __init__(
@@ -44,7 +44,7 @@ class Watchdog:
         self._checked_at = 0.0
         self._is_clock_skewed = False
         self.moved: JournalMoved | None = None
-        """The error while the journal is away from its path, else None."""
+        """The error while the journal is missing from its path, else None."""
 
     def do_work(self) -> None:
         """Run the checks if they are due."""

@@ -70,7 +70,7 @@ class SkipWatch:
     """Keeps one replica's skip overrides up to date with the journal, for as long as `reader()` is open.
 
     It checks between the reading and the execution of blocks, so it never misses a skip that was stored before its
-    block. Raises as `authenticated_skips`, and so does the replica from then on.
+    block. The constructor, and later the attached replica, raise the errors of `authenticated_skips`.
     """
 
     def __init__(self, reader: Callable[[], JournalReader], key: bytes) -> None:

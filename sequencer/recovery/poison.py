@@ -40,7 +40,7 @@ def skip_poison(folder: Path, seq: int, key: bytes, old_key: bytes | None = None
 
 
 def _check_poison(reader: JournalReader, seq: int, key: bytes) -> None:
-    """Allow only a command that cannot be executed to be skipped: delivered results must never be revoked."""
+    """Raise `OverrideRefused` unless a replay fails at `seq`: delivered results must never be revoked."""
     with restore_replica(reader, key, log) as replica:
         try:
             replay(remaining_blocks(reader), replica)

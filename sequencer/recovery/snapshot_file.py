@@ -91,7 +91,7 @@ def _copy_access(fd: int, path: Path) -> None:
 
 def load_snapshot(path: Path, reader: JournalReader, key: bytes, kind: type[R] = Replica) -> R:
     """Load a replica from a file, and position the reader at the next block. The replica gets the journal's overrides,
-    also new ones while the reader is open.
+    including any added while the reader is open.
 
     Raises SnapshotRefused if the file is not a valid snapshot of this journal, OSError if it cannot be read,
     OverrideRefused, and HistoryTruncated if the next block was truncated.

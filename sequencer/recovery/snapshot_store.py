@@ -25,7 +25,7 @@ SNAPSHOTS_RETAINED = 3
 HISTORY_INTERVAL_COMMANDS = 1_000_000
 """Commands between the older snapshots, which serve historical queries: a fraction of a second of replay."""
 HISTORY_BYTES_PER_COMMAND = 8
-"""Large snapshots are further apart, so that they take less time and space than the commands between them."""
+"""Budget of snapshot bytes per command. It spaces large snapshots out, so that they cost less than the commands."""
 ABANDONED_AFTER_S = 600
 """Age at which a temporary snapshot file counts as abandoned. A live writer renames its file much sooner."""
 
@@ -39,8 +39,8 @@ def store_snapshot(
     *,
     keeps_older: bool = False,
 ) -> Path:
-    """Store a serialised replica in a directory, check that it loads as `state`, and delete old snapshots unless it
-    `keeps_older`. Raises SnapshotRefused if the check fails, and OSError if it cannot be written.
+    """Store a serialised replica in a directory, check that it loads as `state`, and delete old snapshots unless
+    `keeps_older` is set. Raises SnapshotRefused if the check fails, and OSError if it cannot be written.
     """
     path = snapshot_path(folder, state.index)
 

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 OPERATOR_SHARE_DIVISOR = 16
-"""The number of slots divided by this is reserved for the operator."""
+"""One in this many slots is reserved for the operator."""
 
 
 def has_slot_for(user: str, taken: Sequence[str], slots: int) -> bool:

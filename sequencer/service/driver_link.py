@@ -50,11 +50,11 @@ class DriverLink(Closeable, Generic[S]):
 
     @property
     def is_check_due(self) -> bool:
-        """True if `check` would look at the driver."""
+        """True if `check` would probe the driver."""
         return time.monotonic() - self._checked_at >= CHECK_INTERVAL_S
 
     def check(self) -> None:
-        """Look at the driver if that is due, and connect or disconnect, which blocks."""
+        """If a check is due, probe the driver and connect or disconnect as needed. May block."""
         if self.is_check_due:
             self._checked_at = time.monotonic()
             self._check_driver()

@@ -18,14 +18,14 @@ const HISTORY: [u8; 4] = *b"HIST";
 pub struct HistorySnapshot {
     /// Feed id.
     pub feed: u64,
-    /// Number of the first message that it does not reflect.
+    /// Number of the first message that the history does not reflect.
     pub next_number: u64,
     /// The history. Each bar's `number` is `next_number - 1`.
     pub history: PriceHistory,
 }
 
 impl HistorySnapshot {
-    /// Serialises the history that belongs to the messages so far.
+    /// Serialises `history`, with the feed id and next message number of `packets`.
     pub fn save(history: &PriceHistory, packets: &Packetizer) -> Vec<u8> {
         let mut writer = Writer::new(MAGIC, FORMAT_VERSION);
         writer.section(HISTORY, |out| {
@@ -67,7 +67,7 @@ impl PriceHistory {
         }
     }
 
-    /// Loads a history whose bars all get this message number.
+    /// Loads a history, and sets each bar's message number to `number`.
     pub(crate) fn load(reader: &mut Reader, number: u64) -> Result<Self, SnapshotError> {
         let mut history = Self::default();
         for _ in 0..load_count(reader, TRADES_KEPT)? {

@@ -1,4 +1,4 @@
-//! Detects that the feed's history was replaced while its id stayed, as when a journal is copied back by hand.
+//! Detects that the feed's history was replaced under the same feed id, as when a journal is restored by hand.
 //!
 //! Message times never decrease, and a history that replaces another is written later. So a message proves that the
 //! histories differ if it has a number that the books already reflect, but a later time.
@@ -6,13 +6,13 @@
 use crate::message::{EventPosition, Message};
 use crate::packet::Packet;
 
-/// The evidence that packets continue the history that a receiver has followed.
+/// Checks that packets continue the history that a receiver has followed.
 #[derive(Debug, Default)]
 pub struct Continuity {
     /// No message before this number is later than `time_ns`.
     end_number: u64,
     time_ns: i64,
-    /// True from a change of publisher until it has repeated the last message that was applied.
+    /// True from a change of publisher until the new publisher has repeated the last message that was applied.
     pub needs_proof: bool,
     /// True once a packet of another history has arrived.
     pub is_broken: bool,
@@ -32,7 +32,7 @@ impl Continuity {
         self.needs_proof = (2..=self.end_number).contains(&next_number);
     }
 
-    /// Examines a packet, `next_number` being the next message to apply.
+    /// Checks a packet against the known history. `next_number` is the next message to apply.
     #[inline]
     pub fn check(&mut self, packet: &Packet, messages: &[(EventPosition, Message)], next_number: u64) {
         let mut known = (packet.first_number..self.end_number).zip(messages);

@@ -1,4 +1,4 @@
-//! Busts correct statistics and bars, although only the aggregates of older trades are kept.
+//! A trade bust corrects the statistics and bars, although only the aggregates of older trades are kept.
 
 use crate::channel::Channel;
 use crate::venue::PublishingEngine;
@@ -56,7 +56,7 @@ fn prices_match_the_ledger_beyond_the_bustable_trades_and_across_skipped_ids() {
 }
 
 #[test]
-fn below_logic_version_7_a_bust_leaves_the_days_prices() {
+fn below_logic_version_7_a_bust_leaves_daily_prices_unchanged() {
     let mut venue = PublishingEngine::listed();
     venue.builder.set_logic_version(6);
     let id = venue.trade(0, 0, 100, 3);

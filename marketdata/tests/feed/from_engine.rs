@@ -5,7 +5,7 @@ use crate::venue::PublishingEngine;
 use marketdata::{Builder, Message};
 use proptest::prelude::*;
 
-/// Returns the messages for the last frame, without the statistics, of which the engine keeps only the last price.
+/// Returns the messages for the last frame, except statistics: the engine keeps only the last price.
 fn messages(builder: &mut Builder, venue: &PublishingEngine) -> Vec<Message> {
     let messages = builder.on_frame(venue.seq, venue.now_ns, venue.events()).expect("the events are consistent");
     messages.iter().map(|(_, message)| *message).filter(|message| !matches!(message, Message::Statistics(_))).collect()
@@ -15,7 +15,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(32))]
 
     #[test]
-    fn it_publishes_the_same_messages_from_any_frame_on(steps in scenario(300), every in 1u64..40) {
+    fn a_builder_started_at_any_frame_publishes_the_same_messages(steps in scenario(300), every in 1u64..40) {
         let (mut venue, mut whole, mut late) = (PublishingEngine::new(), Builder::default(), Builder::default());
         let mut seq = 0;
         for step in &steps {

@@ -105,7 +105,7 @@ fn phase(phase: TradingPhase) -> Event {
 }
 
 #[test]
-fn an_iceberg_shows_a_slice_at_a_time_and_nothing_of_the_rest() {
+fn an_iceberg_shows_one_slice_at_a_time_and_hides_its_reserve() {
     let mut feed = Fixture::new();
     let added = Message::OrderAdded { order_id: 1, price: 100, shown: 10, side: Side::Sell };
     assert_eq!(feed.publish(&[order(1, Side::Sell, 25, 100, Some(10))]), [added]);
@@ -293,7 +293,7 @@ fn the_indication_is_recomputed_when_hidden_quantity_or_the_reference_price_chan
         });
         requests.get()
     };
-    assert_eq!((computations(&mut feed), computations(&mut feed)), (1, 0), "not again while nothing happens");
+    assert_eq!((computations(&mut feed), computations(&mut feed)), (1, 0), "no recomputation without a change");
     let (reason, session) = (CancelReason::Requested, 1);
     let reduced = Reduced { order_id: 1, cl_ord_id: 7, quantity: 5, leaves: 25, session, instrument: 1, reason };
     assert_eq!(feed.publish_all(&[Event::Reduced(reduced)]), []);

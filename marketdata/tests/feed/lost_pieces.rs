@@ -4,7 +4,7 @@ use crate::venue::{PublishingEngine, check_listings, definition};
 use engine::command::{Command, NewOrder, OrdType, Side, TimeInForce};
 use marketdata::Receiver;
 
-/// Returns a venue with two instruments, each several pieces long, and a receiver that needs snapshots of both.
+/// Returns a venue with two instruments whose snapshots span several pieces, and a receiver that needs both.
 fn awaiting_snapshots() -> (PublishingEngine, Receiver) {
     let (mut venue, mut receiver) = (PublishingEngine::new(), Receiver::default());
     for instrument in [1, 2] {
@@ -71,7 +71,7 @@ fn a_restart_on_the_same_stream_is_accepted_at_once() {
 fn two_streams_load_different_instruments_concurrently() {
     let (venue, mut receiver) = awaiting_snapshots();
     let pieces = venue.snapshot(1);
-    let (first, rest) = pieces.split_first().expect("several");
+    let (first, rest) = pieces.split_first().expect("the snapshot is not empty");
     receiver.receive(1, first);
     deliver(2, &venue, 2, 0, &mut receiver);
     assert!(receiver.is_current(2) && !receiver.is_current(1));

@@ -94,7 +94,7 @@ proptest! {
                 snapshots = (0..INSTRUMENTS).flat_map(|instrument| venue.snapshot(instrument)).collect();
             }
         }
-        // The receiver joins at block 10 and gets the snapshot at block 100, whenever that was taken.
+        // The receiver joins at block 10 and gets the snapshot at block 100, regardless of when it was taken.
         for (index, block) in blocks.iter().enumerate().skip(10) {
             for packet in block {
                 receiver.receive(0, packet);

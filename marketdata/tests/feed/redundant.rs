@@ -1,4 +1,4 @@
-//! A receiver of several publishers applies each message once, whichever of them lags or carries another feed.
+//! A receiver of several publishers applies each message once, even if a publisher lags or carries another feed.
 
 use crate::venue::PublishingEngine;
 use marketdata::Receiver;
@@ -21,7 +21,7 @@ fn arbitrating() -> Receiver {
 }
 
 #[test]
-fn a_publisher_that_lags_fills_the_losses_of_another_and_repeats_nothing() {
+fn a_lagging_publisher_fills_gaps_without_causing_duplicates() {
     let (venue, packets) = line();
     for (lag, lost) in (0..6).flat_map(|lag| (1..packets.len()).map(move |lost| (lag, lost))) {
         let mut receiver = arbitrating();

@@ -1,4 +1,4 @@
-//! A receiver applies no message of a history that has replaced its own, even under the same feed id.
+//! If a restore replaces the feed's history, a receiver ignores the new messages, even under the same feed id.
 
 use crate::venue::{FEED, PublishingEngine};
 use marketdata::packet::Packet;

@@ -21,7 +21,7 @@ pub struct Step {
     action: Action,
 }
 
-/// Times in commands are relative to their frame.
+/// The action of a step. Times in commands are relative to their frame.
 #[derive(Clone, Debug)]
 enum Action {
     Command(Command),
@@ -155,7 +155,7 @@ fn plain_order() -> impl Strategy<Value = NewOrder> {
         })
 }
 
-/// Includes attributes that are invalid for the order.
+/// Generates order attributes, including some that are invalid for the order.
 fn attributes() -> impl Strategy<Value = Attributes> {
     use SelfTradePrevention::{CancelBoth, CancelNewest, CancelOldest, Decrement, None};
     let modes = prop::sample::select(vec![None, None, CancelNewest, CancelOldest, CancelBoth, Decrement, Decrement]);
@@ -194,7 +194,7 @@ fn iceberg() -> impl Strategy<Value = ExtendedOrder> {
     })
 }
 
-/// Includes iceberg stops.
+/// Generates stop orders, including iceberg stops.
 fn stop() -> impl Strategy<Value = ExtendedOrder> {
     let kinds = prop_oneof![3 => extended_order(), 2 => iceberg()];
     (kinds, price()).prop_map(|(mut extended, stop_price)| {

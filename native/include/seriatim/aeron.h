@@ -33,7 +33,7 @@ int seriatim_driver_add_resource_thread(aeron_driver_t *driver);
 /* Call between Aeron's `_init` and `_start`. Makes the driver or client survive wall clock steps and suspends. */
 int seriatim_driver_survive_clock_steps(aeron_driver_t *driver);
 int seriatim_client_survive_clock_steps(aeron_t *client);
-/* Call at the same point, for a shared-mode driver that parks when idle. It calls the next two functions. */
+/* Call between `_init` and `_start`. Makes a shared-mode driver park when idle, using the next two functions. */
 int seriatim_driver_install_parking(aeron_driver_t *driver);
 /* `SenderParker` in aeron/io/src/sender_parking.rs. */
 typedef struct {
@@ -137,8 +137,8 @@ void seriatim_poller_end(seriatim_poller_t *poller);
 void seriatim_poller_forget(seriatim_poller_t *poller, int32_t session_id);
 
 /* Any thread may call these on a subscription's poller, inside its gate, while another thread polls. `_images` writes
- * up to `capacity` images and returns the total; `_image` returns NULL if there is none. Images are retained for the
- * caller, who releases them. */
+ * up to `capacity` images and returns the total; `_image` returns NULL for an unknown session. Images are retained for
+ * the caller, who releases them. */
 int32_t seriatim_poller_is_connected(seriatim_poller_t *poller);
 size_t seriatim_poller_images(seriatim_poller_t *poller, aeron_image_t **images, size_t capacity);
 aeron_image_t *seriatim_poller_image(seriatim_poller_t *poller, int32_t session_id);

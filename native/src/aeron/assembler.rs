@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn a_last_fragment_that_was_put_back_can_come_again() {
+    fn a_last_fragment_that_was_put_back_can_be_redelivered() {
         let mut assembler = Assembler::default();
         assembler.take(1, BEGIN, b"one ", 0..64);
         assembler.take(1, END, b"end", 64..128);

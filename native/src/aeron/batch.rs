@@ -130,7 +130,7 @@ pub unsafe extern "C" fn seriatim_poll_batch(poller: *mut Poller, batch: *mut Ba
     result
 }
 
-/// A long message may have thousands of fragments, so the handler decides when to stop.
+/// Disables a poll's fragment limit. A message may have thousands of fragments, so the handler decides when to stop.
 const NO_LIMIT: usize = usize::MAX / 2;
 
 /// Drops the unfinished message of a session that has ended.

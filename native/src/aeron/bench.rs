@@ -82,7 +82,7 @@ pub unsafe extern "C" fn seriatim_bench_throughput(
 ) -> i64 {
     // SAFETY: both gates are live.
     let (publication, subscription) = unsafe { (&*publication, &*subscription) };
-    let (_one, _other) = match (publication.enter(), subscription.enter()) {
+    let (_publication_guard, _subscription_guard) = match (publication.enter(), subscription.enter()) {
         (Ok(one), Ok(other)) => (one, other),
         (Err(code), _) | (_, Err(code)) => return code as i64,
     };

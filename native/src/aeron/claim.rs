@@ -57,7 +57,7 @@ pub unsafe extern "C" fn seriatim_claim(gate: *const Gate, length: usize, claim:
     }
 }
 
-/// Commits (`commit` is 1) or aborts (0) a claim. Returns 0, or a code if that was not possible.
+/// Commits (`commit` is 1) or aborts (0) a claim. Returns 0, or an error code.
 ///
 /// # Safety
 /// `claim` is a successful claim on `gate` that was not finished before.

@@ -5,7 +5,7 @@ use aeron_io::parking::Unparker;
 use aeron_io::sender_parking::SenderParker;
 use std::sync::atomic::AtomicI64;
 
-/// Idles a driver, and returns its new number of idle cycles. `parker` is null if it has no sockets.
+/// Idles a driver, and returns its new number of idle cycles. `parker` is null if the driver has no sockets.
 #[unsafe(no_mangle)]
 pub extern "C" fn seriatim_driver_idle(parker: Option<&mut SenderParker>, idle_cycles: u32) -> u32 {
     parker.map_or_else(|| idle_driver(idle_cycles), |parker| parker.idle(idle_cycles))

@@ -57,7 +57,7 @@ impl Frame {
         unsafe { self.0.add(offset).cast::<T>().read_unaligned() }
     }
 
-    /// `BEGIN` and `END`.
+    /// The fragment flags: `BEGIN` and `END`.
     pub fn flags(self) -> u8 {
         self.field(5)
     }

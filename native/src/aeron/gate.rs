@@ -2,8 +2,8 @@
 //!
 //! Aeron frees a publication or a whole client even while another thread is inside one of its functions. So every call
 //! enters the gate and leaves it again. Closing shuts the gate at once, and the last call to leave releases the object.
-//! Nothing blocks, so closing from a callback cannot deadlock. A child keeps its client's gate entered until it is
-//! released itself, which enforces the safe order of release.
+//! Nothing blocks, so closing from a callback cannot deadlock. Each object holds its parent's gate until the object
+//! is released, so a parent is always released after its children.
 
 use std::ffi::c_void;
 use std::sync::Arc;
@@ -73,7 +73,7 @@ impl Gate {
     }
 
     /// Releases the object. Returns 0 or a code. A subscription's inbox is dropped in the conductor's close callback; a
-    /// client's right here, because its conductor has ended.
+    /// client's inbox is dropped here, because its conductor has ended.
     fn release_resource(&self) -> i32 {
         // SAFETY: the gate owns the object, `released` admits exactly one caller, and no call is inside.
         unsafe {

@@ -7,7 +7,7 @@ use super::resource::Publication;
 use aeron_io::sys::*;
 use sequencer_io::error::Code;
 
-/// A term rotation returns `ADMIN_ACTION` once, and the next attempt succeeds.
+/// Maximum offer attempts. A term rotation returns `ADMIN_ACTION` once, and the next attempt succeeds.
 const ADMIN_ACTION_TRIES: usize = 8;
 
 /// The reserved value, which goes into the header of every frame of a message.

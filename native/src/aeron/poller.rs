@@ -26,12 +26,12 @@ pub struct Poller {
     subscriber_position: *mut i64,
     visited: usize,
     first: usize,
-    /// Messages whose last fragment has not arrived, for batches.
+    /// Reassembles fragmented messages during batch polls.
     pub assembler: Mutex<Assembler>,
 }
 
 impl Poller {
-    /// Begins a poll and enters the gate. An error is the code to return; the caller must then write nothing, since
+    /// Begins a poll and enters the gate. On error, the caller must return the code and write nothing, since
     /// its block or batch may belong to the poll in progress.
     ///
     /// # Safety
@@ -102,7 +102,7 @@ impl Poller {
         }
     }
 
-    /// The gate owns the image, so it need not be retained.
+    /// Fills `block` from a single image. The gate owns the image, so it need not be retained.
     fn peek_image(&mut self, image: *mut aeron_image_t, limit: usize, block: &mut FragmentBlock) -> bool {
         self.visited = 1;
         self.image = image;

@@ -75,7 +75,7 @@ impl Resource {
         if let Self::Counter(counter) = self { counter } else { std::ptr::null_mut() }
     }
 
-    /// The publication.
+    /// The publication, or `None` for any other kind of object.
     pub fn publication(self) -> Option<Publication> {
         match self {
             Self::Publication(publication) => Some(Publication::Shared(publication)),
@@ -100,7 +100,7 @@ pub enum Publication {
 }
 
 impl Publication {
-    /// Returns true if Aeron has closed it along with its client.
+    /// Returns true if Aeron has closed the publication along with its client.
     ///
     /// # Safety
     /// The publication is held open.

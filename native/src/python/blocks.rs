@@ -76,7 +76,7 @@ type ConvertFrames = fn(&[u8], &mut [u8]) -> Option<usize>;
 /// A new buffer with a converted block, and the length of the packed block. `None` if the conversion failed.
 type Converted<'py> = PyResult<Option<(Bound<'py, PyAny>, usize)>>;
 
-/// Copies a block's header to a new buffer, and converts its frames after it.
+/// Copies a block's header to a new buffer, and appends the converted frames.
 fn convert<'py>(py: Python<'py>, block: &[u8], output_bytes: usize, frames: ConvertFrames) -> Converted<'py> {
     let buffer = uncleared_bytes(py, output_bytes)?;
     let output = &mut *buffer.extract::<BufferMut<'_, u8>>()?;

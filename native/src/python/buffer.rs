@@ -78,7 +78,7 @@ impl<T: Plain> DerefMut for BufferMut<'_, T> {
 
 impl<T, const IS_WRITABLE: bool> Drop for Buffer<'_, T, IS_WRITABLE> {
     fn drop(&mut self) {
-        // SAFETY: the view was filled by `PyObject_GetBuffer`, a copy has its size, and the thread is attached.
+        // SAFETY: the view was filled by `PyObject_GetBuffer`, any copy has the same size, and the thread is attached.
         unsafe {
             if IS_WRITABLE && !self.aligned_copy.is_empty() {
                 self.view.buf.copy_from_nonoverlapping(self.aligned_copy.as_ptr().cast(), self.view.len as usize);

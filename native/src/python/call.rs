@@ -22,7 +22,7 @@ pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// An object that several threads call and any may close. A call in progress keeps it alive.
+/// An object shared by several threads, any of which may close it. A call in progress keeps it alive.
 ///
 /// Its methods need the GIL, so that a fork never finds the mutex locked.
 pub struct Shared<T>(Mutex<Option<Arc<T>>>);
@@ -80,7 +80,7 @@ impl<T> Exclusive<T> {
         Self(Mutex::new(value))
     }
 
-    /// Do not wait for the GIL while holding the guard.
+    /// Locks the value. Do not wait for the GIL while holding the guard.
     pub fn lock(&self) -> MutexGuard<'_, T> {
         lock(&self.0)
     }

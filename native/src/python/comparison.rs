@@ -1,4 +1,4 @@
-//! `seriatim._core.comparison`: a log without one of its commands, and the comparison of two logs.
+//! `seriatim._core.comparison`: rewrites a log to omit one command, and compares two logs.
 
 use super::buffer::{Buffer, BufferMut, row_bytes};
 use super::call::detached;

@@ -23,7 +23,7 @@ use web::trading::orders;
 use web::trading::problem::Problem;
 use web::trading::timeline::ResumePoint;
 
-/// Runs `body`, and raises its panic as `RuntimeError`, which fails one request.
+/// Runs `body`, and raises its panic as `RuntimeError`, so that only the current request fails.
 fn checked<T>(body: impl FnOnce() -> T) -> PyResult<T> {
     catching(|| Ok(body())).map_err(|panic| PyRuntimeError::new_err(panic.message))
 }
@@ -87,10 +87,10 @@ type SizeFields = (i64, i8);
 /// A position: the instrument's current id and symbol, the traded id's tick and lot size, the lots, and the cost basis.
 type PositionFields = (u32, Vec<u8>, SizeFields, SizeFields, i64, Option<(i128, i128)>);
 
-/// Commands, and the index and idempotency key of those that have one.
+/// A batch's unsent commands, and an `(index, key)` pair for each command with an idempotency key.
 type Unsent<'py> = (Vec<Bound<'py, PyBytes>>, Vec<(usize, Vec<u8>)>);
 
-/// The instruments, and the order that was parsed last.
+/// Parses order requests. Holds the instrument listings and the most recently parsed order.
 #[derive(Default)]
 #[pyclass(subclass, module = "seriatim._core.http_orders")]
 pub struct OrderCodec {

@@ -1,4 +1,4 @@
-//! `seriatim._core.importing`: market data into the blocks of a journal, and a journal into commands for a live venue.
+//! `seriatim._core.importing`: converts market data into journal blocks, and a journal into commands for a live venue.
 
 use super::buffer::{Buffer, Plain, row_bytes};
 use super::call::detached;

@@ -62,7 +62,7 @@ impl WalHandle {
 pub struct AppenderHandle(pub Shared<Appender>);
 
 impl AppenderHandle {
-    /// Any call may wait for an append in another thread, and so releases the GIL.
+    /// Runs `call` without the GIL, because it may wait for an append in another thread.
     fn call<T: Send>(&self, py: Python<'_>, call: impl FnOnce(&Appender) -> T + Send) -> PyResult<T> {
         let appender = self.0.get(py)?;
         detached(py, || Ok(call(&appender)))

@@ -20,7 +20,7 @@ use sequencer_io::secret::secret;
 use std::collections::BTreeMap;
 use std::sync::Mutex;
 
-/// A ledger that follows the state of FIX sessions too.
+/// A ledger that also tracks FIX session state.
 pub type FixLedger = Ledger<SessionState>;
 
 /// Session, account and instrument.

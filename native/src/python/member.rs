@@ -54,7 +54,7 @@ struct MemberConfig {
     core: Option<usize>,
 }
 
-/// The progress of a member, or of a peer as it last reported. It becomes a dict.
+/// The progress of a member, or of a peer as last reported. Converted to a Python dict.
 #[derive(IntoPyObject)]
 struct MemberStatus {
     id: u64,
@@ -92,7 +92,7 @@ impl MemberStatus {
     }
 }
 
-/// The progress of a member and its peers. It becomes a dict.
+/// The progress of a member and its peers. Converted to a Python dict.
 #[derive(IntoPyObject)]
 struct Progress {
     own: MemberStatus,

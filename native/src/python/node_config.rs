@@ -130,7 +130,7 @@ impl NodeConfig {
     }
 }
 
-/// Converts the configured assignments for the log, if every replica will accept them.
+/// Converts the configured assignments for the log. Fails if a replica would reject them.
 fn check_assigned(rows: &[AssignedRange], logic_version: u32) -> Result<Vec<Assigned>, Error> {
     let mut trial = Engine::new();
     trial.set_logic_version(logic_version);

@@ -1,4 +1,4 @@
-//! `seriatim._core.recording`: the events of blocks as rows, and one session's share of them.
+//! `seriatim._core.recording`: records the events of blocks as rows, and filters them by session.
 
 use super::buffer::{Buffer, row_bytes};
 use super::call::{ForkAwareMutex, detached, lock};

@@ -45,7 +45,7 @@ pub mod timer {
             self.delay_ns = if has_worked { AT_ONCE_NS } else { (2 * self.delay_ns).clamp(IDLE_MIN_NS, IDLE_MAX_NS) };
             let after = |nanoseconds: u32| libc::timespec { tv_sec: 0, tv_nsec: nanoseconds.into() };
             let setting = libc::itimerspec { it_interval: after(0), it_value: after(self.delay_ns) };
-            // SAFETY: `setting` outlives the call. It cannot fail for a valid timer and time.
+            // SAFETY: `setting` outlives the call, which cannot fail for a valid timer and time.
             unsafe { libc::timerfd_settime(self.fileno(), 0, &raw const setting, std::ptr::null_mut()) };
         }
     }

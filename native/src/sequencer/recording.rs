@@ -16,7 +16,7 @@ use sequencer::replica::Replica;
 use sequencer::replica::recipients::each_recipient;
 use sequencer_io::error::Error;
 
-/// Number of state hashes kept: many times what a busy node executes between a recorder's checks of its published hash.
+/// Number of state hashes kept, one per command. A busy node executes far fewer commands between two hash checks.
 const HASHES_KEPT: usize = 1 << 20;
 
 /// A session's progress in the current blocks.
@@ -69,7 +69,7 @@ impl Recording {
         Self { hashes: vec![0; HASHES_KEPT].into_boxed_slice(), ..Self::default() }
     }
 
-    /// Executes blocks, and returns their number of commands and their output. `events` is an empty buffer to reuse.
+    /// Executes blocks, and returns the command count and the output. `events` is an empty buffer to reuse.
     pub fn record(
         &mut self,
         replica: &mut Replica,
@@ -124,7 +124,7 @@ impl Recording {
         }
     }
 
-    /// Records the sessions that get their first event of this call, and a command whose number no row carries.
+    /// Records each session's first event number in these blocks, and the command if no event is about its sender.
     fn note_recipients(&mut self, frame: &SequencedFrame, replica: &Replica) {
         let (events, sender) = (replica.events(), frame.command.sender());
         each_recipient(events, sender, |session, _, _| {

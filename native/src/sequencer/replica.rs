@@ -1,4 +1,4 @@
-//! Creating and loading a replica, applying blocks to it, and its state.
+//! Creates and loads replicas, applies blocks to them, and reports their state.
 
 use super::fault_injection;
 use engine::snapshot::SnapshotError;
@@ -29,7 +29,7 @@ pub struct State {
 }
 
 impl State {
-    /// The state of this replica, `log` being the end of the log that it has executed.
+    /// Captures the state of a replica that has executed the log up to position `log`.
     pub fn of(replica: &Replica, log: LogPosition) -> Self {
         let position = replica.position();
         Self {

@@ -30,7 +30,7 @@ const NAME: [u8; 64] = {
 const TIME_NS: i64 = 1_340_285_400_004_241_176;
 const CHANNEL: &str = "aeron:udp?endpoint=localhost:20121|alias=Zürich";
 
-/// A sample message's encoder, and the check of its decoded values.
+/// A sample message's encoder, and a function that checks its decoded values.
 struct Vector {
     name: &'static str,
     encode: fn() -> Vec<u8>,

@@ -32,7 +32,7 @@ impl Clock {
         self.0.at(steady_ns())
     }
 
-    /// Slews towards the wall clock, in case that was set. Returns how far the wall clock is ahead.
+    /// Slews towards the wall clock, which may have been stepped. Returns how far the wall clock is ahead.
     pub fn follow_wall(&mut self) -> i64 {
         self.0.follow(steady_ns(), wall_ns())
     }

@@ -28,7 +28,7 @@ pub enum Code {
     SkipRefused = -22,
     /// The log uses a logic version that this engine does not know.
     UnknownLogic = -23,
-    /// The bytes are not a snapshot, or are one of another journal.
+    /// The bytes are not a snapshot, or the snapshot belongs to another journal.
     BadSnapshot = -24,
     /// The clock jumped.
     TimeJump = -30,

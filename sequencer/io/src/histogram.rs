@@ -1,6 +1,6 @@
 //! The latency histogram of nodes and gateways.
 
-/// Inclusive upper bounds of the buckets. One more bucket counts everything longer. Python reads them from the labels.
+/// Inclusive upper bounds of the buckets. An extra bucket counts the rest. Python reads the bounds from the labels.
 const BOUNDS_NS: [i64; 19] = [
     1_000,
     2_000,

@@ -23,7 +23,7 @@ impl<T> Mailbox<T> {
         drop(self.applied.wait_timeout_while(slot, timeout, |slot| slot.is_some()));
     }
 
-    /// Passes the value to `apply`, if there is one.
+    /// Passes the pending value, if any, to `apply`.
     pub fn poll(&self, apply: impl FnOnce(T)) {
         if let Ok(mut slot) = self.value.try_lock()
             && let Some(value) = slot.take()

@@ -24,7 +24,7 @@ const AERON_PUBLICATION_CLOSED: i64 = -4;
 /// Bytes of long frames written per receiver and duty cycle. This bounds the delay for others to about 0.1 ms.
 const LONG_FRAME_BYTES_PER_CYCLE: usize = 128 * 1024;
 
-/// The length up to which a message may span several frames. Over UDP its datagrams are equally long, so the driver can
+/// Maximum length of a fragmented Aeron message. Over UDP its datagrams are equally long, so the driver can
 /// pass them to the kernel as one buffer.
 const FRAGMENTED_BYTES_MAX: usize = 32 * 1024;
 

@@ -1,5 +1,5 @@
-//! Random secrets for the pure cores, which draw no randomness themselves. They must be unpredictable, and never affect
-//! results.
+//! Random secrets for the pure cores, which draw no randomness themselves. The secrets must be unpredictable, and never
+//! affect results.
 
 use std::hash::{BuildHasher, RandomState};
 

@@ -1,4 +1,4 @@
-//! A link: its connection, and the sessions that are ready.
+//! Python's `Link` class, which manages a connection and polls its sessions for readiness.
 
 use super::request::Request;
 use super::session::Session;

@@ -26,7 +26,7 @@ fn checked_load(rows: &[CommandRow], id_stride: u64, window: u32, seconds: f64) 
 }
 
 #[pyfunction]
-#[expect(clippy::too_many_arguments, reason = "they are those of the Python function")]
+#[expect(clippy::too_many_arguments, reason = "mirrors the Python signature")]
 pub(super) fn load_session(
     py: Python,
     session: &Session,

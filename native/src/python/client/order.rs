@@ -1,6 +1,6 @@
 //! Encodes a command for sending. A `NewOrder` is read straight from its slots: after a pause, when the caches are
-//! cold, Python's encoder takes longer than the node does. Anything unusual goes to that encoder, which explains
-//! mistakes.
+//! cold, Python's encoder takes longer than the node does. Anything unusual falls back to Python's encoder,
+//! which has better error messages.
 
 use crate::python::callback::call_python;
 use engine::message;
@@ -72,7 +72,7 @@ impl Body {
     }
 }
 
-/// Returns an `int`, which may be a member of an `IntEnum`, if it fits.
+/// Extracts an `int` or an `IntEnum` member. Returns `None` for any other type, or if the value does not fit `T`.
 #[inline]
 fn integer<'py, T: FromPyObjectOwned<'py>>(value: &Bound<'py, PyAny>) -> Option<T> {
     (value.is_instance_of::<PyInt>() && !value.is_instance_of::<PyBool>()).then(|| value.extract().ok())?
@@ -83,7 +83,7 @@ fn optional<'py, T: FromPyObjectOwned<'py>>(value: &Bound<'py, PyAny>) -> Option
     if value.is_none() { Some(None) } else { integer(value).map(Some) }
 }
 
-/// Returns the member of one of the schema's enums that has this value.
+/// Converts `value` to a schema enum. Returns `None` if no variant has that value.
 fn member<T: From<u8> + Into<u8> + Copy>(value: u8) -> Option<T> {
     Some(T::from(value)).filter(|member| (*member).into() == value)
 }

@@ -1,4 +1,4 @@
-//! A session: getters for its state, and methods that start a [`Request`] for each call of the program.
+//! A session: getters for its state, and methods that start a [`Request`] for each API call.
 
 use super::order::{Body, OriginArguments};
 use super::request::{NextStep, Request};

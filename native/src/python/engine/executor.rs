@@ -66,7 +66,7 @@ impl Executor {
         (executed, written)
     }
 
-    /// Runs `call`, and returns the pending events followed by its own.
+    /// Runs `call`, and returns the pending events followed by those that `call` emitted.
     pub fn events_of(&mut self, call: impl FnOnce(&mut Engine, &mut Vec<Event>)) -> Vec<EventRow> {
         self.events.clear();
         call(&mut self.engine, &mut self.events);
@@ -74,7 +74,7 @@ impl Executor {
         pending.chain((0..).zip(&self.events).map(|(index, event)| EventRow::from_event(event, 0, index))).collect()
     }
 
-    /// Like `apply`, but runs each command at its own time, after the timers due by then, each at its due time.
+    /// Like `apply`, but runs each command at its time in `times_ns`. Timers due by then fire first.
     pub fn apply_timed(
         &mut self,
         commands: &[CommandRow],

@@ -47,7 +47,7 @@ impl OrderStateRow {
         }
     }
 
-    /// The order, without the terms that no event changes.
+    /// Converts the row to an `Order`. Immutable fields, which the row omits, get defaults.
     fn order(&self) -> Order {
         let price = Optional::from(Some(self.price));
         Order {

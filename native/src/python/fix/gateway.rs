@@ -1,4 +1,4 @@
-//! A gateway. One thread runs the order entry loop, one the market data loop, and a third serves their requests.
+//! The FIX gateway. Order entry and market data each have an event loop thread, and a third serves their requests.
 
 use super::request::Request;
 use crate::engine::instruments::InstrumentRow;

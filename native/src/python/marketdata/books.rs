@@ -51,7 +51,7 @@ struct Day {
 type Decimal = (i64, i8);
 
 impl Books {
-    /// Runs short `work` on the books. It releases the GIL only if it must wait for them.
+    /// Runs a short operation on the books. Releases the GIL only if their lock is contended.
     fn with<T: Send>(&self, py: Python<'_>, work: impl FnOnce(&mut FeedReceiver) -> T + Send) -> T {
         match self.0.try_lock().ok() {
             Some(mut feed) => work(&mut feed),

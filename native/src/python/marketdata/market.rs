@@ -24,7 +24,7 @@ type Packets<'py> = (Bound<'py, PyByteArray>, Bounds<'py>);
 pub struct Market {
     builder: Builder,
     packets: Packetizer,
-    pieces: PacketBuffer,
+    snapshot_packets: PacketBuffer,
     /// If true, each generation of the log begins a new feed.
     #[pyo3(set, get)]
     has_feed_per_generation: bool,
@@ -32,7 +32,8 @@ pub struct Market {
 
 impl Market {
     fn of(builder: Builder, packets: Packetizer) -> Self {
-        Self { builder, packets, pieces: PacketBuffer::new(SNAPSHOT_HEADER_BYTES), has_feed_per_generation: false }
+        let snapshot_packets = PacketBuffer::new(SNAPSHOT_HEADER_BYTES);
+        Self { builder, packets, snapshot_packets, has_feed_per_generation: false }
     }
 
     fn apply_block(&mut self, replica: &mut Replica, block: &[u8]) -> Result<(), Error> {
@@ -52,13 +53,13 @@ impl Market {
             }
         })?;
         if let Some(InconsistentEvent { seq, index, error }) = inconsistent {
-            let message = format!("event {index} of seq {seq} does not fit the public book ({error:?}): report it");
+            let message = format!("event {index} of seq {seq} contradicts the public book ({error:?}): report it");
             return Err(Error { seq, ..Error::new(Code::BadBlock, message) });
         }
         for (position, message) in builder.on_block_end(|instrument| indication(replica, instrument)) {
             packets.push(position, message);
         }
-        packets.end_packet(); // packets end with a block, so a snapshot lies between two of them
+        packets.end_packet(); // no packet spans blocks, so a snapshot falls on a packet boundary
         Ok(())
     }
 }
@@ -133,8 +134,8 @@ impl Market {
     fn snapshot<'py>(&mut self, py: Python<'py>, index: usize) -> Packets<'py> {
         let (book, position) = (self.builder.book(), self.builder.position());
         let Some(listing) = book.listings().get(index) else { return packets(py, &[], &[]) };
-        py.detach(|| snapshot(book, &self.packets, &position, listing.instrument, &mut self.pieces));
-        packets(py, self.pieces.bytes(), self.pieces.bounds())
+        py.detach(|| snapshot(book, &self.packets, &position, listing.instrument, &mut self.snapshot_packets));
+        packets(py, self.snapshot_packets.bytes(), self.snapshot_packets.bounds())
     }
 
     #[getter]

@@ -1,5 +1,5 @@
 //! The link of a simulated client. Its sessions and requests are the real client's, compiled here against a handle
-//! whose waits let virtual time pass.
+//! that advances virtual time while it waits.
 
 #![allow(clippy::duplicate_mod, reason = "a Python class cannot be generic over the transport")]
 
@@ -27,7 +27,7 @@ use std::ops::{Deref, DerefMut};
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, MutexGuard};
 
-/// Steps after which a wait returns for Python's signal handlers.
+/// A wait returns after this many steps, so that Python's signal handlers can run.
 const STEPS_PER_SLICE: usize = 1_000;
 
 /// Converts virtual seconds to a time on the client's clock.

@@ -17,7 +17,7 @@ use simulator::world::controlled::ControlledWorld;
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 
-/// The world, until the venue ends. Nothing runs Python code while it holds the mutex.
+/// The simulated world; `None` once the venue is closed. No Python code runs while the mutex is held.
 pub(super) type SharedWorld = Arc<Mutex<Owned<Option<ControlledWorld>>>>;
 
 /// Virtual time, kind, client or member, number and data.

@@ -27,8 +27,8 @@ use std::ptr;
 use std::rc::Rc;
 
 /// Time after which a connection is dropped if it has named no response channel or has no subscriber there. The ingress
-/// stream cannot show that its client is gone: one that dies between claiming and committing a frame leaves a stream
-/// that no driver ends.
+/// stream cannot show that its client is gone: if a client dies between claiming and committing a frame, the driver
+/// never ends the stream.
 const UNREACHABLE_NS: i64 = 10_000_000_000;
 
 /// Size of the backlog pool shared by all connections, in multiples of the per-connection backlog. It lets a client
@@ -67,13 +67,13 @@ struct Connection {
     /// Registration id of the ingress image.
     image: i64,
     state: State,
-    /// Time at which it was last reachable, or first checked.
+    /// Time at which the client was last reachable, or first checked.
     last_reachable_ns: Option<i64>,
     /// The reason for which its image is about to be rejected.
     rejection: Option<&'static CStr>,
-    /// Set if it is encrypted. It then gets only one response publication, because TLS needs an unbroken stream.
+    /// Set for an encrypted connection, which gets only one response publication: TLS needs an unbroken stream.
     tunnel: Option<SharedTunnel>,
-    /// The keys that its client has proven.
+    /// The credentials with which the client has authenticated.
     proven: Vec<Credentials>,
 }
 
@@ -128,8 +128,8 @@ impl Connections {
         }
     }
 
-    /// Rejects the images of unreachable clients, and completes new response publications. Returns their number. Fails
-    /// if Aeron has closed the node's client.
+    /// Rejects the images of unreachable clients, and completes new response publications. Returns the number
+    /// completed. Fails if Aeron has closed the node's client.
     pub fn maintain(&mut self, ingress: &mut Ingress, now_ns: i64) -> Result<usize, Error> {
         // SAFETY: the owner keeps the client allocated while the node lives.
         if unsafe { aeron_is_closed(self.client) } {
@@ -344,7 +344,7 @@ impl ResponseStreams for Connections {
             && self.request_if_allowed(connection, request)
     }
 
-    /// A challenge is valid for many sessions of one connection, and for no other connection.
+    /// Verifies a logon against the connection's challenge, which all sessions on that connection share.
     fn authenticate(&mut self, connection: ConnectionId, logon: &LogonDecoder, claim: &[u8]) -> Option<User> {
         let State::Open { nonce, .. } = &self.get(connection)?.state else { return None };
         let credentials = self.users.authenticate(nonce, logon, claim)?.clone();

@@ -142,7 +142,7 @@ impl Counters {
         write(&self.addresses, values.into_iter());
     }
 
-    /// Publishes the counters that apply to a cluster member that is not the leader. It executes only committed blocks.
+    /// Publishes the counters of a cluster follower, which executes only committed blocks.
     pub fn publish_follower(&mut self, replica: &Replica, connection_count: usize, wall_ahead_ns: i64) {
         let (position, hash) = (replica.position(), replica.state_hash());
         (self.pending, self.published) = (None, StateCheck { seq: position.seq, hash });

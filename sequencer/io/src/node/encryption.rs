@@ -1,4 +1,4 @@
-//! Decrypts the ingress. An image's first message decides whether it is encrypted, and that never changes.
+//! Decrypts the ingress. An image's first message decides whether the image is encrypted, and that never changes.
 
 use crate::outbox::SharedTunnel;
 use aeron_tls::settings::ServerCertificate;
@@ -9,7 +9,7 @@ use std::ffi::CStr;
 /// A node's TLS settings, and the results of its handshakes.
 pub struct TlsAcceptor {
     certificate: Option<ServerCertificate>,
-    /// True if only IPC may be plain.
+    /// True if plaintext is allowed only over IPC.
     is_required: bool,
     /// New tunnels that need a response stream, each with the registration id of its image.
     pub(super) accepted: Vec<(i64, SharedTunnel)>,
@@ -24,7 +24,7 @@ pub(super) enum Encryption {
     },
     Plain,
     Tls(SharedTunnel),
-    /// Its remaining messages are discarded.
+    /// The image's remaining messages are discarded.
     Failed,
 }
 
@@ -77,7 +77,8 @@ impl TlsAcceptor {
     }
 }
 
-/// Returns `None` if the packet is not authentic. A packet with undelivered messages stays in its image.
+/// Decrypts a packet and delivers its messages. Returns `None` if it fails authentication. A packet with undelivered
+/// messages stays in its image.
 fn decrypt(tunnel: &mut Tunnel, packet: &[u8], deliver: &mut dyn FnMut(&[u8]) -> PollAction) -> Option<PollAction> {
     let mut action = PollAction::Continue;
     let mut take = |message: &[u8]| {

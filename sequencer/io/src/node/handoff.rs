@@ -29,12 +29,12 @@ pub struct RefusedBlock {
     pub packed: *const [u8],
 }
 
-/// The longest park. An agent that ends just as the journal thread registers may not wake it.
+/// The journal thread's park timeout. An agent that ends just as that thread registers may fail to wake it.
 const PARK_MAX: Duration = Duration::from_millis(500);
 /// Time that a hot journal thread busy-waits before it parks. A client that sends one command at a time has sent the
 /// next by then, and a wake-up costs a fifth of a commit.
 const BUSY_WAIT: Duration = Duration::from_micros(100);
-/// No busy-waiting after a longer block: it indicates a backlog, and the producers need the core more.
+/// The journal thread does not busy-wait after a block larger than this: under a backlog, producers need the core.
 const BUSY_WAIT_BYTES_MAX: usize = 16 * 1024;
 
 /// State shared by the agent and the journal thread. Each method names the thread that calls it.

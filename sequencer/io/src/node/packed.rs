@@ -4,7 +4,7 @@
 use sequencer::limits::{BLOCK_BODY_BYTES_MAX, BLOCK_HEADER_BYTES};
 use sequencer::log::packing::Packer;
 
-/// Bytes that the agent packs per step: about two microseconds, by which a command may be delayed.
+/// Bytes that the agent packs per step. A step can delay a command by about two microseconds.
 const STEP_BYTES: usize = 16 * 1024;
 
 /// A partly or fully packed block.

@@ -43,7 +43,7 @@ pub fn is_allowed_response_channel(channel: &[u8], beyond_loopback: bool) -> boo
     channel.len() <= CHANNEL_BYTES_MAX && is_known && has_no_duplicates && is_allowed_endpoint
 }
 
-/// No name other than `localhost` is resolved, because a lookup could take seconds.
+/// Returns true for a loopback endpoint. Only the name `localhost` is resolved, because a lookup could take seconds.
 fn is_loopback(endpoint: &str) -> bool {
     let numeric = endpoint.strip_prefix("localhost:").map(|port| format!("127.0.0.1:{port}"));
     let address = numeric.as_deref().unwrap_or(endpoint).parse::<SocketAddr>();

@@ -18,7 +18,7 @@ struct Stamped {
 
 /// Counts of command results, and the latency of commands.
 pub struct CommandStatistics {
-    /// Commands executed in the last duty cycle. Their latency is recorded when the next one reads the clock.
+    /// Commands executed in the last duty cycle. Their latency is recorded when the next cycle reads the clock.
     executed: Vec<Stamped>,
     /// Latency from the stamp until the events were sent.
     orders: LatencyHistogram,

@@ -84,7 +84,7 @@ pub struct UserList {
 
 /// The logons that a new user list ends.
 pub struct Revocations {
-    /// Connections that have proven no valid key of this user.
+    /// Each connection and user whose authenticating keys have all been revoked.
     keys: BTreeSet<(ConnectionId, UserName)>,
     /// Users that have lost a role. A logon's roles are in the log, so it cannot continue with fewer.
     demoted: BTreeSet<UserName>,
