@@ -34,7 +34,7 @@ class PriceLevel(NamedTuple):
 
 @dataclass(frozen=True, slots=True, repr=False)
 class OrderBook:
-    """An instrument's price levels, best first. Untriggered stops and the hidden part of icebergs are not in them."""
+    """An instrument's price levels, best first. Untriggered stops and the hidden part of icebergs are excluded."""
 
     symbol: str
     seq: int
@@ -60,7 +60,7 @@ class OpenOrder(NamedTuple):
     session: int
     session_name: str | None
     cl_ord_id: int
-    """The number by which its session addresses it. For a gateway's order, `Journal.order` has the client's text."""
+    """The numeric client order id. For a gateway's order, `Journal.order` has the client's text."""
     account: int
     symbol: str
     side: str

@@ -22,9 +22,9 @@ __all__ = ["TABLE_NAMES", "Table"]
 TABLE_NAMES = "commands", "order_events", "trades", "quotes", "sessions", "instruments"
 """The tables, each of which is a property of a `Journal`."""
 DECIMALS = 9
-"""The default number of decimal places. It leaves the product of a price and a quantity 20 digits before the point."""
+"""The default number of decimal places. A price times a quantity then still has room for 20 integer digits."""
 DECIMALS_MAX = 18
-"""The places of the finest tick or lot size."""
+"""The number of decimal places in the finest tick or lot size."""
 BATCH_BYTES = 2 << 20
 """Size at which a batch is complete: it stays in the processor's cache, yet Python's share of the work is small."""
 
@@ -32,7 +32,7 @@ Start = tuple[Replica, Ledger | None, Iterator[Run]]
 
 
 class Table:
-    """One of a journal's tables: an Arrow stream that DuckDB, Polars, pandas and PyArrow read as it is.
+    """One of a journal's tables: an Arrow stream that DuckDB, Polars, pandas and PyArrow read directly.
 
     Each scan replays the journal, and any number may run at once, in any threads. Raises ConfigError without pyarrow.
     """
@@ -124,7 +124,7 @@ class Table:
         return _arrow().pa.RecordBatchReader.from_batches(self.schema, _without_tracebacks(self.batches()))
 
     def to_arrow(self) -> "pa.Table":
-        """All rows as a PyArrow table. Raises as `batches`."""
+        """All rows as a PyArrow table. Raises the same errors as `batches`."""
         return _arrow().pa.Table.from_batches(list(self.batches()), self.schema)
 
     def __arrow_c_schema__(self) -> object:

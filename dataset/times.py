@@ -1,7 +1,7 @@
 """Moments of a journal as people type them: a seq, or a time.
 
     4711                              a seq
-    10:15    2:30 pm    10:15:00.25   a time of day, on the one day on which the journal has it
+    10:15    2:30 pm    10:15:00.25   a time of day, which must occur only once in the journal
     2012-06-21 10:15                  also with a T, or as in FIX: 20120621-10:15:00.000
     2012-06-21    yesterday           a whole day
     10:15 New York                    also America/New_York, ET, EDT, -04:00, UTC-4 or Z
@@ -24,7 +24,7 @@ TIME_NS_MIN = 10**17
 """An integer this large is a time in nanoseconds (March 1973 or later); no log has that many commands."""
 TIME_NS_MAX = 2**63 - 1
 NEARBY_NS = 366 * 86_400 * SECOND_NS
-"""A seq beyond the end of a journal is taken for a mistyped time if, read as one, it is this close to the journal."""
+"""An out-of-range seq is reported as a likely timestamp if that time is within this distance of the journal."""
 OFFSET_MAX = timedelta(hours=14)
 EXAMPLES = "a seq such as 4711, or a time such as 10:15, '10:15 New York' or 2012-06-21T14:15:00Z"
 
@@ -68,7 +68,7 @@ class PartialTime:
     day: date | int | None
     """An integer counts from today: -1 is yesterday."""
     clock: time | None
-    """Whole seconds."""
+    """The time of day, in whole seconds."""
     fraction_ns: int = 0
     zone: tzinfo | None = None
     abbreviation: str | None = None
@@ -177,7 +177,7 @@ def suggest_time(number: int, first_ns: int, last_ns: int) -> str | None:
 
 
 def parse_zone(zone: str | tzinfo) -> tzinfo:
-    """A time zone by its IANA name, its city or its offset from UTC, in any case. Raises InvalidMoment."""
+    """A time zone by its IANA name, its city or its offset from UTC, ignoring case. Raises InvalidMoment."""
     # A pytz zone has the wrong offset without `localize`, so it is looked up by name.
     if isinstance(zone, tzinfo) and not (hasattr(zone, "localize") and zone.utcoffset(None) is None):
         return zone
@@ -210,7 +210,7 @@ def _fraction(time_ns: int) -> str:
 
 @cache
 def _zone_names() -> dict[str, str]:
-    """IANA names by their lower case, and by that of their city."""
+    """Map lower-case zone names and city names to IANA names."""
     names = sorted(name for name in zoneinfo.available_timezones() if "/" in name)
     cities = {name.rpartition("/")[2].lower(): name for name in names if name.partition("/")[0].lower() in _AREAS}
     return cities | {name.lower(): name for name in names}

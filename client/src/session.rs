@@ -19,7 +19,7 @@ use sequencer::session::drop_copies::CopyPosition;
 /// The state of a session's logon.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum State {
-    /// The program has not connected it, or has closed it.
+    /// The program has not connected the session, or has closed it.
     Closed,
     /// The session logs on once there is a connection, and not before this time.
     Waiting {
@@ -56,10 +56,10 @@ pub(crate) enum Resend {
 pub struct Session<C> {
     pub(crate) claim: Box<Claim>,
     pub(crate) state: State,
-    /// `None` while it is closed, and until its first logon.
+    /// `None` while the session is closed, and until its first logon.
     pub(crate) protocol: Option<ClientSession>,
     logon: Option<Logon>,
-    /// True if its events must continue from the last one in the queue.
+    /// True if the session's events must continue from the last one in the queue.
     has_history: bool,
     pub(crate) inbox: Inbox,
     pub(crate) queue: EventQueue,
@@ -82,9 +82,9 @@ pub struct Session<C> {
     pub(crate) reported_through: u64,
     /// Time of the program's first call during the current outage.
     pub(crate) outage_start_ns: Option<i64>,
-    /// True from the loss of the connection until it has logged on again.
+    /// True from the loss of the connection until the session has logged on again.
     pub(crate) is_resuming: bool,
-    /// True while it is in the link's ready queue.
+    /// True while the session is in the link's ready queue.
     pub(crate) is_ready: bool,
     pub(crate) logged_on_ns: i64,
     /// Commands first sent over the primary path and over the fallback, before this logon.
@@ -125,12 +125,12 @@ impl<C: Connection> Session<C> {
         }
     }
 
-    /// Returns the parameters of its last logon.
+    /// Returns the parameters of the session's last logon.
     pub fn logon(&self) -> Result<Logon, Error> {
         self.logon.ok_or(Error::NotConnected)
     }
 
-    /// Returns the number of its next command.
+    /// Returns the number of the session's next command.
     #[inline]
     pub fn next_number(&self) -> Result<u64, Error> {
         self.protocol.as_ref().map(ClientSession::next_number).ok_or(Error::NotConnected)
@@ -142,7 +142,7 @@ impl<C: Connection> Session<C> {
         self.protocol.as_ref().map(|_| self.acked_through).ok_or(Error::NotConnected)
     }
 
-    /// Returns its decoded events.
+    /// Returns the session's decoded events.
     #[inline]
     pub fn events(&self) -> &EventQueue {
         &self.queue
@@ -160,35 +160,36 @@ impl<C: Connection> Session<C> {
         (self.has_history && self.logon.map_or(last_event != 0, |logon| logon.next_event != 0)).then_some(last_event)
     }
 
-    /// Returns true if it is logged on, as far as is known.
+    /// Returns true if the session is logged on, as far as is known.
     #[inline]
     pub fn is_logged_on(&self) -> bool {
         matches!(self.state, State::LoggedOn)
     }
 
-    /// Returns true if the program has not connected it, or has closed it.
+    /// Returns true if the program has not connected the session, or has closed it.
     pub fn is_closed(&self) -> bool {
         self.state == State::Closed
     }
 
-    /// Returns true if its next call will fail.
+    /// Returns true if the session's next call will fail.
     pub fn has_failed(&self) -> bool {
         self.error.is_some()
     }
 
-    /// Returns true if it is recovering missed events.
+    /// Returns true if the session is recovering missed events.
     pub fn is_catching_up(&self) -> bool {
         self.catch_up.is_some()
     }
 
-    /// Returns how many commands it has first sent over the primary path and over the fallback, since it connected.
+    /// Returns how many commands the session has first sent over the primary path and over the fallback, since it
+    /// connected.
     pub fn commands_by_path(&self) -> Result<[u64; 2], Error> {
         let (mut counts, (path, first)) = (self.commands_by_path, self.path);
         counts[path] += self.next_number()? - first;
         Ok(counts)
     }
 
-    /// Returns true if it is trying to log on.
+    /// Returns true if the session is trying to log on.
     pub fn is_logging_on(&self) -> bool {
         matches!(self.state, State::Waiting { .. } | State::Requested { .. } | State::Migrating { .. })
     }

@@ -65,10 +65,10 @@ pub trait Connection: FrameOutput {
     fn flush(&mut self) -> FlushState;
     /// Returns the number of pushed bytes that are not sent yet.
     fn queued_bytes(&self) -> usize;
-    /// Passes some of the received messages to `on_message`, and returns how many it has taken. A message for which it
-    /// returns false comes again in the next poll.
+    /// Passes some of the received messages to `on_message`, and returns how many were consumed. If `on_message`
+    /// returns false, the next poll redelivers that message.
     fn poll(&mut self, on_message: impl FnMut(&[u8]) -> bool) -> usize;
-    /// Returns its counters.
+    /// Returns the connection's counters.
     fn traffic(&self) -> Traffic;
 
     /// Pushes a request as a transport message of its own, not batched with other frames.

@@ -30,7 +30,7 @@ pub trait Priced {
     /// Returns the instrument whose tick size and lot size apply to the row.
     fn instrument(&self) -> Option<u32>;
 
-    /// Returns true if the engine may have refused the values, so that they can be of any size.
+    /// Returns true if the engine may have rejected the row's values, which can then be out of range.
     fn is_unchecked(&self) -> bool {
         false
     }
@@ -120,12 +120,12 @@ impl<'a, R> Writer<'a, R> {
 pub const SESSION: [&str; 3] = ["session", "user", "session_name"];
 
 impl<R: Priced> Writer<'_, R> {
-    /// Writes the instrument's id and symbol. `stated` is the symbol of a row without an instrument.
-    pub fn instrument(&mut self, stated: impl Fn(&R) -> Option<&str>) {
+    /// Writes the instrument's id and symbol. `fallback_symbol` is the symbol of a row without an instrument.
+    pub fn instrument(&mut self, fallback_symbol: impl Fn(&R) -> Option<&str>) {
         self.u32("instrument", R::instrument);
         self.texts("symbol", |row, _, listings, out| match row.instrument() {
             Some(id) => listings.get(id).map(|listing| listing.symbol.append_to(out)),
-            None => stated(row).map(|symbol| out.extend_from_slice(symbol.as_bytes())),
+            None => fallback_symbol(row).map(|symbol| out.extend_from_slice(symbol.as_bytes())),
         });
     }
 

@@ -6,7 +6,7 @@ use crate::stream::{Error, LENGTH_BYTES, MessageStream};
 use rustls::{ClientConnection, ServerConnection};
 use std::ffi::CStr;
 
-/// The start of every packet. Read as an SBE header, it has the id of no template.
+/// The start of every packet. Read as an SBE header, it matches no template id.
 const MAGIC: &[u8] = b"SR-TLS";
 /// The tags of a client's first packet and of all others: the magic, the version and the type.
 const HELLO: &[u8] = b"SR-TLS\x01\x01";
@@ -15,7 +15,8 @@ const DATA: &[u8] = b"SR-TLS\x01\x02";
 const RECORD_HEADER_BYTES: usize = 5;
 /// The outer type of every encrypted record.
 const APPLICATION_DATA: u8 = 23;
-/// The growth of a message that fits one record: length prefix, record header, content type and authentication tag.
+/// The overhead added to a message that fits one record: length prefix, record header, content type and authentication
+/// tag.
 const OVERHEAD_BYTES: usize = LENGTH_BYTES + RECORD_HEADER_BYTES + 1 + 16;
 /// The longest message that fits one record, and so is delivered without a copy.
 const RECORD_MESSAGE_BYTES_MAX: usize = 16 * 1024 - LENGTH_BYTES;
@@ -142,23 +143,24 @@ impl Tunnel {
         self.packet.clear();
     }
 
-    /// Decrypts a packet, and passes its messages to `take`. Returns false if `take` does: the same packet must then be
-    /// received again, and continues with that message.
-    pub fn receive(&mut self, packet: &[u8], take: &mut dyn FnMut(&[u8]) -> bool) -> Result<bool, Error> {
+    /// Decrypts a packet, and passes its messages to `on_message`. Returns false if `on_message` refuses a message. The
+    /// caller must then pass the same packet again, and delivery resumes at that message.
+    pub fn receive(&mut self, packet: &[u8], on_message: &mut dyn FnMut(&[u8]) -> bool) -> Result<bool, Error> {
         let received = match (&self.error, packet.strip_prefix(DATA)) {
             (Some(error), _) => Err(error.clone()),
-            (_, Some(records)) => self.decrypt(records, take),
+            (_, Some(records)) => self.decrypt(records, on_message),
             _ if !self.is_client() && packet == self.hello => Ok(true),
             _ => Err(Error::Malformed("a message is not encrypted")),
         };
         received.inspect_err(|error| self.error = Some(error.clone()))
     }
 
-    fn decrypt(&mut self, records: &[u8], take: &mut dyn FnMut(&[u8]) -> bool) -> Result<bool, Error> {
-        // With a changed length, TLS would wait for the rest of the record, and the client for its response.
+    fn decrypt(&mut self, records: &[u8], on_message: &mut dyn FnMut(&[u8]) -> bool) -> Result<bool, Error> {
+        // Reject a corrupted record length here; otherwise TLS would wait for the missing bytes, and the client would
+        // hang.
         let rest = records.get(std::mem::take(&mut self.consumed_bytes)..).filter(|_| are_whole(records));
         let mut rest = rest.ok_or(Error::Malformed("a record is incomplete"))?;
-        while self.stream.read(take)? {
+        while self.stream.read(on_message)? {
             if rest.is_empty() {
                 return Ok(true);
             }

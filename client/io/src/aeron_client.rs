@@ -161,7 +161,8 @@ impl AeronClient {
             sum: *mut c_void,
         ) {
             if NAK_TYPE_IDS.contains(&type_id) && key_length >= 16 {
-                // SAFETY: `sum` is the caller's, and these keys have the two ids after a registration id.
+                // SAFETY: `sum` points to the caller's `Sum`. The key holds an 8-byte registration id, then the session
+                // id and the stream id.
                 let ((matches, sum), [session, stream]) =
                     unsafe { (&mut *sum.cast::<Sum>(), key.add(8).cast::<[i32; 2]>().read_unaligned()) };
                 *sum += if matches(session, stream) { value as u64 } else { 0 };
@@ -176,7 +177,7 @@ impl AeronClient {
 
 impl Drop for AeronClient {
     fn drop(&mut self) {
-        // SAFETY: both accept null, and every connection that uses the client holds a reference to it.
+        // SAFETY: both functions accept null, and every connection that uses the client holds a reference to it.
         unsafe {
             aeron_close(self.raw);
             aeron_context_close(self.context);
@@ -207,7 +208,8 @@ fn live_cnc_inode(dir: &Path) -> std::io::Result<u64> {
 
 extern "C" fn ignore_log(_: *const c_char) {}
 
-/// Aeron's own handler ends the process. A fatal error also closes the client, which the link notices.
+/// Replaces Aeron's default error handler, which ends the process. A fatal error also closes the client, which the link
+/// notices.
 extern "C" fn ignore_error(_: *mut c_void, _: c_int, _: *const c_char) {}
 
 unsafe extern "C" fn on_rejection(rejections: *mut c_void, error: *mut aeron_publication_error_values_t) {

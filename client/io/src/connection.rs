@@ -143,10 +143,10 @@ impl Streams {
         self.authorities.is_some() && self.authorities != *driver.authorities.borrow()
     }
 
-    /// Collects the driver's responses, and creates the outbox after the last.
+    /// Collects the driver's responses, and creates the outbox once both streams exist.
     #[cold]
     fn complete(&mut self, response_stream: i32) -> Result<(), String> {
-        /// Interprets the result of a poll, which frees the registration unless it is 0.
+        /// Interprets the result of a poll, which frees the registration unless the result is 0.
         fn is_added<T>(adding: &mut *mut T, poll: impl FnOnce(*mut T) -> c_int) -> Result<bool, String> {
             let result = if adding.is_null() { 1 } else { poll(*adding) };
             if result != 0 {
@@ -254,7 +254,7 @@ impl Connection for AeronConnection {
         let status = match (&self.failure, &mut self.streams) {
             (Some(failure), _) => return Status::Failed(failure.clone()),
             (_, Some(streams)) if streams.client.is_closed() => {
-                self.streams.take_if(|streams| streams.received_bytes == 0); // it starts over with the next driver
+                self.streams.take_if(|streams| streams.received_bytes == 0); // start over with the next driver
                 Ok(Status::Unavailable("the media driver is gone".into()))
             }
             (_, Some(streams)) if streams.received_bytes == 0 && streams.has_old_authorities(&self.driver) => {
@@ -289,16 +289,16 @@ impl Connection for AeronConnection {
     }
 
     #[inline]
-    fn poll(&mut self, mut take: impl FnMut(&[u8]) -> bool) -> usize {
+    fn poll(&mut self, mut handle_message: impl FnMut(&[u8]) -> bool) -> usize {
         let Some(streams) = self.streams.as_mut().filter(|streams| streams.outbox.is_some()) else { return 0 };
         // Aeron does not count a packet of which only some messages were taken.
         let mut decrypted = 0;
         let mut on_bytes = |bytes: &[u8]| {
-            let Some(tunnel) = &streams.tunnel else { return take(bytes) };
-            let mut counting = |message: &[u8]| take(message).then(|| decrypted += 1).is_some();
+            let Some(tunnel) = &streams.tunnel else { return handle_message(bytes) };
+            let mut counting = |message: &[u8]| handle_message(message).then(|| decrypted += 1).is_some();
             tunnel.borrow_mut().receive(bytes, &mut counting).unwrap_or(true) // the status reports the error
         };
-        let mut poll = Poll { take: &mut on_bytes, bytes: 0, panic: None };
+        let mut poll = Poll { handle_message: &mut on_bytes, bytes: 0, panic: None };
         *streams.poll = (&raw mut poll).cast();
         // SAFETY: the subscription exists, and `poll`, which the handler reaches through the box, outlives the call.
         let count = unsafe {
@@ -325,7 +325,7 @@ impl Connection for AeronConnection {
 }
 
 struct Poll<'a> {
-    take: &'a mut dyn FnMut(&[u8]) -> bool,
+    handle_message: &'a mut dyn FnMut(&[u8]) -> bool,
     bytes: usize,
     /// A panic must not unwind through Aeron, so it is stored here and resumed after the poll.
     panic: Option<Box<dyn Any + Send>>,
@@ -335,7 +335,7 @@ struct Poll<'a> {
 unsafe extern "C" fn on_message(poll: *mut c_void, buffer: *const u8, length: usize, _: *mut aeron_header_t) -> c_int {
     // SAFETY: `AeronConnection::poll` has set the box to a live `Poll`, and Aeron's buffer is valid during the call.
     let (poll, message) = unsafe { (&mut **poll.cast::<*mut Poll>(), std::slice::from_raw_parts(buffer, length)) };
-    match catch_unwind(AssertUnwindSafe(|| poll.panic.is_none() && (poll.take)(message))) {
+    match catch_unwind(AssertUnwindSafe(|| poll.panic.is_none() && (poll.handle_message)(message))) {
         Ok(true) => {
             poll.bytes += length;
             return AERON_ACTION_CONTINUE;

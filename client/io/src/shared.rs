@@ -52,8 +52,8 @@ struct State {
     generation: u64,
 }
 
-// SAFETY: the state's reference counts and pointers are reachable only through it, so they move with it. Aeron's
-// resources may be used by any one thread at a time.
+// SAFETY: the state's reference counts and pointers are reachable only through the `State`, so they all move between
+// threads together. Aeron's resources may be used by any one thread at a time.
 unsafe impl Send for State {}
 
 /// Exclusive access to the state machine.

@@ -102,8 +102,8 @@ impl AeronTransport {
         Self { aeron_dir, routes, driver, last_check_ns: 0 }
     }
 
-    /// Sets the routes of the connections that are opened from now on. Their authorities also apply to open
-    /// connections whose server has not responded yet.
+    /// Sets the routes of the connections that are opened from now on. The new certificate authorities also apply to
+    /// open connections whose server has not responded yet.
     pub fn open_routes(&mut self, routes: Routes) {
         self.driver.authorities.replace(routes.authorities.clone());
         self.routes = routes;

@@ -47,7 +47,7 @@ enum Task {
     End,
 }
 
-// SAFETY: only the kernel accesses the word through this pointer, and it tolerates one that is unmapped.
+// SAFETY: only the kernel accesses the word through this pointer, and it tolerates an unmapped address.
 unsafe impl Send for Task {}
 
 impl WakeupFd {

@@ -61,7 +61,7 @@ impl Client {
     }
 
     /// Sends commands until the window is full, and returns the range of their numbers. Poll before sending the rest.
-    /// It waits only for a reconnect. It stops before an invalid command, and fails if that is the first.
+    /// It waits only for a reconnect. It stops before an invalid command, and fails if the first command is invalid.
     pub fn send(&self, commands: &[impl Command]) -> Result<Range<u64>, Error> {
         let mut link = self.wait_for(Goal::LoggedOn(self.slot), self.timeout_ns)?;
         let (first, mut buffer) = (link.session(self.slot).next_number()?, [0; COMMAND_BODY_BYTES_MAX]);
@@ -77,7 +77,7 @@ impl Client {
         Ok(first..end)
     }
 
-    /// Sends one command like [`Client::submit`], waits for its response, and returns its events in `buffer`. Those
+    /// Sends one command like [`Client::submit`], waits for its response, and returns its events in `buffer`. Events
     /// that do not fit are kept for [`Client::poll`], like all other events. A reject is an event, not an error.
     pub fn call<'a>(&self, command: &(impl Command + ?Sized), buffer: &'a mut [Event]) -> Result<&'a [Event], Error> {
         check_capacity(buffer)?;
@@ -132,7 +132,7 @@ impl Client {
         self.link.close().and(delivered)
     }
 
-    /// Waits for a goal, and returns the lock under which it was found to hold.
+    /// Waits for a goal, and returns with the link still locked, so the goal still holds.
     #[inline]
     fn wait_for(&self, goal: Goal, timeout_ns: i64) -> Result<Guard<'_>, Error> {
         let mut wait = Wait::new(goal, timeout_ns, self.link.now_ns());

@@ -13,8 +13,8 @@ const IPC: &str = "aeron:ipc";
 /// The settings of a client. The defaults open a new session on a node of this machine.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Config {
-    /// Directory of the media driver; by default `AERON_DIR`, or else a node's default. A name without a slash means
-    /// what it does in `--aeron-dir`.
+    /// Directory of the media driver; by default `AERON_DIR`, or else a node's default. A name without a slash is
+    /// resolved as for `--aeron-dir`.
     pub aeron_dir: Option<PathBuf>,
     /// Aeron channel on which a single node receives commands; by default `aeron:ipc`.
     pub ingress: Option<String>,
@@ -32,7 +32,7 @@ pub struct Config {
     pub tls_ca_file: Option<PathBuf>,
     /// Timeout for a connection, a logon or a response.
     pub timeout: Duration,
-    /// Time for which a lost node is tried again.
+    /// How long to keep reconnecting to a lost node.
     pub reconnect: Duration,
     /// The id of a session to resume, or 0 for a new one.
     pub session: u32,
@@ -63,7 +63,7 @@ impl Default for Config {
 }
 
 impl Config {
-    /// Returns the settings of the link and its transport, or describes an invalid one.
+    /// Returns the settings of the link and its transport, or describes an invalid setting.
     pub(crate) fn link(&self) -> Result<(link::Config, Channels), String> {
         let is_cluster = !self.members.is_empty();
         if is_cluster && self.ingress.is_some() {

@@ -10,7 +10,8 @@ use sequencer::limits::COMMAND_BODY_BYTES_MAX;
 
 /// Maximum number of commands that a session of a shared link queues in one batch, so that it cannot starve the others.
 const QUOTA_COMMANDS: usize = 512;
-/// While this many bytes are queued on a shared link, a session may have [`CONGESTED_WINDOW`] commands in flight.
+/// While this many bytes are queued on a shared link, a session may have at most [`CONGESTED_WINDOW`] commands in
+/// flight.
 const CONGESTION_BYTES: usize = 64 * 1024;
 const CONGESTED_WINDOW: u64 = 16;
 
@@ -45,14 +46,15 @@ impl<T: Transport> Link<T> {
         self.sessions.get(slot).protocol.as_mut().zip(self.active.as_mut().map(|peer| &mut peer.connection))
     }
 
-    /// Numbers rows and queues them for [`Link::flush`], up to the send capacity. Returns their count.
+    /// Assigns command numbers to rows and queues them for [`Link::flush`], up to the send capacity. Returns their
+    /// count.
     #[inline]
     pub fn push_rows(&mut self, slot: Slot, rows: &[CommandRow]) -> usize {
         let rows = &rows[..self.send_capacity(slot).min(rows.len())];
         self.sender(slot).map_or(0, |(protocol, connection)| protocol.send_rows(rows, connection))
     }
 
-    /// Numbers and sends rows, up to the send capacity. Returns their count.
+    /// Assigns command numbers to rows and sends them, up to the send capacity. Returns their count.
     pub fn send_rows(&mut self, slot: Slot, rows: &[CommandRow]) -> usize {
         let mut sent = 0;
         while let count @ 1.. = self.push_rows(slot, &rows[sent..]) {

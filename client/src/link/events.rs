@@ -9,8 +9,8 @@ use engine::rows::EventRow;
 use sequencer::client::SessionError;
 
 impl<T: Transport> Link<T> {
-    /// Returns how many events [`Link::take`] can deliver, up to `limit`. It reads the connection, and can fail, only
-    /// if none is queued.
+    /// Returns how many events [`Link::take`] can deliver, up to `limit`. Only when no event is queued does it read the
+    /// connection, which can fail.
     #[inline]
     pub fn poll(&mut self, slot: Slot, limit: usize, now_ns: i64) -> Result<usize, Error> {
         if self.session(slot).queue.available(1) == 0 {
@@ -71,17 +71,17 @@ impl<T: Transport> Link<T> {
         }
     }
 
-    /// Passes the first `count` events to `take`, and removes them. [`Link::poll`] must have found them.
+    /// Passes the first `count` events to `on_event`, and removes them. [`Link::poll`] must have found them.
     #[inline]
-    pub fn take(&mut self, slot: Slot, count: usize, take: impl FnMut(&EventRow, Position)) {
-        self.sessions.get(slot).queue.take(count, take);
+    pub fn take(&mut self, slot: Slot, count: usize, on_event: impl FnMut(&EventRow, Position)) {
+        self.sessions.get(slot).queue.take(count, on_event);
         self.after_take(slot);
     }
 
-    /// Passes the events of a reservation to `take`, removes them, and ends the reservation.
+    /// Passes the events of a reservation to `on_event`, removes them, and ends the reservation.
     #[inline]
-    pub fn take_reserved(&mut self, slot: Slot, reservation: Reservation, take: impl FnMut(&EventRow, Position)) {
-        self.sessions.get(slot).queue.take_reserved(reservation, take);
+    pub fn take_reserved(&mut self, slot: Slot, reservation: Reservation, on_event: impl FnMut(&EventRow, Position)) {
+        self.sessions.get(slot).queue.take_reserved(reservation, on_event);
         self.release(slot, reservation);
     }
 
@@ -92,7 +92,7 @@ impl<T: Transport> Link<T> {
         self.after_take(slot);
     }
 
-    /// Returns taken events that never reached the program to their positions in the queue.
+    /// Requeues events that were taken but never reached the program, at their original positions.
     pub fn put_back(&mut self, slot: Slot, events: impl Iterator<Item = (EventRow, Position)>) {
         self.sessions.get(slot).queue.put_back(events);
         self.after_take(slot);
