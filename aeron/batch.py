@@ -47,12 +47,12 @@ class MessageBatch:
 
     @property
     def offsets(self) -> "np.ndarray":
-        """Offset of each message in `data`, int64 bytes."""
+        """Byte offset of each message in `data`, int64."""
         return self._offsets[: self._struct.count]
 
     @property
     def lengths(self) -> "np.ndarray":
-        """Length of each message, int64 bytes."""
+        """Length of each message in bytes, int64."""
         return self._lengths[: self._struct.count]
 
     @property
@@ -62,7 +62,7 @@ class MessageBatch:
 
     @property
     def session_ids(self) -> "np.ndarray":
-        """The publisher's session of each message, int32."""
+        """The Aeron session id of each message, int32."""
         return self._session_ids[: self._struct.count]
 
     @property

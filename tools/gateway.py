@@ -45,7 +45,7 @@ def refuse_venue_options(cluster_file: Path | None, key_file: Path | None, user:
 
 
 def checked_settings_file(path: Path | None, venue: ClientConfig, aeron_dir: str) -> SettingsFile:
-    """The settings file, which `venue` was read from. Raises ConfigError if it contradicts --aeron-dir."""
+    """Return the settings file that `venue` was read from. Raises ConfigError if it contradicts --aeron-dir."""
     file = SettingsFile(path)
     if is_given("aeron_dir"):
         file.check_driver(venue, aeron_dir)
@@ -119,7 +119,7 @@ def fix(
 def run_fix(
     config: FixConfig, read: Callable[[], FixConfig], file: Path | None, parent_exited: Callable[[], bool]
 ) -> None:
-    """Run a FIX gateway that serves the operator's requests, and reloads the settings that `read` returns."""
+    """Run a FIX gateway and serve operator requests. A reload calls `read` for the new settings."""
 
     def reload() -> None:
         gateway.reopen_messages()

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
-from seriatim.auth._tls import one_ca
+from seriatim.auth._tls import resolve_ca
 from seriatim.auth.keys import read_key
 from seriatim.auth.users import check_user_name
 from seriatim.cluster.clients import recorders_of
@@ -175,7 +175,7 @@ def _source(
 ) -> "Path | ClusterRecorders":
     from seriatim.sinks.cluster_source import ClusterRecorders  # noqa: PLC0415
 
-    tls_ca = one_ca(None, options.pop("tls_ca_file"))
+    tls_ca = resolve_ca(None, options.pop("tls_ca_file"))
     if cluster is None:
         if log is None:
             raise click.UsageError("Missing argument 'LOG', or option --cluster.")

@@ -87,7 +87,7 @@ impl fmt::Display for Error {
             }
             Self::LogonRefused(reason) => f.write_str(&refusal_text(*reason)),
             Self::Restored { last_event: 0, .. } => f.write_str(
-                "the venue was restored from a backup, and nothing that this session did has happened. Discard its \
+                "the venue was restored from a backup, and all of this session's events were lost. Discard its \
                  orders and trades, and create a client without session and last_event",
             ),
             Self::Restored { last_event, .. } => write!(

@@ -28,7 +28,7 @@ class PeerClaims:
         self._released: set[int] = set()
 
     def release_removed(self, members: set[int], last_id: int) -> None:
-        """Delete the claims of the ids through `last_id` that are not `members`. Raises OSError."""
+        """Delete the claims of removed members: ids 1 to `last_id` that are not in `members`. Raises OSError."""
         removed = set(range(1, last_id + 1)) - members
         for peer in removed - self._released:
             self.update(peer, is_connected=False, checkpointed=0)
@@ -48,7 +48,7 @@ class PeerClaims:
 
 
 class StandbyClaims:
-    """The claims `standby-N`, which the standbys renew by request. Thread-safe."""
+    """The claims `standby-N`, which standbys keep by sending renewals. Thread-safe."""
 
     def __init__(self, journal: Path) -> None:
         self._claims = PeerClaims(journal, "standby")

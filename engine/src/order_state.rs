@@ -58,7 +58,7 @@ pub struct Order<Id = ()> {
     pub stop_price: Optional,
     /// Iceberg slice size in lots.
     pub display_quantity: Optional,
-    /// Lots that had to trade on arrival.
+    /// MinQty (110) in lots, which applies on arrival.
     pub minimum_quantity: Optional,
     /// Self-trade group; 0 for none.
     pub self_trade_group: u32,

@@ -273,7 +273,6 @@ fn logic_version_2_rejects_the_newer_order_types() {
     assert_eq!(apply(&mut engine, 1, &plain(OrdType::Limit, DAY)), ["InvalidTimeInForce"]);
     assert_eq!(apply(&mut engine, 1, &plain(OrdType::StopLimit, GTC)), ["InvalidOrdType"]);
     assert_eq!(enter(&mut engine, 1, buy(1, 1, 1)), ["UnknownCommand"]);
-    trade(&mut engine, 5);
 }
 
 fn any_order() -> impl Strategy<Value = ExtendedOrder> {

@@ -8,7 +8,7 @@ from typing import Literal, ParamSpec
 
 from seriatim._aliases import add_aliases
 from seriatim._common.limits import CLIENT_TIMEOUT_S
-from seriatim.auth._tls import one_ca
+from seriatim.auth._tls import resolve_ca
 from seriatim.auth.keys import resolve_key
 from seriatim.config import default_aeron_dir, driver_folder
 from seriatim.errors import ConfigError
@@ -92,7 +92,7 @@ def follow(
     if behind_max is not None:
         behind_max = check_integer("behind_max", behind_max, 0, SEQ_MAX)
     check_sources(journal, log, channel)
-    key, tls_ca = resolve_key(key, key_file), one_ca(None, tls_ca_file)
+    key, tls_ca = resolve_key(key, key_file), resolve_ca(None, tls_ca_file)
     timeouts = {"timeout_s": timeout_s, "reconnect_s": reconnect_s}
     check_connection({"response_channel": response_channel, "aeron_dir": aeron_dir, "user": user, **timeouts})
     source: FollowedSource

@@ -26,6 +26,7 @@ MODULES = {
 """Former import path to current import path."""
 
 NAMES = {
+    "seriatim.auth.keys": {"bare_key": "strip_key", "one_key": "resolve_key"},
     "seriatim.journal": {"HistoryGone": "HistoryTruncated", "NotThisEventLog": "EventLogMismatch"},
     "seriatim.recorder.event_log": {"Told": "SessionEventBatch"},
     "seriatim.recorder.follow": {"COMMAND_PLACE": "COMMAND_ROW", "Follow": "Follower"},

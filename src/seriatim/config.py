@@ -9,7 +9,7 @@ from typing import Annotated, Any
 
 from seriatim._common.limits import CLIENT_TIMEOUT_S, NODE_SEGMENT_BYTES_MIN, ORDERS_MAX
 from seriatim._common.validation import Range, check_types
-from seriatim.auth._tls import check_server_tls, one_ca
+from seriatim.auth._tls import check_server_tls, resolve_ca
 from seriatim.auth.keys import check_channel, check_listening, resolve_key, strip_key
 from seriatim.auth.users import User, check_owned, check_user_name, check_users
 from seriatim.errors import ConfigError
@@ -280,7 +280,7 @@ class ClientConfig:
     tls_ca_file: InitVar[Path | str | None] = None
 
     def __post_init__(self, key_file: Path | str | None, tls_ca_file: Path | str | None) -> None:
-        object.__setattr__(self, "tls_ca", one_ca(self.tls_ca, tls_ca_file))
+        object.__setattr__(self, "tls_ca", resolve_ca(self.tls_ca, tls_ca_file))
         object.__setattr__(self, "aeron_dir", driver_folder(self.aeron_dir))
         object.__setattr__(self, "key", resolve_key(self.key, key_file))
         if not isinstance(self.fallback, Fallback | None):

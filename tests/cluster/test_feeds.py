@@ -172,7 +172,7 @@ def check_rows(rows: dict[str, list[np.ndarray]], journal: Path, seq: int) -> No
 
 @pytest.mark.timeout(900)
 @pytest.mark.proof
-def test_every_consumer_has_everything_once_although_each_machine_fails_in_turn(tmp_path: Path):
+def test_every_consumer_gets_each_event_once_while_machines_fail_in_turn(tmp_path: Path):
     """Followers and sinks begin at member 1's recorder, and each fault hits the recorder that they are using. They
     must catch up while the fault lasts.
     """

@@ -66,7 +66,7 @@ def crash_at_each_step(command: str, folder: Path, every: int) -> int:
     return int(done.stdout.split()[0])
 
 
-def test_a_truncated_journal_trades_on_alone_and_then_survives_the_loss_of_its_machine(tmp_path: Path):
+def test_a_cluster_made_from_a_truncated_journal_survives_losing_its_first_member(tmp_path: Path):
     """The converted node trades as the only voter. Once the other members vote, the cluster survives its loss."""
     journal = tmp_path / "journal"
     for first_id in range(1, 5_000, 1_000):

@@ -240,7 +240,7 @@ def test_gateways_reach_a_member_that_is_added_to_their_cluster_file(venue: Gate
             assert subscriber.trades == [1, 2]
 
 
-def test_gateways_that_were_paused_disturb_nobody_when_they_continue(venue: GatewayVenue, tmp_path: Path):
+def test_paused_gateways_disturb_no_client_when_they_resume(venue: GatewayVenue, tmp_path: Path):
     first = venue.sites[0]
     with trading(venue, *buyers(venue, tmp_path, "PAUSED", timeout_s=2)) as state:
         with suspended(first.fix), suspended(first.http):
@@ -265,7 +265,7 @@ def test_an_abandoned_request_does_not_take_the_session_back(venue: GatewayVenue
 
 
 @pytest.mark.proof
-def test_gateways_that_are_cut_off_send_their_clients_away(venue: GatewayVenue, tmp_path: Path):
+def test_partitioned_gateways_disconnect_their_clients(venue: GatewayVenue, tmp_path: Path):
     """Without its media driver a gateway reaches its clients, but no member."""
     first, second = (HttpClient(site.http.port) for site in venue.sites)
     assert first.order("buy", 1, "1", who="bob").status == 201

@@ -153,7 +153,7 @@ def test_a_leader_whose_journal_is_moved_hands_over(cluster: SupervisedCluster):
     check_journals_agree(cluster, trade(cluster, 1))
 
 
-def test_a_member_copies_what_the_others_no_longer_have_in_memory_once_its_disk_has_space(cluster: SupervisedCluster):
+def test_a_lagging_member_copies_old_blocks_once_its_disk_has_space(cluster: SupervisedCluster):
     absent = followers(cluster)[0]
     others = [member for member in cluster.members if member is not absent]
     absent.stop()

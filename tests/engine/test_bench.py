@@ -109,8 +109,8 @@ def test_every_instrument_gets_the_flow_from_its_start(monkeypatch):
     monkeypatch.setattr(engine_curves, "OPERATIONS", 5_000)
     flow = engine_flow.generate(1_000, lambda _done: None)
     events = measured_events(monkeypatch, lambda: engine_curves.instruments(flow, 50))
-    single_book = bench.new_engine().apply_array(flow[: engine_curves.SETTLING + 100])
-    single_book = single_book[single_book["number"] >= engine_curves.SETTLING]
+    single_book = bench.new_engine().apply_array(flow[: engine_curves.WARM_UP_OPERATIONS + 100])
+    single_book = single_book[single_book["number"] >= engine_curves.WARM_UP_OPERATIONS]
     names = ["kind", "price", "quantity", "leaves", "contra_leaves", "side"]
     for instrument in range(1, 51):
         assert events[events["instrument"] == instrument][names].tolist() == single_book[names].tolist()

@@ -35,7 +35,7 @@ def start(folder: Path, source: str, from_seq: int = 1, **settings: Any) -> Foll
     return seriatim.follow(from_seq, **arguments, **settings)
 
 
-def test_followers_join_and_stay_without_a_gap_or_a_repeat_under_load_and_kills(tmp_path: Path):
+def test_followers_see_no_gaps_or_duplicates_under_load_and_crashes(tmp_path: Path):
     journal, log = tmp_path / "journal", tmp_path / "log"
     with external_driver() as aeron_dir:
         venue = SupervisedNode(journal, aeron_dir=aeron_dir, options=SMALL_SEGMENTS)

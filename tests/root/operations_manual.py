@@ -55,7 +55,7 @@ TESTED_ELSEWHERE = {
         "tools/test_cluster_demo.py::test_the_path_benchmark_measures_a_cluster_beside_one_node"
     ),
     "seriatim bench catch-up": (
-        "tools/test_cluster_demo.py::test_the_catch_up_benchmark_measures_the_leader_before_and_meanwhile"
+        "tools/test_cluster_demo.py::test_the_leader_is_benchmarked_before_and_during_a_catch_up"
     ),
     "seriatim admin calendar assign equities 1": (
         "cluster/test_routine_changes.py::test_no_change_disconnects_another_client_or_loses_an_order"

@@ -104,7 +104,7 @@ def test_a_store_stops_after_a_restore_or_takes_back_what_was_lost(histories: Hi
     assert store.contents() == expected_contents(histories.log("restored"))
 
 
-def test_every_column_is_exact_after_restores_in_turn(
+def test_every_column_is_exact_after_successive_restores(
     histories: Histories, postgres: PostgresServer, database: PostgresReader
 ):
     """`second` shares more history with `lost` than `restored` does, and its times precede the store's last row."""

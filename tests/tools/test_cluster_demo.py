@@ -57,7 +57,7 @@ def test_the_path_benchmark_measures_a_cluster_beside_one_node(tmp_path: Path):
 
 @pytest.mark.serial
 @pytest.mark.timeout(300)
-def test_the_catch_up_benchmark_measures_the_leader_before_and_meanwhile(tmp_path: Path):
+def test_the_leader_is_benchmarked_before_and_during_a_catch_up(tmp_path: Path):
     result = result_of(tmp_path, "bench", "catch-up", "--commands", "20000", "--window", "4")
     assert result["missed_commands"] >= 20_000
     assert result["catch_up_s"] > 0

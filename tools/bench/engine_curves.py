@@ -19,7 +19,7 @@ OPERATIONS = 500_000
 RUNS = 5
 CAPACITY = 1_000_000
 """Preallocated order capacity for the runs with many instruments."""
-SETTLING = 100
+WARM_UP_OPERATIONS = 100
 """Warm-up operations per instrument."""
 
 Cost = Callable[[], float]
@@ -128,10 +128,10 @@ def instruments(flow: NDArray[np.void], count: int) -> Cost:
 
     Consecutive operations rarely share a book, and the total number of resting orders grows with `count`.
     """
-    timed_count = min(OPERATIONS // count, len(flow) - SETTLING)
-    warm_up = interleave(flow[:SETTLING], np.repeat(np.arange(count), SETTLING))
+    timed_count = min(OPERATIONS // count, len(flow) - WARM_UP_OPERATIONS)
+    warm_up = interleave(flow[:WARM_UP_OPERATIONS], np.repeat(np.arange(count), WARM_UP_OPERATIONS))
     schedule = np.random.default_rng(count).permutation(np.repeat(np.arange(count), timed_count))
-    operations = interleave(flow[SETTLING : SETTLING + timed_count], schedule)
+    operations = interleave(flow[WARM_UP_OPERATIONS : WARM_UP_OPERATIONS + timed_count], schedule)
 
     def cost() -> float:
         engine = new_engine(count, CAPACITY)

@@ -97,12 +97,12 @@ def run(name: str, *arguments: str, **environment: str) -> str:
 
 
 @click.command("query", short_help="Measure journal scans, point-in-time queries and dumps.")
-@option("--commands", type=Integer(1000), default=20_000_000, help="Commands in the journal, at least.")
+@option("--commands", type=Integer(1000), default=20_000_000, help="Minimum commands in the journal.")
 @benchmark("the journal as a dataset")
 def command(*, commands: int, folder: Path) -> dict[str, Any]:
     """Measure a scan of trades, a query, the book at any moment, and a dump, each with its peak memory.
 
-    The journal holds the flow of `bench engine`, with a trade for every second command. Point-in-time queries are
+    The journal holds the flow of `bench engine`, with one trade per two commands. Point-in-time queries are
     measured twice: without snapshots, where the first query replays the journal and caches snapshots for the rest, and
     then with the snapshots of a recorder, as under `seriatim up`.
 

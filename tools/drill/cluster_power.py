@@ -46,7 +46,7 @@ class TracedCluster:
 
 
 def trace_cluster(nodes: int, seed: int, folder: Path, batches: int = BATCHES) -> TracedCluster:
-    """Trace a cluster that trades through a leader kill and then a full restart."""
+    """Trace a cluster that trades through a kill and restart of its leader, and then a restart of all members."""
     file = init_cluster(folder.resolve() / "cluster", nodes, segment_bytes=SEGMENT_MIB << 20, wal_bytes=WAL_BYTES)
     cluster, trace, rng = SupervisedCluster(file), folder / "trace", np.random.default_rng(seed)
     initial = {member.id: Disk() for member in cluster.members}

@@ -31,7 +31,7 @@ pub trait Ingress {
     /// Refreshes the list of streams and returns their number. Indexes are valid until the next refresh.
     fn refresh(&mut self) -> usize;
     /// Returns the id of the stream at `index`. Ids are never reused.
-    fn name(&self, index: usize) -> i64;
+    fn stream_id(&self, index: usize) -> i64;
     /// Passes complete messages of one stream to `on_message`, up to a fairness limit or until the callback ends the
     /// poll. Returns a work count, such as the number of fragments. An error means that the ingress has failed
     /// permanently.
@@ -80,7 +80,7 @@ impl<A: ResponseStreams> Node<A> {
         let first = self.streams.begin(count);
         let mut received = 0;
         for index in (first..count).chain(0..first) {
-            let connection = self.streams.connection(ingress.name(index), index, &mut self.egress.connections);
+            let connection = self.streams.connection(ingress.stream_id(index), index, &mut self.egress.connections);
             let is_below_in_flight_limit = self.sequencer.is_below_in_flight_limit(self.streams.in_flight(connection));
             if !is_below_in_flight_limit && count > 1 {
                 continue;
@@ -221,7 +221,7 @@ impl<A: ResponseStreams> Node<A> {
         trailer: &[u8],
     ) -> Result<Claim, RefusalReason> {
         let Some(authenticated) = self.egress.connections.authenticate(connection, logon, trailer) else {
-            let stream = self.streams.name(connection).unwrap_or_default();
+            let stream = self.streams.stream_id(connection).unwrap_or_default();
             self.denied = Some(DeniedLogon { user: logon.user(), stream });
             return Err(RefusalReason::LogonDenied);
         };

@@ -38,7 +38,7 @@ impl<A: ResponseStreams> Redirector<A> {
     pub fn duty_cycle(&mut self, ingress: &mut impl Ingress, leader: u64) -> Result<usize, NodeError> {
         let mut work = 0;
         for index in 0..ingress.refresh() {
-            let connection = self.streams.connection(ingress.name(index), index, &mut self.connections);
+            let connection = self.streams.connection(ingress.stream_id(index), index, &mut self.connections);
             let mut on_message = |message: &[u8]| self.respond(connection, message, leader);
             work += ingress.receive(index, &mut on_message).map_err(NodeError::Ingress)?;
         }

@@ -83,7 +83,7 @@ impl IngressStreams {
     }
 
     /// Returns the id of a connection's stream.
-    pub fn name(&self, connection: ConnectionId) -> Option<i64> {
+    pub fn stream_id(&self, connection: ConnectionId) -> Option<i64> {
         self.slots.get(slot_index(connection)).and_then(Option::as_ref).map(|stream| stream.name)
     }
 

@@ -34,7 +34,7 @@ impl Ingress for &SharedBuffer {
     fn refresh(&mut self) -> usize {
         1
     }
-    fn name(&self, _: usize) -> i64 {
+    fn stream_id(&self, _: usize) -> i64 {
         1
     }
     fn receive(&mut self, _: usize, on_message: &mut dyn FnMut(&[u8]) -> PollAction) -> Result<usize, String> {

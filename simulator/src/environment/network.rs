@@ -160,7 +160,7 @@ impl Ingress for NetworkIngress<'_> {
         self.ids.len()
     }
 
-    fn name(&self, index: usize) -> i64 {
+    fn stream_id(&self, index: usize) -> i64 {
         i64::from(self.ids[index])
     }
 

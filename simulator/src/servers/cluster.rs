@@ -1,4 +1,4 @@
-//! The machines of a cluster, and the network between them. Machine n begins with the member of id n + 1.
+//! The machines of a cluster, and the network between them. Machine n initially runs member n + 1.
 
 mod damage;
 pub mod hold;
@@ -39,7 +39,7 @@ const TRANSITIONS: [Count; 10] = [
     Count::VotersRemoved,
 ];
 /// The faults that may target a member at a critical moment. Repeated entries are more likely.
-const AIMED: [Fault; 11] = [
+const CRITICAL_MOMENT_FAULTS: [Fault; 11] = [
     Fault::Crash,
     Fault::Crash,
     Fault::TornWrite,
@@ -69,7 +69,7 @@ enum Process {
     },
 }
 
-/// The permanent damage of a member. A majority stays intact.
+/// A member's damage state. A majority stays intact.
 enum Condition {
     Intact,
     /// Its state hash is wrong from this seq on.
@@ -260,7 +260,7 @@ impl Cluster {
             return Some(Fault::Restart);
         }
         if transitions(&context.report) != transitions_before {
-            return self.profile.aim(&AIMED, &mut context.random);
+            return self.profile.aim(&CRITICAL_MOMENT_FAULTS, &mut context.random);
         }
         is_superseded.then(|| self.profile.aim(&AIMED_AT_STALE_LEADER, &mut context.random))?
     }

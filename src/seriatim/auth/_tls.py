@@ -18,7 +18,7 @@ DEFECTS = {
 """Defects that make every client refuse a certificate, keyed by a fragment of the rustls error message."""
 
 
-def one_ca(ca: bytes | None, ca_file: Path | str | None) -> bytes | None:
+def resolve_ca(ca: bytes | None, ca_file: Path | str | None) -> bytes | None:
     """A client's certificate authorities, given as PEM or as a file; None for no encryption. Raises ConfigError."""
     if ca_file is not None:
         if not isinstance(ca_file, str | os.PathLike) or ca_file == "":

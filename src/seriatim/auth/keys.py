@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from pathlib import Path
 
+from seriatim._aliases import add_aliases
 from seriatim._common.limits import KEY_BYTES_MAX
 from seriatim._common.text_files import encoding_of
 from seriatim.aeron import Channel, ConfigurationError
@@ -172,3 +173,6 @@ def write_key(file: Path) -> None:
         raise ConfigError(f"{file} cannot be created: {error.strerror}") from error
     with os.fdopen(handle, "w") as out:
         out.write(secrets.token_hex(KEY_BYTES) + "\n")
+
+
+add_aliases(globals())

@@ -49,7 +49,7 @@ class SessionOrders(NamedTuple):
 
 
 def events_of(request: core.Request) -> EventArray:
-    """Wait for a request, and return its events. An interrupt returns them to the session instead.
+    """Wait for a request, and return its events. If interrupted, leave them queued in the session.
 
     CPython runs signal handlers only in and after native calls, at the start of functions and in loops. So a caller
     that returns this result at once cannot lose it.
@@ -118,7 +118,7 @@ class BaseClient:
 
     @property
     def epoch(self) -> int:
-        """The number of the session's logons, this one included."""
+        """The session's logon count, including this logon."""
         return self._session.logon()["epoch"]
 
     @property
@@ -158,8 +158,8 @@ class BaseClient:
 
     @property
     def last_event(self) -> LastEvent:
-        """The last event that the program was given, together with all before it. Pass it to the session's next client
-        to continue from there. Events that `call` returns ahead of earlier ones count once `poll` has returned those.
+        """The last event delivered to the program with no gap before it. Pass it to the session's next client
+        to continue from there. It advances past events from `call` only after `poll` has returned all earlier events.
         """
         return LastEvent(*self._session.last_event)
 

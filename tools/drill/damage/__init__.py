@@ -26,7 +26,7 @@ MEMORY = Path("/dev/shm")
 """Scratch space. Flushes to a disk would take most of the time, and no check depends on them."""
 FAILURES_SHOWN = 10
 SEEDS_PER_WORKER_MIN = 100
-"""Fewer seeds do not justify a worker, which must first write the undamaged journals and run every command."""
+"""Fewer seeds do not justify a worker, which must first write the intact journals and read them with each command."""
 WORKERS_MAX = 8
 """Each worker takes a few hundred megabytes of memory."""
 

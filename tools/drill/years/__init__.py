@@ -50,9 +50,9 @@ def command(
 
     No id may be issued twice. After each day every store, the public book, and each client's position and live orders
     must equal the journal's, unless the client was notified of a gap that the drill expects. A run of 30 days or more
-    also limits growth from its first third to its last: 50 % for a process's memory, 50 % plus 2 MiB for a log, and 50
-    % plus 100 ms for a logon. Such a run begins with 65,536 unmeasured trades, because the venue's state grows until it
-    holds that many. --json includes each day's measurements.
+    also limits growth from its first third to its last: 50 % for a process's memory, 50 % plus 2 MiB for a log, and
+    50 % plus 100 ms for a logon. Such a run begins with 65,536 unmeasured trades, because the venue's state grows until
+    it holds that many. --json includes each day's measurements.
 
     \b
     Examples:

@@ -21,21 +21,21 @@ const NEXT_OUT: Tag = 20_006;
 /// An annotation. Events are identified by their number in the session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Annotation {
-    /// The reports up to this event are settled: they need not be sent again after a sequence reset. Replaces the
+    /// Reports up to this event need not be resent after a sequence reset. Replaces the
     /// previous receipt.
     Receipt(u64),
     /// The message is a copy of this event's report, which predates a reset.
     CopyOf(u64),
-    /// The drop copy's position in a source: all reports up to `event` have been copied.
+    /// The drop copy's position in a source session: all reports up to `event` have been copied.
     DropCopy {
-        /// The source.
+        /// The id of the source session.
         session: u32,
         /// The source's event.
         event: u64,
     },
     /// See [`CopyPositions::newest_session`](super::CopyPositions::newest_session).
     NewestSession(u32),
-    /// The message is an operator's reset, and the next one has this sequence number; 0 for no change.
+    /// The message is an operator's reset, and the next message has this MsgSeqNum (34); 0 for no change.
     NextOut(u64),
 }
 

@@ -111,7 +111,7 @@ impl ingress::Ingress for Ingress {
     }
 
     #[inline]
-    fn name(&self, index: usize) -> i64 {
+    fn stream_id(&self, index: usize) -> i64 {
         registration_id(self.images[index])
     }
 
