@@ -104,11 +104,6 @@ fn tick(engine: &mut Engine, time_ns: i64) -> Vec<String> {
     describe(&events)
 }
 
-fn trade(engine: &mut Engine, price: i64) {
-    enter(engine, 90, sell(1, 1, price));
-    enter(engine, 91, buy(1, 1, price));
-}
-
 #[test]
 fn a_stop_triggers_when_its_price_trades_and_moves_the_last_price() {
     let mut engine = new_engine();

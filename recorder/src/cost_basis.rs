@@ -8,8 +8,8 @@ use messages::filled_codec;
 /// Fixed-point scale of [`CostBasis::cost`]. A hundred million of the largest orders still fit in an `i128`.
 pub const COST_SCALE: i128 = 1_000_000;
 
-/// A session's position and cost basis in one instrument. Its realized profit is `cost` less `paid`, so rounding never changes the sum
-/// of realized and unrealized profit.
+/// A session's position and cost basis in one instrument. Its realized profit is `cost` less `paid`, so rounding never
+/// changes the sum of realized and unrealized profit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CostBasis {
     /// Lots bought less lots sold.

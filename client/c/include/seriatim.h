@@ -39,7 +39,7 @@ enum SeriatimStatus
     SERIATIM_STATUS_SESSION_ENDED = 7,
     // A command was refused before it entered the log.
     SERIATIM_STATUS_COMMAND_REFUSED = 8,
-    // Commands got no response: each may have been executed or not. `seriatim_outcome` settles it.
+    // Commands got no response: each may or may not have been executed. Call `seriatim_outcome` to find out.
     SERIATIM_STATUS_OUTCOME_UNKNOWN = 9,
     // A `relaxed` node has crashed and lost acknowledged commands.
     SERIATIM_STATUS_LOG_LOST = 10,

@@ -28,7 +28,7 @@ pub enum SeriatimStatus {
     SessionEnded = 7,
     /// A command was refused before it entered the log.
     CommandRefused = 8,
-    /// Commands got no response: each may have been executed or not. `seriatim_outcome` settles it.
+    /// Commands got no response: each may or may not have been executed. Call `seriatim_outcome` to find out.
     OutcomeUnknown = 9,
     /// A `relaxed` node has crashed and lost acknowledged commands.
     LogLost = 10,

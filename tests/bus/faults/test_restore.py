@@ -93,7 +93,7 @@ def test_a_client_that_is_ahead_is_refused_until_it_continues_from_the_backup(jo
     with Node(small_config(journal, config.aeron_dir)), closing(ahead), closing(idle), closing(lost):
         assert idle.call(order(2))["kind"][0] == EventKind.ACCEPTED
         assert idle.generation > 1
-        with pytest.raises(VenueRestored, match="nothing that this session did"):
+        with pytest.raises(VenueRestored, match="all of this session's events were lost"):
             lost.call(order(2))
         with pytest.raises(VenueRestored, match=f"last_event={kept}") as refused:
             ahead.call(order(2))

@@ -168,7 +168,9 @@ def udp_venue(settings: PathSettings, folder: Path) -> Iterator[OwnVenue]:
 def measure_closed_loop(
     contender: Contender, settings: PathSettings, after_round: Callable[[float], None] = lambda _: None
 ) -> ClosedLoop:
-    """Measure single round trips, and then throughput. In a comparison, extra periods of load come first; the best of all periods counts.
+    """Measure single round trips, and then throughput.
+
+    In a comparison, extra periods of load come first; the best of all periods counts.
 
     `after_round(seconds)` runs after each latency round, to interleave a baseline.
     """
