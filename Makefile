@@ -82,7 +82,7 @@ $(MODULES): | $(BIN)/python
 
 # The dependencies are installed while the native code compiles. The whole output goes to build/setup.log.
 .venv/installed: $(SOURCES) $(MODULES) | $(BIN)/python
-	@echo "Building the native code (Rust, and Aeron's C). The first build takes about six minutes on two cores."
+	@echo "Building the native code (Rust, and Aeron's C). The first build takes about five minutes on two cores."
 	@mkdir -p build
 	@$(call requirements,["dependencies"]) | $(PIP) --quiet --requirement /dev/stdin & dependencies=$$!; \
 	$(PIP) --verbose --no-deps --editable . 2>&1 | tee build/setup.log | $(PROGRESS); built=$${PIPESTATUS[0]}; \
