@@ -496,7 +496,7 @@ typedef struct SeriatimEvent {
     uint32_t index;
     // Instrument id.
     uint32_t instrument;
-    // Account given by the client; for `Administered`, the instrument, session or account addressed.
+    // Account given by the client; for `Administered`, the target instrument, session or account.
     uint32_t account;
     // Template id of the rejected or administered command; instructions of an extended order.
     uint16_t template_;

@@ -24,7 +24,8 @@ def table_fields() -> dict[int, str]:
 
 def test_the_client_can_send_soh_in_every_data_field():
     for length_tag in (tag for tag, name in table_fields().items() if name.endswith("Len")):
-        message = pop_message(bytearray(encode("FIXT.1.1", [(35, "D"), (length_tag, "3"), (length_tag + 1, "a\x01b")])))
+        fields = [(35, "D"), (34, "1"), (length_tag, "3"), (length_tag + 1, "a\x01b")]
+        message = pop_message(bytearray(encode("FIXT.1.1", fields)))
         assert message[length_tag + 1] == "a\x01b"
 
 
