@@ -17,7 +17,7 @@ from seriatim.tools.supervisor.process import SupervisedProcess
 from tests.bus.bus_help import external_driver
 
 CLUSTER_TESTS = "tests/cluster/"
-MANUAL_TESTS = (
+FIXED_PORT_TESTS = (
     "tests/root/test_cluster_procedures.py",
     "tests/root/test_page_examples.py",
     "tests/root/test_procedures.py",
@@ -65,8 +65,8 @@ def work_unit(nodeid: str) -> str:
 
     Several clusters at once starve each other on two cores, and the manual's tests would wait for each other's ports.
     """
-    if nodeid.startswith(MANUAL_TESTS):
-        return "manual"
+    if nodeid.startswith(FIXED_PORT_TESTS):
+        return "fixed ports"
     return CLUSTER_TESTS if nodeid.startswith(CLUSTER_TESTS) else nodeid.partition("::")[0]
 
 

@@ -5,7 +5,7 @@ import select
 import shutil
 import time
 from collections.abc import Iterator
-from contextlib import ExitStack
+from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
@@ -22,13 +22,21 @@ from tests.bus.bus_help import counters, instrument, order, popen, small_node, s
 PARKED_COUNTER_TYPE_ID = 5306
 
 
+@contextmanager
+def driver_process() -> Iterator[tuple[SupervisedProcess, str]]:
+    """Run a driver, and yield its process and directory."""
+    folder = fresh_aeron_dir()
+    try:
+        with SupervisedProcess(("driver", "--aeron-dir", folder), "driver started") as driver:
+            yield driver, folder
+    finally:
+        shutil.rmtree(folder, ignore_errors=True)
+
+
 @pytest.fixture(scope="module")
 def standalone() -> Iterator[tuple[SupervisedProcess, str]]:
-    """A driver process, and its directory."""
-    folder = fresh_aeron_dir()
-    with SupervisedProcess(("driver", "--aeron-dir", folder), "driver started") as driver:
-        yield driver, folder
-    shutil.rmtree(folder, ignore_errors=True)
+    with driver_process() as running:
+        yield running
 
 
 def test_a_udp_client_wakes_its_parked_driver(standalone: tuple[SupervisedProcess, str], journal: Path):
@@ -57,12 +65,10 @@ def test_a_driver_finishes_sending_to_a_killed_receiver_and_notices_its_loss(
     standalone: tuple[SupervisedProcess, str], sizes: list[int]
 ):
     """Datagrams of growing length cannot be offloaded as one GSO batch, and the kernel refuses every second send."""
-    (driver, folder), peer_folder = standalone, fresh_aeron_dir()
+    driver, folder = standalone
     channel = f"aeron:udp?endpoint=127.0.0.1:{free_port()}|term-length=256k|mtu=1408"
-    with ExitStack() as stack:
-        stack.callback(shutil.rmtree, peer_folder, ignore_errors=True)
-        peer = stack.enter_context(SupervisedProcess(("driver", "--aeron-dir", peer_folder), "driver started"))
-        publication = stack.enter_context(Aeron(folder)).add_publication(channel, 1)
+    with driver_process() as (peer, peer_folder), Aeron(folder) as aeron:
+        publication = aeron.add_publication(channel, 1)
         with Aeron(peer_folder) as subscriber, subscriber.add_subscription(channel, 1):
             wait_for(lambda: publication.offer(b"connected") > 0)
             peer.kill()
