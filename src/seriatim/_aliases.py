@@ -81,10 +81,25 @@ def add_aliases(namespace: dict[str, Any]) -> None:
 
 
 def with_member_aliases(cls: type[T]) -> type[T]:
-    """Add the former names of its methods and properties to a class."""
+    """Add the former names of its members to a class.
+
+    Each member moves to its former name, and the current name forwards to that. Seriatim uses only the current name,
+    and so reaches an override or a patch of either.
+    """
     for former, current in MEMBERS[f"{cls.__module__}.{cls.__name__}"].items():
         setattr(cls, former, vars(cls)[current])
+        setattr(cls, current, ForwardedMember(former))
     return cls
+
+
+class ForwardedMember:
+    """A descriptor that returns another attribute of the same instance or class."""
+
+    def __init__(self, target: str) -> None:
+        self._target = target
+
+    def __get__(self, instance: object, owner: type | None = None) -> Any:
+        return getattr(owner if instance is None else instance, self._target)
 
 
 class AliasImporter:

@@ -8,11 +8,13 @@ from importlib import import_module
 from inspect import signature
 from pathlib import Path
 from pkgutil import resolve_name
+from unittest.mock import patch, sentinel
 
 import pytest
 
 from seriatim import journal, marketdata, simulator
 from seriatim._aliases import MEMBERS, MODULES, NAMES
+from seriatim.gateways.fix.message import Message
 from seriatim.recorder import event_log
 from seriatim.recorder.follow import Follower
 
@@ -36,6 +38,24 @@ def test_a_former_member_is_the_current_one():
     for path, names in MEMBERS.items():
         for former, current in names.items():
             assert resolve_name(f"{path}.{former}") is resolve_name(f"{path}.{current}")
+
+
+@pytest.mark.parametrize("name", ["whole", "unsigned"])
+def test_the_library_calls_an_override_of_either_name(name):
+    def doubled(self, tag):
+        return 2 * getattr(super(mixin, self), name)(tag)
+
+    mixin = type("Mixin", (), {name: doubled})
+    assert type("Subclass", (mixin, Message), {})(((34, "7"),)).number == 14
+
+
+def test_an_override_or_a_patch_of_a_former_member_replaces_the_current_one():
+    for path, names in MEMBERS.items():
+        cls = resolve_name(path)
+        for former, current in names.items():
+            assert getattr(type("Subclass", (cls,), {former: sentinel.override}), current) is sentinel.override
+            with patch.object(cls, former, sentinel.patch):
+                assert getattr(cls, current) is sentinel.patch
 
 
 def test_every_form_of_import_works_as_the_first_import():
