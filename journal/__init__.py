@@ -21,7 +21,7 @@
             for frame in block.frames():  # views, valid until the next step
                 print(block.index, frame.seq, bytes(frame.body))
 
-    print("whole" if verify(folder).whole else "damaged")
+    print("intact" if verify(folder).is_intact else "damaged")
 
 prints
 

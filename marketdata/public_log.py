@@ -8,6 +8,7 @@ import bisect
 
 import numpy as np
 
+from seriatim._aliases import with_member_aliases
 from seriatim.marketdata.replica import Packets, find_packets
 from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.event_log.reader import SEQ_MAX
@@ -27,6 +28,7 @@ def words_of(packets: Packets) -> np.ndarray:
     return words
 
 
+@with_member_aliases
 class PublicLog(EventLog):
     """Reader of a public log that a publisher may be writing. Not thread-safe; all results are copies.
 
@@ -34,7 +36,7 @@ class PublicLog(EventLog):
     """
 
     row = WORD
-    who = "publisher"
+    service_name = "publisher"
 
     @property
     def next_number(self) -> int:

@@ -20,6 +20,7 @@ from typing import Any
 
 import numpy as np
 
+from seriatim._aliases import with_member_aliases
 from seriatim.config import check_settings
 from seriatim.errors import PositionGone
 from seriatim.journal import HistoryTruncated
@@ -43,13 +44,14 @@ from seriatim.sequencer.service.lag import Lag
 NO_TERMS = np.zeros(0, TERMS)
 
 
+@with_member_aliases
 class Publisher(LogBuilder):
     """The publisher of a journal's market data, and the writer of its public log. Messages produced while it is
     catching up go only to the log.
     """
 
-    who = "publisher"
-    what = "public log"
+    service_name = "publisher"
+    log_name = "public log"
     row = WORD
     commit_interval_s = 1.0  # a commit delays publication, and uncommitted packets are served from memory
 
@@ -197,7 +199,9 @@ class Publisher(LogBuilder):
         self._needs_start_marker = self._seq > 0 and not segments(self.config.log)
         self._history = self._stack.enter_context(PublicLog(self.config.log))
         opener = FeedOpener(self.config, cluster_id, lambda: (self._market, self))
-        self._link: DriverLink[Feed] = self._stack.enter_context(DriverLink(self.config.aeron_dir, self.who, opener))
+        self._link: DriverLink[Feed] = self._stack.enter_context(
+            DriverLink(self.config.aeron_dir, self.service_name, opener)
+        )
 
     def _serve(self) -> bool:
         if not self._is_live:

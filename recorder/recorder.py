@@ -8,6 +8,7 @@ journal ──▶ second engine ──▶ records ──▶ event log ──▶ 
 from pathlib import Path
 from typing import Any
 
+from seriatim._aliases import with_member_aliases
 from seriatim.auth._tls import read_server_certificate, reload_server_certificate
 from seriatim.config import RecorderConfig, check_settings
 from seriatim.errors import PositionGone, ReplicaDiffers
@@ -27,14 +28,15 @@ from seriatim.sequencer.service.lag import Lag
 from seriatim.sequencer.service.reload import check_reload
 
 
+@with_member_aliases
 class Recorder(LogBuilder):
-    """A journal's recorder: a `LogBuilder` whose log holds every event. `turn` and `run` raise ReplicaDiffers if its
+    """A journal's recorder: a `LogBuilder` whose log holds every event. `do_work` and `run` raise ReplicaDiffers if its
     state diverges from the node's.
     """
 
-    who = "recorder"
-    what = "event log"
-    rest_s = 0.02
+    service_name = "recorder"
+    log_name = "event log"
+    read_pause_s = 0.02
 
     def __init__(
         self, config: RecorderConfig, *, on_progress: OnProgress | None = None, stopped: Stopped | None = None
@@ -124,7 +126,7 @@ class Recorder(LogBuilder):
         self._opener = opener = EndpointOpener(
             self.config, cluster_id, self._recording, lambda: self._is_stale, self._certificate
         )
-        self._link = self._stack.enter_context(DriverLink(self.config.aeron_dir, self.who, opener))
+        self._link = self._stack.enter_context(DriverLink(self.config.aeron_dir, self.service_name, opener))
 
     def _serve(self) -> bool:
         try:

@@ -460,7 +460,7 @@ class VenueLink:
         deadline = time.monotonic() + (self._outage_timeout_s or 0.0)
         while not self._is_stopping:
             try:
-                failed = await self._run_blocking(lambda: self._link.come_back(RECONNECT_TIMEOUT_S))
+                failed = await self._run_blocking(lambda: self._link.wait_connected(RECONNECT_TIMEOUT_S))
                 break
             except SeriatimError as error:
                 log.warning("no venue yet", error=str(error))

@@ -69,7 +69,7 @@ def recover(folder: Path, meta: Meta) -> RecoveryResult:
         _free_reader_table(segment_path(folder, first_index))
     unclean = is_marked_running(folder)
     report = _check_newest(folder, contents, first_segment) if unclean else None
-    if report is not None and not report.whole:
+    if report is not None and not report.is_intact:
         raise JournalDamaged(f"the journal in {folder} is damaged: {'; '.join(report.problems)}")
     if unclean:
         _write_back_newest(folder, contents.segments)

@@ -4,6 +4,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
+from seriatim._aliases import with_member_aliases
 from seriatim._common.pickles import loads_older_pickles
 from seriatim.journal.errors import JournalDamaged, JournalError, NotAJournal, NotReadable, UnknownFormat
 from seriatim.journal.format.layout import META_NAME, Contents, check_name, scan, segment_path
@@ -21,6 +22,7 @@ from seriatim.journal.storage.wal import WAL_BYTES_MAX
 from seriatim.journal.system.write_back import HEAD_BYTES, cache_only_pages
 
 
+@with_member_aliases
 @loads_older_pickles
 @dataclass(frozen=True, slots=True)
 class Report:
@@ -47,7 +49,7 @@ class Report:
         return sum(segment.blocks for segment in self.segments) + self.unfiled_blocks
 
     @property
-    def whole(self) -> bool:
+    def is_intact(self) -> bool:
         """True if no problem was found."""
         return not self.problems
 
@@ -66,7 +68,7 @@ def verify(folder: Path, *, on_segment: Callable[[SegmentReport], None] = lambda
     with preventing_truncation(folder):
         was_live, meta = is_locked(folder), _check_meta(folder)
         report = _verify(folder, on_segment)
-        if report.whole or was_live or (not is_locked(folder) and meta == _check_meta(folder)):
+        if report.is_intact or was_live or (not is_locked(folder) and meta == _check_meta(folder)):
             return report
         return _verify(folder, on_segment)  # a writer has started meanwhile, and has replaced the write-ahead log
 

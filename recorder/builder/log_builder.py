@@ -14,6 +14,7 @@ from typing import Any, ClassVar, Protocol, Self
 
 import numpy as np
 
+from seriatim._aliases import with_member_aliases
 from seriatim._common.log import Log
 from seriatim.engine import EVENT
 from seriatim.errors import PositionGone, RecorderFailed
@@ -81,6 +82,7 @@ class BuilderConfig(LogSettings, Protocol):
     def snapshot_every(self) -> int: ...
 
 
+@with_member_aliases
 class LogBuilder(ABC):
     """Follows a journal and writes a log derived from it. A context manager: entering recovers the log, `run` continues
     it, and leaving closes it.
@@ -94,15 +96,15 @@ class LogBuilder(ABC):
     truncated too far.
     """
 
-    who: ClassVar[str]
+    service_name: ClassVar[str]
     """The service's name in log messages."""
-    what: ClassVar[str]
+    log_name: ClassVar[str]
     """The derived log's name in log messages."""
     row: ClassVar[np.dtype] = EVENT
     """The dtype of the records' rows."""
     commit_interval_s: ClassVar[float] = COMMIT_INTERVAL_S
     """Commit interval once the service has caught up."""
-    rest_s: ClassVar[float] = 0.0
+    read_pause_s: ClassVar[float] = 0.0
     """Pause after reading, so that blocks accumulate: reading ten at once costs little more than reading one."""
 
     def __init__(
@@ -110,7 +112,7 @@ class LogBuilder(ABC):
     ) -> None:
         self._settings = config
         self._stopped = stopped
-        self.log = Log(f"seriatim.{self.who}")
+        self.log = Log(f"seriatim.{self.service_name}")
         self.recorded = 0
         """Commands recorded since the service started."""
         self._is_stale = False
@@ -142,15 +144,17 @@ class LogBuilder(ABC):
                     cluster_id=cluster_id,
                     segment_bytes=config.segment_bytes,
                     row=self.row,
-                    who=self.who,
-                    what=self.what,
+                    who=self.service_name,
+                    what=self.log_name,
                     can_remake=journal_start(config.journal) == 1,
                 )
             )
-            self._claim = self._stack.enter_context(reader_claim(config.journal, self.who, config.log, self.log))
+            self._claim = self._stack.enter_context(
+                reader_claim(config.journal, self.service_name, config.log, self.log)
+            )
             if self._writer.emptied:
                 self.log.warning(
-                    f"{self.what} of another release, rebuilt; the old one is set aside", log=str(config.log)
+                    f"{self.log_name} of another release, rebuilt; the old one is set aside", log=str(config.log)
                 )
             self._end_seq = journal_end(config.journal)
             while not self._restore_and_replay():
@@ -168,14 +172,14 @@ class LogBuilder(ABC):
             )
             self.snapshots = self._stack.enter_context(schedule)
             if not config.retention.keeps_all:
-                retention = LogRetention(config, self.what, (cluster_id, self.row), self._holds, self.log)
+                retention = LogRetention(config, self.log_name, (cluster_id, self.row), self._holds, self.log)
                 self._retention = self._stack.enter_context(retention)
             self._check_member()
             self._begin_serving(cluster_id)
         except BaseException:
             self._stack.close()
             raise
-        self.log.info(f"{self.who} started", journal=str(config.journal), log=str(config.log), seq=self._seq)
+        self.log.info(f"{self.service_name} started", journal=str(config.journal), log=str(config.log), seq=self._seq)
 
     @property
     @abstractmethod
@@ -253,8 +257,9 @@ class LogBuilder(ABC):
             if not self._is_member_journal:
                 raise
             raise HistoryTruncated(
-                f"{error}, as after its member has caught up from a snapshot. Start the {self.who} again with the same "
-                f"options: it continues from a snapshot, and sets aside its {self.what} if that ends earlier",
+                f"{error}, as after its member has caught up from a snapshot. Start the {self.service_name} "
+                f"again with the same options: it continues from a snapshot, and sets aside its {self.log_name} if "
+                "that ends earlier",
                 error.first_index,
             ) from error
 
@@ -264,14 +269,14 @@ class LogBuilder(ABC):
         """
         if self._reader.next_index <= index:
             self.log.info(
-                f"the {self.what} is ahead of the journal; waiting for the member to catch up",
+                f"the {self.log_name} is ahead of the journal; waiting for the member to catch up",
                 journal_index=self._reader.next_index - 1,
                 log_index=index,
             )
         while self._reader.next_index <= index:
             if self._stopped is not None and self._stopped():
                 raise RecorderFailed(
-                    f"stopped while the {self.what} was ahead of the journal in {self._settings.journal}; it is "
+                    f"stopped while the {self.log_name} was ahead of the journal in {self._settings.journal}; it is "
                     "unchanged. Start the member, and a majority of its cluster"
                 )
             time.sleep(IDLE_MAX_S)
@@ -332,9 +337,9 @@ class LogBuilder(ABC):
         except HistoryTruncated as error:
             advice = ", leaving a gap. Specify a new directory to continue in; this log can still be read"
             reason = (
-                f"the {self.what} in {self._settings.log} ends before that{advice}"
+                f"the {self.log_name} in {self._settings.log} ends before that{advice}"
                 if first_seqs
-                else f"a {self.who} needs it"
+                else f"a {self.service_name} needs it"
             )
             raise PositionGone(f"{error}; {reason}", 0) from error
 
@@ -347,7 +352,7 @@ class LogBuilder(ABC):
         first_seq = segment if lost is None else lost.first_seq
         if journal_seq > 1 and not self._can_replay_from(first_seq):
             raise EventLogMismatch(
-                f"the {self.what} in {folder} has diverged from the journal, as after a restore ({problem}). "
+                f"the {self.log_name} in {folder} has diverged from the journal, as after a restore ({problem}). "
                 f"The journal and its snapshots begin too late to rebuild the log from seq {first_seq}: specify a new "
                 "directory to continue in; this log can still be read"
             )
@@ -371,7 +376,7 @@ class LogBuilder(ABC):
         folder, journal_seq = self._settings.log, journal_start(self._settings.journal)
         if max(first_seq, 1) < journal_seq:
             raise EventLogDamaged(
-                f"the {self.what} in {folder} is damaged from seq {first_seq} on ({problem}), and the "
+                f"the {self.log_name} in {folder} is damaged from seq {first_seq} on ({problem}), and the "
                 f"journal, which begins with seq {journal_seq}, no longer has the blocks to rebuild it: restore "
                 "that segment from a backup, or specify a new directory to continue in"
             )
@@ -382,9 +387,11 @@ class LogBuilder(ABC):
         of blocks lost in a restore.
         """
         if (quarantine := self._writer.set_aside(first_seq)) is not None:
-            self.log.warning(f"part of the {self.what} set aside: the journal may not have it", folder=str(quarantine))
+            self.log.warning(
+                f"part of the {self.log_name} set aside: the journal may not have it", folder=str(quarantine)
+            )
         self.log.warning(
-            f"{self.what} {condition}, rebuilt from the journal", from_seq=max(first_seq, 1), problem=problem
+            f"{self.log_name} {condition}, rebuilt from the journal", from_seq=max(first_seq, 1), problem=problem
         )
 
     def truncate_log(self) -> None:
@@ -397,7 +404,7 @@ class LogBuilder(ABC):
         """Record and serve until `stopped()` returns True."""
         idle_s = IDLE_MIN_S
         while not stopped():
-            idle_s = IDLE_MIN_S if self.turn() or self._idle(idle_s) else min(2 * idle_s, IDLE_MAX_S)
+            idle_s = IDLE_MIN_S if self.do_work() or self._idle(idle_s) else min(2 * idle_s, IDLE_MAX_S)
 
     def _idle(self, idle_s: float) -> bool:
         """Wait for work for up to `idle_s`. Return True if some may have arrived."""
@@ -409,14 +416,17 @@ class LogBuilder(ABC):
         while not (self._caught_up and self._commit()):
             if stopped():
                 return
-            self.turn()
+            self.do_work()
         self._on_progress = None
         elapsed_s, recorded = time.monotonic() - started_at, self.recorded - recorded_before
         self.log.info(
-            f"{self.who} caught up", seq=self._seq, recorded=recorded, commands_per_second=round(recorded / elapsed_s)
+            f"{self.service_name} caught up",
+            seq=self._seq,
+            recorded=recorded,
+            commands_per_second=round(recorded / elapsed_s),
         )
 
-    def turn(self) -> bool:
+    def do_work(self) -> bool:
         """Run one duty cycle of recording and serving. Return True if any work was done."""
         try:
             return self._duty_cycle()
@@ -429,7 +439,9 @@ class LogBuilder(ABC):
             )
             if missing is None:
                 raise
-            raise RecorderFailed(f"{missing} was moved or deleted while the {self.who} was using it") from error
+            raise RecorderFailed(
+                f"{missing} was moved or deleted while the {self.service_name} was using it"
+            ) from error
 
     def _duty_cycle(self) -> bool:
         recorded = self._record_blocks()
@@ -442,8 +454,8 @@ class LogBuilder(ABC):
         if now - self._housekeeping_at >= HOUSEKEEPING_INTERVAL_S:
             self._housekeeping_at = now
             self._housekeeping(now)
-        if recorded and self._caught_up and self.rest_s and not served:  # no client is waiting
-            time.sleep(self.rest_s)
+        if recorded and self._caught_up and self.read_pause_s and not served:  # no client is waiting
+            time.sleep(self.read_pause_s)
         return recorded or served
 
     def _record_blocks(self) -> bool:
@@ -503,11 +515,11 @@ class LogBuilder(ABC):
         try:
             self._writer.commit()
             if self._full:
-                self.log.info(f"{self.what} has room again")
+                self.log.info(f"{self.log_name} has room again")
             self._full = False
         except JournalFull as full:
             if not self._full:
-                self.log.error(f"{self.what} full, {self.who} waits for room", error=str(full))
+                self.log.error(f"{self.log_name} full, {self.service_name} waits for room", error=str(full))
             self._full = True
             time.sleep(FULL_RETRY_S)
         self._committed_at = time.monotonic()
@@ -522,8 +534,8 @@ class LogBuilder(ABC):
                 self._retention.close()
             self._set_aside_damaged(damaged.first_seq, damaged.problem or "")
             raise EventLogDamaged(
-                f"the {self.what} in {self._settings.log} was damaged: restart the {self.who}, which rebuilds it "
-                f"from seq {damaged.first_seq} on"
+                f"the {self.log_name} in {self._settings.log} was damaged: restart the {self.service_name}, "
+                f"which rebuilds it from seq {damaged.first_seq} on"
             )
         self._check_member()
         self._advance_claim()
@@ -538,7 +550,7 @@ class LogBuilder(ABC):
         if now - self._status_logged_at >= STATUS_INTERVAL_S:
             self._status_logged_at = now
             behind_s = round(lag.behind_ns / 1e9, 3)
-            self.log.info(self.who, seq=lag.seq, behind_seq=lag.behind_seq, behind_s=behind_s, **fields)
+            self.log.info(self.service_name, seq=lag.seq, behind_seq=lag.behind_seq, behind_s=behind_s, **fields)
 
     def _check_member(self) -> None:
         journal, was_stale = self._settings.journal, self._is_stale

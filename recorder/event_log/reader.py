@@ -67,7 +67,7 @@ class EventLog(Closeable):
 
     row: ClassVar[np.dtype] = EVENT
     """The dtype of the records' rows."""
-    who: ClassVar[str] = "recorder"
+    service_name: ClassVar[str] = "recorder"
     """The name of the service that writes this kind of log."""
 
     def __init__(self, folder: Path) -> None:
@@ -399,7 +399,7 @@ class EventLog(Closeable):
 
     @property
     def _rebuild_hint(self) -> str:
-        return f"restart the {self.who}, which rebuilds it"
+        return f"restart the {self.service_name}, which rebuilds it"
 
     def close_removed_segments(self) -> None:
         """Free the disk space of truncated segments that are still open. Reading does this too."""
@@ -424,7 +424,7 @@ class EventLog(Closeable):
             self.changes += previous != (self._folder_mtime_ns, self._first_seqs)
         except FileNotFoundError:
             raise EventLogDamaged(
-                f"the log's directory {self.folder} is missing; restore it, or restart the {self.who}"
+                f"the log's directory {self.folder} is missing; restore it, or restart the {self.service_name}"
             ) from None
         for first, (inode, environment) in list(self._open_segments.items()):
             try:

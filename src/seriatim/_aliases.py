@@ -39,6 +39,7 @@ NAMES = {
 MEMBERS = {
     "seriatim.engine.reference.engine.ReferenceEngine": {"tell": "emit"},
     "seriatim.gateways.fix.message.Message": {"is_sent_again": "is_poss_dup", "whole": "unsigned"},
+    "seriatim.journal.maintenance.verification.Report": {"whole": "is_intact"},
     "seriatim.journal.writer.JournalWriter": {"check_place": "check_location"},
     "seriatim.marketdata.base_receiver.BaseReceiver": {"asked": "requests_sent", "standing": "feed_state"},
     "seriatim.marketdata.books.Books": {
@@ -46,11 +47,19 @@ MEMBERS = {
         "heard": "received_counts",
         "standing": "feed_state",
     },
+    "seriatim.marketdata.public_log.PublicLog": {"who": "service_name"},
+    "seriatim.marketdata.publisher.Publisher": {"what": "log_name", "who": "service_name"},
     "seriatim.marketdata.replica.MarketReplica": {"place_of": "index_of", "tell": "apply_with_packets"},
-    "seriatim.recorder.event_log.reader.EventLog": {"holding": "record_of_command", "told": "session_events"},
+    "seriatim.recorder.builder.log_builder.LogBuilder": {"rest_s": "read_pause_s", "turn": "do_work"},
+    "seriatim.recorder.event_log.reader.EventLog": {
+        "holding": "record_of_command",
+        "told": "session_events",
+        "who": "service_name",
+    },
     "seriatim.recorder.event_log.writer.EventLogWriter": {"check_place": "check_location"},
+    "seriatim.recorder.recorder.Recorder": {"rest_s": "read_pause_s", "what": "log_name", "who": "service_name"},
 }
-"""By class: former method or property to current one. Each of these classes is decorated `with_member_aliases`."""
+"""By class: former member name to current name. Each of these classes is decorated `with_member_aliases`."""
 
 PICKLED_MODULES = {
     "seriatim.journal": [f"seriatim.journal.{name}" for name in ("block", "meta", "position", "verify")],

@@ -97,7 +97,7 @@ class Case:
 
     def _check(self, cluster: ClusterConfig) -> None:
         assert cluster.members[0].journal == self.journal
-        assert verify(self.journal).whole
+        assert verify(self.journal).is_intact
         for member in cluster.members:
             check_identity(member.journal, cluster, member.id)
             tls_context(member.certificate, member.key, cluster.ca, is_server=True)

@@ -305,7 +305,7 @@ def test_repair_of_damaged_and_missing_segments_survives_a_crash_at_any_step(mem
         open_writer(members.config(1))
     states = crash_states(members, members.repair)
     members.assert_recovers()
-    assert verify(members.own).whole
+    assert verify(members.own).is_intact
     assert members.set_aside() == [11, 31]
     assert max(members.own.glob("set-aside/*")).read_bytes() == evidence
     with pytest.raises(JournalDamaged, match="cannot be repaired"):

@@ -64,15 +64,15 @@ def advance(step: Step, index: int = BLOCKS) -> State:
     return wait_for(lambda: state if (state := step()).index == index else None, 60)
 
 
-def turn(builder: LogBuilder) -> State:
-    builder.turn()
+def do_work(builder: LogBuilder) -> State:
+    builder.do_work()
     return builder.state
 
 
 @contextmanager
 def running_publisher(members: Members) -> Iterator[Step]:
     with Publisher(config(members, 1)) as builder:
-        yield partial(turn, builder)
+        yield partial(do_work, builder)
 
 
 @contextmanager
@@ -80,7 +80,7 @@ def running_recorder(members: Members) -> Iterator[Step]:
     folder = members.own.parent
     settings = {"aeron_dir": str(folder / "no-driver"), "key": KEY, "segment_bytes": 1 << 20}
     with Recorder(RecorderConfig(journal=members.own, log=folder / "events", **settings)) as builder:
-        yield partial(turn, builder)
+        yield partial(do_work, builder)
 
 
 @contextmanager

@@ -46,8 +46,8 @@ def run_until_history_truncated(members: Members, builder: LogBuilder) -> None:
         if builder.state.index:
             builder.snapshots.take(builder._replica)
         catch_up_from_snapshot(members)
-        with pytest.raises(HistoryTruncated, match=f"Start the {builder.who} again"):
-            wait_for(builder.turn, 60)
+        with pytest.raises(HistoryTruncated, match=f"Start the {builder.service_name} again"):
+            wait_for(builder.do_work, 60)
 
 
 @pytest.mark.parametrize("stored", [0, 10])

@@ -103,7 +103,7 @@ def test_an_order_changed_within_its_checksum_passes_verify_but_breaks_the_seal(
     assert problems() == []
     change_an_order(JOURNAL, 20)
     assert [block[:HEADER_BYTES] for block in blocks_of(JOURNAL)] == headers
-    assert verify(JOURNAL).whole
+    assert verify(JOURNAL).is_intact
     assert journal_state(JOURNAL)["outcome_hash"] != before["outcome_hash"]
     assert problems() == ["blocks 19 to 20 differ from the sealed ones"]
 

@@ -138,14 +138,14 @@ def write_random_venue(folder: Path, seed: int, steps: int = 900) -> Path:
 
 def _random_step(venue: WrittenVenue, rng: random.Random) -> None:
     step, session = random_steps.step(SeededChooser(rng), admin_ratio=25), rng.choice(list(OWNERS))
-    match step.what:
+    match step.action:
         case None:
             venue.send_bytes(0, schemas.Tick().encode())
         case SessionEnd():
             venue.close(session)
             venue.log_on(session, *OWNERS[session])
-        case bytes() if step.what[2:3] not in SEQUENCER_TEMPLATES:
-            venue.send_bytes(session, step.what)
+        case bytes() if step.action[2:3] not in SEQUENCER_TEMPLATES:
+            venue.send_bytes(session, step.action)
         case command if isinstance(command, Command) and not isinstance(command, random_steps.DropCopy):
             if step.due_in_ns is not None:
                 field = "time_ns" if isinstance(command, SchedulePhase) else "expire_time_ns"

@@ -25,8 +25,8 @@ def life_cycle_steps(c: Chooser, admin_ratio: int, state: Callable[[], EngineSta
             yield Step(terms if len(listed) < 2 else c.among(changes), c.among([1, 7]))
             continue
         drawn = step_with_users(c, admin_ratio)
-        if (instrument_id := getattr(drawn.what, "instrument", None)) in (1, 2):
+        if (instrument_id := getattr(drawn.action, "instrument", None)) in (1, 2):
             drawn = replace(
-                drawn, what=replace(drawn.what, instrument=mostly(c, [listed[instrument_id - 1]], list(books)))
+                drawn, action=replace(drawn.action, instrument=mostly(c, [listed[instrument_id - 1]], list(books)))
             )
         yield drawn

@@ -96,7 +96,7 @@ class Epoch:
 class Step:
     """The content of one frame: a command (typed or encoded), a session end, a tick (None), or an ownership change."""
 
-    what: Command | bytes | SessionEnd | Opened | Assign | Tenant | Listed | Epoch | None
+    action: Command | bytes | SessionEnd | Opened | Assign | Tenant | Listed | Epoch | None
     session: int = 7
     after_ns: int = 0
     """Delay after the previous step."""
@@ -108,17 +108,17 @@ class Step:
 
 def perform(engine: Any, step: Step, now_ns: int) -> list[Event]:
     """Execute a step on an engine."""
-    match step.what:
+    match step.action:
         case None:
             return engine.tick(now_ns)
         case SessionEnd():
-            return engine.session_closed(step.session, step.what)
+            return engine.session_closed(step.session, step.action)
         case Opened() | Assign() | Tenant() | Listed() | Epoch():
             apply_ownership(engine, step)
             return []
         case bytes():
-            return engine.execute_bytes(step.session, step.what, now_ns)
-    command = step.what
+            return engine.execute_bytes(step.session, step.action, now_ns)
+    command = step.action
     if step.due_in_ns is not None:
         field = "time_ns" if isinstance(command, SchedulePhase) else "expire_time_ns"
         command = replace(command, **{field: now_ns + step.due_in_ns})
@@ -130,7 +130,7 @@ def perform(engine: Any, step: Step, now_ns: int) -> list[Event]:
 
 def apply_ownership(engine: Any, step: Step) -> None:
     """Apply an ownership change or start an epoch."""
-    match step.what:
+    match step.action:
         case Opened(user):
             engine.session_opened(step.session, user)
         case Assign(user, kind, first, last):

@@ -113,13 +113,13 @@ def random_steps(clients: dict[int, Client], seed: int, count: int, admin_ratio:
 
 def send_step(clients: dict[int, Client], drawn: Step) -> None:
     client = clients[drawn.session]
-    match drawn.what:
+    match drawn.action:
         case None:
             time.sleep(0.002)
         case SessionEnd():
             log_off(client)
         case bytes():
-            client.call(drawn.what)
+            client.call(drawn.action)
         case Opened() | Assign() | Epoch():
             pass  # the node manages ownership
         case command:

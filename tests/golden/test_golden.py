@@ -66,7 +66,7 @@ def recorded_results(name: str) -> dict[str, str]:
 def test_a_replay_reproduces_the_recorded_results(name: str, journal: Path):
     state = journal_state(journal, key=KEY)
     assert {field: str(state[field]) for field in recorded_results(name)} == recorded_results(name)
-    assert verify(journal).whole
+    assert verify(journal).is_intact
 
 
 def test_only_journals_of_format_2_or_later_hold_packed_blocks(name: str, journal: Path):
@@ -265,7 +265,7 @@ def test_a_current_node_continues_the_journal(name: str, journal: Path, tmp_path
         assert state[field] == stopped[field]
     written_with = SCHEMA_VERSIONS.get(name, 0)
     assert journal_info(journal).schema_versions == tuple(sorted({written_with, SCHEMA.version}))
-    assert verify(journal).whole
+    assert verify(journal).is_intact
 
 
 def test_there_is_a_golden_journal_of_each_durability_and_they_are_small():

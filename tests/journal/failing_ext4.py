@@ -72,7 +72,7 @@ def checkpoint() -> None:
         assert report.last_good_index == 0
         with wal_writer(JOURNAL) as writer:
             fill(writer, 3)
-        assert verify(JOURNAL).whole
+        assert verify(JOURNAL).is_intact
         reader.communicate(b"\n")
     reboot()
     assert indices(JOURNAL) == list(range(1, 9))
@@ -93,7 +93,7 @@ def no_space() -> None:
         with patch.object(Segment, "put_values", put_on_failing_disk), pytest.raises(JournalFull):
             fill(writer, 1, **LARGE)
         fill(writer, 2, **LARGE)
-    assert verify(JOURNAL).whole
+    assert verify(JOURNAL).is_intact
     reboot()
     assert indices(JOURNAL) == [1, 2, 3, 4]
 

@@ -20,7 +20,7 @@ def test_a_backup_of_a_live_journal_is_valid_and_incremental(folder: Path, tmp_p
             copied = backup(folder, copy)
             assert (copied.last_index, copied.blocks > 0) == (900 * (iteration + 1), True)
             assert read_all(copy) == read_all(folder)
-            assert verify(copy).whole
+            assert verify(copy).is_intact
             assert backup(folder, copy).segments == 0
     assert len(scan(copy).segments) > 3
     assert not scan(copy).foreign + scan(copy).unfinished
@@ -99,14 +99,14 @@ def test_truncated_blocks_stay_in_the_backup_and_a_gap_is_refused(folder: Path, 
     for index in scan(folder).segments:
         if index < last:
             segment_path(folder, index).unlink()
-    assert verify(folder).whole
+    assert verify(folder).is_intact
     written += write_blocks(folder, 10)
     backup(folder, tmp_path / "copy")
     assert read_all(tmp_path / "copy") == written
     assert first == scan(tmp_path / "copy").segments[0]
-    assert verify(tmp_path / "copy").whole
+    assert verify(tmp_path / "copy").is_intact
     with pytest.raises(HistoryTruncated, match="Specify a new directory"):
         backup(folder, early)
     backup(folder, tmp_path / "late")
     assert read_all(tmp_path / "late") == read_all(folder)
-    assert verify(tmp_path / "late").whole
+    assert verify(tmp_path / "late").is_intact

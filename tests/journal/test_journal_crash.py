@@ -55,7 +55,7 @@ def test_acknowledged_blocks_survive_a_killed_writer(folder: Path, stop_signal: 
         # The killed process may have committed one more block than it reported.
         assert last in (acknowledged, acknowledged + 1)
     report = verify(folder)
-    assert report.whole, report.problems
+    assert report.is_intact, report.problems
     with open_writer(folder) as writer:
         assert writer.recovery.unclean == (stop_signal is signal.SIGKILL)
         assert last <= writer.position.index <= acknowledged + 1

@@ -38,7 +38,7 @@ def test_a_flipped_bit_in_a_block_is_found_and_the_blocks_before_it_are_read(fol
         assert damage.value.index == 12
         assert damage.value.path == segment
     report = verify(folder)
-    assert not report.whole
+    assert not report.is_intact
     assert report.last_good_index == 11
     assert report.segments[0].beyond == 8
     assert "block 12: the checksum does not match" in report.problems[0]
@@ -75,7 +75,7 @@ def test_verify_survives_flipped_bits_anywhere_in_lmdbs_pages(folder: Path):
         report = verify(folder)
         assert len(report.segments) == 2
         assert report.segments[1].problem is None
-        detected += not report.whole
+        detected += not report.is_intact
     assert detected > 0
 
 
@@ -86,7 +86,7 @@ def test_a_file_cut_short_is_refused_before_it_is_mapped(folder: Path):
         os.truncate(segment, size)
         with JournalReader(folder) as reader, pytest.raises(JournalDamaged, match=r"cut short|ends within"):
             list(reader)
-        assert not verify(folder).whole
+        assert not verify(folder).is_intact
         with pytest.raises(JournalDamaged):
             open_writer(folder)
 
@@ -107,7 +107,7 @@ def test_a_directory_in_place_of_a_segment_is_refused(folder: Path):
     segment_path(folder, 4).mkdir()
     with pytest.raises(JournalDamaged, match="not a file"):
         open_writer(folder)
-    assert not verify(folder).whole
+    assert not verify(folder).is_intact
 
 
 def test_a_segment_of_another_journal_is_refused(folder: Path):
@@ -152,7 +152,7 @@ def test_committed_blocks_that_vanished_stop_the_writer(folder: Path):
 def test_a_missing_segment_is_named_by_every_reader(folder: Path, vanished: tuple[int, ...], message: str):
     for _ in range(3):
         write_blocks(folder, 3)
-    assert verify(folder).whole
+    assert verify(folder).is_intact
     assert journal_info(folder).missing == ()
     for first_index in vanished:
         segment_path(folder, first_index).unlink()
@@ -245,7 +245,7 @@ def test_a_crash_before_the_first_segment_leaves_a_journal_that_opens(folder: Pa
     create_meta(folder, randomness=bytes, schema_version=0, schema_ir=b"ir", segment_bytes=SEGMENT_BYTES)
     (folder / RUNNING_NAME).touch()
     assert journal_info(folder).segments == ()
-    assert verify(folder).whole
+    assert verify(folder).is_intact
     with open_writer(folder) as writer:
         assert writer.recovery.unclean
         assert writer.position.index == 0

@@ -56,7 +56,7 @@ with wal_writer(folder, spares=1) as writer:
     filler.unlink()
     append(writer)
     assert read() == list(range(1, acknowledged + 2))
-assert verify(folder).whole
+assert verify(folder).is_intact
 """
 
 FULL_IN_A_COMMIT = """
@@ -74,7 +74,7 @@ with wal_writer(folder) as writer:
     assert read() == list(range(1, acknowledged + 6))
 with wal_writer(folder, spares=1) as writer:
     assert writer.position.index == acknowledged + 5
-assert verify(folder).whole
+assert verify(folder).is_intact
 """
 
 FULL_AT_THE_START = """
@@ -108,7 +108,7 @@ try:
 except JournalFull as error:
     assert "No space left on device; free some space, and start again. Nothing is lost" in str(error), error
 assert read() == list(range(1, last + 1))
-assert verify(folder).whole
+assert verify(folder).is_intact
 os.truncate(filler, filler.stat().st_size - (500 << 10))  # less than the next segment takes
 with wal_writer(folder) as writer:
     append_until_full(writer)
@@ -137,7 +137,7 @@ with wal_writer(folder, segment_bytes=256 << 20, spares=2) as writer:
     subprocess.run(["mount", "-o", "remount,size=300m", folder.parent], check=True)
     for _ in range(50): append(writer, **LARGER_THAN_A_WAL_RECORD)
     assert read() == list(range(1, acknowledged + 51))
-assert verify(folder).whole
+assert verify(folder).is_intact
 """
 
 
@@ -196,6 +196,6 @@ with wal_writer(folder) as writer:
     assert writer.position.index == 2
     append_until_full(writer)
 assert read() == [1, 2]
-assert verify(folder).whole
+assert verify(folder).is_intact
 """
     run(tmp_path, scenario)

@@ -43,7 +43,7 @@ def test_segments_and_spares_grow_with_the_log_up_to_the_maximum(folder: Path):
             total_mib += size
         assert (sizes[0], sizes[-1]) == (8, 64)
         assert all(8 * MIB <= path.stat().st_size <= LARGEST for path in scan(folder).spares)
-    assert verify(folder).whole
+    assert verify(folder).is_intact
 
 
 def test_a_restart_sizes_segments_by_the_existing_log(folder: Path):
@@ -70,4 +70,4 @@ def test_a_block_that_is_too_large_for_a_small_segment_gets_a_large_one(folder: 
             writer.append(too_large.index, too_large.data)
         fill(writer, 2)
     assert indices(folder) == list(range(1, before + 4))
-    assert verify(folder).whole
+    assert verify(folder).is_intact

@@ -103,7 +103,7 @@ def test_every_loss_is_detected_and_nothing_is_changed(crashed: Path, tmp_path: 
         backup(crashed, tmp_path / "copy")
     assert not (tmp_path / "copy").exists()
     assert journal_info(crashed).missing
-    assert not verify(crashed).whole
+    assert not verify(crashed).is_intact
     with pytest.raises(JournalDamaged):
         open_writer(crashed)
     assert file_contents(crashed) == before

@@ -70,7 +70,7 @@ def test_readers_and_checkpoints_get_only_published_blocks(folder: Path, wal: Me
         assert [block.term for block in reader] == [1, 2, 2]
     assert read_all(folder) == [bytes(block.data) for block in [*blocks[:4], *replacement]]
     assert len(read_stored(folder, 1, 1 << 20)) == 6
-    assert verify(folder).whole
+    assert verify(folder).is_intact
 
 
 @pytest.mark.parametrize(

@@ -90,7 +90,7 @@ def test_a_block_beyond_the_start_of_the_next_segment_is_not_part_of_the_log(fol
         reader.seek_seq(10)
         assert reader.next_index == 4
     report = verify(folder)
-    assert report.whole
+    assert report.is_intact
     assert report.last_good_index == 5
     with open_writer(folder) as writer:
         assert writer.position.next_seq == 12
@@ -214,7 +214,7 @@ def test_a_journal_on_a_read_only_file_system_can_be_read_and_not_written(folder
     code = (
         "import os, sys, pathlib, seriatim.journal as j\n"
         "folder = pathlib.Path(sys.argv[1])\n"
-        "print([block.index for block in j.JournalReader(folder)], j.verify(folder).whole)\n"
+        "print([block.index for block in j.JournalReader(folder)], j.verify(folder).is_intact)\n"
         "try: j.JournalWriter(folder, randomness=os.urandom, schema_ir=b'ir', schema_version=0)\n"
         "except j.JournalReadOnly as error: print(error)"
     )

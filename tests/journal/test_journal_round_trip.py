@@ -16,7 +16,7 @@ def test_blocks_round_trip_across_restarts_and_segments(folder: Path):
     written += write_blocks(folder, 50, messages=400)
     assert read_all(folder) == written
     report = verify(folder)
-    assert report.whole
+    assert report.is_intact
     assert report.last_good_index == 100
     assert len(report.segments) > 2
 

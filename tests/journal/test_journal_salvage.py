@@ -100,7 +100,7 @@ def test_no_flipped_bit_in_the_structure_of_a_page_crashes_a_reader_or_hides_a_b
             assert indices(folder) == list(range(1, 14)), offset
         except JournalDamaged:
             found += 1
-            assert not verify(folder).whole, offset
+            assert not verify(folder).is_intact, offset
         flip(path, offset, 2)
     assert found > 10
 

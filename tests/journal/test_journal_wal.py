@@ -80,7 +80,7 @@ def test_blocks_are_read_from_segments_and_wal_alike(folder: Path, count: int):
             assert next(iter(reader)).index == count + 1
     assert last_checkpointed(folder) == count + 1
     assert not (folder / WAL_NAME).exists()
-    assert verify(folder).whole
+    assert verify(folder).is_intact
 
 
 def test_a_following_reader_misses_nothing_while_space_is_reused(folder: Path):
@@ -116,8 +116,8 @@ def test_a_restart_continues_after_the_wal_of_a_killed_writer(folder: Path, coun
         fill(writer, WAL_BLOCKS)
     assert indices(crashed) == list(range(1, count + 6))
     assert indices(crashed_again) == list(range(1, count + 4 + WAL_BLOCKS))
-    assert verify(crashed).whole
-    assert verify(crashed_again).whole
+    assert verify(crashed).is_intact
+    assert verify(crashed_again).is_intact
 
 
 def test_a_large_block_checkpoints_the_wal_first(folder: Path):
@@ -140,7 +140,7 @@ def test_a_torn_block_is_discarded_and_a_lost_one_is_damage(folder: Path):
     (crashed / WAL_NAME).write_bytes(pages)
     with pytest.raises(JournalDamaged, match="block 5 is corrupt"):
         indices(crashed)
-    assert not verify(crashed).whole
+    assert not verify(crashed).is_intact
     (crashed / WAL_INDEX_NAME).unlink()  # so block 5 was never published
     assert verify(crashed).last_good_index == 4
     pages[(1 + 3) * PAGE_BYTES + 100] ^= 1
@@ -149,7 +149,7 @@ def test_a_torn_block_is_discarded_and_a_lost_one_is_damage(folder: Path):
         wal_writer(crashed)
     report = verify(crashed)
     # Block 3 is still counted: only its record's header is corrupt.
-    assert (report.whole, report.blocks, report.last_good_index) == (False, 4, 2)
+    assert (report.is_intact, report.blocks, report.last_good_index) == (False, 4, 2)
 
 
 def test_a_failed_wal_flush_fails_the_writer(folder: Path):

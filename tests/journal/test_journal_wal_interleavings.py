@@ -75,7 +75,7 @@ def test_a_larger_wal_is_checkpointed_into_smaller_segments(folder: Path):
     with wal_writer(crashed, segment_bytes=256 << 10) as writer:
         fill(writer, 20, **FULL_PAGE)
     assert indices(crashed) == list(range(1, 321))
-    assert verify(crashed).whole
+    assert verify(crashed).is_intact
 
 
 def test_recovery_on_a_full_disk_after_a_power_cut_reads_the_wal(folder: Path, monkeypatch: pytest.MonkeyPatch):
@@ -233,7 +233,7 @@ def test_a_missing_wal_is_detected(folder: Path):
             (folder / "away").rename(folder / name)
             writer.check_location()
     (crashed / WAL_NAME).unlink()
-    assert not verify(crashed).whole
+    assert not verify(crashed).is_intact
     with pytest.raises(JournalDamaged, match="the file wal is missing"):
         wal_writer(crashed)
 

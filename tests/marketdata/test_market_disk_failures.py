@@ -30,7 +30,7 @@ def publisher_and_receiver(journal: Path, log: Path, aeron_dir: str) -> Iterator
     config = PublisherConfig(journal=journal, log=log, aeron_dir=aeron_dir, snapshot_interval_s=0.1)
     with Publisher(config) as publisher, Receiver(aeron_dir=aeron_dir) as receiver:
         publisher.catch_up()
-        wait_for(lambda: [publisher.turn(), receiver.poll(), receiver.is_current][-1])
+        wait_for(lambda: [publisher.do_work(), receiver.poll(), receiver.is_current][-1])
         yield publisher, receiver
 
 
@@ -45,7 +45,7 @@ def test_books_are_not_current_while_a_full_disk_stops_publication(
     with publisher_and_receiver(journal, tmp_path / "public", aeron_dir) as (publisher, receiver):
 
         def is_current() -> bool:
-            publisher.turn()
+            publisher.do_work()
             receiver.poll()
             return receiver.is_current
 
@@ -67,5 +67,5 @@ def test_the_error_for_a_removed_log_names_the_publisher(journal: Path, tmp_path
     with publisher_and_receiver(journal, tmp_path / "public", aeron_dir) as (publisher, _):
         (tmp_path / "public").rename(tmp_path / "away")
         with pytest.raises(EventLogDamaged, match=r"while the publisher was writing to it.*restart the publisher"):
-            wait_for(lambda: publisher.turn() is None)  # runs until it raises
+            wait_for(lambda: publisher.do_work() is None)  # runs until it raises
         (tmp_path / "away").rename(tmp_path / "public")

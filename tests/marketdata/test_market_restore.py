@@ -78,7 +78,7 @@ def publish_once(journal: Path, **settings: Any) -> tuple[int, int]:
     """Catch up, check the books of the publisher's snapshots, and return its feed id and its next number."""
     with publisher_of(journal, **settings) as publisher:
         publisher.catch_up()
-        wait_for(lambda: (publisher.turn(), not settings.get("snapshot_every") or publisher.snapshots.taken)[1], 60)
+        wait_for(lambda: (publisher.do_work(), not settings.get("snapshot_every") or publisher.snapshots.taken)[1], 60)
         market, books = publisher._market, Books()
         for packets in (market.heartbeat(), market.snapshot(0)):
             books.take(packets.data, packets.offsets, packets.lengths)

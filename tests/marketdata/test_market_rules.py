@@ -28,7 +28,7 @@ def run_random_steps(seed: int, admin_ratio: int) -> PublicVenue:
         venue.apply(7, Instrument(number, symbol, Decimal("0.01"), Decimal(1)), now_ns)
     for _ in range(STEPS):
         drawn = step(chooser, admin_ratio)
-        if isinstance(drawn.what, Opened | Assign | Epoch):
+        if isinstance(drawn.action, Opened | Assign | Epoch):
             continue  # this venue's log has no frames for these
         now_ns += drawn.after_ns
         perform(venue, drawn, now_ns)

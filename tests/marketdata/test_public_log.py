@@ -134,7 +134,7 @@ def test_a_publisher_resumes_from_its_snapshot_with_the_same_numbers(journal: Pa
     config = PublisherConfig(journal=growing, log=log, aeron_dir=str(tmp_path / "no-driver"), snapshot_every=1)
     with Publisher(config) as publisher:
         publisher.catch_up()
-        wait_for(lambda: (publisher.turn(), scan(log).snapshots)[1])
+        wait_for(lambda: (publisher.do_work(), scan(log).snapshots)[1])
         number = publisher.next_number
     make_journal(growing, 2_000)
     with Publisher(config) as publisher:

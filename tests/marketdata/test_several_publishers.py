@@ -72,13 +72,13 @@ def run_until(condition: Callable[[], object], receiver: Receiver, *publishers: 
     """Poll the publishers and the receiver until `condition` holds. Return the message numbers received."""
     numbers: list[int] = []
 
-    def turn() -> object:
+    def do_work() -> object:
         for publisher in publishers:
-            publisher.turn()
+            publisher.do_work()
         numbers.extend(receiver.poll()["number"].tolist())
         return condition()
 
-    wait_for(turn, BOUND_S)
+    wait_for(do_work, BOUND_S)
     return numbers
 
 

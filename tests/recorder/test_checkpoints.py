@@ -85,7 +85,7 @@ def record(folder: Path, log: str = "log", snapshot_every: int = 0) -> None:
     with short_segments(BUSY_COMMANDS), Recorder(config) as recorder:
         recorder.catch_up()
         if snapshot_every:
-            wait_for(lambda: recorder.turn() is None or recorder.snapshots.taken)
+            wait_for(lambda: recorder.do_work() is None or recorder.snapshots.taken)
 
 
 @pytest.fixture(scope="module")
@@ -332,7 +332,7 @@ def test_retention_spares_the_log_until_a_snapshot_holds_the_ledger(folder: Path
     with Recorder(RecorderConfig(**paths, keep_bytes=0, fix_hold_ns=0)) as recorder:
         recorder.truncate_log()
         assert segments(folder / "log") == first_seqs
-        wait_for(lambda: recorder.turn() is None or recorder.snapshots.taken)
+        wait_for(lambda: recorder.do_work() is None or recorder.snapshots.taken)
         recorder.truncate_log()
         assert segments(folder / "log") == first_seqs[-2:]
 

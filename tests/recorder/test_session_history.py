@@ -231,7 +231,7 @@ def test_reading_a_quiet_session_skips_the_records_of_other_sessions(tmp_path: P
     ):
 
         def record(events: np.ndarray) -> None:
-            wait_for(lambda: not recorder.turn() and log.next_seq > events["seq"][0])
+            wait_for(lambda: not recorder.do_work() and log.next_seq > events["seq"][0])
 
         record(busy.call(instrument()))
         for number in range(1, 6):
@@ -258,7 +258,7 @@ def test_a_slow_recorder_gives_responses_as_much_time_as_its_other_work(
     def has_read_twice() -> bool:
         time.sleep(20 * TIME_SLICE_S)
         reads.append(0)
-        recorder.turn()
+        recorder.do_work()
         return query.poll() or reads[-1] > 1
 
     monkeypatch.setattr(SessionSource, "messages", read_slowly)

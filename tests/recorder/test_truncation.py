@@ -48,7 +48,7 @@ def test_every_reader_handles_a_truncated_journal_or_reports_it(venue_folder: Pa
     outcome = truncate(journal, log, RetentionPolicy(0, archive=venue_folder / "archive"))
     assert outcome.removed > 0
     assert outcome.first_index == scan(journal).segments[0] <= oldest + 1
-    assert verify(journal).whole
+    assert verify(journal).is_intact
     for state in (journal_state(journal), journal_state(venue_folder / "archive")):
         assert [state[name] for name in STATE_KEYS] == [initial_state[name] for name in STATE_KEYS]
     assert f"{journal_start(journal)}" in run_journal("dump", journal, "--count", 1, "--ticks")

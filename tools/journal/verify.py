@@ -44,14 +44,14 @@ def verify_command(
     sealed = {} if seal is None or public_key is None else _check_seal(folder, seal, public_key, archive)
     report = _check_journal(folder)
     result = {
-        "whole": report.whole,
+        "whole": report.is_intact,
         "segments": len(report.segments),
         "blocks": report.blocks,
         "last_good_index": report.last_good_index,
         "problems": report.problems,
     }
     emit(result | listed_gaps(report.gaps, as_json) | sealed, as_json, f"{folder}")
-    if not report.whole or sealed.get("seal_problems"):
+    if not report.is_intact or sealed.get("seal_problems"):
         sys.exit(1)
 
 
@@ -76,7 +76,7 @@ def _check_journal(folder: Path) -> Report:
         report = verify(folder, on_segment=lambda segment: advance_to(segment.first_index))
     try:
         damaged = snapshot_store.damaged_snapshots(folder)
-        missing = snapshot_store.missing_snapshot(folder, Log("seriatim.journal")) if report.whole else None
+        missing = snapshot_store.missing_snapshot(folder, Log("seriatim.journal")) if report.is_intact else None
     except (JournalDamaged, NotAJournal):  # the report already lists the problem with `meta`
         return report
     report.problems.extend(filter(None, [missing, *damaged]))

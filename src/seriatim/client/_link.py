@@ -160,13 +160,17 @@ class Link:
         self._link.set_credentials(self.config.key, tls_ca)
         self.config = self._link.config
 
-    def come_back(self, patience_s: float | None = None) -> "list[LinkSession]":
+    def wait_connected(self, timeout_s: float | None = None) -> "list[LinkSession]":
         """Wait until the link has reconnected, which it does by itself. Return the sessions that could not log on
-        again; their next poll raises the cause. Raises Disconnected after `patience_s`, by default `reconnect_s`.
+        again; their next poll raises the cause. Raises Disconnected after `timeout_s`, by default `reconnect_s`.
         """
-        self._link.core.reconnected(self.config.reconnect_s if patience_s is None else patience_s).finish()
+        self._link.core.reconnected(self.config.reconnect_s if timeout_s is None else timeout_s).finish()
         self._link.recorder_config()
         return [self._sessions[slot] for slot in self._link.core.failed() if slot in self._sessions]
+
+    def come_back(self, patience_s: float | None = None) -> "list[LinkSession]":
+        """The former name of `wait_connected`, with the former name of its argument."""
+        return self.wait_connected(patience_s)
 
     def _release_at_exit(self) -> bool:
         with suppress(KeyboardInterrupt):

@@ -76,7 +76,7 @@ def test_no_call_blocks_while_the_node_is_down_and_all_sessions_reconnect(journa
                 call()
         assert time.monotonic() - start_s < NON_BLOCKING_S
         venue.start()
-        assert link.come_back() == []
+        assert link.wait_connected() == []
         sessions[2].submit(order(1, price=1))
         assert wait_for(lambda: sessions[2] in link.ready())
 
@@ -92,7 +92,7 @@ def test_a_call_ends_when_its_node_is_lost(journal: Path, aeron_dir: str):
                     call()
         venue.kill()
         venue.start()
-        assert link.come_back() == []
+        assert link.come_back(patience_s=30) == []
         assert len(session.wait_all()) > 0
 
 

@@ -36,7 +36,7 @@ def test_poll_and_wait_return_during_an_outage_and_the_client_resumes_by_itself(
                     use()
         node.start()
         wait_for(lambda: (client.epoch, session.epoch) == (2, 2))
-        assert link.come_back() == []
+        assert link.wait_connected() == []
         with pytest.raises(SessionEnded):
             logged_off.poll()
         assert logged_off.epoch == 1

@@ -135,7 +135,7 @@ def test_a_node_pinned_to_format_2_compresses_in_that_format_and_the_next_node_u
         meta.raise_format(2)
     assert (raised_formats(journal, aeron_dir, *pinned), compression_formats(journal)) == ([], {2})
     assert (raised_formats(journal, aeron_dir), compression_formats(journal)) == ([(2, 4)], {2, 3})
-    assert verify(journal).whole
+    assert verify(journal).is_intact
 
 
 def test_a_new_journal_has_the_newest_format_and_logs_no_upgrade(journal: Path, aeron_dir: str):

@@ -61,7 +61,7 @@ def test_a_reader_misses_no_order_while_space_is_reused_and_a_replay_agrees(jour
         wait_for(lambda: read_available(reader) >= count)
         assert read_indexes == list(range(1, len(read_indexes) + 1))
     state = node.stop()
-    assert verify(journal).whole
+    assert verify(journal).is_intact
     assert replayed(journal).state_hash == state.state_hash
     assert sum(1 for _ in stamped(journal)) == 1 + count + 200
 

@@ -291,13 +291,13 @@ def test_a_reconnecting_link_stops_trusting_a_replaced_ca(strict: Venue, tmp_pat
             node.stop()
             wait_for(lambda: not link.is_connected, TIMEOUT_S)
             with pytest.raises(Disconnected):
-                link.come_back(1)
+                link.wait_connected(1)
             link.set_tls_ca(new.ca.read_bytes())
             node.start()
             with pytest.raises(Disconnected):
-                link.come_back(4)
+                link.wait_connected(4)
             link.set_tls_ca(old.ca.read_bytes())
-            link.come_back(TIMEOUT_S)
+            link.wait_connected(TIMEOUT_S)
 
 
 def test_gateways_adopt_a_new_authority_without_a_restart(tmp_path: Path):

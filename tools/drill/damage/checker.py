@@ -192,7 +192,7 @@ class _Check:
         listed = {index for index in self._blocks for gap in gaps if _covers(gap, index)}
         if listed != lost:
             yield f"the gaps of `verify` are wrong about the blocks {sorted(listed ^ lost)}"
-        if outcome.exit_code == 0 and (json.loads(outcome.output)["gaps"] != gaps or not verify(copy).whole):
+        if outcome.exit_code == 0 and (json.loads(outcome.output)["gaps"] != gaps or not verify(copy).is_intact):
             yield "a salvage lists other gaps than `verify`, or its copy is damaged"
         if outcome.exit_code and 1 in saved:
             yield "a salvage fails although the first block is intact"

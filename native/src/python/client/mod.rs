@@ -75,7 +75,7 @@ pub(super) fn nanoseconds(seconds: f64) -> i64 {
 /// Returns the error of a non-waiting link whose node is unreachable.
 pub(super) fn disconnected_error() -> Error {
     Error::Disconnected(
-        "the node is unreachable, and this link does not wait; call Link.come_back to wait for it".into(),
+        "the node is unreachable, and this link does not wait; call Link.wait_connected to wait for it".into(),
     )
 }
 
