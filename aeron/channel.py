@@ -244,6 +244,6 @@ def _check_combination(media: str, spy: bool, parameters: Parameters) -> None:
 def _check_position(parameters: Parameters) -> None:
     present = [name for name in _POSITION if name in parameters]
     if present and len(present) < len(_POSITION):
-        raise ConfigurationError("initial_term_id, term_id and term_offset are given together or not at all")
+        raise ConfigurationError("initial_term_id, term_id and term_offset must be given together or not at all")
     if parameters.get("term_offset", 0) > parameters.get("term_length_bytes", 1 << 30):
         raise ConfigurationError("term_offset exceeds the term length")

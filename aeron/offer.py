@@ -46,7 +46,7 @@ def to_offer_result(code: int, gate: Gate) -> OfferResult:
 def refusal(code: int, gate: Gate) -> AeronError:
     """The exception for a permanent failure."""
     if code == lib.SERIATIM_MAX_POSITION_EXCEEDED:
-        return MaxPositionExceededError(f"{gate.name} has reached its last position; add a new publication", code)
+        return MaxPositionExceededError(f"{gate.name} is at its maximum position; add a new publication", code)
     if code == lib.SERIATIM_AERON:
         return last_error(gate.name)
     return gate.refusal(code)

@@ -153,7 +153,7 @@ class Pollable(ClientResource):
         """Raise because a handler kept a view, and keep Aeron's memory mapped forever so that the view cannot crash."""
         lib.seriatim_gate_enter(self._gate.pointer)
         self._retain_image(self._block.session_id)
-        raise BufferError(f"a handler of {self._gate.name} kept a fragment beyond its call; copy it to keep it")
+        raise BufferError(f"a handler of {self._gate.name} kept a fragment after returning; keep a copy instead")
 
     def poll_batch(self, batch: MessageBatch, *, assemble: bool = True) -> int:
         """Fill the batch with messages in one call, and return how many. This is the fastest way to poll.

@@ -21,9 +21,9 @@ def check_identity(journal: Path, cluster: ClusterConfig, member_id: int) -> Non
             unfit_reason, wal_bytes, is_standby = meta.unfit_reason, meta.wal_bytes, meta.is_standby
     except NotAJournal:
         raise MemberUnfit(
-            f"member {member_id} has no journal in {journal}. For its first start, move the directory that `seriatim "
-            "cluster init` or `add` created there. If it has run before and lost its journal, it has forgotten its "
-            "votes: keep it stopped, and run `seriatim cluster replace`"
+            f"member {member_id} has no journal in {journal}. For its first start, move the directory created by "
+            "`seriatim cluster init` or `add` to that path. If the member has run before and lost its journal, it has "
+            "forgotten its votes: keep it stopped, and run `seriatim cluster replace`"
         ) from None
     if cluster_id != cluster.cluster_id:
         problem = f"belongs to cluster {cluster_id.hex()}, not {cluster.cluster_id.hex()}"

@@ -262,7 +262,7 @@ def _logged_events(folder: Path, seq: int | None) -> Iterator[np.ndarray]:
 
 def _record_at(log: EventLog, seq: int) -> Record:
     if (record := log.at(seq)) is None:
-        raise EventLogDamaged(f"the event log in {log.folder} has lost seq {seq} while it was read; compare again")
+        raise EventLogDamaged(f"the event log in {log.folder} lost seq {seq} while being read; compare again")
     return record
 
 

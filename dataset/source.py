@@ -326,7 +326,7 @@ class JournalRange:
         while next_seq <= last_seq:
             run = reader.run(self.end.index)
             if run is None:
-                raise JournalDamaged(f"{self.folder} has lost the commands from seq {next_seq} on while it was read")
+                raise JournalDamaged(f"{self.folder} lost the commands from seq {next_seq} on while being read")
             if run.end.index == self.end.index and run.end.hash != self.end.hash:
                 raise self._replaced()
             next_seq = run.end.next_seq

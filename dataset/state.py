@@ -136,7 +136,7 @@ class JournalState:
         with self._source.replica_at(self.seq, LedgerReplica) as replica:
             assert replica.ledger is not None, "only snapshots with a ledger are loaded"
             if replica.ledger.is_partial():
-                raise PositionGone(f"the positions of {self._source.folder} lack truncated trades: read its archive", 0)
+                raise PositionGone(f"{self._source.folder} is truncated, so positions are partial: read its archive", 0)
             held = sorted(replica.ledger.positions())
         net: dict[tuple[int, int, Instrument], Decimal] = {}
         for (session, account, instrument), lots in held:

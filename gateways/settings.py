@@ -112,7 +112,7 @@ def read_venue(path: Path, settings: Mapping[str, Any], aeron_dir: str) -> Clien
         overrides["tls_ca_file"] = path_in(path.parent, "[venue]: tls-ca-file", table["tls-ca-file"])
     try:
         if "cluster" in table and table.keys() & {"ingress", "members"}:
-            raise ConfigError("cluster names the members; remove ingress and members")
+            raise ConfigError("the cluster file lists the members; remove `ingress` and `members`")
         cluster_file = _read_cluster_file(path, settings)
         venue = venue_config(cluster_file, key_file=key_file, **{"aeron_dir": aeron_dir, **overrides})
         check_channel("ingress", venue.ingress)
@@ -141,7 +141,7 @@ def read_publishers(path: Path, settings: Mapping[str, Any]) -> tuple[PublisherC
 def check_market_source(channel: str, publishers: tuple[PublisherChannels, ...]) -> None:
     """Raise ConfigError if both `channel` and `publishers` are set, or if a channel is invalid."""
     if publishers and channel != IPC:
-        raise ConfigError("both market_channel and publishers are set; name all publishers in publishers")
+        raise ConfigError("both market_channel and publishers are set; list every channel under `publishers`")
     for each in publishers or (PublisherChannels(channel),):
         check_fixed_port_channel("market-channel", each.channel)
 

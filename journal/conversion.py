@@ -61,7 +61,7 @@ def convert_to_member(
     """
     with _locked(folder) as meta:
         if meta.is_member:
-            raise JournalError(f"{folder} has become the journal of cluster member {meta.node_id} meanwhile")
+            raise JournalError(f"{folder} has since become the journal of cluster member {meta.node_id}")
         end = recover(folder, meta).position
         meta.set_wal_bytes(0)
         meta.release_tail()

@@ -539,7 +539,7 @@ class JournalReader(Closeable):
             self._block.release()
         except BufferError:
             raise JournalError(
-                f"the bytes of block {self._block.index} are still in use; copy what must outlive the step"
+                f"the bytes of block {self._block.index} are still in use; copy them before advancing the reader"
             ) from None
         self._block = None
 

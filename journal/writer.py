@@ -284,7 +284,7 @@ class JournalWriter(Closeable):
         if entry.index != index:
             raise JournalError(f"the block's index is {entry.index}, not {index}")
         if packed is not None and packed[:HEADER_BYTES] != entry.header:
-            raise JournalError(f"the packed data is not that of block {index}")
+            raise JournalError(f"the packed data does not belong to block {index}")
         with self._writing():
             self.position.check_next(entry)
             self._store(entry, stored_value(entry, self._format_version, packed))
@@ -641,7 +641,7 @@ def _moved_error(folder: Path, segment: Path, current_folder: Path | None) -> Jo
         return JournalMoved(f"{segment} was moved, deleted or replaced while being written: restore it")
     return JournalMoved(
         f"the journal {folder} was moved to {current_folder} while being written: move it back, or restart the node "
-        "with the new path. A start with the old path would begin an empty venue"
+        "with the new path. Starting with the old path would create an empty venue"
     )
 
 

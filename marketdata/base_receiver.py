@@ -148,10 +148,10 @@ class BaseReceiver:
     @property
     def _not_current_reason(self) -> str:
         if self._link.service is None:
-            return f"no media driver runs in {self._aeron_dir}"
+            return f"no media driver is running in {self._aeron_dir}"
         if self.is_silent:
-            return f"no market data came over {self._channel_names}"
-        return f"market data came over {self._channel_names}, but not every book is complete yet"
+            return f"no market data was received on {self._channel_names}"
+        return f"market data was received on {self._channel_names}, but not every book is complete yet"
 
     @property
     def instruments(self) -> list[int]:

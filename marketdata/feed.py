@@ -23,7 +23,7 @@ log = Log("seriatim.publisher")
 MARKET_COUNTER_TYPE_ID = PUBLISHER
 """Type id of a publisher's Aeron counters. The label names the metric, and the key identifies the journal."""
 CHANNEL_TAKEN = (
-    "process {holder} publishes market data on {place} already, and receivers could not distinguish two feeds. Stop "
+    "process {holder} already publishes market data on {place}, and receivers could not distinguish two feeds. Stop "
     "that publisher, or give this one another channel (--channel, --requests) or driver"
 )
 PUBLISHING = ChannelUse(MARKET_STREAM, "market", ServiceTaken, CHANNEL_TAKEN)

@@ -150,7 +150,7 @@ class PublisherConfig:
         check_time("heartbeat_interval_s", self.heartbeat_interval_s)
         journal, log = Path(self.journal).resolve(), Path(self.log).resolve()
         if log == journal or journal in log.parents:
-            raise ConfigError(f"the public log {self.log} is inside the journal's directory; give it its own")
+            raise ConfigError(f"the public log {self.log} is inside the journal's directory; use a separate one")
         self.retention.check(journal, log)
 
     @property

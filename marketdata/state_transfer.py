@@ -101,7 +101,7 @@ class StateTransfer:
             next_index = market.state.index + 1
             values = source.blocks(next_index)[:missing]
             if not values or self._stopped():
-                raise CopyFailed(f"the copy has ended before block {next_index}")
+                raise CopyFailed(f"the copy ended before block {next_index}")
             check_values(values, next_index, None)
             for value in values:
                 market.apply_with_packets(restored(value))

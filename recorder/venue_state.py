@@ -89,6 +89,6 @@ def _checkpoint_for(log: EventLog, seq: int | None) -> VenueCheckpoint:
         )
     if seq is not None:
         raise PositionGone(
-            f"the state at seq {seq} is gone: the oldest checkpoint in {log.folder} is of seq {oldest.seq}", oldest.seq
+            f"the state at seq {seq} is gone: the oldest checkpoint in {log.folder} is at seq {oldest.seq}", oldest.seq
         )
     return oldest

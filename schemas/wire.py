@@ -116,7 +116,7 @@ class Text(WireType[str]):
     def __init__(self, size: int, encoding: str) -> None:
         self.size = size
         self.encoding = encoding
-        self.what = f"{encoding} text of at most {size} bytes without a zero"
+        self.what = f"{encoding} text of at most {size} bytes without NUL"
 
     def wire(self, byte_order: str) -> Wire:  # noqa: ARG002
         size, encoding = self.size, self.encoding
@@ -124,7 +124,7 @@ class Text(WireType[str]):
         def to_item(text: str) -> bytes:
             item = text.encode(encoding)
             if len(item) > size or 0 in item:
-                raise ValueError("too long, or contains a zero")
+                raise ValueError("too long, or contains NUL")
             return item.ljust(size, b"\0")
 
         def from_item(item: bytes) -> str:

@@ -134,4 +134,4 @@ class FailoverVenue(ABC):
 
     def _check_cluster(self) -> None:
         if len(self.members) == 1:
-            raise ConfigError("this venue is a single node; for a cluster, pass nodes=3 to it or to the marker")
+            raise ConfigError("this venue is a single node; for a cluster, pass nodes=3 to it or to the pytest marker")

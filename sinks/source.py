@@ -121,7 +121,7 @@ class LocalSource:
         if store.checkpoint != START:
             raise PositionGone(
                 f"the store ends at seq {store.checkpoint.seq}, but the event log in {self._folder} begins with seq "
-                f"{first_seq}: run it with --once on an archive that has the events in between, or use a new store",
+                f"{first_seq}: run the sink with --once on an archive that has the missing events, or use a new store",
                 first_seq,
             ) from error
         try:

@@ -262,7 +262,7 @@ def message_json(message: Message) -> str:
     )
 
 
-@command.command("account", short_help="Print the numbers of Account (1) names.")
+@command.command("account", short_help="Map Account (1) names to account numbers.")
 @click.argument("names", nargs=-1, required=True)
 @option("--json", "as_json", is_flag=True, help="Print one JSON line per name.")
 def account(*, names: tuple[str, ...], as_json: bool) -> None:
@@ -277,7 +277,7 @@ def account(*, names: tuple[str, ...], as_json: bool) -> None:
     names_by_number: dict[int, str] = {}
     for name in names:
         if not 0 < len(text := os.fsencode(name)) <= ACCOUNT_BYTES_MAX:
-            raise click.BadParameter(f"an Account (1) has 1 to {ACCOUNT_BYTES_MAX} bytes.", param_hint="NAMES")
+            raise click.BadParameter(f"an Account (1) must be 1 to {ACCOUNT_BYTES_MAX} bytes.", param_hint="NAMES")
         number = account_number(text)
         if (other := names_by_number.setdefault(number, name)) != name:
             raise ConfigError(f"{other!r} and {name!r} are both account {number}, and would share limits; rename one")

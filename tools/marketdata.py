@@ -133,7 +133,7 @@ def member_settings(journal: Path, settings: dict[str, Any]) -> dict[str, Any]:
     file, cluster = settings["cluster"], load_cluster(settings["cluster"])
     with Meta(journal) as meta:
         if meta.cluster_id != cluster.cluster_id or not meta.is_member:
-            raise ConfigError(f"the journal in {journal} is not that of a member of the cluster in {file}")
+            raise ConfigError(f"the journal in {journal} does not belong to a member of the cluster in {file}")
         member = cluster.member(meta.node_id)
     if member.market_channel is None:
         raise ConfigError(f"{file} names no publisher for member {member.id}; {NO_PUBLISHER}")

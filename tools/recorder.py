@@ -111,7 +111,9 @@ def member_endpoints(file: Path, journal: Path, serve: tuple[str, ...], aeron_di
     cluster = load_cluster(file)
     with Meta(journal) as meta:
         if meta.cluster_id != cluster.cluster_id or not meta.is_member:
-            raise ConfigError(f"the journal in {journal} is not that of a member or standby of the cluster in {file}")
+            raise ConfigError(
+                f"the journal in {journal} does not belong to a member or standby of the cluster in {file}"
+            )
         if meta.is_standby:
             return serve, aeron_dir
         member = cluster.member(meta.node_id)

@@ -43,7 +43,7 @@ class _LogPath(NonEmptyPath):
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
         if "://" in str(value) or "password=" in str(value):
-            self.fail("it must be the event log's directory; the store's address follows --to.", param, ctx)
+            self.fail("expected the event log's directory; pass the store's address with --to.", param, ctx)
         return super().convert(value, param, ctx)
 
 

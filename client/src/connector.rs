@@ -130,7 +130,7 @@ impl<C: Connection> Candidate<C> {
         }
         match (&self.status, self.follows) {
             (Status::Unavailable(reason), _) => reason.clone(),
-            (Status::Failed(reason), _) => format!("the node on {channel} is lost: {reason}"),
+            (Status::Failed(reason), _) => format!("lost the connection to the node on {channel}: {reason}"),
             (Status::Unconnected, _) => format!("no node listens on {channel}; is it running?"),
             (_, Some(0)) => format!("the member on {channel} knows no leader"),
             (_, Some(leader)) => format!("the member on {channel} follows member {leader}"),
@@ -274,7 +274,7 @@ impl<C: Connection> Connector<C> {
             return Error::Disconnected(format!("{causes} (waited {waited})"));
         }
         let advice = match &self.candidates[..] {
-            _ if config.members.len() > 1 => "A majority of the members must run; see `seriatim cluster status`",
+            _ if config.members.len() > 1 => "A majority of the members must be running; see `seriatim cluster status`",
             [only] if config.is_cluster || only.follows.is_some() => {
                 "Name all members: --cluster FILE, or in Python ClientConfig(members=…)"
             }

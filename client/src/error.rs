@@ -92,16 +92,16 @@ impl fmt::Display for Error {
             ),
             Self::Restored { last_event, .. } => write!(
                 f,
-                "the venue was restored from a backup, and this session's events after number {last_event} have not \
-                 happened. Undo them, create a client with last_event={last_event}, and query its live orders"
+                "the venue was restored from a backup, and this session's events after number {last_event} were \
+                 lost. Undo them, create a client with last_event={last_event}, and query its live orders"
             ),
             Self::SingleSessionNode => {
                 f.write_str("the node runs an older release that supports one session per link; use a Client for each")
             }
             Self::TakenOver(session) => write!(
                 f,
-                "session {session} has logged on elsewhere; close and connect this client to take it back. If the node \
-                 now has another journal, create a new client instead"
+                "session {session} has logged on elsewhere; close and reconnect this client to take it back. If the \
+                 node now has a different journal, create a new client instead"
             ),
             Self::SessionEnded { session, next_number } => write!(
                 f,
@@ -112,7 +112,7 @@ impl fmt::Display for Error {
                 write!(f, "command {number} of session {session} was refused: {}", snake_case(*reason))
             }
             Self::OutcomeUnknown { commands, cause } => {
-                write!(f, "{commands} may have been executed or not: {cause}. outcome(number) settles it")
+                write!(f, "{commands} may or may not have been executed: {cause}. Call outcome(number) to find out")
             }
             Self::LogLost(commands @ Commands { session, first, .. }) => write!(
                 f,
@@ -135,13 +135,13 @@ impl std::error::Error for Error {}
 fn refusal_text(reason: RefusalReason) -> String {
     use RefusalReason::*;
     String::from(match reason {
-        UnsupportedVersion => "the node uses another protocol version; install the same release on both sides",
-        LogonDenied => "the key is not the node's, or not this user's; check user and key on both sides",
+        UnsupportedVersion => "the node uses a different protocol version; install the same release on both sides",
+        LogonDenied => "the key is wrong for this node or user; check user and key on both sides",
         AnotherUsers => "the session belongs to another user or tenant; log on with session 0 for a new one",
         UnknownSession => "the node knows no such session; log on with session 0 for a new one",
         SessionExpired => "the session has expired after too long without a logon; log on with session 0",
         StaleEpoch => "another client has logged on to the session since this one did",
-        TooManySessions => "the venue has reached its limit of sessions",
+        TooManySessions => "the venue has reached its session limit",
         ShareUsed => "the user has used up its quota of sessions; resume one of them",
         SessionInUse => "another client is logged on to the session, and this logon yields",
         NotForOthers => "the user lacks the role `gateway`, or shares no role with the owner; see --users",

@@ -202,7 +202,7 @@ impl<T: Transport> Link<T> {
     /// It also adopts a new key.
     pub fn add_members(&mut self, config: Config) -> Result<(), Error> {
         if !config.members.starts_with(&self.config.members) || config.recorders < self.config.recorders {
-            return Err(Error::InvalidArgument("new members and recorders must follow those that the link has".into()));
+            return Err(Error::InvalidArgument("new members and recorders must come after the existing ones".into()));
         }
         if let Some(connector) = &mut self.connector {
             connector.add_members(self.config.members.len()..config.members.len());

@@ -371,7 +371,7 @@ pub(crate) fn session_error(session: u32, error: SessionError) -> Error {
         SessionError::Lost { first, last } => Error::LogLost(Commands { session, first, last }),
         SessionError::Unknown { first, last } => Error::OutcomeUnknown {
             commands: Commands { session, first, last },
-            cause: "they were resent several times, and the node does not respond to them".into(),
+            cause: "they were resent several times without a response from the node".into(),
         },
     }
 }

@@ -39,7 +39,7 @@ def locked_folder(folder: Path) -> Iterator[None]:
         try:
             fcntl.flock(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
-            raise ConfigError(f"another command is using the directory {folder}; try again when it has ended") from None
+            raise ConfigError(f"another command is using the directory {folder}; try again when it finishes") from None
         yield
     finally:
         os.close(fd)

@@ -64,9 +64,7 @@ def init_from_journal(
             return file
         with Meta(conversion.journal) as meta:
             if meta.is_member:
-                raise ConfigError(
-                    f"{journal} is already a journal of a cluster; continue that with `seriatim cluster recover`"
-                )
+                raise ConfigError(f"{journal} already belongs to a cluster; use `seriatim cluster recover` instead")
             is_backup = meta.is_backup(whole_log_end(conversion.journal).index)
         init.check_absent(file.parent, [file.name, init.CA_FILE, init.CA_KEY_FILE])
         conversion.stage(1, timeouts_ms, wal_bytes)
@@ -138,7 +136,7 @@ class Conversion:
         note = self.note()
         if note["plan"] != json.loads(json.dumps(asdict(self._plan))):
             raise ConfigError(
-                f"an interrupted attempt has already chosen the addresses in {self._draft}; repeat it with its options"
+                f"an interrupted attempt already chose the addresses in {self._draft}; retry with the same options"
             )
         self._publish()
         return note["result"]

@@ -129,7 +129,7 @@ def cluster_text(cluster_id: bytes, members: Mapping[int, Settings], timeouts_ms
     `timeouts_ms` holds the election timeout and the stall timeout.
     """
     lines = [
-        "# A Seriatim cluster. All members use the same file; paths start at its directory.",
+        "# A Seriatim cluster. All members use the same file; paths are relative to its directory.",
         f'id = "{cluster_id.hex()}"',
         f'ca = "{CA_FILE}"',
         f"election-timeout-ms = {timeouts_ms[0]}",

@@ -84,7 +84,7 @@ def _check_replaceable(leader: Status, member_id: int, new_id: int) -> None:
     check_not_sole_voter(leader, member_id)
     running = {leader["id"], *(peer["id"] for peer in leader["peers"] if peer["connected"])}
     if (learners := set(leader["learners"]) - {new_id}) and member_id in running & set(leader["voters"]):
-        raise OperationRefused(f"member {min(learners)} does not vote yet; start it or remove it first")
+        raise OperationRefused(f"member {min(learners)} is not a voter yet; start it or remove it first")
 
 
 def _leave(client: LeaderClient, member_id: int) -> Status:
@@ -122,8 +122,8 @@ def _join(
             shutil.rmtree(member.key.parent)
         if is_removed:
             raise OperationIncomplete(
-                f"member {replaced_id} was removed, but adding its replacement has failed: {error}. Repeating this "
-                "command continues it"
+                f"member {replaced_id} was removed, but adding its replacement failed: {error}. Run this command "
+                "again to resume"
             ) from error
         raise
     replace_file(file, text)

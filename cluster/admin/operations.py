@@ -62,7 +62,7 @@ class LeaderClient:
     ) -> Status:
         """Retry a request until it is accepted and the leader's status satisfies `is_done`. Return that status."""
         deadline, accepted_term, repeat_at = time.monotonic() + self._timeout_s, 0, 0.0
-        was_lost, reason = False, "the time has run out"
+        was_lost, reason = False, "the request timed out"
         while time.monotonic() < deadline:
             try:
                 leader = self._status(deadline)
@@ -82,12 +82,12 @@ class LeaderClient:
         if was_accepted:
             raise NoAnswer(
                 f"the request has not taken effect in {self._timeout_s:g} s, but still may; see `seriatim cluster "
-                "status`, and repeat it"
+                "status`, then retry"
             )
         if was_lost:
             raise NoAnswer(
                 "the leader's response was lost, so the request may have taken effect; unless someone else is changing "
-                "the cluster too, repeat it"
+                "the cluster too, repeat the request"
             )
         raise OperationRefused(reason)
 

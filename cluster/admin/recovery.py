@@ -108,7 +108,7 @@ def _check_survivor(cluster: ClusterConfig, own: MemberConfig | StandbyConfig) -
     """Return whether the journal is still a member's or standby's, and whether it could still vote."""
     with Meta(own.journal) as meta:
         if meta.cluster_id != cluster.cluster_id or (meta.is_member and meta.node_id != own.id):
-            raise ConfigError(f"the journal in {own.journal} is not that of this cluster's {_name(own)}")
+            raise ConfigError(f"the journal in {own.journal} does not belong to this cluster's {_name(own)}")
         return meta.is_member, meta.is_member and not meta.is_standby and meta.unfit_reason is None
 
 
@@ -175,7 +175,7 @@ def _log_objections(survivors: list[Survivor], end: Position) -> Iterator[str]:
     """An objection for each survivor whose log is unreadable or newer (by last term, then length, as in Raft)."""
     for survivor in survivors:
         if survivor.end is None:
-            yield f"{survivor.name} runs, but its log cannot be compared: {survivor.error}"
+            yield f"{survivor.name} is running, but its log cannot be compared: {survivor.error}"
         elif (survivor.end.term, survivor.end.index) > (end.term, end.index):
             yield f"{survivor.name} has a newer log, through seq {survivor.end.next_seq - 1}: recover on its machine"
 

@@ -41,7 +41,7 @@ def check_values(values: list[bytes], first_index: int, position: Position | Non
             block = Block(restored(value))
             block.check_crc()
             if block.index != index:
-                raise OutOfOrder(f"block {block.index} came in place of block {index}")
+                raise OutOfOrder(f"expected block {index}, but received block {block.index}")
             (position or Position.before(block)).check_next(block)
         except (JournalDamaged, OutOfOrder) as error:
             raise invalid_block(error) from None
@@ -52,7 +52,7 @@ def check_values(values: list[bytes], first_index: int, position: Position | Non
 
 def invalid_block(error: JournalDamaged | OutOfOrder) -> CopyFailed:
     """The error to raise when a source has sent an invalid block."""
-    return CopyFailed(f"it has sent an invalid block: {getattr(error, 'detail', error)}")
+    return CopyFailed(f"it sent an invalid block: {getattr(error, 'detail', error)}")
 
 
 def write_segment(folder: Path, first_index: int, values: list[bytes]) -> None:

@@ -200,7 +200,7 @@ class _Filler:
         hole = self._hole
         position = check_values(values, hole.first_index, hole.before)
         if position.index + 1 == hole.end_index and hole.end_hash not in (None, position.hash):
-            raise CopyFailed(f"its block {position.index} is not the one that this member's next block follows")
+            raise CopyFailed(f"its block {position.index} is not the predecessor of this member's next block")
         if hole.end_hash is None:  # record a nonexistent segment, so that a crash triggers another repair
             self._meta.set_newest_segment(max(position.index + 1, hole.end_index))
         self._set_aside_unusable()

@@ -159,7 +159,7 @@ class PeerServer:
         """Return True for a member, and False for a standby. Raises CopyFailed if it is not in the cluster file."""
         listed = self._latest["names"]
         if not any(name in listed for name in names):
-            raise CopyFailed("its certificate is not that of a member of this cluster")
+            raise CopyFailed("its certificate does not belong to a member of this cluster")
         return any(map(listed.get, names))
 
     def _respond(self, request: Fields, *, is_member: bool) -> tuple[Fields, bytes]:

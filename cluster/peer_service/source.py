@@ -147,4 +147,4 @@ class Source(Closeable):
 def _describe(error: OSError) -> str:
     if isinstance(error, ssl.SSLCertVerificationError):
         return f"its certificate is not that member's: {error.verify_message}"
-    return "no response in time" if isinstance(error, TimeoutError) else error.strerror or str(error)
+    return "timed out waiting for a response" if isinstance(error, TimeoutError) else error.strerror or str(error)

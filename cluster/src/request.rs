@@ -59,8 +59,8 @@ impl fmt::Display for Refusal {
     fn fmt(&self, formatter: &mut fmt::Formatter) -> fmt::Result {
         let text = match self {
             Self::NotLeader => "the leader has changed; try again".into(),
-            Self::Busy => "an earlier change has not reached a majority of the voters; check that they run".into(),
-            Self::Silent(id) => format!("member {id} does not respond; start it, or remove it"),
+            Self::Busy => "an earlier change has not reached a majority of the voters; check that they are up".into(),
+            Self::Silent(id) => format!("member {id} is not responding; start it or remove it"),
             Self::NotReady(id) => format!("member {id} lags, or its disk is full or stalled; wait until it is healthy"),
             Self::NotAVoter(id) => format!("member {id} is not a voter, so it cannot lead"),
             Self::InvalidId(last) => format!("ids are never reused; a new member needs one from {} to 65535", last + 1),

@@ -194,11 +194,11 @@ def _check_journal(journal: Path, cluster: ClusterConfig, standby_id: int) -> No
             is_own = meta.is_standby and (meta.cluster_id, meta.node_id) == (cluster.cluster_id, standby_id)
     except NotAJournal:
         raise ConfigError(
-            f"standby {standby_id} has no journal in {journal}. Move the directory that `seriatim cluster standby add` "
-            "created there; if it is lost, add another standby"
+            f"standby {standby_id} has no journal in {journal}. Move the directory created by "
+            "`seriatim cluster standby add` to that path; if it is lost, add another standby"
         ) from None
     if not is_own:
         raise ConfigError(
-            f"the journal in {journal} is not that of this cluster's standby {standby_id}; if that was promoted, start "
-            "it with `seriatim node --cluster`"
+            f"the journal in {journal} does not belong to this cluster's standby {standby_id}; if the standby was "
+            "promoted, start it with `seriatim node --cluster`"
         )

@@ -62,10 +62,10 @@ class Numbers:
         text, mark = _CURRENCY_AND_GROUPING.sub("", cell).strip(), self._mark or "."
         if not _NUMBERS[mark].fullmatch(text):
             raise ValueError(
-                "is not a number" + f" with the decimal mark {mark!r} of those before it" * bool(self._mark)
+                "is not a number" + f" with the decimal mark {mark!r} used in earlier values" * bool(self._mark)
             )
         if self._mark is None and ("," in text or ("." in text and self._default_mark is None)):
-            raise ValueError("may be a fraction or thousands: save the numbers without separators, as in 1234.5")
+            raise ValueError("has an ambiguous separator: save numbers without thousands separators, as in 1234.5")
         number = Decimal(text.replace(",", "") if mark == "." else text.replace(".", "").replace(",", "."))
         return number.normalize(FLOAT_DIGITS)
 
@@ -139,7 +139,7 @@ class Times:
         try:
             return replace(typed, day=typed.day or self._day()).in_zone(self._zone).resolve(0, 0)[0]
         except InvalidMoment:
-            raise ValueError(f"is not one time in {self._zone}, where the clocks changed: add its offset") from None
+            raise ValueError(f"is skipped or repeated by a clock change in {self._zone}: add its UTC offset") from None
 
 
 def _date(text: str) -> date:

@@ -109,7 +109,7 @@ class Feed(ABC):
     def only_symbol(self) -> str:
         """The symbol to use for a file without symbols: `--symbol`, or else the first word of the file's name."""
         if len(self.options.symbol) > 1:
-            raise ConfigError(f"{self.path} holds one instrument, so --symbol can only name it: give it once")
+            raise ConfigError(f"{self.path} holds one instrument, so --symbol only sets its name: pass it once")
         word = re.match(r"[A-Za-z][A-Za-z0-9]*(\.[A-Z](?=_))?", self.file_names[0])
         return next(iter(self.options.symbol), word[0].upper()[:SYMBOL_BYTES] if word else "UNKNOWN")
 

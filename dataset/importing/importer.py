@@ -95,7 +95,7 @@ def import_file(
     options, start = options or ImportOptions(), time.monotonic()
     for each in filter(None, (path, options.trades)):
         if each.exists() and not each.is_file():
-            raise ConfigError(f"{each} is not a regular file, and must be read twice: save it, compressed or not")
+            raise ConfigError(f"{each} is not a regular file, but the import reads it twice: save it to a file first")
     feed = FEEDS[options.format or ("csv" if options.column else detect_format(path))](path, options)
     with new_journal(folder) as journal, closing(feed.batches()) as batches:
         run = _Import(feed, journal, ImportReport(feed, on_finding))

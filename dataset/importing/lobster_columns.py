@@ -57,7 +57,7 @@ def _layout(path: Path, names: list[str], cells: list[str], separator: str | Non
         columns, width = tuple(map(column_fields.index, range(len(FIELDS)))), len(column_fields)
     elif not is_message(cells[first:]) and is_book(cells):
         raise ConfigError(
-            f"{path} is a LOBSTER order book file, the book after each message: name the message file of that day, "
+            f"{path} is a LOBSTER order book file (the book after each message): specify that day's message file, "
             "which has `message` in its name in place of `orderbook`"
         )
     elif any(field not in (None, index - first) for index, field in enumerate(column_fields)):

@@ -78,7 +78,7 @@ class ImportReport:
         notes = feed.notes
         if self.adjustment_max_ns > SECOND_NS:
             seconds = f"{self.adjustment_max_ns / SECOND_NS:,.0f}"
-            notes = [f"the file is not in time order: messages are in the journal up to {seconds} s late", *notes]
+            notes = [f"the file is not in time order: messages were timestamped up to {seconds} s late", *notes]
         more = [f"and {len(notes) - NOTES_MAX:,} more"] * (len(notes) > NOTES_MAX)
         return {
             "format": feed.name,

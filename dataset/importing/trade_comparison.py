@@ -77,7 +77,7 @@ class TradeComparison:
     def _instrument(self, symbol: str) -> int:
         ids = self._feed.ids
         if not symbol and len(ids) > 1:
-            raise ValueError("is missing, and the orders are of several symbols")
+            raise ValueError("is missing, and the orders cover several symbols")
         return ids.get(symbol, 0) if symbol and "" not in ids else 1
 
 

@@ -127,7 +127,7 @@ class Playback:
         except CommandRejected as error:
             # In the wrong phase, the orders that an auction collects would trade with each other.
             raise ConfigError(
-                f"the journal changes a trading phase, and the venue has refused that: {reject_text(error.reason)}; "
+                f"the venue refused a trading phase change from the journal: {reject_text(error.reason)}; "
                 "play as a user with the role administer"
             ) from None
         self._may_set_phases = True

@@ -72,6 +72,6 @@ def _define(client: Client, terms: Instrument, taken: set[int]) -> int:
             taken.add(instrument)
             return instrument
     raise ConfigError(
-        f"the venue has {terms.symbol} with another tick size, lot size or id than the journal: run "
+        f"the venue has {terms.symbol} with a different tick size, lot size or id from the journal's: run "
         "`seriatim recorder` beside its node, so that its terms can be looked up and prices converted"
     )

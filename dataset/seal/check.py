@@ -135,7 +135,7 @@ class _Check:
         loaded = filter(None, (self._load(path) for _, path in earlier))
         replica = LedgerReplica(self._skips) if indices.start == 0 else next(loaded, None)
         if replica is not None and list(self._replay_through(replica, [*earlier, (start, sealed)])):
-            yield "the earlier blocks and snapshots do not lead to the sealed snapshot"
+            yield "the earlier blocks and snapshots do not produce the sealed snapshot"
 
     def _replay_through(self, replica: LedgerReplica, snapshots: list[tuple[int, Path]]) -> Iterator[str]:
         with replica:
@@ -146,7 +146,7 @@ class _Check:
                     for run in self._runs(range(replica.state.index + 1, index + 1)):
                         replica.apply(run.data)
                     if part := self._differing_part(stored, replica):
-                        yield f"{path} does not hold the {part} that the sealed blocks lead to"
+                        yield f"{path} does not hold the {part} that the sealed blocks produce"
 
     def _load(self, path: Path) -> LedgerReplica | None:
         with suppress(SnapshotRefused, FileNotFoundError):

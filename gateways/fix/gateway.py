@@ -59,7 +59,7 @@ TAKEOVER_WAIT_NS = 8_000_000_000
 seconds. FIX engines give up on a logon after ten seconds.
 """
 OUTAGE = "the venue has been unreachable for outage-timeout-s; the client should try another gateway"
-VENUE_REFUSES = "the venue refuses the session: "
+VENUE_REFUSES = "the venue refused the session: "
 LOGON_REFUSED = "the logon was refused: "
 MARKET_RESTART_DELAY_S = 1.0
 NICENESS = 5

@@ -113,7 +113,7 @@ class Operations:
         def has_arrived() -> bool:
             result = query.poll()
             if result is None and time.monotonic() > deadline:
-                raise NoAnswer("no recorder has listed the sessions; check that one runs and has caught up")
+                raise NoAnswer("no recorder has listed the sessions; check that one is running and has caught up")
             sessions.extend(result or ())
             return result is not None
 

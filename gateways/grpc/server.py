@@ -209,7 +209,7 @@ async def wait_for_leader(routes: VenueRoutes) -> None:
     deadline = time.monotonic() + LEADER_TIMEOUT_S
     while routes.leader() is None:
         if time.monotonic() > deadline:
-            raise VenueUnavailable("the gateway finds no leader; a majority of the members must run")
+            raise VenueUnavailable("the gateway found no leader; a majority of the members must be running")
         await asyncio.sleep(IDLE_PARK_S)
 
 

@@ -55,5 +55,5 @@ def outcome_unknown(number: int, logon: int) -> HttpError:
         504,
         "outcome_unknown",
         "the venue did not respond in time, so the request may or may not have been executed. "
-        f"GET /outcomes/{number}?logon={logon} resolves it; so does a retry, if the request had an Idempotency-Key",
+        f"Call GET /outcomes/{number}?logon={logon} to find out, or retry if the request had an Idempotency-Key",
     )

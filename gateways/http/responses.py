@@ -56,7 +56,7 @@ def documented(
             {
                 "name": "Idempotency-Key",
                 "in": "header",
-                "description": "a text of your choice; retries with the same key are executed only once",
+                "description": "a string of your choice; retries with the same key are executed only once",
                 "schema": {"type": "string", "minLength": 1, "maxLength": KEY_LENGTH_MAX},
             }
         ]

@@ -22,7 +22,7 @@ def point_of(after: int, cursor: str) -> Point:
     if not cursor:
         return min(max(after, 0), NUMBER_MAX), None
     if after or not (parts := CURSOR.fullmatch(cursor)):
-        raise HttpError(422, "invalid_request", "pass a `cursor` as you have received it, and without `after`")
+        raise HttpError(422, "invalid_request", "pass a `cursor` exactly as you received it, without `after`")
     return int(parts[1]), min(int(parts[2]), TIME_MAX_NS)
 
 

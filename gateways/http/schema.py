@@ -59,7 +59,7 @@ class NewOrder(RequestBody):
     side: Literal["buy", "sell"]
     quantity: Amount
     price: Amount | Absent = None
-    stop_price: Amount | Absent = Field(None, description="the order is triggered when this price trades")
+    stop_price: Amount | Absent = Field(None, description="the trade price that triggers the order")
     type: OrderType | Absent = Field(
         None, description="implied by `price` and `stop_price`; a type that contradicts them is refused"
     )
@@ -131,7 +131,7 @@ class Order(BaseModel):
 class Execution(BaseModel):
     """A fill of one of your orders, or the bust of one."""
 
-    number: int = Field(description="identifies it among your executions; rises, with gaps, and is below 2^53")
+    number: int = Field(description="unique among your executions; increasing, with gaps, and below 2^53")
     cursor: str = Field(description="pass it as `cursor` to continue from here")
     order_id: int
     client_order_id: str | None = None
@@ -153,8 +153,8 @@ class Position(BaseModel):
     instrument: str
     quantity: str
     average_price: str | None = Field(None, description="by the average cost method; omitted if the quantity is 0")
-    cost: str | None = Field(None, description="the unrealized profit at a price is quantity times price, less this")
-    realized_profit: str | None = Field(None, description="from the quantity that was closed, since the first trade")
+    cost: str | None = Field(None, description="the cost basis; unrealized profit is quantity times price minus cost")
+    realized_profit: str | None = Field(None, description="the profit on all quantity closed since the first trade")
 
 
 def _normalize_query_time(text: str) -> str:
@@ -177,7 +177,7 @@ class HistorySearch(BaseModel):
     client_order_id: ClientOrderId | Absent = None
     since: QueryTime | Absent = Field(None, description="at or after this time")
     until: QueryTime | Absent = Field(None, description="before this time")
-    sort: Literal["newest", "oldest"] = Field("newest", description="the entries that come first")
+    sort: Literal["newest", "oldest"] = Field("newest", description="the sort order: newest or oldest first")
     limit: int = Field(100, ge=1, le=ORDERS_MAX, description="the maximum number of entries in the page")
     page: PageToken | Absent = Field(None, description="a response's `next_page`; repeat the other parameters")
 
@@ -238,7 +238,7 @@ class TradeResponse(Outcome):
     """The response to a request on the WebSocket /trade."""
 
     id: str | float | Absent = None
-    orders: int | Absent = Field(None, description="the number that `cancel_all` has cancelled")
+    orders: int | Absent = Field(None, description="the number of orders that `cancel_all` cancelled")
 
 
 class HaltTarget(RequestBody):
@@ -263,7 +263,7 @@ class Done(BaseModel):
     """An operator's command that the venue has executed."""
 
     seq: int = Field(description="its position in the log")
-    sessions: int | Absent = Field(None, description="the sessions that the user has opened; 0 suggests a wrong name")
+    sessions: int | Absent = Field(None, description="how many sessions the user opened; 0 suggests a wrong name")
 
 
 class Cancelled(BaseModel):
@@ -284,8 +284,8 @@ class Instrument(BaseModel):
     """An instrument that the venue trades."""
 
     symbol: str
-    tick_size: str = Field(description="prices are multiples of it")
-    lot_size: str = Field(description="quantities are multiples of it")
+    tick_size: str = Field(description="the price increment")
+    lot_size: str = Field(description="the quantity increment")
 
 
 class Key(BaseModel):
@@ -327,14 +327,14 @@ class ClusterNode(BaseModel):
     state: str = Field(description="such as `running`, `catching up` or `no response`")
     role: str | None = Field(description="such as `leader`, `follower`, `learner` or `standby`")
     term: int | None
-    lag_commands: int | None = Field(description="commands by which it trails the most advanced member")
+    lag_commands: int | None = Field(description="the number of commands behind the most up-to-date member")
 
 
 class Cluster(BaseModel):
     """The members of the venue's cluster, and its standbys."""
 
-    leader: int | None = Field(description="the id of the member that leads; null if none does")
-    nodes: list[ClusterNode] = Field(description="empty for a single node, and with an `error`")
+    leader: int | None = Field(description="the leader's member id; null if there is no leader")
+    nodes: list[ClusterNode] = Field(description="empty for a single node, or if `error` is set")
     error: str | None = Field(description="the reason if this gateway cannot query the members")
 
 

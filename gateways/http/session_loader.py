@@ -70,6 +70,6 @@ def load_session(config: ClientConfig, pool: RecorderConnectionPool, trader: Tra
 def _wait_for(poll: Callable[[], T | None], trader: TradingSession) -> T:
     while not (result := poll()):
         if trader.is_logged_off:  # after a restore, the recorder may never have the events
-            raise Disconnected("the logon ended while the session was loaded")
+            raise Disconnected("the logon ended while the session was being loaded")
         time.sleep(POLL_PAUSE_S)
     return result

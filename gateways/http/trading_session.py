@@ -163,7 +163,7 @@ class TradingSession:
             elif self.session.query(pending.message):
                 self._in_flight[pending.message] = pending
             else:
-                pending.on_result(HttpError(404, "unknown_command", "you have sent no command with this number"))
+                pending.on_result(HttpError(404, "unknown_command", "you have not sent a command with this number"))
             return
         try:
             number = self.session.submit(pending.message, key=pending.key, key_life_s=pending.key_life_s)

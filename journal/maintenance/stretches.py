@@ -111,7 +111,7 @@ def check_frames(block: Block) -> None:
             f"block {block.index}: its frames are not numbered from {block.first_seq} on", None, block.index
         )
     if (table.time_ns[1:] < table.time_ns[:-1]).any() or table.time_ns[-1] != block.time_ns:
-        raise JournalDamaged(f"block {block.index}: the times of its frames go backwards", None, block.index)
+        raise JournalDamaged(f"block {block.index}: its frame timestamps go backwards", None, block.index)
 
 
 def without_contradictions(stretches: Sequence[Stretch]) -> list[Stretch]:

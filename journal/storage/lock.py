@@ -127,7 +127,7 @@ def check_unlocked(folder: Path) -> None:
 
 def _locked_error(fd: int, folder: Path) -> JournalLocked:
     holder = os.pread(fd, 64, 0).decode(errors="replace").strip() or "unknown"
-    return JournalLocked(f"process {holder} writes to {folder}; stop it first")
+    return JournalLocked(f"process {holder} is writing to {folder}; stop it first")
 
 
 def is_marked_running(folder: Path) -> bool:

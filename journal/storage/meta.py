@@ -65,7 +65,7 @@ _CHECKSUM = b"checksum"
 _NOT_COPIED = (*_MEMBER_KEYS, b"conversion", _CHECKSUM)
 _INTEGER_KEYS = b"node member standby segment_bytes commit first newest wal_bytes tail tail_bytes created backup"
 _VALUE_BYTES = dict.fromkeys(_INTEGER_KEYS.split(), _U64.size) | {b"format": _U32.size, b"cluster": 16, b"vote": 16}
-META_HINT = f"replace {META_NAME} with that of a backup, and then run `seriatim journal backup --salvage`"
+META_HINT = f"replace {META_NAME} with the one from a backup, then run `seriatim journal backup --salvage`"
 
 
 @dataclass(frozen=True, slots=True)

@@ -204,7 +204,7 @@ def check_readable(folder: Path, row: np.dtype = EVENT) -> None:
     if meta is None:
         raise EventLogMismatch(f"there is no event log in {folder}; `seriatim recorder` creates one")
     if is_other_kind(meta, row):
-        raise EventLogMismatch(f"{folder} holds a log of another kind; open it with the reader of that kind")
+        raise EventLogMismatch(f"{folder} holds a log of another kind; open it with the matching reader")
     expected = describe(b"", row)
     if any(meta.get(name) != expected[name] for name in ("format", "row_bytes", "row")):
         raise EventLogMismatch(f"the event log in {folder} is from another release; run this release's recorder on it")

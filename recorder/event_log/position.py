@@ -146,7 +146,7 @@ def _check_time(history: History, seqs: range, position: LogPosition, time_ns: i
     seq = bisect.bisect_left(range(nearest.first_seq), True, seqs.start, key=lambda seq: is_later(history.span(seq)))
     if seq == seqs.start > 1:
         raise PositionGone(
-            f"seq {position.seq} is not on this log's history, and the seq at which it diverged was truncated. "
+            f"seq {position.seq} is not in this log's history, and the seq at which it diverged was truncated. "
             f"Discard what was read, and follow from seq {seq}",
             seq,
         )

@@ -1,5 +1,5 @@
 """The client of a recorder's replay service. It reconnects when the connection is lost, and fails over to the next of
-several recorders when one makes no progress.
+several recorders when one is not making progress.
 """
 
 import time
@@ -47,7 +47,7 @@ CONTENTS = {"order": FollowContent.ORDER, "events": FollowContent.EVENTS}
 TEMPLATE_ID, BLOCK_TEMPLATE = slice(2, 4), BlockHeader.TEMPLATE_ID.to_bytes(2, "little")
 """The position of the template id in a message, and its value in a block."""
 REFUSALS = {
-    FollowEnd.DENIED: "the key is not the recorder's, or not this user's; check user and key on both sides. "
+    FollowEnd.DENIED: "the key does not match the recorder's or this user's; check user and key on both sides. "
     "A recorder without a key refuses all followers if the venue has users",
     FollowEnd.NOT_ALLOWED: "this user is disabled, or lacks the role `observe` in the recorder's list of users",
     FollowEnd.UNSUPPORTED_VERSION: "the recorder uses another protocol version; install the same release on both sides",
@@ -206,7 +206,7 @@ class RemoteSource:
             self._caught_up_seq = self._seq
         self._stalled_heartbeats = self._stalled_heartbeats + 1 if position.end_seq >= self._seq else 0
         if self._can_fail_over and self._stalled_heartbeats >= STALLED_HEARTBEATS_MAX:
-            self._lost_reason = f"the recorder on {self._channel} makes no progress"
+            self._lost_reason = f"the recorder on {self._channel} is not making progress"
 
     def _append(self, batch: Batch, epoch: int) -> None:
         self._batches.append((batch, self._seq, epoch))

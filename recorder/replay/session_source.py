@@ -37,7 +37,7 @@ class SessionResponse(Response):
             if (allowed := self._is_allowed()) is None:
                 return []
             if not allowed:
-                raise FollowRefused("the session is another user's", FollowEnd.NOT_ALLOWED)
+                raise FollowRefused("the session belongs to another user", FollowEnd.NOT_ALLOWED)
             self._is_allowed = None
         return self._read(rows_max)
 

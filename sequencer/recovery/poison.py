@@ -13,7 +13,10 @@ from seriatim.sequencer.recovery.snapshot_store import restore_replica
 
 log = Log("seriatim.journal")
 
-MEMBER_ADVICE = ". A member can stop on a command before its journal shows it: start it, and skip when it stops again"
+MEMBER_ADVICE = (
+    ". A member can stop on a command that its journal does not show yet: start the member, and skip the command when "
+    "the member stops again"
+)
 
 
 def skip_poison(folder: Path, seq: int, key: bytes, old_key: bytes | None = None) -> None:

@@ -49,8 +49,8 @@ INGRESS = ChannelUse(
     INGRESS_STREAM,
     "ingress",
     IngressTaken,
-    "process {holder} already receives commands on {place}, and both would execute each. Stop that node, or give this "
-    "one another channel (--ingress) or another driver (--aeron-dir)",
+    "process {holder} already receives commands on {place}, and both nodes would execute every command. Stop that "
+    "node, or give this one another channel (--ingress) or another driver (--aeron-dir)",
 )
 
 
@@ -115,9 +115,9 @@ def check_no_running_node(aeron_dir: str) -> None:
     """Raise DriverActiveError if a node is running on this driver. For a node that would start its own driver there."""
     if holder := _holder(INGRESS, aeron_dir):
         raise DriverActiveError(
-            f"a node (process {holder}) runs in {aeron_dir}. To trade on it, use Client() without a Node; to run "
-            "another node beside it, give this one --aeron-dir NAME (in Python NodeConfig(aeron_dir=…)), and its "
-            "clients the same"
+            f"a node (process {holder}) is running in {aeron_dir}. To trade on it, use Client() without a Node; to run "
+            "another node beside it, pass --aeron-dir NAME (in Python NodeConfig(aeron_dir=…)) to the new node "
+            "and its clients"
         )
 
 

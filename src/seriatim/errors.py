@@ -204,8 +204,8 @@ class LogRewound(SeriatimError):
 
     def __init__(self, seq: int) -> None:
         super().__init__(
-            f"the journal was rewound: seq {seq} and all after it were lost in a restore or in a crash of a `relaxed` "
-            f"node, and have been reassigned. Discard what was read of them, and follow from seq {seq}"
+            f"the journal was rewound: seq {seq} and all later ones were lost in a restore or a crash of a `relaxed` "
+            f"node, and have been reassigned. Discard anything you read from that range, and follow from seq {seq}"
         )
         self.seq = seq
 

@@ -191,7 +191,7 @@ def test_a_view_kept_from_an_image_is_an_error_and_stays_mapped(driver: MediaDri
     with Aeron(driver) as aeron:
         stream = Stream(aeron, "ipc", stream_id)
         offer_until_sent(lambda: stream.one.offer(b"kept"))
-        with pytest.raises(BufferError, match="copy it to keep it"):
+        with pytest.raises(BufferError, match="keep a copy instead"):
             stream.image(stream.one).poll(lambda view, _: kept.append(view[:]))
     assert bytes(kept[0]) == b"kept"
 

@@ -209,7 +209,7 @@ def test_a_publication_at_its_last_position_raises_instead_of_asking_for_a_retry
         wait_for(lambda: can_offer(publication))
         assert publication.offer(b"last") > 0
         receive(subscription, 1)
-        with pytest.raises(AeronError, match="last position"):
+        with pytest.raises(AeronError, match="maximum position"):
             wait_for(lambda: publication.offer(b"beyond") >= 0)
 
 

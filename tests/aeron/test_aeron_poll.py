@@ -78,7 +78,7 @@ def test_a_view_kept_by_a_handler_is_an_error_and_stays_mapped(
         subscription = aeron.add_subscription(IPC, stream_id)
         wait_for(lambda: can_offer(publication) and subscription.is_connected)
         publication.offer(b"kept")
-        with pytest.raises(BufferError, match="copy it to keep it"):
+        with pytest.raises(BufferError, match="keep a copy instead"):
             getattr(subscription, poll)(lambda view, _: kept.append(keep(view)))
         publication.offer(b"next")
         assert receive(subscription, 1) == [b"next"]

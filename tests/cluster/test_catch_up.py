@@ -232,7 +232,7 @@ def test_another_source_is_used_if_the_follower_cannot_supply_the_blocks(
         monkeypatch.setattr(Source, "blocks", stall_then_request)
     members.catch_up()
     members.assert_recovers()
-    reason = {"corrupt": "invalid block", "stalled": "no response in time"}.get(fault)
+    reason = {"corrupt": "invalid block", "stalled": "timed out waiting for a response"}.get(fault)
     assert reason is None or any("member 2" in event and reason in event for event in events)
 
 

@@ -61,7 +61,7 @@ def test_a_gateway_config_takes_either_a_cluster_file_or_channel_lists(file: Pat
     path = file.with_name("gateway.toml")
     from_file = read_venue(path, {"venue": {"cluster": file.name}}, "driver")
     assert from_file == read_venue(path, {"venue": {"members": list(MEMBERS), "recorders": list(RECORDERS)}}, "driver")
-    with pytest.raises(ConfigError, match="remove ingress and members"):
+    with pytest.raises(ConfigError, match="remove `ingress` and `members`"):
         read_venue(path, {"venue": {"cluster": file.name, "ingress": "aeron:ipc"}}, "driver")
 
 

@@ -166,7 +166,7 @@ def test_a_refused_conversion_leaves_the_journal_usable_and_creates_no_files(tmp
     run_node(journal, 1_000)
 
     init_from_journal(tmp_path / "first", journal, AddressPlan(), wal_bytes=WAL_BYTES)
-    assert "is already a journal of a cluster" in refusal()
+    assert "already belongs to a cluster" in refusal()
 
 
 def test_the_command_completes_after_a_crash_at_any_step(tmp_path: Path):

@@ -213,7 +213,7 @@ def test_a_wiped_member_is_refused_by_a_restarted_peer_and_harms_nothing(tmp_pat
         wiped.spawn()
         assert wiped.process is not None
         assert wiped.process.wait(BOUND_S) == 1
-        assert "member 1 remembers that this member has taken part" in wiped.exit_reason()
+        assert "member 1 has seen this member before" in wiped.exit_reason()
         third.start()
         assert trade(cluster, 10_000) > seq
 

@@ -121,7 +121,7 @@ def test_members_are_replaced_added_and_removed_while_a_client_trades(cluster: S
         first, second = cluster.members
         assert (status(cluster)["voters"], status(cluster)["learners"]) == ([first.id, second.id], [4])
         assert "not a voter" in refusal(cluster, "transfer", "--to", 4)
-        assert "member 4 does not vote yet" in refusal(cluster, "replace", first.id)
+        assert "member 4 is not a voter yet" in refusal(cluster, "replace", first.id)
         fourth = start_member(cluster, 4)
         assert operate(cluster, "transfer", "--to", 4)["leader"] == 4
         for member in (first, second):
@@ -238,7 +238,7 @@ def test_a_cluster_shrinks_to_one_member_which_reports_damage_that_nobody_can_re
         discard(cluster, member)
     (last,) = cluster.members
     assert "is the only voter" in refusal(cluster, "replace", last.id)
-    wait_shown(cluster, "tolerates no failure")
+    wait_shown(cluster, "cannot tolerate the loss of a voter")
     last.kill()
     last.start()
     trade(cluster, 10_000)

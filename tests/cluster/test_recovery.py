@@ -191,7 +191,7 @@ def test_a_member_that_runs_but_refuses_the_query_does_not_count_as_lost(lost_cl
     cluster = load_cluster(lost_cluster.file)
     without_standby = lost_cluster.file.with_name("earlier.toml")
     without_standby.write_text(lost_cluster.file.read_text().partition("[standby.")[0])
-    with PeerService(load_cluster(without_standby), 1), pytest.raises(RecoveryRefused, match="member 1 runs, but"):
+    with PeerService(load_cluster(without_standby), 1), pytest.raises(RecoveryRefused, match="1 is running, but"):
         recover(lost_cluster, 101)
     assert load_cluster(lost_cluster.file) == cluster
 

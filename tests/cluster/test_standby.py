@@ -73,19 +73,19 @@ def test_a_standby_and_its_recorder_follow_through_failures_and_report_the_lag(t
     ):
         trade_and_wait(1)
         wait_for(lambda: has_logged(recorder, "the member is in sync"), BOUND_S)
-        wait_shown(cluster, "Standby 101 copies from member")
+        wait_shown(cluster, "Standby 101 is copying from member")
         cluster.members[wait_queried(lambda: standby_status(cluster.file)["source"]) - 1].kill()
         trade_and_wait(2_000)
 
         standby.kill()
-        wait_shown(cluster, "does not respond")
+        wait_shown(cluster, "is not responding")
         trade(cluster, 3_000, 500)
         standby.start()
         seq = trade_and_wait(4_000)
         wait_for(lambda: metrics().get("seq", 0) >= seq and metrics()["behind ns"] < 5e9, BOUND_S)
 
         cluster.close()
-        wait_shown(cluster, "Standby 101 reaches no member")
+        wait_shown(cluster, "Standby 101 cannot reach any member")
         wait_for(lambda: metrics()["members reached"] == 0 and metrics()["behind ns"] > 2e9, BOUND_S)
         wait_for(lambda: not is_in_sync(journal), BOUND_S)
         cluster.start()
@@ -247,4 +247,4 @@ def test_the_journals_of_a_standby_and_a_node_are_not_interchangeable(file: Path
     file.write_text(re.sub("|".join(swaps), lambda match: swaps[match[0]], file.read_text()))
     key = "--key-file", file.with_name("operator.key")
     assert "is a standby's" in error_of("node", "--cluster", file, "--member", 1, *key, *driver)
-    assert "is not that of this cluster's standby 101" in error_of("cluster", "standby", "run", file)
+    assert "does not belong to this cluster's standby 101" in error_of("cluster", "standby", "run", file)

@@ -64,7 +64,7 @@ def test_status_shows_roles_and_lags_and_exits_with_3_without_a_leader(stable_cl
     leader.kill()
     done = run_main("cluster", "status", cluster.file, "--timeout", BOUND_S)
     assert done.returncode == 3
-    for text in (f"Member {leader.id} at 127.0.0.1", "does not respond", "is paused or hung", "There is no leader"):
+    for text in (f"Member {leader.id} at 127.0.0.1", "is not responding", "is paused or hung", "There is no leader"):
         assert text in done.stdout
 
     client_file = shutil.copy(cluster.file, cluster.file.parent.parent)

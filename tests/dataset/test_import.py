@@ -244,7 +244,7 @@ def test_a_file_that_is_not_in_time_order_is_reported(tmp_path: Path):
     day = random_day(1, 20)
     day.messages[0] = day.messages[0]._replace(time_ns=OPEN_NS + 60 * 10**9)
     assert (
-        "not in time order: messages are in the journal up to 60 s late"
+        "not in time order: messages were timestamped up to 60 s late"
         in Imported(tmp_path, as_itch(day)).report["notes"][0]
     )
     assert "line 3, column 'ts_recv'" in refusal(tmp_path, as_databento_csv(day, pretty=True))

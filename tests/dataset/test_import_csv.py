@@ -50,7 +50,7 @@ def test_every_unambiguous_form_gives_the_same_order(tmp_path: Path, form: str):
         (PLAIN.replace(TIME, "1.34029E+12"), "has lost significant digits"),
         (PLAIN.replace(TIME, "20120621133000"), "is neither seconds after midnight"),
         (PLAIN.replace(",7,", ",2.00235E+15,"), "column 'id': '2.00235E+15' has lost significant digits"),
-        (f'{HEADER}{TIME},7,add,buy,"1,234",5', "'1,234' may be a fraction or thousands"),
+        (f'{HEADER}{TIME},7,add,buy,"1,234",5', "'1,234' has an ambiguous separator"),
         (PLAIN + ROW.replace("1234.5", '"12,5"'), "line 3, column 'price': '12,5' is not a number"),
         (PLAIN.replace("1234.5", "1234,5"), "line 2: 7 cells where the header has 6"),
         (PLAIN.replace("1234.5", "33.3333333333333"), "has too many digits for any tick size"),

@@ -115,7 +115,7 @@ def test_a_snapshot_of_a_changed_history_breaks_the_seal():
         snapshot_path(forged, index).unlink()
     write_snapshot(forged)
     shutil.copy(snapshot_path(forged, 120), JOURNAL)
-    assert problems() == [f"{snapshot_path(JOURNAL, 120)} does not hold the state that the sealed blocks lead to"]
+    assert problems() == [f"{snapshot_path(JOURNAL, 120)} does not hold the state that the sealed blocks produce"]
 
 
 def test_altered_positions_in_a_snapshot_break_the_seal():
@@ -124,7 +124,7 @@ def test_altered_positions_in_a_snapshot_break_the_seal():
         replica.ledger = Ledger()
         replica.ledger.fill_gap(replica.release())
         path.write_bytes(replica.save(meta.cluster_id))
-    assert problems() == [f"{path} does not hold the positions and fills that the sealed blocks lead to"]
+    assert problems() == [f"{path} does not hold the positions and fills that the sealed blocks produce"]
 
 
 def test_an_added_override_or_a_changed_schema_breaks_the_seal():
@@ -200,7 +200,7 @@ def test_the_history_before_a_sealed_snapshot_must_lead_to_it():
     snapshot_path(longer, 40).rename(snapshot_path(JOURNAL, 40))
     assert problems(seal=late) == []
     change_an_order(longer, 20)
-    assert problems(folder=longer, seal=late) == ["the earlier blocks and snapshots do not lead to the sealed snapshot"]
+    assert problems(folder=longer, seal=late) == ["the earlier blocks and snapshots do not produce the sealed snapshot"]
 
 
 def test_an_archive_is_checked_even_where_it_overlaps_the_journal():

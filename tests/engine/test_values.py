@@ -214,9 +214,9 @@ def test_a_non_buffer_is_a_type_error(given):
 
 
 def test_a_command_number_cannot_be_negative():
-    with pytest.raises(ValueError, match="number of a command"):
+    with pytest.raises(ValueError, match="command number"):
         command_number(-1)
-    with pytest.raises(TypeError, match="number of a command"):
+    with pytest.raises(TypeError, match="command number"):
         command_number("1")  # pyright: ignore[reportArgumentType]
 
 

@@ -285,11 +285,11 @@ def test_a_setting_that_needs_a_restart_is_refused_by_name(venue: Venue):
 @pytest.mark.parametrize(
     ("line", "message"),
     [
-        ("user add twin operator.key", "has the key of the venue"),
+        ("user add twin operator.key", "has the same key as the venue"),
         ("user add ranged spare --account 9-1", "a list of numbers and ranges"),
         ("user add a-name-that-is-too-long spare", "not a valid user name"),
         ("user add pem server.pem", "must hold one word"),
-        ("user remove nobody", "no file has 'nobody'"),
+        ("user remove nobody", "no settings file lists 'nobody'"),
         ("api-key add alice spare", "exists with other settings"),
     ],
 )

@@ -217,7 +217,7 @@ def test_a_changed_value_in_meta_is_found_from_format_4_on(folder: Path):
         journal_id = writer.meta.cluster_id
     corrupt_copies(folder / META_NAME, journal_id, offset=3)
     assert "checksum of its entries" in verify(folder).problems[0]
-    with pytest.raises(JournalDamaged, match="that of a backup"):
+    with pytest.raises(JournalDamaged, match="the one from a backup"):
         JournalReader(folder)
 
 
@@ -238,7 +238,7 @@ def test_meta_has_no_checksum_while_an_older_release_may_write_it(folder: Path):
 def test_a_salvage_without_meta_says_what_to_do(folder: Path):
     write_blocks(folder, 1, spares=0)
     (folder / META_NAME).unlink()
-    assert "that of a backup" in error_of("journal", "backup", folder, folder.with_name("copy"), "--salvage")
+    assert "the one from a backup" in error_of("journal", "backup", folder, folder.with_name("copy"), "--salvage")
 
 
 def test_a_backup_uses_the_lmdb_0_9_page_format_regardless_of_the_py_lmdb_default(folder: Path):

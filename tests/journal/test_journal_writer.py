@@ -68,7 +68,7 @@ def test_a_second_writer_is_refused_with_the_holders_pid(folder: Path):
         output = subprocess.run(
             [sys.executable, "-c", code, str(folder)], capture_output=True, text=True, check=True, timeout=60
         )
-    assert f"process {os.getpid()} writes to" in output.stdout
+    assert f"process {os.getpid()} is writing to" in output.stdout
     write_blocks(folder, 1)
 
 

@@ -265,7 +265,7 @@ def test_a_receiver_raises_when_another_venues_feed_replaces_its_own(tmp_path: P
 
 def test_without_a_publisher_nothing_becomes_current(aeron_dir: str):
     wait_for_old_streams(aeron_dir)
-    message_pattern = r"^no market data came over aeron:ipc \(waited 0.3 s\)$"
+    message_pattern = r"^no market data was received on aeron:ipc \(waited 0.3 s\)$"
     with Receiver(aeron_dir=aeron_dir) as receiver, pytest.raises(NoAnswer, match=message_pattern):
         receiver.wait_until_current(0.3)
 

@@ -42,7 +42,7 @@ def test_waiting_for_a_dead_driver_times_out_with_the_reason(tmp_path: Path):
         venue.check(receiver)
         venue.venue.kill()
         wait_for(lambda: receiver.poll() is not None and not receiver.is_current)
-        with pytest.raises(NoAnswer, match=r"no media driver runs|no market data came"):
+        with pytest.raises(NoAnswer, match=r"no media driver is running|no market data was received"):
             receiver.wait_until_current(8.0)
 
 

@@ -98,7 +98,7 @@ def test_a_receiver_reports_invalid_channels(tmp_path: Path):
             ConfigError, match=f"^{next(iter(settings))} is (None|5), which is not a string; a channel looks"
         ):
             Receiver(**settings)
-    with pytest.raises(ConfigError, match="no media driver runs"):
+    with pytest.raises(ConfigError, match="no media driver is running"):
         Receiver(aeron_dir=str(tmp_path / "none"))
 
 

@@ -133,7 +133,7 @@ def test_a_follower_within_the_backup_continues_and_one_at_a_future_position_wai
         with seriatim.follow(journal=journal, after=future) as waiting:
             assert waiting.poll() is None
         remove_segments(journal, kept=1)
-        with pytest.raises(PositionGone, match="not on this log's history"):
+        with pytest.raises(PositionGone, match="not in this log's history"):
             beyond.poll()
     record(folder / "restored", driver)
     with EventLog(folder / "restored" / "log") as log:

@@ -284,7 +284,7 @@ def test_an_archive_that_another_process_writes_to_is_reported(venue_folder: Pat
     with closing(WriterLock(archive)):
         truncate_once(RetentionSettings(str(journal), 0, None, str(archive), ""), JsonLogger())
     warning, usage = map(json.loads, capsys.readouterr().out.splitlines())
-    assert f"writes to {archive}" in warning["error"]
+    assert f"is writing to {archive}" in warning["error"]
     assert list(usage["held_bytes"]) == ["error"]
 
 

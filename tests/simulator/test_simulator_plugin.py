@@ -29,9 +29,9 @@ def run_pytest(directory: Path, source: str, *arguments: str) -> str:
 INVALID_MARKERS = [
     ("simulated_venue", "5", "takes seeds, faults, clients, durability, nodes by name, not 5 without a name"),
     ("simulated_venue", "bogus=1", "takes seeds, faults, clients, durability, nodes by name, not 'bogus'"),
-    ("simulated_venue", "seeds=0", "takes seeds as a number of at least 1, not 0"),
-    ("simulated_venue", "seeds=-2", "takes seeds as a number of at least 1, not -2"),
-    ("simulated_venue", "seeds='x'", "takes seeds as a number of at least 1, not 'x'"),
+    ("simulated_venue", "seeds=0", "needs seeds to be an integer of at least 1, not 0"),
+    ("simulated_venue", "seeds=-2", "needs seeds to be an integer of at least 1, not -2"),
+    ("simulated_venue", "seeds='x'", "needs seeds to be an integer of at least 1, not 'x'"),
     ("simulated_venue", "faults='crash'", "faults is 'crash'; it must be a tuple of names"),
     ("simulated_venue", "faults=('nova',)", "there is no fault 'nova'"),
     ("simulated_venue", "clients=-1", "clients of a simulation must be a whole number"),

@@ -159,7 +159,7 @@ def test_an_invalid_value_is_named_by_file_line_and_field(tmp_path: Path, line: 
     [
         (DAY.replace("5853300", "585.33"), "prices are dollars × 10,000, so multiply dollars by 10,000"),
         (DAY + DAY, "line 7, time: '34200.004241176' is before 34202.5, .*; a file must hold one day"),
-        ("5859400,200,5853300,18\n", "is a LOBSTER order book file.*: name the message file of that day"),
+        ("5859400,200,5853300,18\n", "is a LOBSTER order book file.*: specify that day's message file"),
         ("5859400,200,5853300,18,5859800,9,5853000,150\n", "is a LOBSTER order book file"),
         ("ask,size,bid,size\n5859400.0,200.0,5853300.0,18.0\n", "is a LOBSTER order book file"),
         ("\0\x0cS\0\0\0\0\n7,8\n", "is a NASDAQ ITCH file: name a LOBSTER message file"),

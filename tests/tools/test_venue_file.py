@@ -79,7 +79,7 @@ def test_tables_become_options_and_calendars(folder: Path):
         ("[node]", "[sink.db]\n[node]", "[sink.db] needs a kind"),
         ("[node]", "[sink.redis]\n[node]", "[sink.redis] lacks to"),
         ("[user.alice]", "[[user]]", "written as [user.NAME]"),
-        ("alice.key", "operator.key", "in [user]: user 'alice' has the key of the venue"),
+        ("alice.key", "operator.key", "in [user]: user 'alice' has the same key as the venue"),
         ("listen", "lisen", "in [http]: the table has 'lisen'"),
         ("[node]", '[fix.tls]\ncertificate = "no.pem"\nkey = "no.key"\n[node]', "no.pem cannot be read"),
         ("instrument.OAK", "instrument.BRK.B", '[instrument."BRK.B"]'),

@@ -141,7 +141,7 @@ def set_checked_rules(
     terms = resolve_terms(rules.instrument, fetch_instruments(config))
     if tick_size != terms.tick_size or lot_size not in (None, terms.lot_size):
         raise ConfigError(
-            f"{terms.symbol} has the tick size {terms.tick_size:f} and the lot size {terms.lot_size:f}; give these"
+            f"{terms.symbol} has the tick size {terms.tick_size:f} and the lot size {terms.lot_size:f}; use these sizes"
         )
     execute(config, replace(rules, instrument=terms.id), as_json)
 

@@ -81,7 +81,7 @@ def _import(rows: list[InstrumentRow], unused: list[str], dry_run: bool, config:
                 try:
                     administer(client, terms)
                 except CommandRejected as error:
-                    raise CommandRejected(f"{terms.symbol}: {error}; earlier rows are listed", error.reason) from None
+                    raise CommandRejected(f"{terms.symbol}: {error}; earlier rows were applied", error.reason) from None
     current = {(terms.symbol, terms.tick_size, terms.lot_size) for terms in (*table, *missing)}
     outdated = [row.symbol for row in rows if row[:3] not in current]
     unchanged = len(rows) - len(missing) - len(outdated)
@@ -174,7 +174,7 @@ def _check_unambiguous(instrument: int, table: InstrumentTable) -> None:
     for other in (*table, *(table[each] for each in table.retired)):
         if other.symbol.isdecimal() and int(other.symbol) == instrument and table.current(other.id) != by_id:
             raise click.UsageError(
-                f"{other.symbol} is an ID and a symbol; write symbol:{by_id.symbol} or symbol:{other.symbol}."
+                f"{other.symbol} is both an ID and a symbol; write symbol:{by_id.symbol} or symbol:{other.symbol}."
             )
 
 

@@ -89,7 +89,7 @@ class Rate(click.ParamType):
             self.fail(f"{value!r} is not a rate; write it as 100/1s, with ms, s, min or h.", param, ctx)
         interval_ns = int(match[2]) * UNITS_NS[match[3]]
         if interval_ns > INT64_MAX:
-            self.fail(f"{value!r} has too long an interval; 2562047h is the longest.", param, ctx)
+            self.fail(f"{value!r} has too long an interval; the maximum is 2562047h.", param, ctx)
         return int(match[1]), interval_ns
 
 
@@ -130,7 +130,7 @@ def has_decimals(value: Decimal) -> bool:
 def ticks(price: Decimal, tick_size: Decimal | None, option: str) -> int:
     """Convert a price to ticks. Raises UsageError if it is not a whole number of ticks."""
     if tick_size is None and has_decimals(price):
-        raise click.UsageError(f"{option} {price} is a price and not ticks: give --tick-size to use prices.")
+        raise click.UsageError(f"{option} {price} is a price, not ticks: give --tick-size to use prices.")
     number = Fraction(price) / Fraction(tick_size or 1)  # exact; a Decimal would round or overflow
     if number.denominator != 1:
         raise click.UsageError(f"{option} {price} is not a whole number of ticks of {tick_size}.")

@@ -55,7 +55,7 @@ def command(**options: Any) -> None:
 def deliver(*changes: Change, cluster_file: Path | None, aeron_dir: str, as_json: bool) -> None:
     """Apply each change everywhere before the next, and print the outcomes. Raises ConfigError unless all succeed."""
     if cluster_file is not None and is_given("aeron_dir"):
-        raise click.UsageError("Each member knows its media driver; omit --aeron-dir with --cluster.")
+        raise click.UsageError("Each member uses its own media driver; omit --aeron-dir with --cluster.")
     rows: list[tuple[int | None, Outcome]] = []
     for member, outcome in _on_members(changes, cluster_file) if cluster_file else _locally(changes, aeron_dir):
         rows.append((member, outcome))
@@ -67,12 +67,12 @@ def deliver(*changes: Change, cluster_file: Path | None, aeron_dir: str, as_json
     if failed := [f"member {member}" if member else each.subject for member, each in rows if each.result == "failed"]:
         raise ConfigError(f"not applied by {', '.join(dict.fromkeys(failed))}; fix the cause, and repeat the command")
     if "not found" in results and "changed" not in results:
-        raise ConfigError(f"no file has {changes[0].name!r}; check the name")
+        raise ConfigError(f"no settings file lists {changes[0].name!r}; check the name")
     if not rows:
         place = "on the members' machines" if cluster_file else f"with the media driver {aeron_dir}"
         raise ConfigError(
-            f"no {READERS.get(changes[0].target, 'node')} of this system account runs {place}; start it, or run this "
-            "on its machine, as its account and with its --aeron-dir"
+            f"no {READERS.get(changes[0].target, 'node')} is running under this system account {place}; start it, "
+            "or run this command on the same machine, with the same account and --aeron-dir"
         )
     if changes[0].action == "rotate" and "changed" not in results:
         click.echo("That secret was already in use, and stays valid. To replace it, name a new file.", err=True)
@@ -92,7 +92,7 @@ def _locally(changes: Sequence[Change], aeron_dir: str) -> Iterator[tuple[int | 
 
 def _on_members(changes: Sequence[Change], cluster_file: Path) -> Iterator[tuple[int | None, Outcome]]:
     if any(len(json.dumps({"do": "change", "change": asdict(change)})) > REQUEST_BYTES_MAX for change in changes):
-        raise ConfigError(f"a change has at most {REQUEST_BYTES_MAX} bytes; edit each member's file, and reload")
+        raise ConfigError(f"the change exceeds {REQUEST_BYTES_MAX} bytes; edit each member's file, and reload")
     cluster = load_cluster(cluster_file)
     tls = local_tls(cluster, cluster.members)
     statuses = query_members(cluster, [member.id for member in cluster.members], tls, CONNECT_TIMEOUT_S)

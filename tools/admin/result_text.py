@@ -39,7 +39,7 @@ PHASE_BATCH_MAX = 256
 HOUR_NS = 3_600 * 10**9
 
 USER_RESULTS: dict[int, str] = {
-    UserAction.DISABLE: "disabled: its logons end and new ones are refused; `user kill` cancels its live orders",
+    UserAction.DISABLE: "disabled: it is logged off and cannot log on again; `user kill` cancels its live orders",
     UserAction.ENABLE: "enabled: it can log on and place orders again",
     UserAction.KILL: "killed: its orders are being cancelled in all sessions, and new ones are rejected",
     UserAction.RELEASE: "released: it can place orders again, unless it is disabled",

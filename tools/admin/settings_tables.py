@@ -52,7 +52,7 @@ def settings_tables(
     """
     engine, sessions = settings.engine, settings.sessions
     if everything and not (engine.instruments or engine.owners or sessions or any(stopped_rows(engine.users, names))):
-        yield Text("nothing is set: there is no instrument, no limit and no session yet")
+        yield Text("nothing is set: there are no instruments, limits or sessions yet")
         return
     if everything:
         active = {owner.id for owner in engine.owners if owner.scope == RiskScope.SESSION}

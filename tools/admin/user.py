@@ -12,13 +12,13 @@ from seriatim.tools.options.shared import option
 
 HELP = {
     UserAction.DISABLE: (
-        "End a user's logons and refuse new ones.",
+        "Log a user off and refuse new logons.",
         "This applies to direct clients, all gateways and the recorder, until `enable`. Live orders stay, unless they "
         "are cancelled on disconnect; `kill` cancels them.",
     ),
     UserAction.ENABLE: (
         "Let a user log on and trade again.",
-        "It lifts `disable`, `kill` and a removal from the list of users.",
+        "This reverses `disable`, `kill` and removal from the list of users.",
     ),
     UserAction.KILL: (
         "Cancel a user's orders and reject new ones.",

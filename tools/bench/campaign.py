@@ -64,7 +64,7 @@ end
 def measure(seconds: float, folder: Path) -> dict[str, Any]:
     """Run the benchmark with its journal in `folder`. Raises ConfigError if wrk is missing."""
     if shutil.which("wrk") is None:
-        raise ConfigError("this benchmark needs wrk, an HTTP load generator; Debian and conda-forge have it")
+        raise ConfigError("this benchmark needs wrk, an HTTP load generator; install it from Debian or conda-forge")
     with progress("measuring", 5) as advance_to, SupervisedNode(folder / "journal") as venue:
         venue.administer(terms())
         with RecorderProcess(venue.journal, folder / "log", aeron_dir=venue.aeron_dir):

@@ -45,7 +45,7 @@ def _measure_absence(
     flow = trading()
     with Client(config) as client:
         administer(client, terms())
-        with progress("sending the commands that it misses", commands) as advance_to:
+        with progress("sending commands while a member is down", commands) as advance_to:
             while flow.sent < commands:
                 load(client, FILL_WINDOW, SLICE_S, flow)
                 advance_to(flow.sent)
@@ -83,7 +83,7 @@ def _load_until(client: Client, window: int, flow: CyclicFlow, is_done: Callable
     return {"orders_per_second": round(commands / seconds), "latency_us": percentiles_us(np.concatenate(latencies_ns))}
 
 
-@click.command("catch-up", short_help="Measure how a cluster's member catches up under load.")
+@click.command("catch-up", short_help="Measure how a cluster member catches up under load.")
 @option("--commands", type=Integer(1), default=10_000_000, help="Commands that the member misses, at least.")
 @option("--window", type=Integer(1, WINDOW_MAX), default=64, help="Maximum orders in flight while it catches up.")
 @benchmark("catch-up of a member")

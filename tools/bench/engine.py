@@ -134,7 +134,7 @@ def check_totals(commands: NDArray[np.void]) -> dict[str, Any]:
     if is_published_flow and (trades, engine.live_orders) != (engine_flow.TRADES, engine_flow.RESTING):
         raise WrongOutcomeError(
             f"{trades} trades and {engine.live_orders} resting orders instead of "
-            f"{engine_flow.TRADES} and {engine_flow.RESTING}: run the tests of the engine"
+            f"{engine_flow.TRADES} and {engine_flow.RESTING}: run the engine tests"
         )
     return {"trades": trades, "live_orders": engine.live_orders, "outcome_hash": f"{engine.outcome_hash:016x}"}
 

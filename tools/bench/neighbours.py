@@ -99,7 +99,7 @@ def show(result: dict[str, Any], as_json: bool) -> None:
     if as_json:
         print(json.dumps(result))
         return
-    print_line(f"one order in flight, in µs and × alone; {result['durability']}, node {result['idle_mode']}")
+    print_line(f"one order in flight, in µs and × baseline; {result['durability']}, node {result['idle_mode']}")
     columns = [(part, name) for part in ("latency_us", "over_alone") for name in NAMES[:3]]
     headers = [("× " if part == "over_alone" else "") + LEAF_LABELS.get(name, name) for part, name in columns]
     table = plain_table("neighbour", "orders", *headers)
@@ -146,7 +146,7 @@ def await_disconnected(aeron_dir: str) -> None:
     deadline_s = time.monotonic() + DISCONNECT_TIMEOUT_S
     while connections(aeron_dir) > 1:
         if time.monotonic() > deadline_s:
-            raise NoAnswer(f"the node still sees {connections(aeron_dir)} connections; one is ours")
+            raise NoAnswer(f"the node still sees {connections(aeron_dir)} connections; expected only the benchmark's")
         time.sleep(POLL_S)
 
 

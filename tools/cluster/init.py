@@ -60,7 +60,7 @@ def init_command(folder: Path, *, journal: Path | None, key_file: Path | None, a
         return
     print(f"Created cluster {fields['cluster_id']}. No member needs {CA_KEY_FILE}: store it safely.")
     if journal is not None:
-        print(f"Member 1 continues {journal}, and must run on this machine.")
+        print(f"Member 1 takes over the journal {journal} and must run on this machine.")
         if not had_key:
-            print(f"Every process that used no key now needs the new {fields['key_file']}.")
+            print(f"Every process that ran without a key now needs the new {fields['key_file']}.")
     print_start_commands(file)

@@ -168,7 +168,7 @@ def _show_new_member(file: Path, member: MemberConfig, replaced_id: int | None, 
         emit(fields | ({"removed": replaced_id} if replaced_id else {}), as_json)
         return
     if replaced_id:
-        print(f"Removed member {replaced_id}. Stop it if it runs.")
+        print(f"Removed member {replaced_id}. Stop it if it is still running.")
     print(f"Added member {member.id} at {member.peer}. It votes once it has caught up.")
-    print(f"Copy {file.name} to every machine. Move {member.key.parent} to the new member's, and start it with:")
+    print(f"Copy {file.name} to every machine. Move {member.key.parent} to the new member's machine, and run there:")
     print(" ", start_command(file, member))

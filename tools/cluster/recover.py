@@ -91,7 +91,7 @@ def print_loss(result: dict[str, Any]) -> None:
     for other in result["others"]:
         print(f"The log of {other['name']} ends {_end_text(other)}.")
     if result["unreachable"]:
-        print(f"No response from {', '.join(result['unreachable'])}. Make sure that none of them runs, now or later.")
+        print(f"No response from {', '.join(result['unreachable'])}. Make sure that they are stopped and stay stopped.")
     print(f"Any command after seq {result['last_seq']} is lost in a recovery, even if it was acknowledged.")
     for objection in result["objections"]:
         print(f"Objection: {objection}.")
@@ -99,7 +99,7 @@ def print_loss(result: dict[str, Any]) -> None:
 
 def print_next_steps(result: dict[str, Any], file: Path) -> None:
     """Print what the recovery has done, and how to continue."""
-    print(f"Opened generation {result['generation']}. Every instrument is halted until `seriatim admin halt --resume`.")
+    print(f"Opened generation {result['generation']}. Trading is halted until `seriatim admin halt --all --resume`.")
     if result["halted_before"]:
         print(f"Already halted before the recovery: {', '.join(result['halted_before'])}.")
     print(f"Give the new {file.name} to all members, gateways and clients, and the new ca.pem to the members.")

@@ -106,7 +106,7 @@ def _choose(cluster: ClusterConfig, standby_id: int | None) -> StandbyConfig:
     standbys = [standby for standby in cluster.standbys if standby_id in (None, standby.id)]
     if not standbys:
         name = "no standby" if standby_id is None else f"no standby {standby_id}"
-        raise click.UsageError(f"The cluster file has {name}; use the one that `seriatim cluster standby add` wrote.")
+        raise click.UsageError(f"The cluster file has {name}; use the file written by `seriatim cluster standby add`.")
     if len(standbys) > 1 and len(standbys := [each for each in standbys if each.journal.is_dir()]) != 1:
         raise click.UsageError(f"This machine has the journals of {len(standbys)} standbys; choose one with --standby.")
     return standbys[0]

@@ -57,14 +57,14 @@ def show_status(status: Status) -> None:
     for member in status["members"]:
         name = f"Member {member['id']}"
         if not member["responds"]:
-            print_line(f"{name} at {member['peer']} does not respond: {member['error']}")
+            print_line(f"{name} at {member['peer']} is not responding: {member['error']}")
         elif member["state"] == "stalled":
             print_line(f"{name} is paused or hung: its status is {member['age_ms'] / 1e3:.0f} s old.")
         elif member["state"] == "repairing":
             step = f"fetching block {member['needs_index']:,}" if "needs_index" in member else "verifying its segments"
             print_line(f"{name} does not vote until its journal is repaired; it is {step}.")
         elif member["state"] == "disk full":
-            print_line(f"{name} does not vote until its disk has space for the blocks that it lacks.")
+            print_line(f"{name} does not vote until its disk has space for the missing blocks.")
         elif member["state"] == "running":
             if not member["healthy"]:
                 print_line(
@@ -85,9 +85,9 @@ def _show_membership(status: Status) -> None:
     for member_id in sorted(listed - members) if members else ():
         print_line(f"Member {member_id} is not in the cluster any more; stop it, and get the current cluster file.")
     for member_id in status["learners"]:
-        print_line(f"Member {member_id} does not vote until it has caught up, and reaches all running voters.")
+        print_line(f"Member {member_id} does not vote until it has caught up and can reach all running voters.")
     if 0 < len(status["voters"]) < 3:
-        print_line(f"With only {len(status['voters'])} voting, the cluster tolerates no failure of a voter.")
+        print_line(f"With only {len(status['voters'])} voting, the cluster cannot tolerate the loss of a voter.")
     supported = [member.get("logic_version_max", 0) for member in status["members"] if member["id"] in members]
     if min(supported, default=0) > (status["logic_version"] or 0) > 0:
         print_line(f"All members support logic version {min(supported)}; `seriatim cluster upgrade` switches to it.")
@@ -100,10 +100,10 @@ def _show_standbys(standbys: list[Status]) -> None:
 
 def _standby_text(standby: Status) -> str:
     if not standby["responds"]:
-        return f"at {standby['peer']} does not respond: {standby['error']}"
+        return f"at {standby['peer']} is not responding: {standby['error']}"
     if standby["state"] != "running":
         return f"is not copying: its state is `{standby['state']}`."
     lag = f"is {standby['lag_commands']:,} commands and {standby['lag_ns'] / 1e9:.1f} s behind"
     if not standby["members_reached"]:
-        return f"reaches no member, and {lag}."
-    return f"{lag}." if standby["source"] is None else f"copies from member {standby['source']}, and {lag}."
+        return f"cannot reach any member, and {lag}."
+    return f"{lag}." if standby["source"] is None else f"is copying from member {standby['source']}, and {lag}."

@@ -82,7 +82,7 @@ class DemoRun:
         self.venue.check()
         for trader in self._traders:
             if trader.poll() is not None:
-                raise NodeFailed(f"a trader has exited with code {trader.returncode}")
+                raise NodeFailed(f"a trader exited with code {trader.returncode}")
 
     def journal_bytes(self) -> int:
         """Bytes of the journal that are in use. The files are larger because they are preallocated."""
@@ -103,7 +103,7 @@ class DemoRun:
         deadline = time.monotonic() + TRADER_STOP_S
         for trader in self._traders:
             if code := trader.wait(max(deadline - time.monotonic(), 0.1)):
-                raise NodeFailed(f"a trader has exited with code {code}")
+                raise NodeFailed(f"a trader exited with code {code}")
 
     def __exit__(self, *_: object) -> None:
         self._stack.close()

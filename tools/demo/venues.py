@@ -93,7 +93,7 @@ class ClusterVenue:
             return f"Killed the leader, member {self.killed.id}, with SIGKILL."
         if self.killed is not None and not self.killed.is_running and elapsed_s >= 2 * kill_s:
             self.killed.spawn()
-            return f"Restarted member {self.killed.id}, which now catches up."
+            return f"Restarted member {self.killed.id}, which is now catching up."
         return None
 
     def stop(self) -> dict[int, dict[str, Any]]:

@@ -146,7 +146,7 @@ def _await_outcomes(run: FixRun, since: float) -> None:
         if not all(trader.is_alive() for trader in waiting) or time.monotonic() > deadline:
             last_line = run.gateway.log[-1] if run.gateway.log else "empty"
             raise NodeFailed(
-                f"{waiting[0].name} has no outcome within {RESPONSE_TIMEOUT_S} s; gateway log: {last_line}"
+                f"{waiting[0].name} received no outcome within {RESPONSE_TIMEOUT_S} s; gateway log: {last_line}"
             )
         time.sleep(POLL_S)
 

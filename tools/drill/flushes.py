@@ -263,7 +263,7 @@ def _check_acknowledged(run: FlushRun, cuts: CutTotals) -> dict[int, tuple[str, 
     logged = {command: logged_command.seq for command, logged_command in read_history(archive).commands.items()}
     if lost := sum(logged.get(command) != seq for command, seq in run.acknowledged.items()):
         cuts.lost += lost
-        cuts.examples.append(f"the restart has lost {lost} acknowledged commands")
+        cuts.examples.append(f"the restart lost {lost} acknowledged commands")
     return written_log(archive)
 
 

@@ -251,7 +251,7 @@ def send(
             deadline = time.monotonic() + TIMEOUT_S
             on_progress(client.answered - run.first_number + 1)
         elif time.monotonic() > deadline:
-            raise NoAnswer(f"no response or snapshot has followed command {client.answered} for {TIMEOUT_S:.0f} s")
+            raise NoAnswer(f"no response or snapshot for {TIMEOUT_S:.0f} s after command {client.answered}")
         elif sent == allowed_count:
             client.wait(IDLE_S)
         run.poll()

@@ -267,10 +267,10 @@ def check_image(
         problem = result["error"]
     elif result["index"] and written.get(result["index"]) != (result["hash"], result["state_hash"]):
         cuts.repeated += 1
-        problem = f"block {result['index']} differs from the written one, or recovery reaches another state there"
+        problem = f"block {result['index']} differs from what was written, or recovers to a different state"
     if problem or result["seq"] < cut.acknowledged:
         cuts.lost += max(cut.acknowledged - result.get("seq", 0), 0)
-        problem = problem or f"ends with seq {result['seq']}, {cut.acknowledged} was acknowledged"
+        problem = problem or f"ends with seq {result['seq']}, but {cut.acknowledged} was acknowledged"
     if problem and len(cuts.examples) < ERRORS_SHOWN:
         cuts.examples.append(f"power cut after record {cut.index}, {image.kind}: {problem}")
 

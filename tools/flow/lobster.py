@@ -72,7 +72,7 @@ def caveat(executions: int, left_out: int) -> str:
         return ""
     return (
         f"{left_out:,} executions are of orders that the file never submits: a file with few levels, such as level 1, "
-        "omits activity deeper in the book. No engine can reproduce them, or many of those that follow. Use a file "
+        "omits activity deeper in the book. No engine can reproduce these executions, or many later ones. Use a file "
         "with 50 levels to assess the matching"
     )
 

@@ -134,4 +134,4 @@ def check_seq_exists(folder: Path, seq: int, last_seq: int) -> None:
     if seq > max(last_seq, 1):
         raise ConfigError(f"there is no seq {seq} in {folder}: its log ends with seq {last_seq}")
     if not last_seq:
-        click.echo(f"there is no message in {folder} yet", err=True)
+        click.echo(f"there are no messages in {folder} yet", err=True)

@@ -70,8 +70,8 @@ def order_command(
             print("\n" * (position > 0) + printable(title(each["events"])))
             print_history(each["events"], each["queue"])
     if len(orders) > 1 and not as_json:
-        advice = "--by, --user, --session and --since select among them"
-        click.echo(f"{len(orders):,} orders or requests have had this ID; {advice}", err=True)
+        advice = "narrow the search with --by, --user, --session or --since"
+        click.echo(f"{len(orders):,} orders or requests match this ID; {advice}", err=True)
 
 
 def by_order(events: Iterator[Row], queue: Iterator[Row]) -> list[Row]:

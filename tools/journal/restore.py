@@ -144,7 +144,7 @@ def _check_replaceable(source: Path, folder: Path) -> None:
     with meta:
         check_not_member(meta)
         if meta.cluster_id != journal_id:
-            raise ConfigError(f"{source} is a backup of another journal, not of {folder}; move the latter away first")
+            raise ConfigError(f"{source} is a backup of another journal, not of {folder}; move {folder} away first")
 
 
 def _make_staging_folder(source: Path, staged: Path, folder: Path) -> None:

@@ -74,7 +74,7 @@ def sql_command(
     if shown is not None:  # after the progress bar, which would wrap the lines
         rows.print_rows(shown[:ROWS_SHOWN])
         if len(shown) > ROWS_SHOWN:
-            click.echo(f"stopped after {ROWS_SHOWN:,} rows; --csv, --json and --parquet write all", err=True)
+            click.echo(f"stopped after {ROWS_SHOWN:,} rows; use --csv, --json or --parquet for all rows", err=True)
 
 
 def check_usage(query: str, parquet: Path | None, *, as_csv: bool, verbatim: bool, as_json: bool) -> None:

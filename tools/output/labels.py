@@ -120,9 +120,9 @@ LABELS = {
     "trades_scan_commands_per_second": Label("scan of trades", "commands/s"),
     "trades_scan_over_replay": Label("scan of trades / replay alone"),
     "sql_bars_s": Label("one-minute bars in SQL", "s"),
-    "slowest_recorded_moment_s": Label("slowest moment, with a recorder's snapshots", "s"),
-    "first_moment_s": Label("first moment, without any snapshot", "s"),
-    "slowest_moment_s": Label("slowest of the later moments", "s"),
+    "slowest_recorded_moment_s": Label("slowest point-in-time query, with a recorder's snapshots", "s"),
+    "first_moment_s": Label("first point-in-time query, without a snapshot", "s"),
+    "slowest_moment_s": Label("slowest later point-in-time query", "s"),
     "dump_messages_per_second": Label("dump --json", "messages/s"),
     "dump_events_messages_per_second": Label("dump --json --events", "messages/s"),
     "peak_memory_mb": Label("peak memory: {}", "MB"),
@@ -168,7 +168,7 @@ LABELS = {
     "catching_up.commands_per_second": Label("catching up: speed", "commands/s"),
     # keys
     "ca_file": Label("authority, for clients"),
-    "ca_key_file": Label("key of the authority"),
+    "ca_key_file": Label("CA key"),
     "certificate_file": Label("new certificate"),
     "key_file": Label("new key file"),
     # flows and the demo
@@ -177,7 +177,7 @@ LABELS = {
     "orders": Label("orders"),
     "executions": Label("executions by the exchange"),
     "same_order_as_exchange": Label("of these, matched the same order here"),
-    "executions_left_out": Label("of these, of orders missing from the file"),
+    "executions_left_out": Label("of these, for orders missing from the file"),
     "note": Label("note", below_table=True),
     "fills": Label("executions here"),
     "rejects": Label("rejected"),
@@ -316,7 +316,7 @@ LABELS = {
     "resting_orders_ratio": Label("{} orders resting / fewest"),
     "instruments_ns": Label("one operation, {} instruments", "ns"),
     "instruments_ratio": Label("{} instruments / one"),
-    "cancel_heavy_ns": Label("one operation, 90 % cancels, {} orders at first", "ns"),
+    "cancel_heavy_ns": Label("one operation, 90 % cancels, {} initial orders", "ns"),
     "cancel_heavy_ratio": Label("90 % cancels, {} orders / fewest"),
     # the journal alone
     "messages_per_block": Label("messages per block"),
@@ -436,7 +436,7 @@ LABELS = {
     "disk_mib": Label("disk, median of the {}", "MiB"),
     "venue_memory_mib": Label("memory, median of the {}", "MiB"),
     "logon_ms": Label("a logon of each protocol, median of the {}", "ms"),
-    "growing": Label("measures that keep growing"),
+    "growing": Label("metrics that keep growing"),
     "compared": Label("checked: {}"),
     "violations": Label("violations: {}"),
     # market data

@@ -40,7 +40,7 @@ HELP = {
         "cluster members": "Voters in the cluster.",
         "is voter": "1 if this member votes; 0 for a learner, or after its removal.",
         "term": "Raft term; each election increases it.",
-        "leader id": "Id of the leader, or 0 if this member knows none.",
+        "leader id": "Id of the leader, or 0 if this member does not know of one.",
         "is leader": "1 while this member serves clients as the leader, otherwise 0.",
         "last index": "Last block in this member's log.",
         "commit index": "Last block that this member knows to be committed.",

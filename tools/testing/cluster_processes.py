@@ -55,7 +55,7 @@ class ClusterProcesses(FailoverVenue):
 
     def __init__(self, folder: Path | str, *, nodes: int = 3) -> None:
         if type(nodes) is not int or nodes not in CLUSTER_SIZES:
-            raise ConfigError(f"nodes of a cluster must be 3 or 5, not {nodes!r}")
+            raise ConfigError(f"the number of nodes must be 3 or 5, not {nodes!r}")
         super().__init__(nodes)
         self.folder = Path(folder).absolute()
         """The directory of the cluster's settings, journals and logs."""

@@ -211,7 +211,7 @@ def marker_options(item: pytest.Item) -> dict[str, Any]:
         invalid = [f"{value!r} without a name" for value in marker.args]
         invalid += [repr(name) for name in marker.kwargs if name not in OPTIONS]
         if invalid:
-            location = f"the marker seriatim of {item.nodeid}"
+            location = f"the seriatim marker on {item.nodeid}"
             pytest.fail(f"{location} takes {', '.join(OPTIONS)} by name, not {invalid[0]}", pytrace=False)
         options |= marker.kwargs
     return options
@@ -220,8 +220,8 @@ def marker_options(item: pytest.Item) -> dict[str, Any]:
 def seeds_of(item: pytest.Item, count: Any) -> Sequence[int]:
     """The seed from the command line, or `count` seeds derived from the test's ID, which are the same in every run."""
     if not isinstance(count, int) or isinstance(count, bool) or count < 1:
-        location = f"the marker seriatim of {item.nodeid}"
-        pytest.fail(f"{location} takes seeds as a number of at least 1, not {count!r}", pytrace=False)
+        location = f"the seriatim marker on {item.nodeid}"
+        pytest.fail(f"{location} needs seeds to be an integer of at least 1, not {count!r}", pytrace=False)
     fixed_seed = item.config.getoption("--seriatim-seed")
     first = zlib.crc32(item.nodeid.encode()) % 1_000_000
     return range(first, first + count) if fixed_seed is None else (fixed_seed,)

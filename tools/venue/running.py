@@ -154,7 +154,7 @@ def _await_recorder(aeron_dir: str, stopped: Event) -> None:
     while not stopped.wait(POLL_S):
         seq = next((each.value for each in counts(aeron_dir) if (each.who, each.name) == ("recorder", "seq")), 0)
         if target is None or (seq == last_seq and time.monotonic() > deadline):
-            raise NoAnswer("instruments and calendars need the node and its recorder; try again when both work")
+            raise NoAnswer("instruments and calendars need the node and its recorder; try again when both are up")
         if seq >= target:
             return
         if seq != last_seq:

@@ -91,7 +91,7 @@ impl ServerCertificate {
         verify_server_name(&leaf, &server_name()).map_err(|_| format!("it is not issued for {SERVER_NAME}"))?;
         let key = PrivateKeyDer::from_pem_slice(key_pem).map_err(|_| "the key is not an unencrypted PEM key")?;
         let mut config = match server_builder().with_no_client_auth().with_single_cert(chain, key) {
-            Err(rustls::Error::InconsistentKeys(_)) => return Err("the key is that of another certificate".into()),
+            Err(rustls::Error::InconsistentKeys(_)) => return Err("the key belongs to another certificate".into()),
             config => config.map_err(|error| error.to_string())?,
         };
         config.send_tls13_tickets = 0;

@@ -32,7 +32,7 @@ pub const REQUIRED: &CStr =
 /// The reason for which a server without a certificate rejects a hello.
 pub const NOT_OFFERED: &CStr = c"the server offers no encryption; start it with --tls-certificate and --tls-key";
 /// The reason for which a server ends a tunnel.
-pub const BROKEN: &CStr = c"the TLS connection has ended: data was changed on its way, or the server has closed it";
+pub const BROKEN: &CStr = c"the TLS connection has ended: the server closed it, or data was altered in transit";
 
 /// Returns true if an Aeron message claims to be a packet of a tunnel.
 #[inline]

@@ -79,7 +79,7 @@ pub(crate) fn guarded(body: impl FnOnce() -> Result<(), Error>) -> SeriatimStatu
         Ok(Err(error)) => record(&error),
         Err(panic) => {
             let text = panic.downcast_ref::<String>().map(String::as_str).or(panic.downcast_ref().copied());
-            record(&Error::System(format!("the library has a fault; please report it: {}", text.unwrap_or("a panic"))))
+            record(&Error::System(format!("internal Seriatim error; please report it: {}", text.unwrap_or("a panic"))))
         }
     }
 }
@@ -129,6 +129,6 @@ mod tests {
         assert_eq!(guarded(|| panic!("{}", "é".repeat(600))), SeriatimStatus::System);
         let bytes = seriatim_last_error().message.map(|byte| byte.to_ne_bytes()[0]);
         let message = std::ffi::CStr::from_bytes_until_nul(&bytes).unwrap().to_str().unwrap();
-        assert!(message.starts_with("the library has a fault") && message.ends_with('é'), "{message}");
+        assert!(message.starts_with("internal Seriatim error") && message.ends_with('é'), "{message}");
     }
 }

@@ -111,7 +111,7 @@ impl Client {
         let mut link = self.link.lock()?;
         if !link.query(self.slot, number, self.link.now_ns())? {
             let session = self.session;
-            return Err(Error::InvalidArgument(format!("no command of session {session} has had number {number}")));
+            return Err(Error::InvalidArgument(format!("session {session} has sent no command number {number}")));
         }
         let (reservation, mut outcome) = (link.reserve_outcome(self.slot, number), [Event::default()]);
         drop(link);
@@ -188,7 +188,7 @@ impl Drop for Client {
 
 fn check_capacity(buffer: &[Event]) -> Result<(), Error> {
     match buffer {
-        [] => Err(Error::InvalidArgument("the buffer for events is empty; it must hold at least one".into())),
+        [] => Err(Error::InvalidArgument("the event buffer must have room for at least one event".into())),
         _ => Ok(()),
     }
 }

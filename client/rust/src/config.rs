@@ -70,7 +70,7 @@ impl Config {
             return Err("both ingress and members are set; use ingress for a single node, members for a cluster".into());
         }
         if self.timeout.is_zero() {
-            return Err("timeout is 0; it must be longer".into());
+            return Err("timeout is 0; it must be positive".into());
         }
         let ingress = self.ingress.as_deref().unwrap_or(IPC);
         let members = if is_cluster { self.members.clone() } else { vec![ingress.into()] };

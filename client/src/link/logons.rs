@@ -276,6 +276,6 @@ impl<T: Transport> Link<T> {
             (None, None) => return Error::NotConnected,
         };
         let waited = Seconds(waited_ns);
-        Error::NoResponse(format!("the node on {channel} does not accept a logon; see its log (waited {waited})"))
+        Error::NoResponse(format!("the node on {channel} is not accepting logons; see its log (waited {waited})"))
     }
 }

@@ -107,10 +107,7 @@ impl Agent {
             Some(replica) => Error::poison(replica.position().seq + 1, panic),
             None => {
                 let cause = panic_text(panic);
-                Error::new(
-                    Code::Panic,
-                    format!("the replication has failed: {cause}. Report it, and restart this member"),
-                )
+                Error::new(Code::Panic, format!("replication failed: {cause}. Report it, and restart this member"))
             }
         }
     }

@@ -5,7 +5,7 @@ use journal::recovery::Damage;
 use sequencer::replica::Replica;
 use sequencer_io::error::{Code, Error};
 
-const KEEP_STOPPED: &str = "Its vote could lose committed commands, so keep it stopped, and run \
+const KEEP_STOPPED: &str = "This member's vote could lose committed commands, so keep it stopped, and run \
     `seriatim cluster replace`";
 
 /// Describes the failure of a duty cycle.
@@ -20,7 +20,7 @@ pub fn member_error(error: MemberError, replica: Option<&Replica>) -> Error {
             Error::new(Code::MemberUnfit, format!("{problem}: it was wiped or restored from a copy. {KEEP_STOPPED}"))
         }
         MemberError::Wiped { witness } => {
-            let problem = format!("member {witness} remembers that this member has taken part, but its journal is new");
+            let problem = format!("member {witness} has seen this member before, but this member's journal is new");
             Error::new(Code::MemberUnfit, format!("{problem}: it was wiped or restored from a copy. {KEEP_STOPPED}"))
         }
         MemberError::ForeignHistory { index } => {

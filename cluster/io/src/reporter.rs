@@ -119,7 +119,7 @@ impl Reporter {
             } else if !self.differing.contains(&report.id) {
                 self.differing.push(report.id);
                 let detail = format!(
-                    "member {} has other keys, users or session settings, which apply while it leads",
+                    "member {} has different keys, users or session settings, which apply while it leads",
                     report.id
                 );
                 log(true, "members' settings differ", detail);

@@ -214,7 +214,7 @@ class TradingRoutes:
         order_id = accepted(result).order_id
         if text := trader.orders.entered_order(order_id):
             return text
-        raise HttpError(409, "done_before", f"this is order {order_id}, which ended long ago")
+        raise HttpError(409, "done_before", f"already executed for order {order_id}, whose details are no longer kept")
 
     async def _current_order(self, trader: TradingSession, order_id: int) -> JsonResponse:
         """Respond with an order's current state. Raises HttpError if there is no such order."""

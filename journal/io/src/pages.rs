@@ -133,7 +133,7 @@ impl<'a> Tree<'a> {
         self.read(number, 0, &mut header)?;
         let is_valid = has_number(&header, number) && u16_at(&header, 10) == OVERFLOW && u32_at(&header, 12) >= pages;
         if !is_valid || pages as u64 - 1 > self.last_page - number {
-            return Err(damaged(number, "does not begin a value of that size"));
+            return Err(damaged(number, "is not an overflow page of the expected size"));
         }
         let mut bytes = vec![0; size_bytes];
         self.read(number, PAGE_HEADER_BYTES, &mut bytes)?;

@@ -29,7 +29,7 @@ fn field((prefix, offset, size, encoding, null, choices): FieldLayout) -> PyResu
 
 fn messages_of(block: &[u8]) -> Result<Vec<Message<'_>>, Error> {
     let malformed =
-        || Error::new(Code::BadBlock, "the frames of a block do not fill it; run `seriatim journal verify`");
+        || Error::new(Code::BadBlock, "a block's frames do not add up to its length; run `seriatim journal verify`");
     messages(block).ok_or_else(malformed)
 }
 

@@ -139,7 +139,9 @@ fn check_assigned(rows: &[AssignedRange], logic_version: u32) -> Result<Vec<Assi
         trial.assign(assigned.kind, assigned.first, assigned.last, assigned.user).then_some(assigned)
     };
     let assigned = if rows.len() > ASSIGNED_MAX { None } else { rows.iter().map(validate).collect() };
-    assigned.ok_or_else(|| Error::new(Code::InvalidArgument, "the assignments to users cannot be recorded in the log"))
+    assigned.ok_or_else(|| {
+        Error::new(Code::InvalidArgument, "the account and self-trade group assignments cannot be recorded in the log")
+    })
 }
 
 fn allocation_error(orders: u32) -> Error {
@@ -158,7 +160,7 @@ fn check_logic(requested: u32, current: u32) -> Result<u32, Error> {
     }
     if version < current {
         let message =
-            format!("the journal follows logic version {current} already, and cannot go back to version {version}");
+            format!("the journal already uses logic version {current}, and cannot go back to version {version}");
         return Err(Error::new(Code::InvalidArgument, message));
     }
     Ok(version)

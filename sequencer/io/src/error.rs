@@ -84,11 +84,11 @@ impl Error {
         let (index, seq) = (replica.log_position().index + 1, replica.position().seq + 1);
         let (code, why) = match error {
             BlockError::NotABlock => (Code::BadBlock, "the bytes are not a block"),
-            BlockError::Length => (Code::BadBlock, "it is not as long as its header says"),
-            BlockError::Crc => (Code::BadBlock, "its checksum does not agree"),
-            BlockError::Index => (Code::BadBlock, "it has another index"),
+            BlockError::Length => (Code::BadBlock, "its length does not match its header"),
+            BlockError::Crc => (Code::BadBlock, "its checksum does not match"),
+            BlockError::Index => (Code::BadBlock, "it has an unexpected index"),
             BlockError::Chain => (Code::BadBlock, "it does not follow the block before it"),
-            BlockError::Frame => (Code::BadBlock, "a frame in it does not follow the one before"),
+            BlockError::Frame => (Code::BadBlock, "one of its frames is invalid or out of sequence"),
             BlockError::Skip => (Code::SkipRefused, "an override skips this seq, but was created for another command"),
             BlockError::Logic => (
                 Code::UnknownLogic,

@@ -46,6 +46,6 @@ impl LogTimeChecker {
         if self.origins_ns.iter().any(|origin_ns| allowed_ns.contains(&(lead_ns - origin_ns))) {
             return Ok(());
         }
-        Err(format!("the log's time has jumped: it leads by {lead_ns} ns, and began with {:?}", self.origins_ns))
+        Err(format!("the log's time has jumped: it leads by {lead_ns} ns, initially by {:?}", self.origins_ns))
     }
 }

@@ -66,7 +66,7 @@ impl MembershipChecker {
             return Err(format!("the voters have changed from {:?} to {:?} in one step", old.voters, new.voters));
         }
         if new.members().any(|id| !old.contains(id) && id <= old.last_id.into()) {
-            return Err(format!("{new:?} uses an id again"));
+            return Err(format!("{new:?} reuses a member id"));
         }
         self.update_newest(new);
         self.on_committed(old, disks)

@@ -227,7 +227,7 @@ impl Cluster {
                 format!("damaged member {id} has not stopped")
             }
             (_, Process::Down { .. }) => format!("member {id} is down"),
-            (_, Process::CatchingUp { through, .. }) => format!("member {id} copies through block {through}"),
+            (_, Process::CatchingUp { through, .. }) => format!("member {id} is catching up to block {through}"),
             (_, Process::Running(member)) => {
                 let status = member.core.status();
                 let (role, term, commit, last) = (status.role, status.term, status.commit, status.last_index);
@@ -304,7 +304,7 @@ impl Cluster {
             if has_own_disk {
                 self.checker.on_sent(&message, last_stamp_ns, context);
             } else if matches!(host.condition, Condition::Wiped) {
-                context.checker.require(decode(&message).is_none(), || "a wiped member takes part again".into());
+                context.checker.require(decode(&message).is_none(), || "a wiped member has rejoined".into());
             }
             self.network.transmit(message, context.now_ns, &mut context.random, &mut context.report);
         }

@@ -22,4 +22,4 @@ def whole_number(value: Any, what: str, low: int, high: int) -> int:
 
 
 def _expected(what: str, low: int, high: int) -> str:
-    return f"{what} is a whole number from {low:,} to {high:,}"
+    return f"{what} must be a whole number from {low:,} to {high:,}"

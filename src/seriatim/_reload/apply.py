@@ -43,7 +43,7 @@ def apply_for_member(fields: dict[str, Any], pid: int) -> list[Outcome]:
     try:
         member = next((each for each in local_processes() if (each.kind, each.pid) == ("node", pid)), None)
         if member is None:
-            raise ConfigError("it accepts no requests; edit its files, and reload it on its machine")
+            raise ConfigError("this member does not accept control requests; edit its files and reload it locally")
         return apply(Change(**fields), venue_processes(member.aeron_dir, member.files.get("cluster")))
     except (ConfigError, TypeError) as error:
         return [Outcome("node", "failed", str(error))]
@@ -103,7 +103,7 @@ def _check_not_generated(file: Path, purpose: str) -> None:
     for process in local_processes():
         if (generated := process.files.get(f"generated {purpose}")) and Path(generated).resolve() == file.resolve():
             source = process.files.get("venue", "its settings")
-            raise ConfigError(f"`seriatim up` generates it; edit {source}, and run `seriatim admin reload`")
+            raise ConfigError(f"`seriatim up` generates this file; edit {source}, and run `seriatim admin reload`")
 
 
 def _reload(process: LocalProcess) -> Outcome:

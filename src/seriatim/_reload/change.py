@@ -46,9 +46,9 @@ class Change:
         parent = GATEWAY_TABLES[self.target][:1] if self.target in GATEWAY_TABLES else ()
         entries = read_toml(file, lambda document: document.get(parent[0], {}) if parent else document)
         if not isinstance(entries, dict) or not isinstance(entries.get(self.name, {}), dict):
-            raise ConfigError("its entries must be tables; repair it")
+            raise ConfigError("the entries must be tables; fix the file")
         if self.name not in entries and self.action != "add":
-            raise UnknownName(f"it has no {self.name!r}")
+            raise UnknownName(f"there is no entry {self.name!r}")
         with open_text(file) as stream:
             text = stream.read()
         if self.target == "users":

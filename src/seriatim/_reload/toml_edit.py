@@ -74,4 +74,6 @@ def _encode(value: Any) -> str:
 
 
 def _unusual_layout(path: Sequence[str]) -> ConfigError:
-    return ConfigError(f"only tables with a header like {_header(path)} can be edited; edit it yourself, and reload")
+    return ConfigError(
+        f"only tables with a header like {_header(path)} can be edited; edit the file manually and reload"
+    )

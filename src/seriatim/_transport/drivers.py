@@ -58,8 +58,8 @@ def check_startable(aeron_dir: str) -> None:
     if (free := available_bytes(aeron_dir)) < DRIVER_BYTES:
         raise ConfigError(
             f"a media driver needs {DRIVER_BYTES >> 20} MiB in {aeron_dir}, and {CLIENT_BYTES >> 20} MiB more for each "
-            f"client, where {free >> 20} MiB are free. Make room there (a container's /dev/shm grows with --shm-size), "
-            "or name a folder elsewhere (--aeron-dir)"
+            f"client, but only {free >> 20} MiB are free. Free some space (in a container, raise --shm-size), "
+            "or specify another directory (--aeron-dir)"
         )
 
 
@@ -88,7 +88,7 @@ def check_running(aeron_dir: str) -> None:
     """Raise ConfigError if no driver runs in `aeron_dir`, DriverDeniedError if this user may not use it."""
     if not driver_runs(aeron_dir):
         raise ConfigError(
-            f"no media driver runs in {aeron_dir}; start one with `seriatim driver --aeron-dir {aeron_dir}`"
+            f"no media driver is running in {aeron_dir}; start one with `seriatim driver --aeron-dir {aeron_dir}`"
         )
 
 

@@ -155,7 +155,7 @@ class RelayedConnection:
 
     def _run(self) -> None:
         """Forward the gateway's responses to the client."""
-        grpc, reason = load_grpc(), "the gateway has ended the connection"
+        grpc, reason = load_grpc(), "the gateway closed the connection"
         try:
             for data in self._call:
                 for message in unpack(data):

@@ -50,7 +50,7 @@ class RecorderQuery:
         self._responses: list[tuple[Any, memoryview]] = []
         self._connection: RecorderConnection | None = None
         self._connecting: Iterator[str] | None = None
-        self._failure = "no connection was attempted yet"
+        self._failure = "no connection has been attempted yet"
         self._retry_at = self._received_at = 0.0
         self._choice = RecorderChoice(config)
         self._slow_channels: set[str] = set()
@@ -90,7 +90,9 @@ class RecorderQuery:
             if self._connection is not None and self._choice.is_overdue(now, is_reached=self._connection.is_reached):
                 if not self.is_in_flight:
                     self._slow_channels.add(self._connection.channel)
-                self.retry(f"the recorder on {self._connection.channel} lags" if self.is_in_flight else self._failure)
+                self.retry(
+                    f"the recorder on {self._connection.channel} is lagging" if self.is_in_flight else self._failure
+                )
         except (AeronError, Disconnected) as error:
             self.retry(str(error))
         if now > self._deadline and not self.is_in_flight:
@@ -125,7 +127,7 @@ class RecorderQuery:
                 setting = (
                     "`recorder` of each member in the cluster file" if self._config.members else "ClientConfig.recorder"
                 )
-                self._failure = f"this client has none ({setting})"
+                self._failure = f"none is configured ({setting})"
                 raise self.timeout_error()
             idle = self._pool.acquire(channel) if self._pool is not None else None
             steps = self._use(idle or RecorderConnection.for_client(self._config, channel, self._on_message))

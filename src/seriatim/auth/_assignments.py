@@ -40,7 +40,7 @@ def _span(numbers: Any, what: str) -> Span:
     else:
         raise ConfigError(f"{what} has {numbers!r}; it must be a list of numbers and ranges")
     if not 1 <= first <= last <= NUMBER_MAX:
-        raise ConfigError(f"{what} has {first if first < 1 else last}; they are numbered from 1 to {NUMBER_MAX}")
+        raise ConfigError(f"{what} has {first if first < 1 else last}; valid numbers are from 1 to {NUMBER_MAX}")
     return first, last
 
 

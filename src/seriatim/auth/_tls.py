@@ -11,8 +11,8 @@ from seriatim.errors import ConfigError
 KEYGEN = "`seriatim keygen --tls DIR`"
 HANDSHAKE_BYTES_MAX = 256 << 10
 DEFECTS = {
-    "CaUsedAsEndEntity": "it is an authority's certificate; issue it with basicConstraints=CA:FALSE",
-    "extended key usage": "it is not for servers; issue it with extendedKeyUsage=serverAuth",
+    "CaUsedAsEndEntity": "it is a CA certificate; issue it with basicConstraints=CA:FALSE",
+    "extended key usage": "it is not a server certificate; issue it with extendedKeyUsage=serverAuth",
     "not valid yet": "it is not valid yet; wait until it is, or correct this machine's clock",
 }
 """Defects that make every client refuse a certificate, keyed by a fragment of the rustls error message."""

@@ -36,9 +36,9 @@ def check_reach(channels: Sequence[str], beyond_loopback: bool) -> None:
     for text, channel in _network_channels(channels):
         if not beyond_loopback and not resolves_to_loopback(channel):
             raise ConfigError(
-                f"channel {text!r} listens beyond this machine. Plain Aeron traffic is not encrypted: with "
-                "--require-tls on a node or recorder, or on a network that you trust, allow it with "
-                "--listen-beyond-loopback (listen_beyond_loopback); otherwise use 127.0.0.1, or ::1"
+                f"channel {text!r} listens beyond this machine, and plain Aeron traffic is not encrypted. Use "
+                "127.0.0.1 or ::1, or pass --listen-beyond-loopback (listen_beyond_loopback) if you trust the "
+                "network or run the node or recorder with --require-tls"
             )
 
 

@@ -102,14 +102,14 @@ def check_users(users: Sequence[User], key: bytes, retiring_key: bytes = b"") ->
         if (other := owners.setdefault(own_key, name)) != name:
             owner = f"user {other!r}" if other else "the venue"
             raise ConfigError(
-                f"user {name!r} has the key of {owner}, so each could log on as the other; create another with "
+                f"user {name!r} has the same key as {owner}, so each could log on as the other; create another with "
                 "`seriatim keygen`"
             )
     for kind, label in ((AssignedKind.ACCOUNT, "account"), (AssignedKind.SELF_TRADE_GROUP, "self-trade group")):
         check_disjoint([(user.name, user.owned(kind)) for user in users], label)
     if (ranges := sum(len(user.owned(kind)) for user in users for kind in AssignedKind)) > RANGES_MAX:
         raise ConfigError(
-            f"{ranges:,} ranges of accounts and self-trade groups; all users together have at most {RANGES_MAX:,}"
+            f"{ranges:,} ranges of accounts and self-trade groups; the limit is {RANGES_MAX:,} across all users"
         )
 
 

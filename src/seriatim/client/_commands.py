@@ -40,7 +40,7 @@ def body_of(message: AnyCommand) -> bytes:
     if not isinstance(message, Command):
         if not isinstance(message, Message | bytes | bytearray | memoryview):
             raise TypeError(
-                f"a command is a message of seriatim.schemas or seriatim.engine, not {type(message).__name__}"
+                f"a command must be a message from seriatim.schemas or seriatim.engine, not {type(message).__name__}"
             )
         return bytes(message)
     return encode_command(command_row(0, message)) if fits_row(message) else command_body(message)
@@ -48,7 +48,7 @@ def body_of(message: AnyCommand) -> bytes:
 
 def command_number(number: int) -> int:
     """Validate and return a command number. Raises TypeError or ValueError."""
-    return whole_number(number, "the number of a command", 0, U64_MAX)
+    return whole_number(number, "the command number", 0, U64_MAX)
 
 
 def poll_limit(limit: int) -> int:

@@ -67,7 +67,7 @@ class NativeLink:
         self.config = config = config.current()
         if config.fallback is not None:
             if is_shared:
-                raise ConfigError("a link has no fallback; leave it out, or use a Client for each session")
+                raise ConfigError("a link does not support a fallback; leave it out, or use a Client for each session")
             load_grpc()
         self.core = core.Link(link_settings(config, is_shared=is_shared))
         self._relay_thread: threading.Thread | None = None

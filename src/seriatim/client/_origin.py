@@ -26,7 +26,7 @@ def with_origin(message: AnyCommand, key: str | bytes | None, key_life_s: float,
     body = body_of(message)
     end = MessageHeader.BLOCK_LENGTH + int.from_bytes(body[:2], "little")
     if len(body) < end:
-        raise ValueError(f"{len(body)} bytes are not a complete command, so no key can follow them")
+        raise ValueError(f"{len(body)} bytes are not a complete command, so an idempotency key cannot be appended")
     return body[:end] + origin.encode() + body[end:]
 
 
@@ -38,7 +38,7 @@ def encode(message: AnyCommand, key: str | bytes | None, key_life_s: float, next
 def command_key(key: str | bytes) -> bytes:
     """Return a 16-byte key unchanged, and for any other key the first 16 bytes of its SHA-256."""
     if not isinstance(key, str | bytes):
-        raise TypeError(f"the key of a command is text or bytes, not {key!r}")
+        raise TypeError(f"an idempotency key must be text or bytes, not {key!r}")
     if not any(key.encode() if isinstance(key, str) else key):
         raise ValueError(f"{key!r} is not a valid key: it would be the same for every command")
     if isinstance(key, bytes) and len(key) == KEY_BYTES:

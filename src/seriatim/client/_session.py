@@ -66,7 +66,7 @@ def raise_or_attach(error: OutcomeUnknown, pending: BaseException | None) -> Non
     """Raise the error of a `close`, or attach it as a note to the `pending` exception that ends a `with` block."""
     if pending is None:
         raise error
-    pending.add_note(f"When the client was closed: {error}")
+    pending.add_note(f"While closing the client: {error}")
 
 
 class BaseClient:
@@ -89,7 +89,7 @@ class BaseClient:
         self.config = self._link.config
         instance_id = self._new_instance() if instance is None else instance
         self._claim = Claim(
-            instance=whole_number(instance_id, "the instance of a client", 0, U64_MAX),
+            instance=whole_number(instance_id, "the client instance ID", 0, U64_MAX),
             session=whole_number(session, "a session's id (0: a new session)", 0, U32_MAX),
             resumes=session != 0 and instance is not None,
             name=name,
@@ -207,7 +207,7 @@ class BaseClient:
     def _query_outcome(self, number: int, timeout_s: float | None) -> core.Request:
         request = self._session.outcome(command_number(number), self._timeout(timeout_s))
         if request is None:
-            raise ValueError(f"no command of session {self.session} has had number {number}")
+            raise ValueError(f"session {self.session} has sent no command number {number}")
         return request
 
     def _outcome_of(self, rows: EventArray) -> Outcome:

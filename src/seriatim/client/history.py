@@ -74,7 +74,7 @@ class SessionHistory:
                 self._on_events(self._next, data[:rows_end], data[rows_end:])
                 self._next += message.rows
             case SessionEvents(row_bytes=EVENT.itemsize):
-                self._query.retry("the recorder has skipped events")
+                self._query.retry("the recorder skipped events")
             case SessionEvents():
                 raise self._query.refusal_error(FollowEnd.UNSUPPORTED_VERSION)
             case _ if message.reason is FollowEnd.GONE:

@@ -194,7 +194,7 @@ def test_poll_returns_at_most_its_limit_and_keeps_the_rest(client: Client):
 
 @pytest.mark.parametrize("limit", [0, -1, 10**12, 2**70])
 def test_an_out_of_range_poll_limit_is_a_value_error(client: Client, limit: int):
-    with pytest.raises(ValueError, match="limit of a poll is a whole number from 1 to 1,048,576, not"):
+    with pytest.raises(ValueError, match="limit of a poll must be a whole number from 1 to 1,048,576, not"):
         client.poll(limit)
 
 
@@ -211,7 +211,7 @@ def test_a_wrong_key_is_refused_and_the_right_key_is_accepted(tmp_path):
     key_file.write_text("correct horse battery staple\n")
     with SupervisedNode(tmp_path / "journal", options=("--segment-mib", "2", "--key-file", str(key_file))) as venue:
         for key in (b"", b"wrong"):
-            with pytest.raises(LogonRefused, match="key is not the node's"), Client(venue.client_config(key=key)):
+            with pytest.raises(LogonRefused, match="wrong for this node"), Client(venue.client_config(key=key)):
                 pass
         with Client(venue.client_config(key=b"correct horse battery staple")) as client:
             assert client.call(instrument())["kind"].tolist() == [EventKind.INSTRUMENT_DEFINED]
@@ -309,7 +309,7 @@ def test_a_row_of_an_invalid_kind_is_refused_before_it_is_sent(client: Client, k
 
 @pytest.mark.parametrize("message", [5, "x", None])
 def test_submitting_anything_but_a_message_is_a_type_error(client: Client, message: Any):
-    with pytest.raises(TypeError, match="a command is a message"):
+    with pytest.raises(TypeError, match="a command must be a message"):
         client.submit(message)
 
 

@@ -49,14 +49,14 @@ def test_a_forked_child_cannot_use_or_damage_its_parents_client(venue: Supervise
 )
 def test_an_invalid_session_id_is_refused_before_anything_is_opened(session: Any, error: type[Exception]):
     with pytest.raises(
-        error, match=r"a session's id \(0: a new session\) is a whole number from 0 to 4,294,967,295, not"
+        error, match=r"a session's id \(0: a new session\) must be a whole number from 0 to 4,294,967,295, not"
     ):
         Client(session=session)
 
 
 @pytest.mark.parametrize("limit", [1.5, "7", None])
 def test_a_non_integer_poll_limit_is_a_type_error(client: Client, limit: Any):
-    with pytest.raises(TypeError, match="the limit of a poll is a whole number"):
+    with pytest.raises(TypeError, match="the limit of a poll must be a whole number"):
         client.poll(limit)
 
 

@@ -102,7 +102,7 @@ def test_close_reports_unconfirmed_commands_once_and_hides_no_other_exception(no
         assert time.monotonic() - started_at < 1.0
         error = KeyError()
         failing.__exit__(KeyError, error, None)
-        assert "may have been executed or not" in error.__notes__[0]
+        assert "may or may not have been executed" in error.__notes__[0]
 
 
 def try_connect(client: Client) -> bool:

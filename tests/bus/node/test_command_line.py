@@ -157,7 +157,7 @@ def test_a_journal_in_use_by_another_node_is_refused(journal: Path):
     with small_node(journal) as venue:
         assert_fails(
             run_main("node", journal, "--aeron-dir", f"{venue.aeron_dir}-2"),
-            f"process {popen(venue).pid} writes to",
+            f"process {popen(venue).pid} is writing to",
             "stop it first",
         )
         with Client(venue.client_config()) as client:
@@ -195,7 +195,7 @@ def test_an_invalid_channel_is_reported(journal: Path, tmp_path: Path, channel: 
 
 def test_a_missing_external_driver_is_reported(journal: Path, tmp_path: Path):
     result = run_main("node", journal, "--segment-mib", "2", "--outside-driver", "--aeron-dir", tmp_path / "nobody")
-    assert_fails(result, "no media driver runs in", "nobody", "seriatim driver --aeron-dir")
+    assert_fails(result, "no media driver is running in", "nobody", "seriatim driver --aeron-dir")
 
 
 def test_a_second_driver_in_one_directory_is_refused(tmp_path: Path):

@@ -65,7 +65,7 @@ def test_startup_logs_a_logic_version_upgrade_once_with_its_consequences(journal
 
 def test_the_logic_version_never_decreases(journal: Path, aeron_dir: str):
     probe_logic(journal, aeron_dir)
-    with pytest.raises(NodeFailed, match=f"{LOGIC_VERSION} already, and cannot go back to version 1"):
+    with pytest.raises(NodeFailed, match=f"{LOGIC_VERSION}, and cannot go back to version 1"):
         probe_logic(journal, aeron_dir, "--logic-version", "1")
     with pytest.raises(NodeFailed, match=f"{LOGIC_VERSION + 1} is unknown; this release knows 1 to {LOGIC_VERSION}"):
         probe_logic(journal, aeron_dir, "--logic-version", str(LOGIC_VERSION + 1))

@@ -31,7 +31,7 @@ def test_a_refused_start_leaves_no_journal(journal: Path, tmp_path: Path, aeron_
     assert_fails(run_main("node", journal, "--aeron-dir", ""), "--aeron-dir", "is empty")
     assert_fails(run_main("driver", "--aeron-dir", ""), "--aeron-dir", "is empty")
     assert_fails(run_subprocess("node", journal, "--aeron-dir", "bad\udcff"), "--aeron-dir", "is not UTF-8")
-    assert_fails(run_main("node", journal, "--outside-driver", *own_directory), "no media driver runs in")
+    assert_fails(run_main("node", journal, "--outside-driver", *own_directory), "no media driver is running in")
     assert_fails(run_main("node", journal, "--aeron-dir", aeron_dir), "a media driver is running in")
     duplicate_ingress = ("--ingress", "aeron:ipc", "--ingress", "aeron:ipc")
     assert_fails(
@@ -55,7 +55,7 @@ def test_a_second_node_on_a_journal_reports_it_in_use_whatever_its_driver_option
     journal: Path, tmp_path: Path, aeron_dir: str
 ):
     with small_node(journal, aeron_dir) as first:
-        message = f"process {popen(first).pid} writes to {journal}; stop it first"
+        message = f"process {popen(first).pid} is writing to {journal}; stop it first"
         unused_directory, used_directory = ("--aeron-dir", str(tmp_path / "none")), ("--aeron-dir", aeron_dir)
         for driver in (
             used_directory,
@@ -73,7 +73,7 @@ def test_a_second_node_on_a_journal_reports_it_in_use_whatever_its_driver_option
 def test_a_second_node_in_a_driver_directory_reports_the_running_node_and_how_to_connect(journal: Path, tmp_path: Path):
     with small_node(journal) as first:
         second = Node(NodeConfig(journal=tmp_path / "second", aeron_dir=first.aeron_dir))
-        with pytest.raises(DriverActiveError, match=rf"a node \(process {popen(first).pid}\) runs in") as refused:
+        with pytest.raises(DriverActiveError, match=rf"a node \(process {popen(first).pid}\) is running in") as refused:
             second.start()
         assert all(hint in str(refused.value) for hint in ("Client() without a Node", "--aeron-dir", "aeron_dir=…"))
         assert not (tmp_path / "second").exists()

@@ -252,7 +252,7 @@ def test_sighup_replaces_the_certificate_for_new_connections_and_refuses_a_bad_o
     assert new.key.read_text() != first_key
     with Client(old) as connected:
         shutil.copy(new.certificate, lenient.tls.certificate)
-        reload("the key is that of another certificate")
+        reload("the key belongs to another certificate")
         shutil.copytree(tmp_path, lenient.tls.ca.parent, dirs_exist_ok=True)
         reload("settings reloaded")
         bid(connected)  # still the old connection: a reconnect with the old CA would fail
@@ -384,7 +384,7 @@ def test_a_server_refuses_a_certificate_that_every_client_would_refuse(tmp_path:
     assert load("extendedKeyUsage=serverAuth")
     with pytest.raises(ConfigError, match="CA:FALSE"):
         load("basicConstraints=CA:TRUE")
-    with pytest.raises(ConfigError, match="not for servers"):
+    with pytest.raises(ConfigError, match="not a server certificate"):
         load("extendedKeyUsage=clientAuth")
     with pytest.raises(ConfigError, match="not valid yet"):
         load("extendedKeyUsage=serverAuth", 2199)

@@ -102,7 +102,7 @@ def test_an_invalid_key_is_refused_before_it_is_sent(client: Client):
     for life_s in (0, -1, float("nan"), 1e10):
         with pytest.raises(ValueError, match="it must be more than 0 and less than 292 years"):
             client.call(ORDER, key=KEY, key_life_s=life_s)
-    with pytest.raises(ValueError, match="next_in is a whole number from 1"):
+    with pytest.raises(ValueError, match="next_in must be a whole number from 1"):
         client.submit(ORDER, next_in=0)
     with pytest.raises(ValueError, match="not a complete command"):
         client.submit(command_body(ORDER)[:20], key=KEY)

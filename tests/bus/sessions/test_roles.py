@@ -173,8 +173,8 @@ def test_users_are_read_from_a_file_beside_their_keys(tmp_path: Path, form: str,
         ('[desk]\nkey-file = ""\nroles = ["trade"]', "name of a file"),
         (f"{DESK}accounts = 7", r"accounts is 7; it must be a list, such as \[7, \"100-199\"\]"),
         (f'{DESK}accounts = ["199-100"]', "numbers and ranges"),
-        (f"{DESK}accounts = [0]", "accounts has 0; they are numbered from 1"),
-        (f"{DESK}self-trade-groups = [4294967296]", "has 4294967296; they are numbered from 1 to 4294967295"),
+        (f"{DESK}accounts = [0]", "accounts has 0; valid numbers are from 1"),
+        (f"{DESK}self-trade-groups = [4294967296]", "has 4294967296; valid numbers are from 1 to 4294967295"),
     ],
 )
 def test_errors_in_a_users_file_are_reported(tmp_path: Path, text: str, message: str):
@@ -204,9 +204,9 @@ def test_an_account_or_group_assigned_to_two_users_is_refused(tmp_path: Path, fi
 
 
 def test_a_key_shared_by_two_users_or_with_the_venue_is_refused(tmp_path: Path):
-    with pytest.raises(ConfigError, match=r"user 'desk' has the key of the venue, .* `seriatim keygen`"):
+    with pytest.raises(ConfigError, match=r"user 'desk' has the same key as the venue, .* `seriatim keygen`"):
         NodeConfig(journal=tmp_path, key=KEYS["desk"], users=USERS)
-    with pytest.raises(ConfigError, match="user 'clerk' has the key of user 'desk'"):
+    with pytest.raises(ConfigError, match="user 'clerk' has the same key as user 'desk'"):
         RecorderConfig(
             journal=tmp_path / "j", log=tmp_path / "l", key=b"venue", users=(*USERS, replace(USERS[0], name="clerk"))
         )

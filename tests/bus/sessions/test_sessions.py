@@ -71,7 +71,7 @@ def test_an_acknowledged_outcome_is_forgotten_and_an_unused_number_is_a_value_er
     with pytest.raises(OutcomeForgotten, match=hint):
         client.outcome(1)
     for number in (0, 3):
-        with pytest.raises(ValueError, match=f"has had number {number}"):
+        with pytest.raises(ValueError, match=f"has sent no command number {number}"):
             client.outcome(number)
     assert client.call(order(3, price=41))["number"].tolist() == [3]
 

@@ -224,7 +224,7 @@ def test_an_invalid_fallback_address_is_refused(address: Any):
 
 
 def test_a_link_has_no_fallback():
-    with pytest.raises(ConfigError, match="a link has no fallback"):
+    with pytest.raises(ConfigError, match="a link does not support a fallback"):
         Link(ClientConfig(fallback="127.0.0.1:9321"))
 
 

@@ -147,9 +147,7 @@ def test_a_wrong_key_and_a_missing_node_give_clear_errors(setup: VenueWithUsers,
     error = partial(error_of, "admin", "halt", 1)
     driver_options = ("--aeron-dir", setup.venue.aeron_dir)
     write_key(tmp_path / "other.key")
-    assert "the key is not the node's, or not this user's" in error(
-        *driver_options, "--key-file", tmp_path / "other.key"
-    )
+    assert "the key is wrong for this node or user" in error(*driver_options, "--key-file", tmp_path / "other.key")
     assert "check user and key" in error(*driver_options, "--user", "desk", "--key-file", setup.keys / "control.key")
     missing_driver = ("--aeron-dir", tmp_path / "nowhere", "--timeout", "0.2")
     assert "start a node, or `seriatim driver`" in error(*missing_driver)

@@ -124,9 +124,9 @@ def test_a_command_line_builds_one_command(arguments: str, sent: list[Command]):
 INVALID = {
     "instrument rules 1": "give at least one setting, or --none",
     "instrument rules 1 --none --collar 2": "give at least one setting, or --none",
-    "instrument rules 1 --band 9000 110.50": "--band 110.50 is a price and not ticks: give --tick-size",
-    "instrument rules 1 --band 90.00 110.00": "--band 90.00 is a price and not ticks: give --tick-size",
-    "instrument rules 1 --collar 2.0": "--collar 2.0 is a price and not ticks: give --tick-size",
+    "instrument rules 1 --band 9000 110.50": "--band 110.50 is a price, not ticks: give --tick-size",
+    "instrument rules 1 --band 90.00 110.00": "--band 90.00 is a price, not ticks: give --tick-size",
+    "instrument rules 1 --collar 2.0": "--collar 2.0 is a price, not ticks: give --tick-size",
     "instrument rules 1 --max-value 1000.00": "1000.00 is not a whole number of ticks × lots; give --tick-size",
     "instrument rules 1 --tick-size 0.01 --collar 0.005": "--collar 0.005 is not a whole number of ticks of 0.01",
     "instrument rules 1 --collar nan": "not a number above 0",
@@ -204,7 +204,7 @@ def test_a_time_of_day_means_its_next_occurrence():
 class UnresponsiveClient:
     """A client whose node does not respond after the logon."""
 
-    error: BaseException = OutcomeUnknown("commands 1 to 1 of session 3 may have been executed or not", 3, 1, 1)
+    error: BaseException = OutcomeUnknown("commands 1 to 1 of session 3 may or may not have been executed", 3, 1, 1)
 
     def __init__(self, config: ClientConfig) -> None:
         assert (config.timeout_s, config.reconnect_s) == (2, 2)

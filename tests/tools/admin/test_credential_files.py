@@ -44,7 +44,7 @@ def test_an_edit_keeps_the_comments(tmp_path: Path, encoding: str):
 
 
 @pytest.mark.parametrize(
-    ("text", "message"), [("client = { A = {}, B = {} }", "edit it yourself"), ("[client.A]", "last client")]
+    ("text", "message"), [("client = { A = {}, B = {} }", "edit the file manually"), ("[client.A]", "last client")]
 )
 def test_an_unsafe_removal_is_refused(tmp_path: Path, text: str, message: str):
     (file := tmp_path / "fix.toml").write_text(text)

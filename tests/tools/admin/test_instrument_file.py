@@ -47,7 +47,7 @@ def test_an_old_file_undoes_no_amendment_or_delisting(tmp_path: Path):
     ("text", "cause"),
     [
         ("symbol,tick\nASH,1", "no column for the lot_size"),
-        ("symbol;tick;lot\nASH;1;1.000", "line 2.*may be a fraction or thousands"),
+        ("symbol;tick;lot\nASH;1;1.000", "line 2.*has an ambiguous separator"),
         (HEADER, "no instrument"),
         (HEADER + "ASH,0,1", "line 2, column 'tick size'.*above 0"),
         (HEADER + "A SH,1,1", "without spaces"),

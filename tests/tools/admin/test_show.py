@@ -268,7 +268,7 @@ def test_an_empty_venue_is_reported_as_empty(tmp_path: Path):
     with SupervisedNode(tmp_path / "journal", options=("--segment-mib", "2")) as venue:
         output = run("admin", "show", str(venue.journal)).splitlines()
         settings = json.loads(run("admin", "show", str(venue.journal), "--json"))
-    assert output[1:] == ["nothing is set: there is no instrument, no limit and no session yet"]
+    assert output[1:] == ["nothing is set: there are no instruments, limits or sessions yet"]
     assert (settings["instruments"], settings["limits"], settings["sessions"]) == ([], [], [])
 
 

@@ -43,7 +43,7 @@ def test_every_reader_has_each_execution_once_after_a_kill_and_a_lost_machine(tm
     assert len(ElementTree.parse(tmp_path / "drill.svg").findall(".//*[@class='fault']")) == 2
     assert sorted(path.name for path in tmp_path.iterdir()) == ["drill.html", "drill.svg"]
     assert "Unix socket" in over_tcp.stderr
-    assert "a new one" in used_before.stderr
+    assert "an empty database" in used_before.stderr
 
 
 @pytest.mark.parametrize(

@@ -125,7 +125,7 @@ def test_dump_from_a_seq_past_the_end_of_the_log_is_an_error(written: Written, f
 def test_dump_of_an_empty_log_reports_that_it_is_empty(tmp_path: Path):
     _writer(tmp_path, bundled_ir()).close()
     result = CliRunner().invoke(command, ["dump", str(tmp_path)], catch_exceptions=False)
-    assert (result.exit_code, result.stdout, result.stderr) == (0, "", f"there is no message in {tmp_path} yet\n")
+    assert (result.exit_code, result.stdout, result.stderr) == (0, "", f"there are no messages in {tmp_path} yet\n")
 
 
 def test_dump_names_the_roles_of_the_operator_and_of_a_user(written: Written, tmp_path: Path):

@@ -156,7 +156,7 @@ def check_open_loop(rates: tuple[int, ...], seconds: float, report: Path | None)
     if report is not None and not rates:
         raise click.UsageError("--report plots the latency at fixed rates; add --rate")
     if report is not None and report.suffix.lower() not in REPORT_SUFFIXES:
-        raise click.UsageError(f"--report must end in .png or .svg, unlike {report}")
+        raise click.UsageError(f"--report must end in .png or .svg, but is {report}")
 
 
 def check_combinations(settings: PathSettings, *, has_durability: bool, has_pause: bool) -> None:

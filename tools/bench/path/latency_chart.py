@@ -32,7 +32,7 @@ def draw(systems: Mapping[str, Sequence[RateResult]], title: str) -> Figure:
     figure.suptitle(title)
     by_percentile, by_load = figure.subplots(1, 2, sharey=True)
     by_percentile.set(xscale="log", yscale="log", xlabel="percentile", ylabel="latency, ms")
-    by_load.set(xscale="log", xlabel="offered load, messages/s (× marks one that was not sustained)")
+    by_load.set(xscale="log", xlabel="offered load, messages/s (× marks a load that was not sustained)")
     for (name, results), colour in zip(systems.items(), COLOURS, strict=False):
         _draw_by_percentile(by_percentile, name, results, colour)
         _draw_by_load(by_load, name, results, colour)

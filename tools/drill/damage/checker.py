@@ -172,7 +172,7 @@ class _Check:
             return
         has_last = not self._last_read or f'"index": {self._last_read},' in outcome.output
         if line == DUMP and not (has_last and expected.output.startswith(outcome.output)):
-            yield f"`{line}` does not print all that precedes the damage"
+            yield f"`{line}` does not print everything before the damage"
         if outcome.exit_code == 0 and outcome.output != expected.output:
             yield f"`{line}` succeeds with a wrong result"
         elif outcome.exit_code and not self._result.is_found:
@@ -191,9 +191,9 @@ class _Check:
             yield f"a salvage leaves out the intact blocks {left}"
         listed = {index for index in self._blocks for gap in gaps if _covers(gap, index)}
         if listed != lost:
-            yield f"the gaps of `verify` are wrong about the blocks {sorted(listed ^ lost)}"
+            yield f"`verify` reports incorrect gaps for blocks {sorted(listed ^ lost)}"
         if outcome.exit_code == 0 and (json.loads(outcome.output)["gaps"] != gaps or not verify(copy).is_intact):
-            yield "a salvage lists other gaps than `verify`, or its copy is damaged"
+            yield "a salvage and `verify` list different gaps, or the salvaged copy is damaged"
         if outcome.exit_code and 1 in saved:
             yield "a salvage fails although the first block is intact"
 

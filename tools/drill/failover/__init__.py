@@ -66,7 +66,7 @@ def _check_outputs(files: list[Path]) -> None:
 @option(
     "--election-timeout-ms",
     type=Integer(TIMEOUT_MS.minimum, ELECTION_TIMEOUT_MS_MAX),
-    show_default="that of a new cluster",
+    show_default="as for a new cluster",
     help="The cluster's election timeout.",
 )
 @option("--delay-ms", type=Number(0, 1_000), default=0.0, help="One-way delay between any two machines.")

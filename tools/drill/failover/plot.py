@@ -128,7 +128,7 @@ class _Plot:
                 yield f'<text x="{x + 2:.1f}" y="{y + 11}" fill="white" font-size="11">{term.number}</text>'
         note = "Each bar is a leader, with its term."
         if any(term.cause is None for term in terms[1:]):
-            note += " No fault explains the election of a red one."
+            note += " Red marks an election that no fault explains."
         yield _text(LEFT, LANES_TOP + self._nodes * LANE_HEIGHT + 13, note)
 
 

@@ -15,11 +15,11 @@ COUNTS = {
     "lost": "lost",
     "repeated": "repeated",
     "elections": "elections",
-    "unexplained_elections": "of these without a fault",
+    "unexplained_elections": "elections without a fault",
 }
 TIMES = {
-    "failover_ms": "From the leader's kill to the next response",
-    "machine_loss_ms": "From the silent loss of its machine to the next response",
+    "failover_ms": "From killing the leader to the next response",
+    "machine_loss_ms": "From the silent loss of the leader's machine to the next response",
     "transfer_ms": "Highest latency during a planned transfer",
     "steady_latency_ms": "Latency between faults",
 }
@@ -76,7 +76,7 @@ def _plots(timeline: Timeline, nodes: int) -> Iterator[str]:
     yield f'<div class="scrolls">{plot(timeline, nodes)}</div>'
     width = min((timeline.end_ns - timeline.start_ns) * DETAIL_PIXELS_PER_S // 10**9, DETAIL_WIDTH_MAX)
     if width > 2 * WIDTH:
-        yield f'<p>The same in detail; scroll sideways.</p><div class="scrolls">{plot(timeline, nodes, width)}</div>'
+        yield f'<p>Zoomed in; scroll sideways.</p><div class="scrolls">{plot(timeline, nodes, width)}</div>'
 
 
 def _fault_rows(timeline: Timeline) -> Iterator[tuple[object, ...]]:

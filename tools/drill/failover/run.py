@@ -91,7 +91,7 @@ def run_faults(
             recorder.stop()  # raises if it has found that its member diverged
         final_states = cluster.stop()
     if len(final_states) < len(cluster.members):
-        raise NodeFailed(f"a member has exited by itself\n{cluster.log_tails()}")
+        raise NodeFailed(f"a member exited unexpectedly\n{cluster.log_tails()}")
     return FailoverRecord(
         journals={member.id: member.journal for member in cluster.members},
         final_states=final_states,

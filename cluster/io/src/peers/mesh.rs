@@ -148,7 +148,7 @@ impl Mesh {
             } else if peer.connected_ns.take_if(|connected_ns| now_ns - *connected_ns > UNREACHABLE_NS).is_some() {
                 out.reopen(peer.id);
                 self.notices.report(Topic::Unreachable(peer.id), now_ns, || {
-                    let advice = "check that it runs, that UDP passes both ways, and its log";
+                    let advice = "check that it is running and that UDP passes both ways, and see its log";
                     format!("no connection to member {} at {}: {advice}", peer.id, peer.endpoint)
                 });
             }

@@ -74,7 +74,7 @@ impl SharedState {
     pub fn take_logon(&mut self, slot: Slot) -> Result<Option<(Logon, Option<Missed>)>, Box<str>> {
         match self.venue.is_usable().then(|| self.venue.link.take_logon(slot)).flatten() {
             Some((Logon { relaxed_epoch: 1.., .. }, _)) => {
-                Err("the node runs `relaxed`: a crash would reuse message sequence numbers".into())
+                Err("the node's durability is `relaxed`: a crash would reuse message sequence numbers".into())
             }
             Some((Logon { next_event: 0, .. }, _)) => Err("the journal's logic version does not number events".into()),
             logon => Ok(logon.inspect(|(logon, _)| self.adopt_generation(logon.generation.max(FIRST_GENERATION)))),
@@ -458,12 +458,12 @@ impl ActiveSession {
 /// Returns the reason for closing a connection, for the gateway's log.
 pub fn describe(error: Error) -> Box<str> {
     Box::from(match error {
-        Error::LogonRefused(_) => format!("the venue refuses the session: {error}"),
+        Error::LogonRefused(_) => format!("the venue refused the session: {error}"),
         Error::TakenOver(_) => "the session was logged on elsewhere".into(),
         Error::Restored { .. } => RESTORED.into(),
-        Error::CommandRefused { number, reason, .. } => format!("the venue refuses command {number}: {reason:?}"),
+        Error::CommandRefused { number, reason, .. } => format!("the venue refused command {number}: {reason:?}"),
         Error::OutcomeUnknown { commands: Commands { first, last, .. }, .. } => {
-            format!("the venue does not acknowledge commands {first} to {last}")
+            format!("the venue did not acknowledge commands {first} to {last}")
         }
         Error::LogLost(Commands { first, last, .. }) => format!("the venue has lost commands {first} to {last}"),
         _ => error.to_string(),

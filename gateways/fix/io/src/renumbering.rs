@@ -42,7 +42,7 @@ impl RenumberingTask {
             Ok(false) if now_ns < self.deadline_ns => return false,
             Ok(false) => Some(Box::from(match self.phase {
                 Phase::LoggingOn { was_in_use: true, .. } => IN_USE,
-                Phase::LoggingOn { .. } => "the venue does not respond; nothing was changed",
+                Phase::LoggingOn { .. } => "the venue is not responding; nothing was changed",
                 Phase::Sending { .. } => "the venue has not acknowledged the change; check the numbers when it is back",
             })),
             result => result.err(),

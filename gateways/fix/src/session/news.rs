@@ -11,7 +11,7 @@ const RESTORED: &str = "Venue restored";
 /// restored log, and any later report in that log is resent after the sequence reset.
 pub fn write_restored(receipt_ns: i64, body: &mut Body) {
     let text = "The venue was restored from a backup. Discard any reports with a TransactTime (60) after OrigTime \
-                (42): those that still hold follow with PossResend (97). Then request the status of your orders";
+                (42): those still valid will be resent with PossResend (97). Then request the status of your orders";
     body.field(ORIG_TIME, &write_time(receipt_ns));
     write(RESTORED, text, body);
 }

@@ -7,7 +7,7 @@ use engine::command::{Command, ExtendedReplace, OrderRef, Term};
 use engine::event::RejectReason;
 
 /// The text for a request that names a live order by an id that is no longer, or never became, its ClOrdID.
-const STALE_ID: &str = "OrigClOrdID (41) or OrderID (37) is not the order's current one; this reject has both";
+const STALE_ID: &str = "OrigClOrdID (41) or OrderID (37) is not current; this reject carries the order's current ids";
 /// The text for a replace that changes OrdType (40).
 pub const ORD_TYPE_CHANGED: &str = "a replace cannot change OrdType (40)";
 /// The text for a replace that changes StopPx (99) of an order that is not a plain stop order.

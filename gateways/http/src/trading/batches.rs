@@ -198,7 +198,7 @@ impl Batches {
             |status, query: fn(u64) -> AccountQuery, id| match write_query(json, query(id), orders, listings) {
                 Ok(()) => Response::Order(status, start..json.len()),
                 Err(_) => {
-                    let message = format!("this is order {id}, which ended long ago");
+                    let message = format!("already executed for order {id}, whose details are no longer kept");
                     Response::Problem(Problem { status: 409, code: "done_before".into(), message })
                 }
             };

@@ -115,7 +115,7 @@ class AttachedReaders:
         seq = member.counters()["executed seq"]
         while journal_end(member.journal) < seq:
             if time.monotonic() > deadline:
-                raise NoAnswer(f"member {member.id} has not stored seq {seq} within {CATCH_UP_S:g} s")
+                raise NoAnswer(f"member {member.id} did not store seq {seq} within {CATCH_UP_S:g} s")
             time.sleep(POLL_S)
         return member.journal
 

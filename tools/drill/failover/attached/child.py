@@ -103,5 +103,5 @@ class Child:
         deadline = time.monotonic() + TIMEOUT_S
         while len(self.lines(line)) < count:
             if time.monotonic() > deadline:
-                raise NodeFailed(f"the drill's {self._name} has not reported `{line}` within {TIMEOUT_S:g} s")
+                raise NodeFailed(f"the drill's {self._name} did not report `{line}` within {TIMEOUT_S:g} s")
             time.sleep(POLL_S)

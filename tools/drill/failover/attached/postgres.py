@@ -25,7 +25,7 @@ def check_database(address: str) -> None:
             "as in postgresql:///drill?host=/var/run/postgresql"
         )
     if is_used:
-        raise ConfigError("the database has a sink's tables already; give --postgres a new one")
+        raise ConfigError("the database already contains sink tables; give --postgres an empty database")
 
 
 def sink(address: str, cluster: SupervisedCluster, aeron_dir: str) -> SupervisedProcess:

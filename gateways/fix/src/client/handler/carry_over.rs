@@ -39,7 +39,7 @@ impl OrderEntryHandler {
         let previous = self.batch.take().unwrap_or_default();
         if self.state.delivery.copied() < previous.last_copied {
             self.is_logged_on = false;
-            self.close_reason = Some("the venue refuses to log the reports that predate the sequence reset".into());
+            self.close_reason = Some("the venue refused to log the reports that predate the sequence reset".into());
             return true;
         }
         self.state.delivery.finish_copying(previous.last_event);

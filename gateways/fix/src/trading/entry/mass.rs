@@ -104,7 +104,7 @@ impl CommandEncoder {
 fn side_filter_of(message: &Message) -> Result<OptionalSide, RequestError> {
     match message.get(SIDE) {
         None | Some(b"1" | b"2") => optional_side_of(message),
-        _ => Err(RequestError::Invalid(RejectReason::InvalidSide, "Side (54) must be 1, or 2 for all sales")),
+        _ => Err(RequestError::Invalid(RejectReason::InvalidSide, "Side (54) must be 1 or 2 (2 includes short sales)")),
     }
 }
 

@@ -32,7 +32,7 @@ pub const QUANTITY_CURRENCY: Condition = Condition {
         let is_other_unit = has_quantity && symbol_of(message).is_some_and(|symbol| is_other_than_base(symbol, value));
         !is_other_unit && !selects_without_symbol(message)
     },
-    requirement: "needs a Symbol (55), and must be the first currency of a pair: quantities are in that one",
+    requirement: "needs a Symbol (55), and must be the base currency of a pair, which is the unit of quantities",
 };
 
 /// Common quote currencies. They distinguish a pair such as BTC-USD from a share class such as BRK-B or a product such
