@@ -24,7 +24,7 @@ from seriatim.aeron.errors import (
     last_error,
 )
 from seriatim.aeron.idle import idle_arguments
-from seriatim.aeron.liveness import DriverLock, is_taken
+from seriatim.aeron.liveness import DriverLock, is_dir_in_use
 from seriatim.aeron.logs import CncFile, ErrorRecord, LossRecord
 
 _AGENTS = ("conductor", "sender", "receiver", "sharednetwork", "shared")
@@ -211,7 +211,7 @@ def _check_dir(path: str, driver_timeout_ms: int) -> None:
         raise ConfigurationError(f"the directory must have 1 to {_PATH_BYTES_MAX} bytes and no NUL: {path!r}")
     if Path(path).exists() and not Path(path).is_dir():
         raise ConfigurationError(f"{path} is not a directory")
-    if is_taken(path, driver_timeout_ms):
+    if is_dir_in_use(path, driver_timeout_ms):
         raise DriverActiveError(f"a media driver is running in {path}: connect to it, or choose another directory")
 
 

@@ -41,7 +41,7 @@ def is_driver_active(dir: str | os.PathLike[str] | None = None, timeout_ms: int 
     return lib.aeron_is_driver_active(path.encode(), timeout_ms, log) and _is_locked(path) is not False
 
 
-def is_taken(path: str, timeout_ms: int) -> bool:
+def is_dir_in_use(path: str, timeout_ms: int) -> bool:
     """True if a driver owns the directory: it is active, or its process is merely suspended."""
     return is_driver_active(path, timeout_ms) or _is_locked(path) is True
 

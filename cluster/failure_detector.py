@@ -17,7 +17,7 @@ from contextlib import suppress
 from seriatim._common.closeable import Closeable
 from seriatim.cluster.certificates import tls_context
 from seriatim.cluster.config import ClusterConfig
-from seriatim.cluster.peer_service.protocol import CopyFailed
+from seriatim.cluster.peer_service.protocol import PeerError
 from seriatim.cluster.peer_service.source import Source, Stopped
 
 PROBES_PER_ELECTION_TIMEOUT = 20
@@ -71,7 +71,7 @@ class FailureDetector(Closeable):
     def _run(self, cluster: ClusterConfig, peer: int, stop: threading.Event) -> None:
         while not stop.is_set():
             # A refused connection does not prove that the peer is dead: a firewall refuses in the same way.
-            with suppress(CopyFailed, Stopped, OSError):
+            with suppress(PeerError, Stopped, OSError):
                 with Source(
                     cluster, peer, self.tls, RESPONSE_TIMEOUT_S, stop, connect_timeout_s=CONNECT_TIMEOUT_S
                 ) as source:

@@ -33,7 +33,7 @@ from seriatim.sequencer.node.affinity import avoiding_core
 from seriatim.sequencer.node.conductor import FULL_RETRY_S, state_summary
 from seriatim.sequencer.node.ingress import check_channels
 from seriatim.sequencer.node.lifecycle import NodeLifecycle
-from seriatim.sequencer.node.resources import check_driver, start_own_driver
+from seriatim.sequencer.node.resources import check_driver, start_embedded_driver
 from seriatim.sequencer.replica import Replica, State
 from seriatim.sequencer.service.reload import APPLY_TIMEOUT_MS, check_reassignment, check_reload
 
@@ -89,7 +89,7 @@ class ClusterMember(NodeLifecycle):
             check_unlocked(Path(self.config.journal))
             check_identity(Path(self.config.journal), self.cluster, self.member_id)
             check_driver(stack, self.config)
-            start_own_driver(stack, self.config)
+            start_embedded_driver(stack, self.config)
             self._service = stack.enter_context(PeerService(self.cluster, self.member_id))
             with suppress(JournalDamaged):  # the supervisor repairs it, which may have to wait for other members
                 self._run = MemberRun(

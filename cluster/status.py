@@ -9,7 +9,7 @@ from typing import Any
 
 from seriatim.cluster.certificates import tls_context
 from seriatim.cluster.config import ClusterConfig, MemberConfig, StandbyConfig
-from seriatim.cluster.peer_service.protocol import CopyFailed
+from seriatim.cluster.peer_service.protocol import PeerError
 from seriatim.cluster.peer_service.source import Source
 from seriatim.errors import ConfigError
 
@@ -47,7 +47,7 @@ def query_members(cluster: ClusterConfig, ids: Sequence[int], tls: ssl.SSLContex
         try:
             with Source(cluster, member_id, tls, timeout_s, threading.Event()) as source:
                 status = source.status()
-        except CopyFailed as error:
+        except PeerError as error:
             return identity | {"responds": False, "error": str(error)}
         if status.get("state") == "running" and status["age_ms"] > STALE_MS:
             status["state"] = "stalled"

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Literal, Self, SupportsIndex
 from seriatim._common.extras import optional_extra
 from seriatim.auth.keys import read_key
 from seriatim.dataset.diff import Diff, diff_event_log, diff_journals, is_event_log
-from seriatim.dataset.omission import RangeWithout
+from seriatim.dataset.omission import RangeWithOmission
 from seriatim.dataset.source import JournalRange, ProgressCallback
 from seriatim.dataset.state import JournalState
 from seriatim.dataset.tables import DECIMALS, Table, check_decimals
@@ -115,7 +115,7 @@ class Journal:
         """
         if not isinstance(seq, SupportsIndex):
             raise InvalidMoment(f"{seq!r} is not a seq; `Journal.order` finds the seqs of an order")
-        return self._with(RangeWithout(self.source, int(seq)))
+        return self._with(RangeWithOmission(self.source, int(seq)))
 
     def diff(self, other: "Journal | Path | str") -> Diff:
         """Compare with another journal, given as an object or a directory, or with this journal's event log.

@@ -16,7 +16,7 @@ from seriatim.sequencer.recovery.snapshot_file import R
 from seriatim.sequencer.replica import Replica, Skip
 
 
-class RangeWithout(JournalRange):
+class RangeWithOmission(JournalRange):
     """A range in which the command `seq` is rejected as `Skipped`. Raises InvalidMoment unless a client sent that
     command to the engine.
     """

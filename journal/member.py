@@ -8,7 +8,7 @@ from pathlib import Path
 import lmdb
 
 from seriatim.journal.errors import HistoryTruncated, JournalDamaged, JournalError, NotAJournal
-from seriatim.journal.format.layout import check_name, scan, sync_parent
+from seriatim.journal.format.layout import check_utf8_path, scan, sync_parent
 from seriatim.journal.format.position import START
 from seriatim.journal.storage.lock import WriterLock
 from seriatim.journal.storage.meta import Meta, create_member_meta
@@ -57,7 +57,7 @@ def create_member_journal(
     ids = [*members, *learners] or [member_id]
     if len(cluster_id) != 16 or member_id not in ids or min(ids) < 1:
         raise ValueError("cluster_id must have 16 bytes, and member_id must be one of members, which are positive")
-    check_name(folder)
+    check_utf8_path(folder)
     try:
         missing = [path for path in (folder, *folder.parents) if not path.exists()]
         make_folder(folder)

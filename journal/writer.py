@@ -33,7 +33,7 @@ from seriatim.journal.format.layout import (
     WAL_FORMAT,
     WAL_INDEX_NAME,
     WAL_NAME,
-    check_name,
+    check_utf8_path,
     scan,
     segment_path,
     sync_parent,
@@ -46,7 +46,7 @@ from seriatim.journal.storage.lock import WriterLock, clear_running, mark_runnin
 from seriatim.journal.storage.meta import Meta, create_meta, renew_meta
 from seriatim.journal.storage.preallocation import Preallocator, make_segment_file
 from seriatim.journal.storage.segment import Segment
-from seriatim.journal.storage.segment_size import grown_bytes, next_bytes
+from seriatim.journal.storage.segment_size import next_segment_bytes, target_segment_bytes
 from seriatim.journal.storage.tail import recoverable_tail, remove_tail
 from seriatim.journal.storage.wal import Appender, Wal, remove_wal
 from seriatim.journal.system.disk_space import NO_SPACE, check_space, remedy, reserve
@@ -112,7 +112,7 @@ class JournalWriter(Closeable):
     ) -> None:
         check_segment_bytes(segment_bytes)
         self.folder = Path(folder)
-        check_name(self.folder)
+        check_utf8_path(self.folder)
         self._counters = WriterCounters()
         self._mutex = threading.RLock()
         """Held while segments are written. Reentrant, because Ctrl-C can leave `_writing` suspended before `close`."""
@@ -135,7 +135,7 @@ class JournalWriter(Closeable):
         appender refuses.
         """
         self._wants_wal = False
-        self._batch_bytes = grown_bytes(0, segment_bytes) // BATCHES_PER_SEGMENT
+        self._batch_bytes = target_segment_bytes(0, segment_bytes) // BATCHES_PER_SEGMENT
         self._created_folders: list[Path] = []
         self.is_new = False
         """True if this writer created the journal."""
@@ -153,7 +153,7 @@ class JournalWriter(Closeable):
 
     def _open(self, randomness: Callable[[int], bytes], schema_version: int, schema_ir: bytes, spares: int) -> None:
         if not (self.folder / META_NAME).exists():
-            check_space(self.folder, grown_bytes(0, self._segment_bytes), 1 + spares)
+            check_space(self.folder, target_segment_bytes(0, self._segment_bytes), 1 + spares)
         self._created_folders = _make_folder(self.folder)
         self._lock = WriterLock(self.folder)
         self._closers.append(self._lock.close)
@@ -495,7 +495,7 @@ class JournalWriter(Closeable):
         path = segment_path(self.folder, first_index)
         try:
             if not self._preallocator.take(path, min_bytes):
-                size_bytes = min_bytes or next_bytes(self.folder, self._log_bytes(), self._segment_bytes)
+                size_bytes = min_bytes or next_segment_bytes(self.folder, self._log_bytes(), self._segment_bytes)
                 make_segment_file(path, size_bytes, reserve)
                 self._counters.unprepared += 1
                 self._cache_handover = CacheHandover(closed_path) if closed_path is not None else None

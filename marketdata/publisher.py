@@ -35,7 +35,7 @@ from seriatim.marketdata.state_transfer import StateTransfer
 from seriatim.recorder.builder.log_builder import LogBuilder, OnProgress, Stopped
 from seriatim.recorder.event_log import TERMS, SegmentEnd
 from seriatim.recorder.event_log.layout import segments, write_start
-from seriatim.sequencer.recovery.overrides import SkipWatch
+from seriatim.sequencer.recovery.overrides import OverrideWatcher
 from seriatim.sequencer.recovery.snapshot_store import load_newest_snapshot, replica_for_full_replay, store_snapshot
 from seriatim.sequencer.replica import Replica
 from seriatim.sequencer.service.driver_link import DriverLink
@@ -86,7 +86,9 @@ class Publisher(LogBuilder):
         market = load_newest_snapshot(folder, self._reader, key, self.log, MarketReplica, last_index=last_index)
         if market is None:
             self._reader.seek(1)
-            market = SkipWatch(lambda: self._reader, key).attach(MarketReplica(feed_of(self._reader.meta.cluster_id)))
+            market = OverrideWatcher(lambda: self._reader, key).attach(
+                MarketReplica(feed_of(self._reader.meta.cluster_id))
+            )
         market.begin_feed_per_generation()
         self._market = market
         return market

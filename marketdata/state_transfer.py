@@ -10,17 +10,17 @@ from collections.abc import Callable
 from pathlib import Path
 
 from seriatim._common.throttled_log import ThrottledLog
-from seriatim.cluster.catch_up.install import check_values
+from seriatim.cluster.catch_up.install import check_blocks
 from seriatim.cluster.certificates import tls_context
 from seriatim.cluster.config import ClusterConfig, load_cluster
-from seriatim.cluster.peer_service.protocol import CopyFailed
+from seriatim.cluster.peer_service.protocol import PeerError
 from seriatim.cluster.peer_service.source import Source
 from seriatim.errors import RecorderFailed, SnapshotRefused
 from seriatim.journal import JournalReader
 from seriatim.journal.format.packing import restored
 from seriatim.marketdata.replica import MarketReplica
 from seriatim.marketdata.settings import feed_of
-from seriatim.sequencer.recovery.overrides import SkipWatch
+from seriatim.sequencer.recovery.overrides import OverrideWatcher
 
 TIMEOUT_S = 3.0
 RETRY_S = 0.5
@@ -53,7 +53,7 @@ class StateTransfer:
                     if (market := self._copy_from(cluster, peer_id)) is not None:
                         return market
                     may_begin &= own_id < peer_id
-                except (CopyFailed, SnapshotRefused) as error:
+                except (PeerError, SnapshotRefused) as error:
                     self._log.warning(f"cannot copy the publisher's state from member {peer_id}", error=str(error))
                     may_begin = False
             if may_begin:
@@ -70,7 +70,7 @@ class StateTransfer:
             if market is None:
                 return None
             try:
-                SkipWatch(lambda: self._reader, self._key).attach(market)
+                OverrideWatcher(lambda: self._reader, self._key).attach(market)
                 market.begin_feed_per_generation()
                 self._replay(source, market)
             except BaseException:
@@ -86,7 +86,7 @@ class StateTransfer:
             if self._has_reached(index):
                 return MarketReplica.load(source.snapshot(index, publisher=True), cluster_id)
         if indices:
-            raise CopyFailed("its snapshots are ahead of this journal, whose member must catch up first")
+            raise PeerError("its snapshots are ahead of this journal, whose member must catch up first")
         return MarketReplica(feed_of(cluster_id)) if first_index == 1 else None
 
     def _has_reached(self, index: int) -> bool:
@@ -101,7 +101,7 @@ class StateTransfer:
             next_index = market.state.index + 1
             values = source.blocks(next_index)[:missing]
             if not values or self._stopped():
-                raise CopyFailed(f"the copy ended before block {next_index}")
-            check_values(values, next_index, None)
+                raise PeerError(f"the copy ended before block {next_index}")
+            check_blocks(values, next_index, None)
             for value in values:
                 market.apply_with_packets(restored(value))

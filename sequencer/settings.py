@@ -78,7 +78,7 @@ def session_settings(snapshot: Sections, logic_version: int) -> tuple[SessionSet
 def _copies(reader: SectionReader) -> dict[int, list[int]]:
     """The source sessions of each drop copy session."""
     copies: dict[int, list[int]] = {}
-    while reader.more:
+    while reader.has_remaining:
         recipient, source = reader.take(COPY)
         copies.setdefault(recipient, []).append(source)
     return copies
@@ -87,7 +87,7 @@ def _copies(reader: SectionReader) -> dict[int, list[int]]:
 def _sessions(reader: SectionReader, copies: dict[int, list[int]], logic_version: int) -> Iterator[SessionSettings]:
     has_numbers, has_tenants = logic_version >= 6, logic_version >= 7
     reader.take("I")  # the lowest id for new sessions
-    while reader.more:
+    while reader.has_remaining:
         session_id, user, roles, _logon, _instance, logged_on, has_ended, _next = reader.take(SESSION)
         last_event, _next_in, _counts_from = reader.take(NUMBERS) if has_numbers else (0, 1, 1)
         name = _read_name(reader) if has_numbers else ""

@@ -21,7 +21,7 @@ from seriatim.sinks.postgres_connection import (
     translated_errors,
 )
 from seriatim.sinks.postgres_schema import MIGRATIONS
-from seriatim.sinks.postgres_tables import load_baseline, take_back, write_events
+from seriatim.sinks.postgres_tables import load_baseline, undo_events, write_events
 from seriatim.sinks.store import (
     START,
     Baseline,
@@ -124,7 +124,7 @@ class PostgresStore(Closeable):
 
         def change() -> None:
             self._connection.execute(NO_TIMEOUTS)
-            (load_baseline if self.checkpoint == START else take_back)(self._connection, baseline)
+            (load_baseline if self.checkpoint == START else undo_events)(self._connection, baseline)
 
         self._commit(change, baseline.checkpoint)
 

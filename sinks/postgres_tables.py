@@ -104,7 +104,7 @@ def load_baseline(connection: Connection, baseline: Baseline) -> None:
     _copy(connection, "positions", ((*key, lots) for key, lots in (baseline.positions or {}).items()))
 
 
-def take_back(connection: Connection, baseline: Baseline) -> None:
+def undo_events(connection: Connection, baseline: Baseline) -> None:
     """Undo the events from the baseline's checkpoint on."""
     if baseline.checkpoint.seq == START.seq:
         load_baseline(connection, baseline)

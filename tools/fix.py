@@ -15,7 +15,7 @@ import click
 from seriatim.errors import ConfigError, FixRejected, NoAnswer
 from seriatim.gateways.fix.accounts import account_number
 from seriatim.gateways.fix.client import REJECT, RESERVED_TAGS, SESSION_KINDS, FixClient
-from seriatim.gateways.fix.message import Message, text_of
+from seriatim.gateways.fix.message import Message, format_value
 from seriatim.tools.options.param_types import Duration, NonEmptyPath, Number
 from seriatim.tools.options.shared import FILE, option
 
@@ -162,7 +162,7 @@ def msg_type_and_body(message: list[tuple[int, str]], version: str) -> tuple[str
     if kind in SESSION_KINDS:
         raise click.UsageError(f"35={kind} is a session-level message, which is sent automatically; -v shows those.")
     now = datetime.now(UTC)
-    defaults = {11: f"{now:%Y%m%d-%H%M%S-%f}", 60: text_of(now)} if kind in ORDER_ENTRY_TYPES else {}
+    defaults = {11: f"{now:%Y%m%d-%H%M%S-%f}", 60: format_value(now)} if kind in ORDER_ENTRY_TYPES else {}
     if kind in HANDL_INST_TYPES and version.removeprefix("FIX.") == "4.2":
         defaults[21] = "1"
     body = [field for field in message if field[0] != 35]

@@ -192,13 +192,13 @@ def http(
     if config.market_listen is None and config.listen != HTTP_LISTEN:
         warn(*file.unused_market_keys("market-listen"))
 
-    def read_again() -> HttpConfig:
+    def reread_config() -> HttpConfig:
         if config_file is None:
             return replace(config, venue=replace(config.venue, key=b"", key_file=key_file))
         new = read_http_config(config_file, aeron_dir)
         return replace(new, listen=listen or new.listen, market_listen=market_data or new.market_listen)
 
-    serve_reloading("http", serve, config, read_again, file=config_file, parent_exited=parent_exited)
+    serve_reloading("http", serve, config, reread_config, file=config_file, parent_exited=parent_exited)
 
 
 @command.command("grpc")
@@ -242,11 +242,11 @@ def grpc(
     if listen is not None:
         config = replace(config, listen=listen)
 
-    def read_again() -> GrpcConfig:
+    def reread_config() -> GrpcConfig:
         new = config if config_file is None else read_grpc_config(config_file, aeron_dir)
         return replace(new, listen=listen or new.listen)
 
-    serve_reloading("grpc", serve, config, read_again, file=config_file, parent_exited=parent_exited)
+    serve_reloading("grpc", serve, config, reread_config, file=config_file, parent_exited=parent_exited)
 
 
 @command.command("key")

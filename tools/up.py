@@ -9,7 +9,7 @@ from typing import Any
 
 import click
 
-from seriatim._transport.drivers import driver_runs
+from seriatim._transport.drivers import is_driver_running
 from seriatim.cluster.admin.init import CLUSTER_FILE
 from seriatim.config import RetentionPolicy, driver_folder
 from seriatim.engine import Instrument
@@ -83,7 +83,7 @@ def command(
       seriatim up my-venue --keep 20 --keep-days 30
       seriatim up my-venue --http 127.0.0.1:9000
     """
-    if driver_runs(driver_folder(aeron_dir)):
+    if is_driver_running(driver_folder(aeron_dir)):
         raise ConfigError(
             f"a venue or its media driver is already running in {aeron_dir}. A second venue needs its own "
             "DIRECTORY, --aeron-dir, --http, --http-market-data, --fix and --fix-market-data"

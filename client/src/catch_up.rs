@@ -74,7 +74,7 @@ impl<C> Recorders<C> {
     /// Returns the number of recorders on the current path. On the fallback, the gateway chooses one.
     fn count(&self, config: &Config) -> usize {
         if self.is_on_fallback {
-            usize::from(config.recorders > 0 || config.is_recorder_guessed)
+            usize::from(config.recorders > 0 || config.uses_default_recorder)
         } else {
             config.recorders
         }
@@ -273,7 +273,7 @@ impl<C: Connection> Fetch<C> {
             reconnect_at_ns: now_ns,
             waiting_since_ns: now_ns,
             deadline_ns: now_ns
-                + if config.is_recorder_guessed { DISCOVERY_TIMEOUT_NS } else { progress_timeout_ns(config) },
+                + if config.uses_default_recorder { DISCOVERY_TIMEOUT_NS } else { progress_timeout_ns(config) },
             timeouts: 0,
             recorders_without_events: 0,
             position: (0, 0),

@@ -32,7 +32,7 @@ pub struct Config {
     /// The number of recorders.
     pub recorders: usize,
     /// True if no recorder is configured. The default channel is tried, but may have no recorder.
-    pub is_recorder_guessed: bool,
+    pub uses_default_recorder: bool,
     /// True if the transport has a second path to the node or the leader.
     pub has_fallback: bool,
     /// True if many sessions share the link, so that none may hold up the others.

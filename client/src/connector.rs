@@ -173,9 +173,9 @@ impl<C: Connection> Connector<C> {
             match active {
                 Some(udp) if in_use != Some(Endpoint::FallbackNode) => fallback.watch(&udp.connection, now_ns),
                 None if config.is_cluster && matches!(self.chosen, Some(Endpoint::Member(_))) => {
-                    fallback.try_other_ns = fallback.try_other_ns.min(now_ns + ELECTION_NS);
+                    fallback.try_other_path_ns = fallback.try_other_path_ns.min(now_ns + ELECTION_NS);
                 }
-                None if self.chosen.is_some() => fallback.try_other_ns = now_ns,
+                None if self.chosen.is_some() => fallback.try_other_path_ns = now_ns,
                 _ => {}
             }
         }
@@ -183,7 +183,7 @@ impl<C: Connection> Connector<C> {
         let mut is_on_trial = false;
         for candidate in &mut self.candidates {
             let stays_on_primary_path = ![in_use, Some(candidate.endpoint)].contains(&Some(Endpoint::FallbackNode));
-            let is_due = self.fallback.as_ref().is_none_or(|fallback| now_ns >= fallback.try_other_ns);
+            let is_due = self.fallback.as_ref().is_none_or(|fallback| now_ns >= fallback.try_other_path_ns);
             if in_use == Some(candidate.endpoint) && config.members.len() > 1 {
                 candidate.postpone_reopening(now_ns);
             }

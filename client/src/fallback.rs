@@ -28,7 +28,7 @@ const PROBE_INTERVAL_NS: i64 = 50 * MS_NS;
 /// The state of the fallback policy.
 pub struct Fallback {
     /// Time from which the path that is not in use should be connected.
-    pub try_other_ns: i64,
+    pub try_other_path_ns: i64,
     /// Time on the fallback before UDP is tried.
     pub hold_ns: i64,
     returned_ns: Option<i64>,
@@ -40,13 +40,13 @@ pub struct Fallback {
 
 impl Fallback {
     pub fn new(now_ns: i64) -> Self {
-        let (try_other_ns, samples) = (now_ns + UDP_HEAD_START_NS, VecDeque::new());
-        Self { try_other_ns, hold_ns: HOLD_MIN_NS, returned_ns: None, samples, next_sample_ns: 0, trial: None }
+        let (try_other_path_ns, samples) = (now_ns + UDP_HEAD_START_NS, VecDeque::new());
+        Self { try_other_path_ns, hold_ns: HOLD_MIN_NS, returned_ns: None, samples, next_sample_ns: 0, trial: None }
     }
 
     pub fn on_udp(&mut self, has_returned: bool, now_ns: i64) {
         self.returned_ns = has_returned.then_some(now_ns).or(self.returned_ns);
-        (self.try_other_ns, self.next_sample_ns) = (i64::MAX, now_ns);
+        (self.try_other_path_ns, self.next_sample_ns) = (i64::MAX, now_ns);
         self.samples.clear();
     }
 
@@ -55,7 +55,7 @@ impl Fallback {
             let is_flapping = self.returned_ns.is_some_and(|returned_ns| now_ns - returned_ns < FLAP_WINDOW_NS);
             self.hold_ns = if is_flapping { (2 * self.hold_ns).min(HOLD_MAX_NS) } else { HOLD_MIN_NS };
         }
-        (self.try_other_ns, self.trial) = (now_ns + self.hold_ns, None);
+        (self.try_other_path_ns, self.trial) = (now_ns + self.hold_ns, None);
     }
 
     /// Watches the UDP connection that is in use, and asks for the fallback if it is lossy.
@@ -74,12 +74,12 @@ impl Fallback {
         let lost = last.retransmissions.saturating_sub(self.samples[0].retransmissions);
         let packets = lost + last.bytes.saturating_sub(self.samples[0].bytes) / PACKET_BYTES;
         if lossy >= LOSSY_SAMPLES && lost * LOST_ONE_IN >= packets {
-            self.try_other_ns = self.try_other_ns.min(now_ns);
+            self.try_other_path_ns = self.try_other_path_ns.min(now_ns);
         }
     }
 
     /// Probes a UDP connection that has completed its handshake but is not in use. Returns true once it has passed the
-    /// trial. If it fails, `try_other_ns` moves into the future.
+    /// trial. If it fails, `try_other_path_ns` moves into the future.
     pub fn try_udp(&mut self, udp: &mut Peer<impl Connection>, now_ns: i64) -> bool {
         if now_ns < self.next_sample_ns {
             return false;
@@ -89,7 +89,7 @@ impl Fallback {
         let retransmissions = udp.connection.traffic().retransmissions;
         let (start_ns, before) = *self.trial.get_or_insert((now_ns, retransmissions));
         if retransmissions != before || udp.handshake.silent_ns > UDP_SILENCE_NS {
-            (self.try_other_ns, self.trial) = (now_ns + HOLD_MIN_NS, None);
+            (self.try_other_path_ns, self.trial) = (now_ns + HOLD_MIN_NS, None);
             return false;
         }
         now_ns - start_ns >= TRIAL_NS

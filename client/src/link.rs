@@ -43,7 +43,7 @@ pub enum Notice {
     /// The link has changed to its fallback, and tries UDP again after this time.
     FellBack(i64),
     /// The link has returned to UDP.
-    Returned,
+    ReturnedToUdp,
     /// A recorder has refused to replay this session's events, for this reason.
     RecorderRefused(u32, String),
 }
@@ -347,7 +347,7 @@ impl<T: Transport> Link<T> {
     #[inline]
     pub fn flush(&mut self) -> bool {
         match self.active.as_mut().map(|peer| peer.connection.flush()) {
-            Some(FlushState::Waiting | FlushState::Partial) => false,
+            Some(FlushState::BackPressured | FlushState::Partial) => false,
             Some(FlushState::Lost) => {
                 self.drop_connection();
                 true
@@ -384,7 +384,7 @@ impl<T: Transport> Link<T> {
         let hold_ns = connector.fallback.as_ref().map_or(0, |fallback| fallback.hold_ns);
         match peer.handshake.endpoint {
             Endpoint::FallbackNode if !was_fallback => self.notice(Notice::FellBack(hold_ns)),
-            Endpoint::Member(_) if was_fallback => self.notice(Notice::Returned),
+            Endpoint::Member(_) if was_fallback => self.notice(Notice::ReturnedToUdp),
             // The leader's recorder lags least, and the old leader's may be stuck.
             Endpoint::Member(index) if self.config.recorders == self.config.members.len() => {
                 self.recorders.preferred = index;

@@ -98,7 +98,7 @@ def member_paths(member_id: int) -> dict[str, str]:
     return {"journal": f"{name}/journal", "certificate": f"{name}/certificate.pem", "key": f"{name}/key.pem"}
 
 
-def own_driver(cluster_id: bytes, member_id: int) -> str:
+def member_driver_name(cluster_id: bytes, member_id: int) -> str:
     """The name of the media driver of a member that shares its machine."""
     return f"cluster-{cluster_id.hex()[:8]}-{member_id}"
 
@@ -139,7 +139,7 @@ def cluster_text(cluster_id: bytes, members: Mapping[int, Settings], timeouts_ms
     for host, (member_id, settings) in zip(hosts, members.items(), strict=True):
         table = settings | {key: path for key, path in member_paths(member_id).items() if key not in settings}
         if len(set(hosts)) < len(hosts) or host.startswith("127."):
-            table["aeron-dir"] = own_driver(cluster_id, member_id)
+            table["aeron-dir"] = member_driver_name(cluster_id, member_id)
         lines.append(table_text(f"member.{member_id}", table))
     return "\n".join(lines)
 

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from seriatim.cluster.admin.addresses import AddressPlan, Settings
 from seriatim.cluster.admin.file_edit import check_text, editing, read_text, replace_file, table_text, without_member
-from seriatim.cluster.admin.init import create_journal, member_folder, member_paths, own_driver, write_identity
+from seriatim.cluster.admin.init import create_journal, member_driver_name, member_folder, member_paths, write_identity
 from seriatim.cluster.admin.operations import TIMEOUT_S, LeaderClient, check_not_sole_voter
 from seriatim.cluster.certificates import issue
 from seriatim.cluster.config import ClusterConfig, MemberConfig
@@ -134,7 +134,7 @@ def _table(cluster: ClusterConfig, member_id: int, settings: Settings) -> Settin
     """The new member's table. It gets its own media driver if another member on its machine has one."""
     host = str(settings["peer"]).rpartition(":")[0]
     is_shared = any(member.aeron_dir and member.peer.rpartition(":")[0] == host for member in cluster.members)
-    driver = {"aeron-dir": own_driver(cluster.cluster_id, member_id)} if is_shared else {}
+    driver = {"aeron-dir": member_driver_name(cluster.cluster_id, member_id)} if is_shared else {}
     return settings | member_paths(member_id) | ({} if "aeron-dir" in settings else driver)
 
 

@@ -11,7 +11,7 @@ from enum import Enum, auto
 
 from seriatim.cluster.config import ClusterConfig
 from seriatim.cluster.peer_service import requests
-from seriatim.cluster.peer_service.protocol import CopyFailed
+from seriatim.cluster.peer_service.protocol import PeerError
 from seriatim.cluster.peer_service.source import Source
 from seriatim.cluster.status import Status, local_tls, query_members, serving_leader
 from seriatim.errors import NoAnswer, OperationRefused
@@ -95,12 +95,12 @@ class LeaderClient:
         """Return the result, and a text that explains it."""
         try:
             source = Source(self._cluster, leader_id, self._tls, 2 * requests.TIMEOUT_S, threading.Event())
-        except CopyFailed as error:
+        except PeerError as error:
             return _Result.TRY_AGAIN, f"cannot connect to the leader, member {leader_id}: {error}"
         with source:
             try:
                 response = source.operate(operation, member_id)
-            except CopyFailed as error:
+            except PeerError as error:
                 return _Result.LOST, str(error)
         if response["refused"] is None:
             return _Result.ACCEPTED, ""

@@ -19,7 +19,7 @@ from seriatim.cluster.admin.generation import open_generation, replayed_instrume
 from seriatim.cluster.admin.init import OPERATOR_KEY_FILE
 from seriatim.cluster.certificates import tls_context
 from seriatim.cluster.config import ClusterConfig, MemberConfig, StandbyConfig, check_size, load_cluster
-from seriatim.cluster.peer_service.protocol import CopyFailed
+from seriatim.cluster.peer_service.protocol import PeerError
 from seriatim.cluster.peer_service.source import Source
 from seriatim.config import NodeConfig
 from seriatim.errors import ConfigError, SeriatimError
@@ -136,14 +136,14 @@ def _query(
 ) -> Survivor | None:
     try:
         source = Source(cluster, node.id, tls, timeout_s, threading.Event())
-    except CopyFailed:
+    except PeerError:
         return None
     status: dict[str, Any] = {}
     with source:
         try:
             status = source.status()
             return Survivor(_name(node), node.id, status, source.log_end())
-        except CopyFailed as error:
+        except PeerError as error:
             return Survivor(_name(node), node.id, status, None, str(error))
 
 

@@ -6,11 +6,11 @@ import time
 from collections.abc import Callable
 
 from seriatim.cluster.catch_up.install import (
-    begin_at,
-    check_values,
+    check_blocks,
     copy_snapshot,
     invalid_block,
     log,
+    start_journal_at,
     store_skips,
     write_segment,
 )
@@ -112,7 +112,7 @@ class Copier:
         self._adopt_origin(source)
         meta, skips = self._writer.meta, source.inventory().skips
         if skips.keys() - meta.skips().keys():
-            end = check_values(values, self.next_index(), self._writer.position)
+            end = check_blocks(values, self.next_index(), self._writer.position)
             store_skips(meta, skips, self._config.key, end.next_seq)
 
     def _adopt_origin(self, source: Source) -> None:
@@ -128,7 +128,7 @@ class Copier:
         self._writer.close()
         with contextlib.closing(WriterLock(folder)), preventing_truncation(folder), Meta(folder) as meta:
             write_segment(folder, first_index, values)
-            begin_at(meta, first_index)
+            start_journal_at(meta, first_index)
         self._writer = open_writer(self._config)
 
     def close(self) -> None:

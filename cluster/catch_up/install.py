@@ -10,7 +10,7 @@ from pathlib import Path
 import lmdb
 
 from seriatim._common.log import Log
-from seriatim.cluster.peer_service.protocol import CopyFailed
+from seriatim.cluster.peer_service.protocol import PeerError
 from seriatim.cluster.peer_service.source import Inventory, Source
 from seriatim.errors import SnapshotRefused
 from seriatim.journal import Block, JournalDamaged, JournalFailed, JournalFull, Meta, OutOfOrder
@@ -32,9 +32,9 @@ PAGE_BYTES = 4_096
 log = Log("seriatim.cluster")
 
 
-def check_values(values: list[bytes], first_index: int, position: Position | None) -> Position:
+def check_blocks(values: list[bytes], first_index: int, position: Position | None) -> Position:
     """Check stored blocks, which must begin with `first_index` and follow `position` if that is known. Return the
-    position after them. Raises CopyFailed.
+    position after them. Raises PeerError.
     """
     for index, value in enumerate(values, first_index):
         try:
@@ -50,9 +50,9 @@ def check_values(values: list[bytes], first_index: int, position: Position | Non
     return position
 
 
-def invalid_block(error: JournalDamaged | OutOfOrder) -> CopyFailed:
+def invalid_block(error: JournalDamaged | OutOfOrder) -> PeerError:
     """The error to raise when a source has sent an invalid block."""
-    return CopyFailed(f"it sent an invalid block: {getattr(error, 'detail', error)}")
+    return PeerError(f"it sent an invalid block: {getattr(error, 'detail', error)}")
 
 
 def write_segment(folder: Path, first_index: int, values: list[bytes]) -> None:
@@ -89,7 +89,7 @@ def set_aside(path: Path) -> None:
 
 def copy_snapshot(source: Source, inventory: Inventory, meta: Meta, from_index: int) -> tuple[int, list[bytes]]:
     """Store the source's newest valid snapshot taken after block `from_index` or a later one. Return the first index
-    and the values of a segment that links the snapshot to the source's journal. Raises CopyFailed.
+    and the values of a segment that links the snapshot to the source's journal. Raises PeerError.
     """
     folder = meta.path.parent
     for index in reversed(inventory.snapshots):
@@ -97,7 +97,7 @@ def copy_snapshot(source: Source, inventory: Inventory, meta: Meta, from_index: 
         # A recorder may have taken the snapshot before its last block was in a segment.
         if index < max(from_index, inventory.first_index - 1) or not (values := source.blocks(first_index)):
             continue
-        check_values(values, first_index, None)
+        check_blocks(values, first_index, None)
         first_block = Block(restored(values[0]))
         data = source.snapshot(index)
         try:
@@ -111,10 +111,10 @@ def copy_snapshot(source: Source, inventory: Inventory, meta: Meta, from_index: 
         write_atomically(snapshot_path(folder, index), data, lambda fd: os.fchmod(fd, file_mode(folder)))
         log.info("snapshot copied", member=source.member_id, index=index, bytes=len(data))
         return first_index, values
-    raise CopyFailed(f"its journal begins with block {inventory.first_index}, and it has no snapshot that can be used")
+    raise PeerError(f"its journal begins with block {inventory.first_index}, and it has no snapshot that can be used")
 
 
-def begin_at(meta: Meta, first_index: int) -> None:
+def start_journal_at(meta: Meta, first_index: int) -> None:
     """Make the segment that starts at `first_index` the journal's first, and set the older ones aside. An interrupted
     call leaves a gap before that segment, so the journal cannot be opened until `repair` has run.
     """
@@ -132,10 +132,10 @@ def begin_at(meta: Meta, first_index: int) -> None:
 
 
 def store_skips(meta: Meta, skips: dict[int, bytes], key: bytes, next_seq: int) -> None:
-    """Store the source's skips of the commands before `next_seq`. Raises CopyFailed if one is not signed with `key`."""
+    """Store the source's skips of the commands before `next_seq`. Raises PeerError if one is not signed with `key`."""
     for seq in sorted(skips.keys() - meta.skips().keys()):
         if seq >= next_seq:
             return
         if skips[seq] != seal(key, meta.cluster_id, seq, int.from_bytes(skips[seq][:4], "little")):
-            raise CopyFailed(f"its override for seq {seq} is not signed with this member's key (--key-file)")
+            raise PeerError(f"its override for seq {seq} is not signed with this member's key (--key-file)")
         meta.put_skip(seq, skips[seq])

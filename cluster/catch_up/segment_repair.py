@@ -7,17 +7,17 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from seriatim.cluster.catch_up.install import (
-    begin_at,
-    check_values,
+    check_blocks,
     copy_snapshot,
     log,
     set_aside,
+    start_journal_at,
     store_skips,
     write_segment,
 )
 from seriatim.cluster.catch_up.sources import Sources
 from seriatim.cluster.config import ClusterConfig
-from seriatim.cluster.peer_service.protocol import CopyFailed
+from seriatim.cluster.peer_service.protocol import PeerError
 from seriatim.cluster.peer_service.source import Source, Stopped
 from seriatim.config import NodeConfig
 from seriatim.journal import JournalDamaged, Meta
@@ -64,9 +64,9 @@ def repair(
     folder, sources = config.journal, Sources(cluster, member_id, stop)
     with contextlib.closing(WriterLock(folder)), preventing_truncation(folder), Meta(folder) as meta:
         segments = scan(folder).segments
-        # Segments that precede the first one were left by an interrupted `begin_at`.
+        # Segments that precede the first one were left by an interrupted `start_journal_at`.
         if is_interrupted := meta.first_segment in segments[1:]:
-            begin_at(meta, meta.first_segment)
+            start_journal_at(meta, meta.first_segment)
         holes, intact_end = find_holes(folder, meta)
         # Losing the last segments leaves a gap before the write-ahead log. That gap is not damage to the log itself.
         problem = _wal_problem(folder, BEYOND_ALL if holes and holes[-1].end_hash is None else intact_end)
@@ -164,7 +164,7 @@ class _Filler:
         """
         skips = source.inventory().skips
         if skips.keys() - self._meta.skips().keys():
-            store_skips(self._meta, skips, self._key, check_values(values, first_index, None).next_seq)
+            store_skips(self._meta, skips, self._key, check_blocks(values, first_index, None).next_seq)
 
     def _begin_at_snapshot(self, first_index: int, values: list[bytes]) -> None:
         """Make the journal begin after the hole's start, because the sources have truncated those blocks. A snapshot
@@ -174,12 +174,12 @@ class _Filler:
         hole = self._hole
         if hole.end_hash is not None and first_index >= hole.end_index:
             if first_index < self._intact_end_index:
-                begin_at(self._meta, hole.end_index)
+                start_journal_at(self._meta, hole.end_index)
                 return
             hole.end_hash = None
         hole.first_index, hole.before = first_index, None
         self._store(self._within_hole(values))
-        begin_at(self._meta, first_index)
+        start_journal_at(self._meta, first_index)
 
     def _fetch(self, source: Source) -> list[bytes]:
         """The next blocks of the hole, enough for one segment."""
@@ -198,9 +198,9 @@ class _Filler:
 
     def _store(self, values: list[bytes]) -> None:
         hole = self._hole
-        position = check_values(values, hole.first_index, hole.before)
+        position = check_blocks(values, hole.first_index, hole.before)
         if position.index + 1 == hole.end_index and hole.end_hash not in (None, position.hash):
-            raise CopyFailed(f"its block {position.index} is not the predecessor of this member's next block")
+            raise PeerError(f"its block {position.index} is not the predecessor of this member's next block")
         if hole.end_hash is None:  # record a nonexistent segment, so that a crash triggers another repair
             self._meta.set_newest_segment(max(position.index + 1, hole.end_index))
         self._set_aside_unusable()

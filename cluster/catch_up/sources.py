@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from seriatim._common.throttled_log import ThrottledLog
 from seriatim.cluster.certificates import tls_context
 from seriatim.cluster.config import MEMBERS_MAX, ClusterConfig
-from seriatim.cluster.peer_service.protocol import CopyFailed
+from seriatim.cluster.peer_service.protocol import PeerError
 from seriatim.cluster.peer_service.source import Source, Stopped
 
 STALL_S = 3.0
@@ -51,7 +51,7 @@ class Sources:
                     with self._connect(member_id) as source:
                         if copy_from(source):
                             return True
-                except CopyFailed as error:
+                except PeerError as error:
                     self._report(member_id, error)
             if self._stop.wait(RETRY_S):
                 raise Stopped
@@ -70,7 +70,7 @@ class Sources:
                 with self._connect(member_id) as source:
                     roles.append(role := source.status().get("role"))
                     return source.inventory().first_index > first_index, role == "leader", member_id
-            except CopyFailed as error:
+            except PeerError as error:
                 self._report(member_id, error)
                 return None
 
@@ -87,5 +87,5 @@ class Sources:
             raise Stopped
         return Source(self._cluster, member_id, self._tls, STALL_S, self._stop)
 
-    def _report(self, member_id: int, error: CopyFailed) -> None:
+    def _report(self, member_id: int, error: PeerError) -> None:
         self._log.warning(f"cannot copy from member {member_id}", error=str(error))

@@ -19,7 +19,7 @@ RESPONSE_BYTES_MAX = 16 << 20
 Fields = dict[str, Any]
 
 
-class CopyFailed(SeriatimError):
+class PeerError(SeriatimError):
     """Another member's peer service is unreachable, has stalled or refused, or has sent invalid data."""
 
 
@@ -30,17 +30,17 @@ def send_message(connection: socket.socket, fields: Fields, payload: bytes = b""
 
 
 def receive_message(read_into: Callable[[memoryview], int], bytes_max: int) -> tuple[Fields, memoryview]:
-    """Receive one message. Raises CopyFailed if it is malformed, and ConnectionError at the end of the stream."""
+    """Receive one message. Raises PeerError if it is malformed, and ConnectionError at the end of the stream."""
     text_bytes, payload_bytes = PREFIX.unpack(_read(read_into, PREFIX.size))
     if text_bytes + payload_bytes > bytes_max:
-        raise CopyFailed(f"a message has {text_bytes + payload_bytes} bytes; the limit is {bytes_max}")
+        raise PeerError(f"a message has {text_bytes + payload_bytes} bytes; the limit is {bytes_max}")
     body = _read(read_into, text_bytes + payload_bytes)
     try:
         fields = json.loads(bytes(body[:text_bytes]))
     except (ValueError, RecursionError):
         fields = None
     if not isinstance(fields, dict):
-        raise CopyFailed("a message does not begin with a JSON object")
+        raise PeerError("a message does not begin with a JSON object")
     return fields, body[text_bytes:]
 
 

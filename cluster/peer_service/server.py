@@ -22,8 +22,8 @@ from seriatim.cluster.peer_service.peer_claims import PeerClaims, StandbyClaims
 from seriatim.cluster.peer_service.protocol import (
     BATCH_BYTES,
     REQUEST_BYTES_MAX,
-    CopyFailed,
     Fields,
+    PeerError,
     join_values,
     receive_message,
     send_message,
@@ -134,13 +134,13 @@ class PeerServer:
                     send_message(connection, *self._respond(request, is_member=is_member))
             except (ConnectionError, TimeoutError, ssl.SSLEOFError, ssl.SSLZeroReturnError):
                 pass
-            except (OSError, CopyFailed) as error:
+            except (OSError, PeerError) as error:
                 self._log.warning("the peer service has refused a connection", address=address, error=str(error))
 
     def _pass_to_member(self, connection: ssl.SSLSocket, request: Fields) -> None:
         """Give a failure detector's connection to the parent, so that it closes as soon as the parent dies."""
         if not isinstance(member_id := request.get("member"), int):
-            raise CopyFailed("its watch request names no member")
+            raise PeerError("its watch request names no member")
         socket.send_fds(self._parent, [json.dumps({"watcher": member_id}).encode()], [connection.fileno()])
         send_message(connection, {})
 
@@ -156,10 +156,10 @@ class PeerServer:
         return [name for kind, name in names if kind == "DNS"]
 
     def _authorize(self, names: list[str]) -> bool:
-        """Return True for a member, and False for a standby. Raises CopyFailed if it is not in the cluster file."""
+        """Return True for a member, and False for a standby. Raises PeerError if it is not in the cluster file."""
         listed = self._latest["names"]
         if not any(name in listed for name in names):
-            raise CopyFailed("its certificate does not belong to a member of this cluster")
+            raise PeerError("its certificate does not belong to a member of this cluster")
         return any(map(listed.get, names))
 
     def _respond(self, request: Fields, *, is_member: bool) -> tuple[Fields, bytes]:

@@ -12,8 +12,8 @@ from seriatim._common.closeable import Closeable
 from seriatim.cluster.config import ClusterConfig, certificate_name
 from seriatim.cluster.peer_service.protocol import (
     RESPONSE_BYTES_MAX,
-    CopyFailed,
     Fields,
+    PeerError,
     receive_message,
     send_message,
     split_values,
@@ -38,7 +38,7 @@ class Inventory:
 
 
 class Source(Closeable):
-    """A connection to one member's peer service. Every call raises CopyFailed on an error or after `timeout_s` without
+    """A connection to one member's peer service. Every call raises PeerError on an error or after `timeout_s` without
     progress, and Stopped once `stop` is set. `connect_timeout_s` overrides the timeout for the TCP connect.
     """
 
@@ -62,7 +62,7 @@ class Source(Closeable):
                 plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 self._connection = tls.wrap_socket(plain, server_hostname=name)
         except OSError as error:
-            raise CopyFailed(_describe(error)) from None
+            raise PeerError(_describe(error)) from None
         self._connection.settimeout(POLL_S)
 
     def status(self) -> Fields:
@@ -89,7 +89,7 @@ class Source(Closeable):
         """Apply a change of settings on the member's machine, and return the fields of each outcome."""
         response, _ = self._request(do="change", change=fields)
         if "refused" in response:
-            raise CopyFailed(response["refused"])
+            raise PeerError(response["refused"])
         return response["outcomes"]
 
     def log_end(self) -> Position:
@@ -125,9 +125,9 @@ class Source(Closeable):
             send_message(self._connection, request)
             fields, payload = receive_message(self._read_into, RESPONSE_BYTES_MAX)
         except OSError as error:
-            raise CopyFailed(_describe(error)) from None
+            raise PeerError(_describe(error)) from None
         if "error" in fields:
-            raise CopyFailed(fields["error"])
+            raise PeerError(fields["error"])
         return fields, payload
 
     def _read_into(self, buffer: memoryview) -> int:

@@ -121,7 +121,7 @@ impl<A: ResponseStreams> Member<A> {
         };
         work += self.announce(now);
         self.hand_over_if_ineligible(now);
-        self.follow_plan(observer)?;
+        self.run_pending_action(observer)?;
         if now.steady_ns >= self.next_report_ns
             || self.consensus.durable_membership().version != self.reported_membership
         {

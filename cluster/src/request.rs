@@ -26,7 +26,7 @@ pub enum Refusal {
     /// A change of the membership, a transfer or an upgrade is in progress.
     Busy,
     /// The member with this id has not reported recently.
-    Silent(MemberId),
+    Unresponsive(MemberId),
     /// The member with this id lags, or its disk is full or stalled.
     NotReady(MemberId),
     /// The member with this id is a learner, or not in the cluster.
@@ -36,9 +36,9 @@ pub enum Refusal {
     /// The cluster has [`MEMBERS_MAX`] members.
     Full,
     /// The cluster has this member already. Another operator may have added it, with another key and address.
-    Exists(MemberId),
+    AlreadyMember(MemberId),
     /// Without this member, too few of the voters would be running.
-    Needed(MemberId),
+    NeededForQuorum(MemberId),
     /// A member supports no newer logic version than the log's.
     OlderRelease {
         /// Its id.
@@ -51,7 +51,10 @@ pub enum Refusal {
 impl Refusal {
     /// Returns true if the same request may succeed a moment later.
     pub fn is_temporary(self) -> bool {
-        matches!(self, Self::NotLeader | Self::Busy | Self::Silent(_) | Self::NotReady(_) | Self::Needed(_))
+        matches!(
+            self,
+            Self::NotLeader | Self::Busy | Self::Unresponsive(_) | Self::NotReady(_) | Self::NeededForQuorum(_)
+        )
     }
 }
 
@@ -60,13 +63,15 @@ impl fmt::Display for Refusal {
         let text = match self {
             Self::NotLeader => "the leader has changed; try again".into(),
             Self::Busy => "an earlier change has not reached a majority of the voters; check that they are up".into(),
-            Self::Silent(id) => format!("member {id} is not responding; start it or remove it"),
+            Self::Unresponsive(id) => format!("member {id} is not responding; start it or remove it"),
             Self::NotReady(id) => format!("member {id} lags, or its disk is full or stalled; wait until it is healthy"),
             Self::NotAVoter(id) => format!("member {id} is not a voter, so it cannot lead"),
             Self::InvalidId(last) => format!("ids are never reused; a new member needs one from {} to 65535", last + 1),
             Self::Full => format!("a cluster has at most {MEMBERS_MAX} members; remove one first"),
-            Self::Exists(id) => format!("another command has added a member {id}; get its cluster file, and try again"),
-            Self::Needed(id) => {
+            Self::AlreadyMember(id) => {
+                format!("another command has added a member {id}; get its cluster file, and try again")
+            }
+            Self::NeededForQuorum(id) => {
                 format!("without member {id}, no majority of the voters would be running; start or remove the others")
             }
             Self::OlderRelease { id, logic_version } => format!(

@@ -10,7 +10,7 @@ from seriatim._common.closeable import Closeable
 from seriatim.cluster.catch_up.sources import STALL_S
 from seriatim.cluster.certificates import tls_context
 from seriatim.cluster.config import ClusterConfig
-from seriatim.cluster.peer_service.protocol import CopyFailed
+from seriatim.cluster.peer_service.protocol import PeerError
 from seriatim.cluster.peer_service.source import Source, Stopped
 
 POLL_S = 0.25
@@ -49,7 +49,7 @@ class Monitor(Closeable):
         while not self._stop.is_set():
             # The copier logs why it cannot reach a member.
             with (
-                suppress(CopyFailed, Stopped),
+                suppress(PeerError, Stopped),
                 Source(self._cluster, member_id, self._tls, STALL_S, self._stop) as source,
             ):
                 while not self._stop.is_set():

@@ -102,7 +102,7 @@ class CsvFeed(Feed):
             sizes = (
                 getattr(self.options, option) or Decimal(1).scaleb(-found[field]) for field, option in UNITS.items()
             )
-            self.ids[symbol] = self.add_instrument(symbol or self.only_symbol(), *sizes)
+            self.ids[symbol] = self.add_instrument(symbol or self.default_symbol(), *sizes)
 
     def _decimals(self, cell: str) -> int:
         number = self._numbers.parse(cell) or Decimal(0)

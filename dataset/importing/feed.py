@@ -106,7 +106,7 @@ class Feed(ABC):
         with open_binary(self.path, wanted=self.member) as file:
             return Path(getattr(file, "name", "") or self.path).name, self.path.name
 
-    def only_symbol(self) -> str:
+    def default_symbol(self) -> str:
         """The symbol to use for a file without symbols: `--symbol`, or else the first word of the file's name."""
         if len(self.options.symbol) > 1:
             raise ConfigError(f"{self.path} holds one instrument, so --symbol only sets its name: pass it once")

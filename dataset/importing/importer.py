@@ -17,7 +17,7 @@ from seriatim.dataset.importing.feed import SYMBOL_BYTES, Feed, ImportOptions
 from seriatim.dataset.importing.itch import ItchFeed, is_itch
 from seriatim.dataset.importing.lobster import LobsterFeed
 from seriatim.dataset.importing.new_journal import NewJournal, new_journal
-from seriatim.dataset.importing.numeric_text import cells_of, is_heading, number_of, split
+from seriatim.dataset.importing.numeric_text import cells_of, is_header_line, number_of, split
 from seriatim.dataset.importing.report import FindingCallback, ImportReport
 from seriatim.dataset.importing.rows import MARKET_ROW, TRADE_ROW
 from seriatim.dataset.importing.trade_comparison import TradeComparison
@@ -73,7 +73,7 @@ def _is_lobster(lines: list[str]) -> bool:
     """True if the first message has numbers only, apart from LOBSTER's seventh column, and no header contradicts it."""
     header = find_header(lines, csv_orders.COLUMN_NAMES, {})
     rows = (cells_of(line)[0] for line in lines)
-    cells = next((cells for cells in rows if not is_heading(cells) and len(cells) > 3), [])
+    cells = next((cells for cells in rows if not is_header_line(cells) and len(cells) > 3), [])
     if len(header.columns) >= len(csv_orders.REQUIRED):
         action = header.columns.get("action", len(cells))
         return action < len(cells) and number_of(cells[action]) >= 0

@@ -25,7 +25,7 @@ class LobsterFeed(Feed):
     supported = ("date", "zone")
 
     def batches(self) -> Generator[np.ndarray]:
-        instrument = self.add_instrument(self.only_symbol(), STOCK_TICK)
+        instrument = self.add_instrument(self.default_symbol(), STOCK_TICK)
         for numbers, lines in read_messages(self.path, self.on_open):
             rows = np.zeros(len(numbers), MARKET_ROW)
             # Only the fields of types 1 to 4 are validated.

@@ -8,7 +8,7 @@ import re
 from dataclasses import replace
 from pathlib import Path
 
-from seriatim.dataset.importing.numeric_text import Layout, cells_of, is_heading, number_of
+from seriatim.dataset.importing.numeric_text import Layout, cells_of, is_header_line, number_of
 from seriatim.errors import ConfigError
 
 FIELDS = ("time", "type", "order id", "size", "price", "direction")
@@ -42,7 +42,7 @@ def layout_of(path: Path, lines: list[str]) -> tuple[Layout, int]:
     names: list[str] = []
     for index, line in enumerate(lines):
         cells, separator = cells_of(line)
-        if not is_heading(cells):
+        if not is_header_line(cells):
             return _layout(path, names, cells, separator), index
         names = cells if any(cells) else names
     return _layout(path, [], names, cells_of(lines[0])[1]), 0

@@ -59,7 +59,7 @@ def has_lost_digits(cell: str) -> bool:
     return match is not None and len(match[1] or "") < int(match[2])
 
 
-def is_heading(cells: list[str]) -> bool:
+def is_header_line(cells: list[str]) -> bool:
     """True for a header line: blank, text only, or the column numbers."""
     filled = [cell for cell in cells if cell]
     return all(math.isnan(number_of(cell)) for cell in filled) or filled == [str(index) for index in range(len(filled))]

@@ -29,7 +29,7 @@ pub struct Selection {
     /// The maximum number of messages.
     pub count: u64,
     /// True to include ticks without events.
-    pub has_ticks: bool,
+    pub include_idle_ticks: bool,
     /// True to write each command's bytes instead of its fields.
     pub is_raw: bool,
 }
@@ -114,12 +114,12 @@ impl Dump {
 
     /// Writes a message and its events, if it is selected.
     pub fn write(&mut self, message: &Message, events: &[Event]) {
-        let Selection { first_seq, count, has_ticks, is_raw, .. } = self.selection;
+        let Selection { first_seq, count, include_idle_ticks, is_raw, .. } = self.selection;
         let is_idle_tick =
             || events.is_empty() && template(after_message(message.command)) == tick_codec::SBE_TEMPLATE_ID;
         if !self.is_in_range(message)
             || self.written == count
-            || !has_ticks && message.seq != first_seq && is_idle_tick()
+            || !include_idle_ticks && message.seq != first_seq && is_idle_tick()
         {
             return;
         }

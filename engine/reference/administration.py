@@ -5,7 +5,7 @@ from seriatim.engine.events import Administered, BustedParty, InstrumentDefined,
 from seriatim.engine.reference.risk import move_positions
 from seriatim.engine.state.engine_state import Book, EngineState
 from seriatim.engine.state.limits import (
-    COUNT_MAX,
+    ASSIGNED_ID_MAX,
     TRADES_RETAINED,
 )
 from seriatim.engine.state.rejection import check
@@ -36,7 +36,7 @@ def set_rules(state: EngineState, session: int, rules: SetInstrumentRules) -> No
 
 def skip_ids(state: EngineState, last: int) -> bool:
     """Advance order and trade ids past `last`. Trade ids are skipped in whole multiples of `TRADES_RETAINED`."""
-    if state.logic_version < 7 or not max(state.last_order_id, state.last_trade_id) < last <= COUNT_MAX // 2:
+    if state.logic_version < 7 or not max(state.last_order_id, state.last_trade_id) < last <= ASSIGNED_ID_MAX // 2:
         return False
     count = -((state.last_trade_id - last) // TRADES_RETAINED) * TRADES_RETAINED
     state.skipped_trade_ids.append(range(state.last_trade_id + 1, state.last_trade_id + 1 + count))

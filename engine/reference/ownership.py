@@ -2,7 +2,7 @@
 
 from seriatim.engine.reference.risk import stop_grace_at_logon
 from seriatim.engine.state.engine_state import Assignment, EngineState
-from seriatim.engine.state.limits import ORDERS_RESERVED
+from seriatim.engine.state.limits import OPERATOR_RESERVE_DIVISOR
 from seriatim.engine.state.order import Order
 from seriatim.engine.state.rejection import check
 from seriatim.engine.state.validation import OPERATOR
@@ -75,7 +75,7 @@ def check_capacity(state: EngineState, user: str) -> None:
     """
     available = state.orders_max - len(state.live)
     if user != OPERATOR:
-        available -= state.orders_max // ORDERS_RESERVED  # the fraction reserved for the operator
+        available -= state.orders_max // OPERATOR_RESERVE_DIVISOR  # the fraction reserved for the operator
     check(available > 0, RejectReason.BOOK_FULL)
     used = state.quota_used(user, [order.session for order in state.live.values()])
     check(user == OPERATOR or used < available, RejectReason.SHARE_USED)

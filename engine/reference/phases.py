@@ -13,7 +13,7 @@ from seriatim.engine.state.enum_sets import AUCTION_ONLY, AUCTIONS, is_member
 from seriatim.engine.state.limits import SCHEDULE_INTERVAL_MIN_NS, SCHEDULE_MAX, TIME_MAX
 from seriatim.engine.state.rejection import check
 from seriatim.engine.state.task import Task, start_task
-from seriatim.engine.state.validation import halted
+from seriatim.engine.state.validation import phase_during_halt
 from seriatim.schemas import RejectReason, TradingPhase
 
 
@@ -100,7 +100,7 @@ def change_halt(state: EngineState, instrument: int, on: bool, session: int) -> 
     book = state.books[instrument]
     phase = book.phase if book.under_halt is None else book.under_halt
     book.under_halt = phase if on else None
-    enter_phase(state, instrument, halted(phase) if on else phase, session)
+    enter_phase(state, instrument, phase_during_halt(phase) if on else phase, session)
 
 
 def change_phase(state: EngineState, instrument: int, phase: TradingPhase, session: int) -> None:
@@ -110,7 +110,7 @@ def change_phase(state: EngineState, instrument: int, phase: TradingPhase, sessi
         enter_phase(state, instrument, phase, session)
     else:
         book.under_halt = phase
-        enter_phase(state, instrument, halted(phase), session)
+        enter_phase(state, instrument, phase_during_halt(phase), session)
 
 
 def enter_phase(state: EngineState, instrument: int, phase: TradingPhase, session: int) -> None:

@@ -3,7 +3,7 @@
 use crate::book::books::Books;
 use crate::book::prefetcher::Prefetcher;
 use crate::collections::NONE;
-use crate::limits::{COUNT_MAX, ORDERS_MAX, TRADES_KEPT};
+use crate::limits::{ASSIGNED_ID_MAX, ORDERS_MAX, TRADES_KEPT};
 use crate::logic::{GENERATIONS, LOGIC_VERSION};
 use crate::protocol::command::{Instrument, Side, TradingPhase};
 use crate::protocol::event::Event;
@@ -140,7 +140,7 @@ impl Engine {
     /// id has already reached `last`, if `last` is too large, or if the logic version predates `GENERATIONS`.
     pub fn skip_ids(&mut self, last: u64) -> bool {
         let trade_id = self.trades.last_id;
-        let is_in_range = (self.last_order_id.max(trade_id) + 1..=COUNT_MAX / 2).contains(&last);
+        let is_in_range = (self.last_order_id.max(trade_id) + 1..=ASSIGNED_ID_MAX / 2).contains(&last);
         let is_allowed = is_in_range && self.logic_version >= GENERATIONS;
         if is_allowed {
             self.last_order_id = last;

@@ -10,8 +10,8 @@ pub const QUANTITY_MAX_LOTS: i64 = 1_000_000_000_000;
 /// isolated price also needs two trie nodes and a level (608 bytes): under 3 GiB in total.
 pub const ORDERS_MAX: u32 = 1 << 22;
 
-/// Divisor for the operator's reserve: `orders_max / ORDERS_RESERVED` order slots are unavailable to users.
-pub const ORDERS_RESERVED: u32 = 64;
+/// Divisor for the operator's reserve: `orders_max / OPERATOR_RESERVE_DIVISOR` order slots are unavailable to users.
+pub const OPERATOR_RESERVE_DIVISOR: u32 = 64;
 
 /// Upper bound (exclusive) of instrument ids. The table from id to book takes 4 bytes per id.
 pub const INSTRUMENTS_MAX: u32 = 1 << 20;
@@ -83,7 +83,7 @@ pub const GRACE_MAX_NS: i64 = 86_400_000_000_000;
 pub const POSITION_MAX_LOTS: i64 = 1_000_000_000_000_000;
 
 /// Upper bound of order and trade ids: unreachable in practice, and far from overflow.
-pub const COUNT_MAX: u64 = 1 << 62;
+pub const ASSIGNED_ID_MAX: u64 = 1 << 62;
 
 const _: () = assert!(PRICE_MAX_TICKS < 1 << PRICE_BITS, "a mirrored price fits in PRICE_BITS");
 const _: () = assert!(

@@ -51,7 +51,7 @@ pub struct Order<Id = ()> {
     /// True if the order has been replaced at least once.
     pub is_replaced: bool,
     /// True for an untriggered stop order.
-    pub is_waiting: bool,
+    pub is_untriggered: bool,
     /// Limit price in ticks.
     pub price: Optional,
     /// Stop price in ticks.
@@ -100,7 +100,7 @@ impl<Id> Order<Id> {
             state: State::Live,
             reason: CancelReason::NullVal,
             is_replaced: false,
-            is_waiting: false,
+            is_untriggered: false,
             price: (event.price != NO_PRICE).then_some(event.price).into(),
             stop_price: Optional::NONE,
             display_quantity: Optional::NONE,
@@ -121,7 +121,7 @@ impl<Id> Order<Id> {
     /// order.
     pub fn fixed_terms(&self) -> FixedTerms {
         FixedTerms {
-            ord_type: if self.is_waiting { self.ord_type.into() } else { OrdType::Limit },
+            ord_type: if self.is_untriggered { self.ord_type.into() } else { OrdType::Limit },
             time_in_force: self.time_in_force.into(),
             account: self.account,
             display_quantity: self.display_quantity,
@@ -138,7 +138,7 @@ impl<Id> Order<Id> {
         let stop_price = non_zero(event.contra_order_id as i64);
         Self {
             stop_price,
-            is_waiting: !stop_price.is_none(),
+            is_untriggered: !stop_price.is_none(),
             display_quantity: non_zero(event.contra_leaves),
             minimum_quantity: non_zero(event.contra_cl_ord_id as i64),
             self_trade_group: event.contra_session,
@@ -164,7 +164,7 @@ impl<Id> Order<Id> {
             state: State::Rejected,
             reason: CancelReason::NullVal,
             is_replaced: false,
-            is_waiting: false,
+            is_untriggered: false,
             price: order.price.into(),
             stop_price: attributes.stop_price,
             display_quantity: attributes.display_quantity,
@@ -187,9 +187,9 @@ impl<Id> Order<Id> {
             ($($field:ident)+) => { Order { id, $($field: self.$field),+ } };
         }
         copy! {
-            cl_ord_id order_id instrument account side ord_type time_in_force state reason is_replaced is_waiting price
-            stop_price display_quantity minimum_quantity self_trade_group instructions self_trade_prevention expire_ns
-            quantity leaves traded value busted
+            cl_ord_id order_id instrument account side ord_type time_in_force state reason is_replaced is_untriggered
+            price stop_price display_quantity minimum_quantity self_trade_group instructions self_trade_prevention
+            expire_ns quantity leaves traded value busted
         }
     }
 
@@ -206,9 +206,9 @@ impl<Id> Order<Id> {
                 self.leaves = event.leaves;
                 self.quantity = self.traded + self.leaves;
             }
-            triggered_codec::SBE_TEMPLATE_ID => self.is_waiting = false,
+            triggered_codec::SBE_TEMPLATE_ID => self.is_untriggered = false,
             replaced_codec::SBE_TEMPLATE_ID => {
-                let is_stop = self.is_waiting && self.price.is_none();
+                let is_stop = self.is_untriggered && self.price.is_none();
                 *if is_stop { &mut self.stop_price } else { &mut self.price } = Some(event.price).into();
                 (self.is_replaced, self.cl_ord_id, self.leaves) = (true, event.cl_ord_id, event.leaves);
                 self.quantity = self.traded + self.leaves;

@@ -25,7 +25,7 @@ pub use reader::{Reader, Sections};
 pub use writer::Writer;
 
 use crate::engine::Engine;
-use crate::limits::{COUNT_MAX, ORDERS_MAX, TRADES_KEPT};
+use crate::limits::{ASSIGNED_ID_MAX, ORDERS_MAX, TRADES_KEPT};
 use crate::logic::{GENERATIONS, LOGIC_VERSION, LOGIC_VERSION_MIN, OWNERSHIP, USER_STATUS};
 
 /// Magic bytes of an engine snapshot.
@@ -120,9 +120,9 @@ impl Engine {
         reader.check(engine.time_ns >= 0, "negative time")?;
         engine.outcome_hash = reader.u64()?;
         engine.last_order_id = reader.u64()?;
-        reader.check(engine.last_order_id <= COUNT_MAX, "order count out of range")?;
+        reader.check(engine.last_order_id <= ASSIGNED_ID_MAX, "order count out of range")?;
         engine.trades.last_id = reader.u64()?;
-        reader.check(engine.trades.last_id <= COUNT_MAX, "trade count out of range")?;
+        reader.check(engine.trades.last_id <= ASSIGNED_ID_MAX, "trade count out of range")?;
         while logic_version >= GENERATIONS && !reader.is_empty() {
             let previous = engine.trades.skipped.last().map_or(0, |ids| *ids.end());
             let (first, last) = (reader.u64()?, reader.u64()?);

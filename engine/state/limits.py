@@ -6,11 +6,11 @@ VALUE_MAX = 2**63 - 1
 POSITION_MAX = 10**15
 TRADED_POSITION_MAX = 2**120 - 1
 """Bound of any position that trading can reach."""
-COUNT_MAX = 2**62
+ASSIGNED_ID_MAX = 2**62
 """Bound of the order and trade counts; never reached in practice."""
 ORDERS_MAX = 2**22
-ORDERS_RESERVED = 64
-"""Divisor for the operator's reserve: `orders_max // ORDERS_RESERVED` order slots are unavailable to users."""
+OPERATOR_RESERVE_DIVISOR = 64
+"""Divisor for the operator's reserve: `orders_max // OPERATOR_RESERVE_DIVISOR` order slots are unavailable to users."""
 INSTRUMENTS_MAX = 2**20
 EXPONENT_MAX = 18
 AMENDMENTS_MAX = 255

@@ -96,7 +96,7 @@ def is_valid_session_config(config: ConfigureSession, logic_version: int) -> boo
     )
 
 
-def halted(phase: TradingPhase) -> TradingPhase:
+def phase_during_halt(phase: TradingPhase) -> TradingPhase:
     """Return the effective phase during a halt. `CLOSED` takes precedence over the halt, so that the day still ends."""
     return phase if phase == TradingPhase.CLOSED else TradingPhase.HALT
 

@@ -10,7 +10,7 @@ from types import TracebackType
 from typing import NoReturn, Self
 
 from seriatim.errors import ConfigError, Disconnected, FixLogonRefused, NoAnswer
-from seriatim.gateways.fix.message import HEADER_TAGS, Fields, Message, encode, pairs, pop_message, text_of
+from seriatim.gateways.fix.message import HEADER_TAGS, Fields, Message, encode, format_value, pairs, pop_message
 
 HEARTBEAT, TEST_REQUEST, RESEND_REQUEST, REJECT, SEQUENCE_RESET, LOGOUT, LOGON = "0", "1", "2", "3", "4", "5", "A"
 SESSION_KINDS = frozenset([HEARTBEAT, TEST_REQUEST, RESEND_REQUEST, SEQUENCE_RESET, LOGOUT, LOGON])
@@ -323,4 +323,4 @@ class FixClient:
 
 def now() -> str:
     """Return the current time as a UTCTimestamp."""
-    return text_of(datetime.now(UTC))
+    return format_value(datetime.now(UTC))

@@ -6,7 +6,7 @@ from typing import NamedTuple
 
 from seriatim._core.fix import Gateway
 from seriatim.errors import SeriatimError
-from seriatim.gateways.fix.session_list import FixSession, SessionListQuery, logon_of
+from seriatim.gateways.fix.session_list import FixSession, SessionListQuery, parse_session_name
 from seriatim.gateways.fix.settings import FixConfig
 
 POLL_INTERVAL_S = 0.04
@@ -30,7 +30,7 @@ def sources_of(comp_id: str, sessions: Iterable[FixSession], config: FixConfig) 
     watched = {source for party in config.counterparties if party.comp_id == comp_id for source in party.drop_copy_of}
     owners = {party.comp_id: config.owner_of(party) for party in config.counterparties if party.comp_id in watched}
     for session in sessions:
-        logon = logon_of(session.name, config.comp_id)
+        logon = parse_session_name(session.name, config.comp_id)
         if logon is not None and owners.get(logon.comp_id) == session.owner:
             ids = ((tag, logon.fields.get(sender_tag)) for tag, sender_tag in ON_BEHALF_OF.items())
             route = [(tag, value.encode("latin-1", "replace")) for tag, value in ids if value]

@@ -154,7 +154,7 @@ class FixGateway:
         """Reopen the message log after a rotation. If that fails, the old file stays in use."""
         try:
             if self._messages is not None and (file := self.config.open_messages()) is not None:
-                self._messages.continue_in(file)
+                self._messages.switch_to(file)
         except ConfigError as error:
             log.error("the message log was not reopened", error=str(error))
 

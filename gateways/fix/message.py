@@ -84,7 +84,7 @@ class Message:
 def pairs(fields: Fields) -> list[tuple[int, str]]:
     """Convert the values to text. Raises ConfigError for a value that cannot be sent."""
     items = cast("Iterable[tuple[int, object]]", fields.items() if isinstance(fields, Mapping) else fields)
-    texts = [(tag, text_of(value)) for tag, value in items]
+    texts = [(tag, format_value(value)) for tag, value in items]
     for index, (tag, value) in enumerate(texts):
         is_data = index > 0 and DATA_TAG_BY_LENGTH_TAG.get(texts[index - 1][0]) == tag
         if SOH in value and not is_data:
@@ -92,7 +92,7 @@ def pairs(fields: Fields) -> list[tuple[int, str]]:
     return texts
 
 
-def text_of(value: object) -> str:
+def format_value(value: object) -> str:
     """Format a value for FIX."""
     match value:
         case bool():

@@ -4,7 +4,7 @@ from datetime import UTC, datetime
 from typing import BinaryIO
 
 from seriatim._common.log import Log
-from seriatim.gateways.fix.message import text_of
+from seriatim.gateways.fix.message import format_value
 
 log = Log("seriatim.fix")
 
@@ -28,7 +28,7 @@ class MessageFile:
             self._dropped = rest.count(b"\n")
             log.error("the message log cannot be written and has a gap; trading goes on", error=error)
 
-    def continue_in(self, file: BinaryIO) -> None:
+    def switch_to(self, file: BinaryIO) -> None:
         """Close the current file, and append to `file` from now on."""
         self.close()
         self._file = file
@@ -44,7 +44,9 @@ class MessageFile:
 
     def _mark_gap(self) -> bool:
         start = "\n" if self._ends_mid_line else ""
-        rest, _ = self._append(f"{start}{text_of(datetime.now(UTC))} ! {self._dropped} messages are missing\n".encode())
+        rest, _ = self._append(
+            f"{start}{format_value(datetime.now(UTC))} ! {self._dropped} messages are missing\n".encode()
+        )
         if not rest:
             log.warning("the message log is written again, after a gap", messages=self._dropped)
             self._dropped = 0

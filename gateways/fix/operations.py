@@ -9,7 +9,7 @@ from seriatim._common.log import Log
 from seriatim._core.fix import Gateway
 from seriatim.errors import ConfigError, NoAnswer, SeriatimError
 from seriatim.gateways.fix.admission import AdmittedClient, Logon, claim_of
-from seriatim.gateways.fix.session_list import FixSession, SessionListQuery, logon_of
+from seriatim.gateways.fix.session_list import FixSession, SessionListQuery, parse_session_name
 from seriatim.gateways.fix.settings import SEQUENCE_NUMBER_MAX, FixConfig
 
 log = Log("seriatim.fix")
@@ -119,4 +119,8 @@ class Operations:
 
         with closing(self._new_query()) as query:
             self._serve_until(has_arrived)
-        return [(session, logon) for session in sessions if (logon := logon_of(session.name, self._config().comp_id))]
+        return [
+            (session, logon)
+            for session in sessions
+            if (logon := parse_session_name(session.name, self._config().comp_id))
+        ]

@@ -31,7 +31,7 @@ class FixSession(NamedTuple):
 
 
 @lru_cache(maxsize=16_384)
-def logon_of(name: str, target: str) -> Logon | None:
+def parse_session_name(name: str, target: str) -> Logon | None:
     """Parse a session's name into its logon fields. Return None if it is not a session with the venue `target`."""
     version, _, rest = name.partition(":")
     comp_id, _, sub_ids = rest.partition(f"->{target}")

@@ -15,7 +15,7 @@ import grpc
 from seriatim._common.limits import DRIVER_TIMEOUT_MS
 from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
-from seriatim._transport.drivers import driver_runs
+from seriatim._transport.drivers import is_driver_running
 from seriatim._transport.grpc_framing import CARRIED_BYTES_MAX, METHOD, pack, unpack
 from seriatim.aeron import Aeron, AeronError
 from seriatim.errors import ConfigError, SeriatimError
@@ -146,7 +146,7 @@ class RelayService:
         """
         if self._aeron is None or self._aeron.closed:
             directory = self._config.venue.aeron_dir
-            if not driver_runs(directory):  # Aeron would block until there is one, and stall all clients
+            if not is_driver_running(directory):  # Aeron would block until there is one, and stall all clients
                 raise VenueUnavailable("the gateway's media driver is not running")
             self.close()
             self._aeron = Aeron(directory, name="seriatim-grpc", driver_timeout_ms=DRIVER_TIMEOUT_MS)

@@ -30,7 +30,7 @@ INCOMPLETE_TIMEOUT_S = 0.1
 """An order that is still incomplete after this time is passed to the application."""
 
 
-class NoEvent:
+class NoOpEvent:
     """Stand-in for uvicorn's message event: on the fast path nothing waits for parts of a body."""
 
     def set(self) -> None:
@@ -41,7 +41,7 @@ class FastPathCycle:
     """Stand-in for uvicorn's request-response cycle, for an order on the fast path."""
 
     __slots__ = "disconnected", "keep_alive", "response_complete", "response_started", "started_ns"
-    message_event = NoEvent()
+    message_event = NoOpEvent()
     more_body = False
 
     def __init__(self) -> None:
@@ -78,7 +78,7 @@ class Connection(HttpToolsProtocol):
         self.app_state = {
             **self.app_state,
             "has_hung_up": functools.partial(has_hung_up, transport),
-            "ping_every": functools.partial(ping_every, transport),
+            "set_ping_interval": functools.partial(set_ping_interval, transport),
         }
         self._idle_timer = self.loop.call_later(self.timeout_keep_alive, self._check_idle_timeout)
 
@@ -211,7 +211,7 @@ class Connection(HttpToolsProtocol):
             self.on_response_complete()
 
 
-def ping_every(transport: asyncio.Transport, interval_s: float) -> None:
+def set_ping_interval(transport: asyncio.Transport, interval_s: float) -> None:
     """Set the ping interval and timeout of one WebSocket, before it is accepted."""
     if isinstance(protocol := transport.get_protocol(), WebSocketsSansIOProtocol):
         protocol.ping_interval = protocol.ping_timeout = interval_s

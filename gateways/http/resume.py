@@ -17,7 +17,7 @@ Point = tuple[int, int | None]
 """An event's number, and its time if the client has sent a cursor."""
 
 
-def point_of(after: int, cursor: str) -> Point:
+def parse_point(after: int, cursor: str) -> Point:
     """Return the resume point of a request; the session's start if it has neither parameter. Raises HttpError."""
     if not cursor:
         return min(max(after, 0), NUMBER_MAX), None

@@ -53,7 +53,7 @@ fn short_replace<Id>(replace: &ExtendedReplace, order: Option<&Order<Id>>) -> Re
         return Err(RejectReason::TermsMismatch);
     }
     let (price, stop_price) = (replace.price.get(), replace.stop_price.get());
-    let untriggered_stop_price = order.stop_price.get().filter(|_| order.is_waiting).unwrap_or(0);
+    let untriggered_stop_price = order.stop_price.get().filter(|_| order.is_untriggered).unwrap_or(0);
     let price = match order.price.get() {
         None if price.is_some() && stop_price.is_some() => return Err(RejectReason::InvalidPrice),
         None => price.or(stop_price),

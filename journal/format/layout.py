@@ -61,7 +61,7 @@ _SPARE_PREFIX = "spare-"
 _INDEX_DIGITS = 20
 
 
-def check_name(path: Path) -> None:
+def check_utf8_path(path: Path) -> None:
     """Raise `NotAJournal` if the path is not UTF-8, because LMDB cannot open it."""
     name = str(path)
     try:

@@ -7,7 +7,7 @@ from pathlib import Path
 from seriatim._aliases import with_member_aliases
 from seriatim._common.pickles import loads_older_pickles
 from seriatim.journal.errors import JournalDamaged, JournalError, NotAJournal, NotReadable, UnknownFormat
-from seriatim.journal.format.layout import META_NAME, Contents, check_name, scan, segment_path
+from seriatim.journal.format.layout import META_NAME, Contents, check_utf8_path, scan, segment_path
 from seriatim.journal.format.position import START, Position
 from seriatim.journal.maintenance.damage import DamageMap
 from seriatim.journal.maintenance.inventory import Gap, MetaReport, missing_end, missing_newest, missing_start
@@ -62,7 +62,7 @@ def verify(folder: Path, *, on_segment: Callable[[SegmentReport], None] = lambda
 
     Raises `NotAJournal`, `UnknownFormat`.
     """
-    check_name(folder)
+    check_utf8_path(folder)
     if not folder.is_dir():
         raise NotAJournal(f"there is no journal in {folder}")
     with preventing_truncation(folder):

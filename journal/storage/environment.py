@@ -29,7 +29,7 @@ from seriatim.journal.errors import (
     UnknownFormat,
     UsedAfterFork,
 )
-from seriatim.journal.format.layout import check_name, lock_path, not_readable, unfinished_path
+from seriatim.journal.format.layout import check_utf8_path, lock_path, not_readable, unfinished_path
 from seriatim.journal.storage.lock import is_locked, is_marked_running
 from seriatim.journal.storage.meta_pages import check_file, used_bytes
 from seriatim.journal.system.disk_space import NO_SPACE, probe_space, reserve_lock_file
@@ -198,7 +198,7 @@ def open_environment(path: Path, *, one_flush: bool = False) -> Environment:
     Raises `FileNotFoundError`, `NotReadable`, `JournalDamaged` (too short, not LMDB), `UnknownFormat` (another LMDB
     version), `JournalFull` (no space for the lock file), `NotAJournal` (name not UTF-8), `JournalError`.
     """
-    check_name(path.parent)
+    check_utf8_path(path.parent)
     try:
         while (environment := _open(path, one_flush)) is None:
             pass

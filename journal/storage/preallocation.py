@@ -19,7 +19,7 @@ import lmdb
 from seriatim.journal.format.layout import lock_path, spare_path, sync_folder, unfinished_path
 from seriatim.journal.storage.environment import create_environment
 from seriatim.journal.storage.meta_pages import used_bytes
-from seriatim.journal.storage.segment_size import grown_bytes, next_bytes
+from seriatim.journal.storage.segment_size import next_segment_bytes, target_segment_bytes
 from seriatim.journal.system.disk_space import make_lock_file
 from seriatim.journal.system.permissions import file_mode
 
@@ -154,7 +154,10 @@ class Preallocator:
         number = int("0" + "".join(filter(str.isdigit, path.stem)))
         self._next_number = max(self._next_number, number + 1)
         # The log has grown since this spare was created, so it may be smaller than a new one.
-        sizes = range(grown_bytes(0, self._segment_bytes), grown_bytes(self._log_bytes(), self._segment_bytes) + 1)
+        sizes = range(
+            target_segment_bytes(0, self._segment_bytes),
+            target_segment_bytes(self._log_bytes(), self._segment_bytes) + 1,
+        )
         if path.is_file() and path.stat().st_size in sizes and len(self._ready) < self._target_count:
             self._ready.append(path)
         else:
@@ -198,7 +201,7 @@ class Preallocator:
     def _run(self) -> None:
         while (path := self._next_spare_path()) is not None:
             try:
-                size_bytes = next_bytes(self._folder, self._log_bytes(), self._segment_bytes)
+                size_bytes = next_segment_bytes(self._folder, self._log_bytes(), self._segment_bytes)
                 make_segment_file(path, size_bytes, self._fill)
             except _Stopped:
                 return

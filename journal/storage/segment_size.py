@@ -23,17 +23,17 @@ def segments_bytes(folder: Path, segments: Iterable[int]) -> int:
     return total_bytes
 
 
-def grown_bytes(log_bytes: int, segment_bytes: int) -> int:
+def target_segment_bytes(log_bytes: int, segment_bytes: int) -> int:
     """Size of the next segment: `log_bytes` rounded down to a power of two, from `FIRST_BYTES` to `segment_bytes`."""
     return min(1 << max(log_bytes, FIRST_BYTES).bit_length() - 1, segment_bytes)
 
 
-def next_bytes(folder: Path, log_bytes: int, segment_bytes: int) -> int:
-    """`grown_bytes`, reduced to suit the free disk space and this process's file size limit."""
+def next_segment_bytes(folder: Path, log_bytes: int, segment_bytes: int) -> int:
+    """`target_segment_bytes`, reduced to suit the free disk space and this process's file size limit."""
     limit_bytes = getrlimit(RLIMIT_FSIZE)[0]
     if limit_bytes != RLIM_INFINITY:
         log_bytes = min(log_bytes, limit_bytes)
     disk = os.statvfs(folder)
     if disk.f_blocks:  # some file systems do not report their size
         log_bytes = min(log_bytes, disk.f_bavail * disk.f_frsize // FREE_SPACE_DIVISOR)
-    return grown_bytes(log_bytes, segment_bytes)
+    return target_segment_bytes(log_bytes, segment_bytes)

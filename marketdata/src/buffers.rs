@@ -1,7 +1,7 @@
 //! A receiver's packet buffers: packets beyond a gap, and recent packets to replay on top of a snapshot.
 
 use crate::decode::messages_of;
-use crate::limits::{AHEAD_BYTES_MAX, HISTORY_BYTES_MAX};
+use crate::limits::{HISTORY_BYTES_MAX, REORDER_BYTES_MAX};
 use crate::message::{EventPosition, Message};
 use crate::packet::Packet;
 use std::collections::{BTreeMap, VecDeque};
@@ -48,7 +48,7 @@ impl ReorderBuffer {
 
     /// Buffers a packet. Returns false if the buffer is full.
     pub fn push(&mut self, packet: &Packet) -> bool {
-        if self.bytes + packet.body.len() > AHEAD_BYTES_MAX {
+        if self.bytes + packet.body.len() > REORDER_BYTES_MAX {
             return false;
         }
         self.bytes += packet.body.len();

@@ -5,8 +5,8 @@
 //! published only after it has finished trading, which `Builder::publish_remainder` infers from the events that follow.
 
 use crate::book::{Book, BookError, Level, RestingOrder};
-use crate::days::Days;
-use crate::hidden::{Hidden, Stop};
+use crate::days::TradingDays;
+use crate::hidden::{HiddenState, Stop};
 use crate::history::PriceHistory;
 use crate::incoming::IncomingOrder;
 use crate::limits::{INDICATION_INTERVAL_MAX_NS, INDICATION_NS_PER_ORDER};
@@ -50,13 +50,13 @@ pub(crate) struct Auction {
 #[derive(Debug, Default)]
 pub struct Builder {
     pub(crate) book: Book,
-    pub(crate) hidden: Hidden,
+    pub(crate) hidden: HiddenState,
     incoming: Option<IncomingOrder>,
     /// An iceberg whose slice was fully traded, until its refresh is published.
     pub(crate) refreshing: Option<RestingOrder>,
     /// Instruments whose statistics the command has changed.
     changed_statistics: Vec<u32>,
-    pub(crate) days: Days,
+    pub(crate) days: TradingDays,
     /// Bars and bustable trades. The bars' message numbers are 0, because only the packetizer knows them.
     pub(crate) history: PriceHistory,
     /// True below the logic version [`BUSTS_CORRECT_PRICES`].
@@ -398,7 +398,7 @@ impl Builder {
             self.hidden.forget(order_id);
             return Ok(());
         };
-        let shown = Hidden::shown_on_join(display, leaves);
+        let shown = HiddenState::shown_on_join(display, leaves);
         if let Some(display) = display {
             self.hidden.icebergs.insert(order_id, display);
         }

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The current trading day of each instrument.
 #[derive(Debug, Default)]
-pub struct Days {
+pub struct TradingDays {
     /// Instruments whose trading day has ended.
     pub closed: BTreeSet<u32>,
     /// The last trade id before each instrument's current day.
@@ -15,7 +15,7 @@ pub struct Days {
     pub settled: BTreeMap<u32, Statistics>,
 }
 
-impl Days {
+impl TradingDays {
     /// If the instrument was closed, starts a new day after trade `last_trade_id` and returns true.
     pub fn begin(&mut self, instrument: u32, last_trade_id: u64) -> bool {
         let was_closed = self.closed.remove(&instrument);

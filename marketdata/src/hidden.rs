@@ -18,14 +18,14 @@ pub struct Stop {
 
 /// Untriggered stops and iceberg slice sizes.
 #[derive(Debug, Default)]
-pub struct Hidden {
+pub struct HiddenState {
     /// By order id.
     pub stops: BTreeMap<u64, Stop>,
     /// Slice size of each resting iceberg, by order id.
     pub icebergs: BTreeMap<u64, i64>,
 }
 
-impl Hidden {
+impl HiddenState {
     /// Returns the displayed quantity of an order that joins a queue.
     pub fn shown_on_join(display: Option<i64>, leaves: i64) -> i64 {
         display.map_or(leaves, |display| display.min(leaves))

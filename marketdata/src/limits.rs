@@ -8,7 +8,7 @@ pub const PACKET_BYTES_MAX: usize = 1_376;
 pub const MESSAGE_BYTES_MAX: usize = 81;
 
 /// Capacity of a receiver's buffer for packets beyond a gap. When it is full, the gap is skipped.
-pub const AHEAD_BYTES_MAX: usize = 64 << 20;
+pub const REORDER_BYTES_MAX: usize = 64 << 20;
 
 /// Capacity for the recent packets with which a receiver brings a snapshot up to date. When it is full, the oldest
 /// packets are dropped, and snapshots older than the remainder become unusable.

@@ -7,7 +7,7 @@ use crate::book::{Book, RestingOrder};
 use crate::builder::{Auction, Builder};
 use crate::decode::decode;
 use crate::encode::encode;
-use crate::hidden::{Hidden, Stop};
+use crate::hidden::{HiddenState, Stop};
 use crate::history::PriceHistory;
 use crate::limits::MESSAGE_BYTES_MAX;
 use crate::message::{EventPosition, Side, Statistics};
@@ -117,7 +117,7 @@ fn load_books(reader: &mut Reader) -> Result<Book, SnapshotError> {
 }
 
 fn save_hidden(builder: &Builder, out: &mut Writer) {
-    let Hidden { stops, icebergs } = &builder.hidden;
+    let HiddenState { stops, icebergs } = &builder.hidden;
     out.count(stops.len());
     for (order_id, stop) in stops {
         out.u64(*order_id);

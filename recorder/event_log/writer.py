@@ -23,7 +23,7 @@ from seriatim.journal.errors import (
     JournalFull,
     JournalReadOnly,
 )
-from seriatim.journal.format.layout import check_name, segment_path, sync_folder
+from seriatim.journal.format.layout import check_utf8_path, segment_path, sync_folder
 from seriatim.journal.storage.environment import Environment, is_in_place, open_environment
 from seriatim.journal.storage.lock import WriterLock
 from seriatim.journal.storage.preallocation import discard, make_segment_file
@@ -84,7 +84,7 @@ class EventLogWriter(Closeable):
         if segment_bytes < SEGMENT_BYTES_MIN:
             raise ValueError(f"segment_bytes is {segment_bytes}; it must be at least {SEGMENT_BYTES_MIN}")
         self.folder = Path(folder)
-        check_name(self.folder)
+        check_utf8_path(self.folder)
         self._segment_bytes = segment_bytes
         self._service = who
         self._log_name = what

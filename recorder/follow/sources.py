@@ -25,7 +25,7 @@ from seriatim.recorder.event_log.position import LogHistory, LogPosition, at_or_
 from seriatim.recorder.follow.commands import Commands
 from seriatim.recorder.follow.journal_history import JournalHistory
 from seriatim.recorder.replica import RecordingReplica
-from seriatim.sequencer.recovery.overrides import SkipWatch
+from seriatim.sequencer.recovery.overrides import OverrideWatcher
 from seriatim.sequencer.recovery.snapshot_store import replica_for_full_replay, restore_replica
 from seriatim.sequencer.replica import Replica
 
@@ -126,7 +126,7 @@ class JournalSource:
 
     def watch_skips(self, replica: Replica, key: bytes) -> None:
         """Apply the skip overrides of this journal, or of its replacement, to a replica. Raises OverrideRefused."""
-        SkipWatch(lambda: self._reader, key).attach(replica)
+        OverrideWatcher(lambda: self._reader, key).attach(replica)
 
     def continue_after(self, index: int) -> None:
         """Continue after this block. A replica also needs the blocks without commands that precede `next_seq`."""

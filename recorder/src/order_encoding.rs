@@ -18,7 +18,7 @@ pub fn write_order(order: &Order, out: &mut Encoder) {
     out.0.extend([order.side, order.ord_type, order.time_in_force, state, order.reason as u8]);
     out.0.extend([instructions, prevention]);
     let terms = [order.price, order.stop_price, order.display_quantity, order.minimum_quantity, order.expire_ns];
-    let flags = terms.iter().map(|term| !term.is_none()).chain([order.is_replaced, order.is_waiting]);
+    let flags = terms.iter().map(|term| !term.is_none()).chain([order.is_replaced, order.is_untriggered]);
     out.0.push(flags.enumerate().map(|(bit, is_set)| u8::from(is_set) << bit).sum());
     terms.into_iter().filter_map(Optional::get).for_each(|term| out.signed(term));
     [order.quantity, order.leaves, order.traded, order.busted].into_iter().for_each(|lots| out.signed(lots));
@@ -53,7 +53,7 @@ pub fn read_order(input: &mut Decoder) -> Option<Order> {
         minimum_quantity: term(3)?,
         expire_ns: term(4)?,
         is_replaced: is_set(5),
-        is_waiting: is_set(6),
+        is_untriggered: is_set(6),
         quantity: input.signed()?,
         leaves: input.signed()?,
         traded: input.signed()?,

@@ -233,7 +233,7 @@ fn state_of(live: &engine::LiveOrder) -> Order {
     Order {
         order_id: live.order_id,
         state: State::Live,
-        is_waiting: live.stop_price.is_some(),
+        is_untriggered: live.stop_price.is_some(),
         leaves: quantity - live.filled,
         traded: live.filled,
         value: i128::from(price.unwrap_or_default()) * i128::from(live.filled),

@@ -23,7 +23,7 @@ from seriatim.journal.storage.lock import preventing_truncation, truncating
 from seriatim.journal.storage.meta import Meta
 from seriatim.journal.storage.preallocation import discard
 from seriatim.journal.storage.segment import Segment
-from seriatim.journal.storage.segment_size import grown_bytes, segments_bytes
+from seriatim.journal.storage.segment_size import segments_bytes, target_segment_bytes
 from seriatim.recorder.event_log import examine
 from seriatim.recorder.event_log.layout import read_start
 from seriatim.recorder.truncation.archive import add_segment_snapshots
@@ -93,7 +93,7 @@ def truncate(
     return result
 
 
-def held_by_error(folder: Path, policy: RetentionPolicy) -> TruncationResult:
+def failure_result(folder: Path, policy: RetentionPolicy) -> TruncationResult:
     """The result of a failed truncation: the holder `error` keeps all segments. Raises `JournalError`, OSError."""
     return _result(folder, Excess(folder, policy, partial(_end_time_ns, folder)), [Hold("error", 0, "it failed")], 0)
 
@@ -163,7 +163,9 @@ def _snapshot_problem(reader: JournalReader, key: bytes) -> str:
 def is_nearly_full(folder: Path) -> bool:
     """True if the disk has no space for a few more of the journal's segments."""
     with Meta(folder) as meta:
-        return lacks_space(folder, grown_bytes(segments_bytes(folder, scan(folder).segments), meta.segment_bytes))
+        return lacks_space(
+            folder, target_segment_bytes(segments_bytes(folder, scan(folder).segments), meta.segment_bytes)
+        )
 
 
 def _log_problem(folder: Path, last_seq: int, *, is_archived: bool) -> str:

@@ -20,7 +20,7 @@ from seriatim.errors import SeriatimError
 from seriatim.journal import JournalLocked
 from seriatim.journal.storage.claims import Claim
 from seriatim.journal.storage.lock import is_locked
-from seriatim.recorder.truncation.truncate import ARCHIVE, TruncationResult, held_by_error, truncate
+from seriatim.recorder.truncation.truncate import ARCHIVE, TruncationResult, failure_result, truncate
 from seriatim.sequencer.node.retention import USAGE, RetentionSettings
 
 INTERVAL_S, PAUSE_FACTOR = 2.0, 10
@@ -60,7 +60,7 @@ def truncate_once(settings: RetentionSettings, log: JsonLogger) -> None:
             return  # a backup or verification is running
         log.warning("the journal cannot be truncated", error=str(error))
         with suppress(SeriatimError, OSError):
-            log.usage(held_by_error(Path(settings.journal), policy))
+            log.usage(failure_result(Path(settings.journal), policy))
         return
     if result.removed:
         log.emit("info", "journal truncated", **asdict(result))

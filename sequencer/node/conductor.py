@@ -34,11 +34,11 @@ from seriatim.sequencer.node.affinity import avoiding_core
 from seriatim.sequencer.node.ingress import check_channels
 from seriatim.sequencer.node.lifecycle import NodeLifecycle
 from seriatim.sequencer.node.notices import log_notices
-from seriatim.sequencer.node.resources import NodeResources, check_driver, native_users, start_own_driver
+from seriatim.sequencer.node.resources import NodeResources, check_driver, native_users, start_embedded_driver
 from seriatim.sequencer.node.retention import start_retention
 from seriatim.sequencer.recovery.generation import open_generation_if_backup
 from seriatim.sequencer.recovery.overrides import check_overrides_reached
-from seriatim.sequencer.recovery.replay import Replayed, remaining_blocks, replay
+from seriatim.sequencer.recovery.replay import ReplayStatistics, remaining_blocks, replay
 from seriatim.sequencer.recovery.snapshot_store import restore_replica
 from seriatim.sequencer.replica import Replica, State, read_state
 from seriatim.sequencer.service.reload import APPLY_TIMEOUT_MS, check_reassignment, check_reload
@@ -63,7 +63,7 @@ class Node(NodeLifecycle):
             config = NodeConfig(journal=Path(config))
         check_settings(config, NodeConfig)
         self.config = config
-        self.replayed: Replayed | None = None
+        self.replayed: ReplayStatistics | None = None
         self._on_replay = on_replay
         self._stack = ExitStack()
         self._native: Any = None
@@ -199,7 +199,7 @@ class Node(NodeLifecycle):
 
     def _build(self, replica: Replica) -> NativeNode:
         retention = start_retention(self._stack, self.config, log)
-        start_own_driver(self._stack, self.config)
+        start_embedded_driver(self._stack, self.config)
         self._resources = NodeResources(self._stack, self.config, self._writer.meta.cluster_id, self._certificate)
         set_moved = partial(self._set_intake_stopped, JournalMoved)
         self._watchdog = self._resources.watchdog(self._writer, set_moved, retention)
@@ -264,7 +264,7 @@ class Node(NodeLifecycle):
                 self._writer.append(index, block, self._native.persisted)
             except JournalFull as error:
                 if self._stopping:
-                    raise stopped_while_full(error) from error
+                    raise disk_full_error(error) from error
                 continue
             self._set_intake_stopped(JournalFull, False)
             log.info("journal has room again, intake open")
@@ -295,7 +295,7 @@ def log_logic_upgrade(previous_version: int, new_version: int) -> None:
                  from_version=previous_version, to_version=new_version)  # fmt: skip
 
 
-def stopped_while_full(full_error: JournalFull) -> JournalFull:
+def disk_full_error(full_error: JournalFull) -> JournalFull:
     """The error for a node that is stopped while its disk is full."""
     return JournalFull(
         f"{full_error}, and start the node again: it was stopped before space was available, and the last commands it "
@@ -303,7 +303,9 @@ def stopped_while_full(full_error: JournalFull) -> JournalFull:
     )
 
 
-def recover_replica(config: NodeConfig, on_replay: Callable[[int, int], None] | None) -> tuple[Replica, Replayed]:
+def recover_replica(
+    config: NodeConfig, on_replay: Callable[[int, int], None] | None
+) -> tuple[Replica, ReplayStatistics]:
     """Restore the newest snapshot, and replay the rest of the journal."""
     with JournalReader(config.journal) as reader:
         replica = restore_replica(reader, config.key, log)

@@ -16,7 +16,7 @@ def check_channels(channels: Iterable[str]) -> None:
         try:
             Channel.parse(channel)
         except ConfigurationError as error:
-            raise bad_ingress(channel, str(error)) from error
+            raise ingress_error(channel, str(error)) from error
         if not has_fixed_address(channel):
             continue
         if (key := address(channel)) in by_address:
@@ -30,10 +30,10 @@ def open_ingress(aeron: Aeron, channel: str) -> Subscription:
     try:
         return aeron.add_subscription(channel, INGRESS_STREAM)
     except AeronError as error:
-        raise bad_ingress(channel, cause(error)) from error
+        raise ingress_error(channel, cause(error)) from error
 
 
-def bad_ingress(channel: str, reason: str) -> ConfigError:
+def ingress_error(channel: str, reason: str) -> ConfigError:
     """The error for an unusable ingress channel."""
     hint = "a channel looks like aeron:ipc, or like aeron:udp?endpoint=127.0.0.1:9301"
     return ConfigError(f"cannot receive commands on channel {channel!r}: {reason}; {hint}")

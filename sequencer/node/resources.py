@@ -54,7 +54,7 @@ def check_driver(stack: ExitStack, config: NodeConfig) -> None:
         lock_channels(stack, INGRESS, config.aeron_dir, config.ingress)
 
 
-def start_own_driver(stack: ExitStack, config: NodeConfig) -> None:
+def start_embedded_driver(stack: ExitStack, config: NodeConfig) -> None:
     """Run the node's embedded media driver, if it has one, until `stack` closes."""
     if config.own_driver:
         stack.enter_context(start_driver(config.aeron_dir, config.low_latency and needs_hot_driver(config.ingress)))

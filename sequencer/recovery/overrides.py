@@ -66,7 +66,7 @@ def reseal_override(meta: Meta, seq: int, old_key: bytes, key: bytes) -> None:
     meta.put_skip(seq, seal(key, meta.cluster_id, seq, override.crc))
 
 
-class SkipWatch:
+class OverrideWatcher:
     """Keeps one replica's skip overrides up to date with the journal, for as long as `reader()` is open.
 
     It checks between the reading and the execution of blocks, so it never misses a skip that was stored before its

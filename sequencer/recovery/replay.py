@@ -11,7 +11,7 @@ PROGRESS_INTERVAL_S = 0.2
 
 
 @dataclass(frozen=True, slots=True)
-class Replayed:
+class ReplayStatistics:
     """Statistics of a replay."""
 
     blocks: int
@@ -33,7 +33,7 @@ def remaining_blocks(reader: JournalReader, last_index: int | None = None) -> It
 
 def replay(
     blocks: Iterable[memoryview], replica: Replica, on_progress: Callable[[int, int], None] | None = None
-) -> Replayed:
+) -> ReplayStatistics:
     """Apply blocks to a replica in order; each item is one block or several concatenated. Calls `on_progress(index,
     seq)` a few times a second.
 
@@ -49,4 +49,4 @@ def replay(
             last_progress = time.monotonic()
             state = replica.state
             on_progress(state.index, state.seq)
-    return Replayed(replica.state.index - start_index, total_bytes, messages, time.monotonic() - start)
+    return ReplayStatistics(replica.state.index - start_index, total_bytes, messages, time.monotonic() - start)

@@ -13,7 +13,7 @@ from seriatim.errors import SnapshotRefused
 from seriatim.journal import JournalReader
 from seriatim.journal.format.layout import sync_folder
 from seriatim.journal.system.permissions import open_new
-from seriatim.sequencer.recovery.overrides import SkipWatch
+from seriatim.sequencer.recovery.overrides import OverrideWatcher
 from seriatim.sequencer.replica import Replica
 
 MAGIC = b"SRTMREPL"
@@ -98,7 +98,7 @@ def load_snapshot(path: Path, reader: JournalReader, key: bytes, kind: type[R] =
     """
     try:
         snapshot = read_snapshot(path)
-        replica = SkipWatch(lambda: reader, key).attach(kind.load(snapshot, reader.meta.cluster_id))
+        replica = OverrideWatcher(lambda: reader, key).attach(kind.load(snapshot, reader.meta.cluster_id))
     except SnapshotRefused as error:
         raise SnapshotRefused(f"{path} cannot be loaded for the journal in {reader.folder}: {error}") from None
     try:

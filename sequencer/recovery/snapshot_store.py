@@ -16,7 +16,7 @@ from seriatim.journal.format.layout import scan, snapshot_path
 from seriatim.journal.storage.claims import WarningLogger, readers
 from seriatim.journal.storage.meta import Meta
 from seriatim.journal.system.permissions import file_mode
-from seriatim.sequencer.recovery.overrides import SkipWatch
+from seriatim.sequencer.recovery.overrides import OverrideWatcher
 from seriatim.sequencer.recovery.snapshot_file import R, load_snapshot, read_snapshot, write_atomically
 from seriatim.sequencer.replica import Replica, State
 
@@ -153,7 +153,7 @@ def loadable_snapshots(folder: Path, log: WarningLogger) -> dict[int, bytes]:
     return dict(_loadable(folder, scan(folder).snapshots, log))
 
 
-def missing_snapshot(folder: Path, log: WarningLogger) -> str | None:
+def missing_snapshot_message(folder: Path, log: WarningLogger) -> str | None:
     """An error message if a truncated journal has no loadable snapshot that its blocks continue; else None."""
     contents = scan(folder)
     first_index = min(contents.segments, default=1)
@@ -223,4 +223,4 @@ def _empty_replica(reader: JournalReader, key: bytes, kind: type[R]) -> R:
             first,
         )
     reader.seek(1)
-    return SkipWatch(lambda: reader, key).attach(kind())
+    return OverrideWatcher(lambda: reader, key).attach(kind())

@@ -11,7 +11,7 @@ from typing import Generic, Protocol, TypeVar
 from seriatim._common.closeable import Closeable
 from seriatim._common.limits import DRIVER_TIMEOUT_MS
 from seriatim._common.throttled_log import ThrottledLog
-from seriatim._transport.drivers import CNC_FILE, driver_runs
+from seriatim._transport.drivers import CNC_FILE, is_driver_running
 from seriatim.aeron import Aeron, AeronError
 
 CHECK_INTERVAL_S = 0.5
@@ -84,7 +84,7 @@ class DriverLink(Closeable, Generic[S]):
 
     def _connect(self, cnc_inode: int) -> None:
         try:
-            if not driver_runs(self._aeron_dir):
+            if not is_driver_running(self._aeron_dir):
                 return
             name, timeout_ms = f"seriatim-{self._service_name}", DRIVER_TIMEOUT_MS
             aeron = self._stack.enter_context(Aeron(self._aeron_dir, name=name, driver_timeout_ms=timeout_ms))

@@ -91,7 +91,7 @@ impl<O: Outboxes> Egress<O> {
     }
 
     /// Registers a stamped logon. Once it is released, the session's events go to its connection.
-    pub fn expect(&mut self, logon: PendingLogon) {
+    pub fn expect_logon(&mut self, logon: PendingLogon) {
         self.logons.push_back(logon);
     }
 
@@ -102,7 +102,7 @@ impl<O: Outboxes> Egress<O> {
 
     /// Completes the next move that is due, sends the logon response and returns the logon.
     #[inline]
-    pub fn move_next(&mut self, executed: &Replica) -> Option<PendingLogon> {
+    pub fn complete_next_move(&mut self, executed: &Replica) -> Option<PendingLogon> {
         if self.moves.is_empty() { None } else { self.take_move(executed) }
     }
 
@@ -125,7 +125,7 @@ impl<O: Outboxes> Egress<O> {
                         self.connections.push(logon.connection, COPY_BYTES_MAX, write);
                     });
                 }
-                self.expect(logon);
+                self.expect_logon(logon);
                 let envelope = Envelope { seq, time_ns, epoch, ..Envelope::default() };
                 self.open_route(envelope, opened, executed.sessions().copies());
                 return Some(logon);

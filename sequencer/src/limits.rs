@@ -28,11 +28,11 @@ pub const SENDER_IN_FLIGHT_BYTES_MAX: usize = 2 * INGRESS_MESSAGE_BYTES_MAX;
 pub const SESSION_WINDOW: u64 = 65_536;
 
 /// Quota of unexpired sessions. Ids are never reused. The last sessions are reserved for the operator.
-pub const SESSIONS: Quota = Quota { max: 1 << 20, reserved: 1 << 10 };
+pub const SESSION_QUOTA: Quota = Quota { max: 1 << 20, reserved: 1 << 10 };
 
 /// Maximum ranges of accounts and self-trade groups assigned to users. They are stamped when an epoch opens, before its
 /// first block is written.
-pub const ASSIGNED_MAX: usize = 1 << 16;
+pub const ASSIGNED_RANGES_MAX: usize = 1 << 16;
 
 /// Session ids that a `relaxed` epoch may assign before it is granted more. The next epoch skips all of them, because a
 /// crash may have lost their `OpenSession` frames. 32-bit ids suffice for 262,144 such epochs.
@@ -40,14 +40,14 @@ pub const SESSIONS_PER_RELAXED_EPOCH: u32 = 1 << 14;
 
 /// Session ids per grant: more than can log on while a grant is being persisted. A grant is stamped when only half of
 /// [`SESSIONS_PER_RELAXED_EPOCH`] ids are left.
-pub const SESSIONS_GRANTED: u32 = 1 << 16;
+pub const SESSION_IDS_PER_GRANT: u32 = 1 << 16;
 
 /// Maximum refusals that a leader holds until its next commit. Further ones are dropped, and their clients retry.
 pub const HELD_REFUSALS_MAX: usize = 1 << 12;
 
 /// Time after a change of leader within which a client can resume its logon. It covers a client that must first find a
 /// restarted member.
-pub const RESUME_LOGON_NS: i64 = 5_000_000_000;
+pub const RESUME_TIMEOUT_NS: i64 = 5_000_000_000;
 
 /// Events that a follower keeps for resending after a failover: twice a session's window, in 20 MiB.
 pub const RECENT_EVENTS_MAX: usize = 2 * SESSION_WINDOW as usize;
@@ -59,16 +59,16 @@ pub const EXPIRY_SEARCH_MAX: usize = 256;
 pub const COPY_SUBSCRIBERS_MAX: usize = 16;
 
 /// Quota of one session's drop copies for users that trade. The last four are reserved for observers and the operator.
-pub const COPIES_TO_TRADERS: Quota = Quota { max: COPY_SUBSCRIBERS_MAX as u32, reserved: 4 };
+pub const TRADER_COPY_QUOTA: Quota = Quota { max: COPY_SUBSCRIBERS_MAX as u32, reserved: 4 };
 /// Quota of one session's drop copies for users that observe. The last one is reserved for the operator.
-pub const COPIES_TO_OBSERVERS: Quota = Quota { max: COPY_SUBSCRIBERS_MAX as u32, reserved: 1 };
+pub const OBSERVER_COPY_QUOTA: Quota = Quota { max: COPY_SUBSCRIBERS_MAX as u32, reserved: 1 };
 
 /// Maximum source sessions of one drop copy subscriber: more than a trading desk has. All their events share one
 /// connection.
 pub const COPY_SOURCES_MAX: usize = 1 << 12;
 
 /// Quota of idempotency keys, under 200 MB in total. The last keys are reserved for the operator.
-pub const KEYS: Quota = Quota { max: 1 << 20, reserved: 1 << 14 };
+pub const IDEMPOTENCY_KEY_QUOTA: Quota = Quota { max: 1 << 20, reserved: 1 << 14 };
 
 /// Maximum keys evicted per frame. Evicting this many takes tens of microseconds.
 pub const KEY_EVICTIONS_MAX: usize = 64;
@@ -79,7 +79,7 @@ pub const LONG_FRAME_EVENTS: usize = 4 * FRAME_STEPS_MAX as usize;
 
 /// Maximum retained events of long frames, at 104 bytes each: enough for two orders that each trade with every resting
 /// order.
-pub const EVENTS_KEPT_MAX: usize = 2 * ORDERS_MAX as usize;
+pub const RETAINED_EVENTS_MAX: usize = 2 * ORDERS_MAX as usize;
 
 /// Maximum gap between two clock readings. A larger one means that the process or machine was suspended, so the node
 /// stops for an operator to decide.
@@ -101,4 +101,5 @@ const _: () = assert!(2 * INGRESS_MESSAGE_BYTES_MAX < BLOCK_BODY_BYTES_MAX);
 const _: () = assert!(BLOCK_HEADER_BYTES.is_multiple_of(FRAME_ALIGNMENT));
 const _: () = assert!(BLOCK_HEADER_BYTES + BLOCK_BODY_BYTES_MAX <= 8 * 1024 * 1024 / 8);
 const _: () = assert!(BLOCKS_IN_FLIGHT_MAX >= 4);
-const _: () = assert!(SESSIONS.reserved < SESSIONS_PER_RELAXED_EPOCH / 2 && SESSIONS_PER_RELAXED_EPOCH <= SESSIONS.max);
+const _: () =
+    assert!(SESSION_QUOTA.reserved < SESSIONS_PER_RELAXED_EPOCH / 2 && SESSIONS_PER_RELAXED_EPOCH <= SESSION_QUOTA.max);

@@ -12,7 +12,7 @@ pub mod streams;
 
 use crate::egress::Egress;
 use crate::ingress::intake::{Attached, ConnectionId, INHERITED};
-use crate::limits::{INGRESS_MESSAGE_BYTES_MAX, RESUME_LOGON_NS};
+use crate::limits::{INGRESS_MESSAGE_BYTES_MAX, RESUME_TIMEOUT_NS};
 use crate::log::block::BlockError;
 use crate::log::frame::SequencedFrame;
 use crate::replica::{Applied, Replica};
@@ -110,7 +110,7 @@ pub struct Node<A> {
     pub heartbeat_interval_ns: i64,
     heartbeat_ns: i64,
     /// Time within which the clients of the previous leader can resume their logons.
-    pub resume_logon_ns: i64,
+    pub resume_timeout_ns: i64,
     /// Time since which a new leader has been accepting logons.
     promoted_ns: Option<i64>,
     streams: IngressStreams,
@@ -131,7 +131,7 @@ impl<A: ResponseStreams> Node<A> {
             denied: None,
             heartbeat_interval_ns: HEARTBEAT_INTERVAL_NS,
             heartbeat_ns: 0,
-            resume_logon_ns: RESUME_LOGON_NS,
+            resume_timeout_ns: RESUME_TIMEOUT_NS,
             promoted_ns: None,
             streams: IngressStreams::default(),
             held_refusals: HeldRefusals::default(),
@@ -190,7 +190,7 @@ impl<A: ResponseStreams> Node<A> {
 
     /// Writes the stamped frames without executing any more. Returns true once all are persisted.
     #[cold]
-    pub fn write_rest(&mut self, journal: &mut impl Journal) -> bool {
+    pub fn persist_remaining(&mut self, journal: &mut impl Journal) -> bool {
         self.sequencer.drain();
         self.sequencer.persisted(journal.persisted());
         self.write(journal);
@@ -235,7 +235,7 @@ impl<A: ResponseStreams> Node<A> {
         for _ in 0..flushes {
             let mut observed = ObservedEgress { egress: &mut self.egress, observer };
             let count = self.sequencer.execute(FRAMES_PER_FLUSH, &mut observed)?;
-            while let Some(logon) = self.egress.move_next(self.sequencer.replica()) {
+            while let Some(logon) = self.egress.complete_next_move(self.sequencer.replica()) {
                 observer.moved(logon.connection, logon.session);
             }
             executed += count + usize::from(self.flush() == FlushState::Partial);
@@ -253,7 +253,7 @@ impl<A: ResponseStreams> Node<A> {
         if is_stopped {
             self.promoted_ns = None; // logons are refused, so no client can reconnect
         }
-        if now_ns - *self.promoted_ns.get_or_insert(now_ns) >= self.resume_logon_ns {
+        if now_ns - *self.promoted_ns.get_or_insert(now_ns) >= self.resume_timeout_ns {
             self.sequencer.disconnect(INHERITED);
         }
         if !self.sequencer.has_inherited_logons() && !self.egress.has_moves() {

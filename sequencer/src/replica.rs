@@ -14,7 +14,7 @@ use crate::log::block::{BlockError, HeaderHash, SealedBlock};
 use crate::log::frame::{CommandFrame, MESSAGE_HEADER_BYTES, ORDER_TEMPLATES, SequencedFrame};
 pub use crate::replica::epoch_settings::EpochSettings;
 use crate::replica::prefetcher::FramePrefetcher;
-use crate::replica::recipients::each_recipient;
+use crate::replica::recipients::for_each_recipient;
 use crate::session::drop_copies::DropCopies;
 use crate::session::gateway_numbers::GatewayNumbers;
 use crate::session::idempotency::IdempotencyKeys;
@@ -152,7 +152,7 @@ impl Replica {
     }
 
     /// Installs a probe that sees every command before it is executed.
-    pub fn probe_with(&mut self, probe: Probe) {
+    pub fn set_probe(&mut self, probe: Probe) {
         self.probe = Some(probe);
         self.watched_through = u64::MAX;
     }
@@ -451,7 +451,7 @@ impl Replica {
                     session_expiry_ns: fields.session_expiry(),
                 };
                 if keeps_logons {
-                    self.sessions.set_first_new(self.sessions.first_new().max(fields.first_session()));
+                    self.sessions.set_new_id_min(self.sessions.new_id_min().max(fields.first_session()));
                     return Ok(Applied::Nothing);
                 }
                 for session in self.sessions.open_epoch(self.epoch_settings.first_session, frame.time_ns) {
@@ -584,8 +584,8 @@ impl Replica {
     #[inline(always)]
     fn number_events(&mut self, sender: u32) {
         let mut numbers = 0;
-        each_recipient(&self.events, sender, |session, _, _| {
-            if let Some(number) = self.sessions.number_event(session) {
+        for_each_recipient(&self.events, sender, |session, _, _| {
+            if let Some(number) = self.sessions.assign_event_number(session) {
                 numbers = hash::chain(numbers, u64::from(session) << 32 ^ number);
             }
         });

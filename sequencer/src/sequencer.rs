@@ -13,7 +13,7 @@ mod timers;
 
 use crate::ingress::in_flight::InFlightBytes;
 use crate::ingress::intake::{Attached, Claim, ConnectionId, INHERITED, Intake, Verdict};
-use crate::limits::{SENDER_IN_FLIGHT_BYTES_MAX, SESSIONS, SESSIONS_GRANTED, SESSIONS_PER_RELAXED_EPOCH};
+use crate::limits::{SENDER_IN_FLIGHT_BYTES_MAX, SESSION_IDS_PER_GRANT, SESSION_QUOTA, SESSIONS_PER_RELAXED_EPOCH};
 use crate::log::block::Stamp;
 use crate::log::frame::{CommandFrame, SequencedFrame};
 use crate::replica::{Applied, LogPosition, Replica};
@@ -130,7 +130,7 @@ impl Sequencer {
             _ => u32::MAX,
         };
         // Older logic versions count expired sessions against the limit too.
-        let unopened = SESSIONS.max.saturating_sub(replica.sessions().total_count());
+        let unopened = SESSION_QUOTA.max.saturating_sub(replica.sessions().total_count());
         let ids = if config.logic_version >= QUOTAS { ids } else { ids.min(unopened) };
         let end = first_session.saturating_add(ids);
         let mut sequencer = Self {
@@ -197,7 +197,7 @@ impl Sequencer {
     /// Refuses new commands while `stopped`, which means that the journal cannot be written.
     #[inline]
     pub fn set_intake_stopped(&mut self, stopped: bool) {
-        self.intake.stop(stopped);
+        self.intake.set_stopped(stopped);
     }
 
     /// Begins shutdown: the open block goes to the journal without waiting for more frames.
@@ -239,8 +239,8 @@ impl Sequencer {
 
     /// Records that the refusal of one of this session's commands could not be sent.
     #[cold]
-    pub fn refusal_unsent(&mut self, session: u32) {
-        self.intake.refusal_unsent(session);
+    pub fn mark_refusal_unsent(&mut self, session: u32) {
+        self.intake.mark_refusal_unsent(session);
     }
 
     /// Attaches the session of an authenticated client to its connection, and stamps the logon. Nothing is stamped if
@@ -270,7 +270,7 @@ impl Sequencer {
     fn grant_sessions(&mut self) {
         let has_grants = self.config.durability == Durability::Relaxed && self.config.logic_version >= QUOTAS;
         let is_low = self.intake.ids_left() <= SESSIONS_PER_RELAXED_EPOCH / 2;
-        let Some(end) = self.intake.ids_end().checked_add(SESSIONS_GRANTED) else { return };
+        let Some(end) = self.intake.ids_end().checked_add(SESSION_IDS_PER_GRANT) else { return };
         if !has_grants || !is_low || self.grant.is_some() {
             return;
         }

@@ -57,9 +57,9 @@ MUTANTS = (
     _mutant(
         "acknowledge a duplicate before its release",
         "ingress/intake.rs",
-        "(Some(crc), _) if crc.is_none_or(|crc| crc == frame.crc) => Verdict::Waiting,",
+        "(Some(crc), _) if crc.is_none_or(|crc| crc == frame.crc) => Verdict::InFlight,",
         "(Some(_), _) if PLANTED => Verdict::Repeat(Outcome::of(frame.number, 0, frame.crc, &[])),\n"
-        "            (Some(crc), _) if crc.is_none_or(|crc| crc == frame.crc) => Verdict::Waiting,",
+        "            (Some(crc), _) if crc.is_none_or(|crc| crc == frame.crc) => Verdict::InFlight,",
     ),
     Mutant(
         "let time go backwards",

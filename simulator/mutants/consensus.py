@@ -184,8 +184,8 @@ CONSENSUS_MUTANTS = (
     _replace(
         "accept no commands after a transfer has failed",
         OPERATIONS,
-        "leader.plan = Some(Plan::Reopen);",
-        "leader.plan = Some(Plan::Reopen).filter(|_| !PLANTED);",
+        "leader.pending_action = Some(PendingAction::Reopen);",
+        "leader.pending_action = Some(PendingAction::Reopen).filter(|_| !PLANTED);",
     ),
     _swap(
         "let each leader take its own newest logic version",

@@ -11,15 +11,15 @@ pub enum Fault {
     /// A connection breaks, and its messages in transit are lost.
     Cut,
     /// A client reconnects while messages on its old connection are still in transit.
-    Ghost,
+    Reconnect,
     /// A bit of a command's body flips in transit.
     Corrupt,
     /// A message arrives twice.
-    Twice,
+    DuplicateCommand,
     /// A client becomes a slow consumer: it reads nothing for a while.
-    Deaf,
+    SlowConsumer,
     /// A session takeover: a second client logs on to a session that is in use.
-    Rival,
+    Takeover,
     /// Commits are slow for a while.
     SlowDisk,
     /// The disk is full for a while.
@@ -47,7 +47,7 @@ pub enum Fault {
     /// A member can only send, or only receive, for a while.
     OneWay,
     /// Some links between members fail for a while, so that they reach each other only through a third.
-    Partial,
+    PartialPartition,
     /// A member's process is suspended for a while.
     Pause,
     /// All members crash at once.
@@ -80,11 +80,11 @@ pub const FAULTS: [Fault; 34] = [
     Fault::Crash,
     Fault::Restart,
     Fault::Cut,
-    Fault::Ghost,
+    Fault::Reconnect,
     Fault::Corrupt,
-    Fault::Twice,
-    Fault::Deaf,
-    Fault::Rival,
+    Fault::DuplicateCommand,
+    Fault::SlowConsumer,
+    Fault::Takeover,
     Fault::SlowDisk,
     Fault::FullDisk,
     Fault::BitRot,
@@ -98,7 +98,7 @@ pub const FAULTS: [Fault; 34] = [
     Fault::Garbage,
     Fault::Partition,
     Fault::OneWay,
-    Fault::Partial,
+    Fault::PartialPartition,
     Fault::Pause,
     Fault::PowerCut,
     Fault::TornWrite,
@@ -120,11 +120,11 @@ impl Fault {
             Self::Crash => "crash",
             Self::Restart => "restart",
             Self::Cut => "cut",
-            Self::Ghost => "ghost",
+            Self::Reconnect => "ghost",
             Self::Corrupt => "corrupt",
-            Self::Twice => "twice",
-            Self::Deaf => "deaf",
-            Self::Rival => "rival",
+            Self::DuplicateCommand => "twice",
+            Self::SlowConsumer => "deaf",
+            Self::Takeover => "rival",
             Self::SlowDisk => "slow-disk",
             Self::FullDisk => "full-disk",
             Self::BitRot => "bit-rot",
@@ -138,7 +138,7 @@ impl Fault {
             Self::Garbage => "garbage",
             Self::Partition => "partition",
             Self::OneWay => "one-way",
-            Self::Partial => "partial",
+            Self::PartialPartition => "partial",
             Self::Pause => "pause",
             Self::PowerCut => "power-cut",
             Self::TornWrite => "torn-write",

@@ -30,15 +30,15 @@ pub enum Count {
     /// Connections that broke.
     Cuts,
     /// Connections abandoned with messages in transit.
-    Ghosts,
+    ForcedReconnects,
     /// Bodies corrupted in transit.
     Corrupted,
     /// Messages that arrived twice.
     Duplicated,
     /// Slow consumer faults.
-    Deaf,
+    SlowConsumers,
     /// Takeover attempts by a session's own user.
-    Rivals,
+    Takeovers,
     /// Takeover attempts by another user.
     Intruders,
     /// Commands denied because the user lacked the required role.
@@ -58,7 +58,7 @@ pub enum Count {
     /// Starts with a clock that was set back.
     ClocksBack,
     /// Sessions that found acknowledged commands lost (`relaxed`).
-    OrdersLost,
+    LogLossesFound,
     /// Outcome queries.
     Queries,
     /// Numbers that a query closed before their command was executed.
@@ -112,7 +112,7 @@ pub enum Count {
     /// Missed events that clients recovered from the log.
     EventsCaughtUp,
     /// Clients that learned that a crash had lost events they had received.
-    EventsTakenBack,
+    EventLossesFound,
     /// Crashes that clients' streams outlived.
     StreamsOutlived,
     /// Logons that found a session by its name.

@@ -24,7 +24,7 @@ pub mod controlled;
 mod end;
 mod inject;
 
-use inject::Rival;
+use inject::TakeoverClient;
 
 const TICK_INTERVAL_NS: i64 = 10_000_000;
 /// Range of the duration of a lasting fault on a single node.
@@ -107,7 +107,7 @@ pub struct World {
     servers: Servers,
     clients: Vec<SimulatedClient>,
     links: Vec<LinkClient>,
-    rivals: Vec<Rival>,
+    takeover_clients: Vec<TakeoverClient>,
     /// Divides the time of each step, so that clients added later do not slow the members' duty cycles.
     step_divisor: i64,
 }
@@ -132,7 +132,7 @@ impl World {
         let (clients, links) = new_clients(&config, &servers, &mut random);
         let (network, checker, report) = (Network::default(), Checker::new(config.durability), RunReport::default());
         let context = Context { now_ns: START_NS, random, network, checker, report };
-        Self { config, context, servers, clients, links, rivals: Vec::new(), step_divisor: 1 }
+        Self { config, context, servers, clients, links, takeover_clients: Vec::new(), step_divisor: 1 }
     }
 
     /// Returns virtual time, in nanoseconds since the Unix epoch.
@@ -210,7 +210,7 @@ impl World {
         {
             self.inject(aimed);
         }
-        self.step_rivals();
+        self.step_takeover_clients();
         self.context.network.remove_closed(self.context.now_ns);
     }
 }

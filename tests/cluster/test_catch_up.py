@@ -23,7 +23,7 @@ from seriatim.cluster.admin.init import init_cluster
 from seriatim.cluster.catch_up import catch_up, copier, repair, sources
 from seriatim.cluster.certificates import tls_context
 from seriatim.cluster.config import ClusterConfig, load_cluster
-from seriatim.cluster.peer_service.protocol import CopyFailed
+from seriatim.cluster.peer_service.protocol import PeerError
 from seriatim.cluster.peer_service.service import PeerService
 from seriatim.cluster.peer_service.source import Source
 from seriatim.cluster.status import cluster_status
@@ -379,11 +379,11 @@ def test_only_members_are_served_and_strangers_do_no_harm(members: Members, tmp_
     own = tls_context(cluster.member(1).certificate, cluster.member(1).key, cluster.ca, is_server=False)
     foreign = tls_context(other.member(1).certificate, other.member(1).key, cluster.ca, is_server=False)
     for tls in (foreign, ssl.create_default_context(cafile=cluster.ca)):
-        with pytest.raises(CopyFailed):
+        with pytest.raises(PeerError):
             status(cluster, 2, tls)
     two, three = cluster.members[1:]
     swapped = replace(cluster, members=(cluster.member(1), replace(two, id=3), replace(three, id=2)))
-    with pytest.raises(CopyFailed, match="not that member's"):
+    with pytest.raises(PeerError, match="not that member's"):
         status(swapped, 3, own)
     with ExitStack() as stack:
         strangers = [stack.enter_context(socket.create_connection(two.address)) for _ in range(50)]

@@ -204,7 +204,7 @@ def test_a_publisher_applies_a_skip_that_is_stored_while_it_waits_for_another_me
             assert market.state == state_with_skip(members, 20)
 
 
-@pytest.mark.parametrize(("snapshot_index", "step"), [(0, "write_segment"), (25, "begin_at")])
+@pytest.mark.parametrize(("snapshot_index", "step"), [(0, "write_segment"), (25, "start_journal_at")])
 def test_a_repair_stores_a_skip_before_its_block_or_a_later_snapshot_is_in_use(
     members: Members, monkeypatch: pytest.MonkeyPatch, snapshot_index: int, step: str
 ):

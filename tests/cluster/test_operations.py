@@ -21,7 +21,7 @@ from seriatim.cluster.admin.operations import LeaderClient
 from seriatim.cluster.certificates import generate
 from seriatim.cluster.clients import client_config
 from seriatim.cluster.config import load_cluster
-from seriatim.cluster.peer_service.protocol import CopyFailed
+from seriatim.cluster.peer_service.protocol import PeerError
 from seriatim.cluster.peer_service.source import Source
 from seriatim.cluster.status import cluster_status
 from seriatim.errors import ConfigError, NoAnswer, NodeFailed, OperationIncomplete, OperationRefused
@@ -200,7 +200,7 @@ def test_a_command_whose_request_or_response_is_lost_reports_only_what_it_knows(
 
     def fail_to_connect(*_: object) -> None:
         add_through_rival(4)
-        raise CopyFailed("Connection refused")
+        raise PeerError("Connection refused")
 
     monkeypatch.setattr(operations, "Source", fail_to_connect)
     with pytest.raises(OperationRefused, match="another command has added a member 4"):
@@ -222,7 +222,7 @@ def test_a_command_whose_request_or_response_is_lost_reports_only_what_it_knows(
 
     def lose_the_response(_: Source, __: str, member_id: int) -> None:
         add_through_rival(member_id)
-        raise CopyFailed("the connection was closed")
+        raise PeerError("the connection was closed")
 
     monkeypatch.setattr(Source, "operate", lose_the_response)
     with pytest.raises(NoAnswer, match="response was lost"):

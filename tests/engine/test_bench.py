@@ -27,7 +27,7 @@ def test_every_cancel_of_the_flow_names_a_live_order():
 
 def test_totals_that_are_wrong_stop_the_benchmark():
     flow = np.zeros(engine_flow.OPERATIONS, engine_flow.COMMAND)
-    with pytest.raises(bench.WrongOutcomeError, match="489793"):
+    with pytest.raises(bench.TotalsMismatchError, match="489793"):
         bench.check_totals(flow)
 
 

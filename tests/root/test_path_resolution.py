@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from seriatim._transport.drivers import driver_runs, start_driver
+from seriatim._transport.drivers import is_driver_running, start_driver
 from seriatim.config import ClientConfig, driver_folder
 from seriatim.errors import ConfigError
 from seriatim.tools.options.param_types import NonEmptyPath
@@ -18,7 +18,7 @@ def test_a_named_driver_is_found_from_any_working_directory(tmp_path: Path, monk
     with start_driver(name) as driver:
         monkeypatch.chdir("elsewhere")
         assert ClientConfig(aeron_dir=name).aeron_dir == driver.dir
-        assert driver_runs(driver.dir)
+        assert is_driver_running(driver.dir)
     assert not Path(driver.dir).exists()
     assert not (tmp_path / name).exists()
 

@@ -8,7 +8,7 @@ from click.testing import CliRunner
 
 from seriatim.simulator import CLUSTER_COUNTS, COUNTS, ClusterSimulation, RunResult, Simulation, run, shrink
 from seriatim.tools.main import cli
-from seriatim.tools.sim.mutants import ALL_MUTANTS, ROOT, hunt
+from seriatim.tools.sim.mutants import ALL_MUTANTS, ROOT, run_mutants
 
 FLOORS = {
     **dict.fromkeys(COUNTS, 20),
@@ -111,7 +111,7 @@ def test_every_mutant_applies_to_its_source():
 def test_every_mutant_is_detected():
     if shutil.which("cargo") is None:
         pytest.skip("cargo is not installed")
-    results = hunt(seeds=2_000)  # the hardest mutant to detect needs a few hundred seeds
+    results = run_mutants(seeds=2_000)  # the hardest mutant to detect needs a few hundred seeds
     assert len(results) == len(ALL_MUTANTS)
     assert sum(row["nodes"] == 3 for row in results) >= 10
     assert [row["name"] for row in results if row["seeds"] is None] == []

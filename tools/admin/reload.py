@@ -12,7 +12,7 @@ import click
 from seriatim._reload.apply import TIMEOUT_S, Outcome, apply, venue_processes
 from seriatim._reload.change import Change
 from seriatim.cluster.config import load_cluster
-from seriatim.cluster.peer_service.protocol import REQUEST_BYTES_MAX, CopyFailed
+from seriatim.cluster.peer_service.protocol import REQUEST_BYTES_MAX, PeerError
 from seriatim.cluster.peer_service.source import Source
 from seriatim.cluster.status import local_tls, query_members
 from seriatim.errors import ConfigError
@@ -105,6 +105,6 @@ def _on_members(changes: Sequence[Change], cluster_file: Path) -> Iterator[tuple
             try:
                 with Source(cluster, member, tls, MEMBER_TIMEOUT_S, threading.Event()) as source:
                     yield from ((member, Outcome(*fields)) for fields in source.change(asdict(change)))
-            except CopyFailed as error:
+            except PeerError as error:
                 errors[member] = str(error)
     yield from ((member, Outcome("node", "failed", f"not reached: {error}")) for member, error in errors.items())

@@ -34,7 +34,7 @@ CAPACITY = 65_536
 CLOCK_READINGS = 200_000
 
 
-class WrongOutcomeError(SeriatimError):
+class TotalsMismatchError(SeriatimError):
     """The engine's totals differ from the published ones, so its speed is meaningless."""
 
 
@@ -132,7 +132,7 @@ def check_totals(commands: NDArray[np.void]) -> dict[str, Any]:
     trades = int((engine.apply_array(commands)["kind"] == EventKind.FILLED).sum())
     is_published_flow = len(commands) == engine_flow.OPERATIONS
     if is_published_flow and (trades, engine.live_orders) != (engine_flow.TRADES, engine_flow.RESTING):
-        raise WrongOutcomeError(
+        raise TotalsMismatchError(
             f"{trades} trades and {engine.live_orders} resting orders instead of "
             f"{engine_flow.TRADES} and {engine_flow.RESTING}: run the engine tests"
         )

@@ -24,18 +24,18 @@ SESSIONS = 1_000
 RUNS = 3
 
 
-class WrongBytesError(SeriatimError):
+class SnapshotMismatchError(SeriatimError):
     """A loaded engine differs from the one that was saved."""
 
 
 def measure(orders: int) -> dict[str, Any]:
-    """Best of `RUNS`, with a copy and a checksum of the same bytes as baselines. Raises `WrongBytesError`."""
+    """Best of `RUNS`, with a copy and a checksum of the same bytes as baselines. Raises `SnapshotMismatchError`."""
     engine = with_resting_orders(orders)
     (snapshot_s, snapshot_cpu_s), saved = fastest(engine.snapshot)
     (load_s, load_cpu_s), loaded = fastest(lambda: Engine.load(saved))
     resaved = loaded.snapshot()
     if resaved != saved or loaded.outcome_hash != engine.outcome_hash or loaded.live_orders != orders:
-        raise WrongBytesError("a loaded engine differs from the one that was saved; report this")
+        raise SnapshotMismatchError("a loaded engine differs from the one that was saved; report this")
     (copy_s, _), _ = fastest(lambda: bytearray(saved))
     (checksum_s, _), _ = fastest(lambda: crc32c(0, saved))
     return {

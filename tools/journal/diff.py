@@ -93,7 +93,7 @@ def compare(
 ) -> "Diff":
     """Open the two sides that the options select, and compare them."""
     from seriatim.dataset.diff import diff_event_log, diff_journals, is_event_log  # noqa: PLC0415 - loads NumPy
-    from seriatim.dataset.omission import RangeWithout  # noqa: PLC0415
+    from seriatim.dataset.omission import RangeWithOmission  # noqa: PLC0415
     from seriatim.dataset.source import JournalRange  # noqa: PLC0415
 
     has_b_range = b_since is not None or b_until is not None
@@ -110,7 +110,7 @@ def compare(
         if not omitted:
             second = JournalRange(b or a, *((b_since, b_until) if has_b_range else (since, until)), key=first.key)
         for seq in sorted(set(omitted)):
-            second = RangeWithout(second, seq)
+            second = RangeWithOmission(second, seq)
         return diff_journals(first, second)
 
 

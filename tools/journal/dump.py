@@ -13,7 +13,7 @@ from seriatim.dataset.times import Moment
 from seriatim.errors import ConfigError
 from seriatim.journal import JournalDamaged, JournalReader
 from seriatim.tools.journal.dump_lines import LINE_HEADER, JsonLines, text_lines
-from seriatim.tools.journal.dump_source import Selected, intact, salvaged, seq_after_damage
+from seriatim.tools.journal.dump_source import DumpRange, intact, salvaged, seq_after_damage
 from seriatim.tools.journal.options import JOURNAL, KEY_FILE
 from seriatim.tools.options.moments import range_options
 from seriatim.tools.options.param_types import Integer
@@ -96,7 +96,7 @@ def dump_command(
         click.echo(f"stopped after {DUMPED_BY_DEFAULT} messages, at {position}: {hint}", err=True)
 
 
-def print_lines(lines: JsonLines, selected: Selected, *, as_json: bool) -> None:
+def print_lines(lines: JsonLines, selected: DumpRange, *, as_json: bool) -> None:
     """Print the messages. The progress bar is shown only when dumping to a file: in a pipe, it would overwrite the
     next program's output.
     """

@@ -36,7 +36,7 @@ class JsonLines:
         self._count = UNLIMITED if count is None else min(count, UNLIMITED)
         self._layouts = 0
         self._native = Dump(
-            first_seq=seqs.start, last_seq=seqs.stop - 1, count=self._count, has_ticks=ticks, is_raw=raw
+            first_seq=seqs.start, last_seq=seqs.stop - 1, count=self._count, include_idle_ticks=ticks, is_raw=raw
         )
 
     @property

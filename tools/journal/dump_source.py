@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True, slots=True)
-class Selected:
+class DumpRange:
     """A part of a journal. The runs may begin before `seqs` and end after it."""
 
     seqs: range
@@ -30,19 +30,21 @@ class Selected:
 
 
 @contextmanager
-def intact(folder: Path, since: Moment | None, until: Moment | None, key: bytes, *, events: bool) -> Iterator[Selected]:
+def intact(
+    folder: Path, since: Moment | None, until: Moment | None, key: bytes, *, events: bool
+) -> Iterator[DumpRange]:
     """Select a range without salvaging. Iterating its runs raises `JournalDamaged` at the first lost block."""
     source = _range(folder, since, until, key)
     stop, end_seq = source.last_seq + 1, source.end.next_seq - 1
     if events:
         with source.replay() as (replica, runs):
-            yield Selected(range(max(source.first_seq, replica.state.seq + 1), stop), runs, end_seq, replica)
+            yield DumpRange(range(max(source.first_seq, replica.state.seq + 1), stop), runs, end_seq, replica)
     else:
-        yield Selected(range(source.first_seq, stop), source.runs(), end_seq)
+        yield DumpRange(range(source.first_seq, stop), source.runs(), end_seq)
 
 
 @contextmanager
-def salvaged(folder: Path, since: Moment | None, until: Moment | None) -> Iterator[Selected]:
+def salvaged(folder: Path, since: Moment | None, until: Moment | None) -> Iterator[DumpRange]:
     """Select all intact blocks of a range, and log the journal's gaps."""
     if isinstance(since, int | None) and isinstance(until, int | None) and not is_locked(folder):
         first_seq, last_seq = since or 1, TIME_NS_MIN if until is None else until  # every seq is below TIME_NS_MIN
@@ -54,7 +56,7 @@ def salvaged(folder: Path, since: Moment | None, until: Moment | None) -> Iterat
             gap.report(Log("seriatim.journal"))
         if since is not None and first_seq > 1:
             reader.seek_seq(first_seq)
-        yield Selected(range(first_seq, last_seq + 1), _runs_through(reader, last_seq), None)
+        yield DumpRange(range(first_seq, last_seq + 1), _runs_through(reader, last_seq), None)
 
 
 def _range(folder: Path, since: Moment | None, until: Moment | None, key: bytes = b"") -> "JournalRange":

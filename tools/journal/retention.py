@@ -55,7 +55,7 @@ def backup_command(folder: Path, target: Path, salvage: bool, as_json: bool) -> 
             result |= {"set_aside": saved.set_aside and str(saved.set_aside)} | listed_gaps(saved.gaps, as_json)
         else:
             result = asdict(backup(folder, target, advance_to))
-    if problem := snapshot_store.missing_snapshot(target, log):
+    if problem := snapshot_store.missing_snapshot_message(target, log):
         raise JournalDamaged(f"{problem}: let the recorder take a snapshot, and back up again")
     emit(result, as_json, f"{target}, {'a salvaged copy' if salvage else 'a copy'} of {folder}")
 

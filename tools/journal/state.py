@@ -9,7 +9,7 @@ from seriatim._common.log import Log
 from seriatim.dataset.times import Moment
 from seriatim.journal import JournalReader
 from seriatim.sequencer.recovery.overrides import check_overrides_reached
-from seriatim.sequencer.recovery.replay import Replayed, remaining_blocks, replay
+from seriatim.sequencer.recovery.replay import ReplayStatistics, remaining_blocks, replay
 from seriatim.sequencer.recovery.snapshot_file import load_snapshot
 from seriatim.sequencer.recovery.snapshot_store import replica_for_full_replay
 from seriatim.sequencer.replica import Replica
@@ -24,7 +24,7 @@ def replayed_journal(
     on_progress: Callable[[int, int], None] | None = None,
     key: bytes = b"",
     snapshot: Path | None = None,
-) -> Iterator[tuple[Replica, Replayed]]:
+) -> Iterator[tuple[Replica, ReplayStatistics]]:
     """Replay a journal from its start, or from `snapshot`, to the commit position, and yield the replica.
 
     A truncated journal is replayed from its oldest snapshot. `on_progress(index, seq)` is called periodically, and

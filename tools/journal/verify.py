@@ -76,7 +76,7 @@ def _check_journal(folder: Path) -> Report:
         report = verify(folder, on_segment=lambda segment: advance_to(segment.first_index))
     try:
         damaged = snapshot_store.damaged_snapshots(folder)
-        missing = snapshot_store.missing_snapshot(folder, Log("seriatim.journal")) if report.is_intact else None
+        missing = snapshot_store.missing_snapshot_message(folder, Log("seriatim.journal")) if report.is_intact else None
     except (JournalDamaged, NotAJournal):  # the report already lists the problem with `meta`
         return report
     report.problems.extend(filter(None, [missing, *damaged]))

@@ -7,7 +7,7 @@ import click
 
 from seriatim.config import FIX_HOLD_NS, RetentionPolicy
 from seriatim.journal import SEGMENT_BYTES
-from seriatim.journal.storage.segment_size import grown_bytes
+from seriatim.journal.storage.segment_size import target_segment_bytes
 from seriatim.tools.options.param_types import NonEmptyPath, Number
 from seriatim.tools.options.shared import option, stacked
 
@@ -75,7 +75,7 @@ def retention_arguments(policy: RetentionPolicy, name: str) -> tuple[str, ...]:
 
 
 def _segment_mib(keep_bytes: int) -> int:
-    return grown_bytes(keep_bytes // SEGMENTS_PER_LIMIT, SEGMENT_BYTES) >> 20
+    return target_segment_bytes(keep_bytes // SEGMENTS_PER_LIMIT, SEGMENT_BYTES) >> 20
 
 
 def _scaled_by(unit: int) -> Callable[[click.Context, click.Parameter, float | None], int | None]:

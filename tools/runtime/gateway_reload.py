@@ -18,7 +18,7 @@ def serve_reloading(
     kind: str,
     serve: Callable[..., None],
     config: C,
-    read_again: Callable[[], C],
+    reread_config: Callable[[], C],
     *,
     file: Path | None,
     parent_exited: Callable[[], bool],
@@ -28,7 +28,7 @@ def serve_reloading(
 
     def reload() -> None:
         nonlocal config
-        appliers[0](new := read_again())
+        appliers[0](new := reread_config())
         config = new
 
     def has_ended() -> bool:

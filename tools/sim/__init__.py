@@ -15,7 +15,7 @@ from seriatim.tools.options.param_types import Integer
 from seriatim.tools.options.shared import json_option, option
 from seriatim.tools.output import emit, progress
 from seriatim.tools.output.tables import console, stderr_console
-from seriatim.tools.sim.mutants import hunt
+from seriatim.tools.sim.mutants import run_mutants
 
 RELAXED_EVERY = 4
 """Every fourth seed runs with `relaxed` durability, unless --durability is given."""
@@ -213,7 +213,7 @@ def failure(simulation: Simulation, outcome: RunResult, shrinks: bool) -> dict[s
 
 def report_mutants(seeds: int, steps: int | None, nodes: int | None, as_json: bool) -> None:
     """Run each mutant and print how many seeds it took to detect it."""
-    results = hunt(seeds, steps, nodes)
+    results = run_mutants(seeds, steps, nodes)
     if as_json:
         print(json.dumps({"mutants": results, "missed": sum(row["seeds"] is None for row in results)}))
     else:

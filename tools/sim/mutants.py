@@ -36,7 +36,7 @@ BUILD_TIMEOUT_S = 1_800
 HUNT_TIMEOUT_S = 600
 
 
-def hunt(seeds: int, steps: int | None = None, nodes: int | None = None) -> list[dict[str, Any]]:
+def run_mutants(seeds: int, steps: int | None = None, nodes: int | None = None) -> list[dict[str, Any]]:
     """Run each mutant. Returns its name, the seeds needed to detect it (None if undetected) and the violation.
 
     `nodes` selects the mutants of a single node or those of a cluster; by default both run, the latter on three

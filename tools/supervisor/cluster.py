@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any, Self
 
 from seriatim._common.limits import DRIVER_TIMEOUT_MS
-from seriatim.aeron.liveness import is_taken
+from seriatim.aeron.liveness import is_dir_in_use
 from seriatim.auth.keys import read_key
 from seriatim.client import Client, administer
 from seriatim.cluster.admin.init import OPERATOR_KEY_FILE
@@ -63,7 +63,7 @@ class SupervisedMember(SupervisedProcess):
         """Kill the member if it is running, and remove the directory that its media driver leaves behind."""
         super().close()
         # A driver that still runs there belongs to another process, and has kept this member from starting.
-        if self.process is not None and not is_taken(self.aeron_dir, DRIVER_TIMEOUT_MS):
+        if self.process is not None and not is_dir_in_use(self.aeron_dir, DRIVER_TIMEOUT_MS):
             shutil.rmtree(self.aeron_dir, ignore_errors=True)
 
 

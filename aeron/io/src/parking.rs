@@ -14,7 +14,7 @@ use std::sync::atomic::{AtomicI64, Ordering, fence};
 use std::time::Duration;
 
 /// Type of the counters that are futex words. An Aeron client has one, for the thread that polls all its streams.
-pub const WORD_TYPE_ID: i32 = 5304;
+pub const FUTEX_WORD_TYPE_ID: i32 = 5304;
 /// Aeron's counter type for subscriber positions.
 const SUBSCRIBER_POSITION_TYPE_ID: i32 = 4;
 const UNUSED: i32 = 0;
@@ -144,8 +144,8 @@ pub unsafe fn subscriber_unparker(client: *mut aeron_t, publication: i64) -> Opt
     let belongs_to_publication = |id| counters.read(id, aeron_counters_reader_counter_reference_id) == publication;
     let position = counters.find(SUBSCRIBER_POSITION_TYPE_ID, belongs_to_publication)?;
     let subscriber: i64 = counters.read(position, aeron_counters_reader_counter_owner_id);
-    let word =
-        counters.find(WORD_TYPE_ID, |id| counters.read(id, aeron_counters_reader_counter_owner_id) == subscriber)?;
+    let word = counters
+        .find(FUTEX_WORD_TYPE_ID, |id| counters.read(id, aeron_counters_reader_counter_owner_id) == subscriber)?;
     // SAFETY: `word` is the id of an allocated counter, and the client is open.
     Some(Unparker(unsafe { aeron_counters_reader_addr(counters.0, word) }.cast()))
 }

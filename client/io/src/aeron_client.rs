@@ -1,7 +1,7 @@
 //! A client of the media driver. Its conductor has no thread: it runs in [`AeronClient::do_work`], so that Aeron never
 //! changes a resource while the link uses it.
 
-use aeron_io::parking::WORD_TYPE_ID;
+use aeron_io::parking::FUTEX_WORD_TYPE_ID;
 use aeron_io::sender_parking::SenderWaker;
 use aeron_io::sys::*;
 use std::cell::{Cell, RefCell};
@@ -80,7 +80,7 @@ impl AeronClient {
                 && aeron_async_add_counter(
                     client.adding_word.as_ptr(),
                     client.raw,
-                    WORD_TYPE_ID,
+                    FUTEX_WORD_TYPE_ID,
                     ptr::null(),
                     0,
                     label.as_ptr(),

@@ -265,7 +265,7 @@ impl Connection for AeronConnection {
             (_, None) => self.begin(),
         };
         if !matches!(status, Ok(Status::Connected)) {
-            self.driver.needs_check.set(true);
+            self.driver.needs_liveness_check.set(true);
         }
         status.unwrap_or_else(|failure| Status::Failed(self.failure.insert(failure).clone()))
     }

@@ -72,7 +72,7 @@ pub(crate) struct Driver {
     /// The Aeron client, or the reason why it is not connected.
     pub client: RefCell<Result<Rc<AeronClient>, String>>,
     /// Set by a connection that is still connecting, to request a check that the driver is alive.
-    pub needs_check: Cell<bool>,
+    pub needs_liveness_check: Cell<bool>,
     /// The channel of the relay that carries the fallback. Connections that need one hold a reference to it.
     pub relay: Rc<RefCell<Option<String>>>,
     /// The authorities that are trusted now, if connections over UDP are encrypted.
@@ -96,9 +96,9 @@ pub struct AeronTransport {
 impl AeronTransport {
     /// Creates a transport that is closed until [`AeronTransport::open_routes`].
     pub fn new(aeron_dir: PathBuf) -> Self {
-        let (client, needs_check, relay) = (RefCell::new(Err(String::new())), Cell::default(), Rc::default());
+        let (client, needs_liveness_check, relay) = (RefCell::new(Err(String::new())), Cell::default(), Rc::default());
         let routes = Routes { members: Vec::new(), recorders: Vec::new(), authorities: None };
-        let driver = Rc::new(Driver { client, needs_check, relay, authorities: RefCell::default() });
+        let driver = Rc::new(Driver { client, needs_liveness_check, relay, authorities: RefCell::default() });
         Self { aeron_dir, routes, driver, last_check_ns: 0 }
     }
 
@@ -164,7 +164,7 @@ impl Transport for AeronTransport {
     fn do_work(&mut self, now_ns: i64) {
         let mut client = self.driver.client.borrow_mut();
         if let Ok(connected) = &*client {
-            if now_ns - self.last_check_ns >= DRIVER_CHECK_NS && self.driver.needs_check.take() {
+            if now_ns - self.last_check_ns >= DRIVER_CHECK_NS && self.driver.needs_liveness_check.take() {
                 self.last_check_ns = now_ns;
                 connected.check_driver();
             }

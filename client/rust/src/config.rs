@@ -84,7 +84,7 @@ impl Config {
             members: members.clone(),
             is_cluster,
             recorders: recorders.len(),
-            is_recorder_guessed: self.recorders.is_none(),
+            uses_default_recorder: self.recorders.is_none(),
             has_fallback: false,
             is_shared: false,
             user: user.ok_or_else(|| format!("user is {:?}; use up to 16 ASCII characters, no spaces", self.user))?,

@@ -17,7 +17,7 @@ use sequencer_io::clock::{steady_ns, wall_ns};
 use sequencer_io::error::{Code, Error, panic_text};
 use sequencer_io::node::counters::Counters;
 use sequencer_io::node::ingress::Ingress;
-use sequencer_io::node::notices::Warnings;
+use sequencer_io::node::notices::WarningThrottle;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
 /// Interval of the housekeeping: counters, log events and new connections.
@@ -28,7 +28,7 @@ const LINGER_NS: i64 = 50_000_000;
 
 /// The reason for which a member's agent has ended without an error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Ended {
+pub enum ExitReason {
     /// The member was asked to stop.
     Stopped,
     /// The member must copy the blocks through this index from another member's segments.
@@ -42,7 +42,7 @@ pub struct Agent {
     ingress: Ingress,
     peers: AeronPeers,
     reporter: Reporter,
-    warnings: Warnings,
+    warnings: WarningThrottle,
     idle: IdleStrategy,
     driver: DriverWaker,
     /// Wakes the driver for the messages to peers.
@@ -79,12 +79,12 @@ impl Agent {
         sender: Option<SenderWaker>,
     ) -> Self {
         let (reporter, driver) = (Reporter::new(counters), DriverWaker::new());
-        Self { member, ingress, peers, reporter, warnings: Warnings::default(), idle, driver, sender }
+        Self { member, ingress, peers, reporter, warnings: WarningThrottle::default(), idle, driver, sender }
     }
 
     /// Runs the member in this thread, and its disk I/O in another, until the member has stopped, fallen behind or
     /// failed. Only this thread is pinned to `core`.
-    pub fn run(&mut self, files: &WalFiles, control: &Control, core: Option<usize>) -> Result<Ended, Error> {
+    pub fn run(&mut self, files: &WalFiles, control: &Control, core: Option<usize>) -> Result<ExitReason, Error> {
         let (mut disk, disk_thread) = disk::connect(&control.disk);
         let agent = control.agent;
         std::thread::scope(|scope| {
@@ -117,7 +117,7 @@ impl Agent {
         disk: &mut Disk,
         control: &Control,
         has_disk_failed: impl Fn() -> bool,
-    ) -> Result<Ended, Error> {
+    ) -> Result<ExitReason, Error> {
         let (mut housekeeping_ns, mut end_ns) = (0, i64::MAX);
         loop {
             let now = now();
@@ -125,7 +125,7 @@ impl Agent {
             let mut io = Io { ingress: &mut self.ingress, peers: &mut self.peers, storage: &mut *disk };
             let mut work = match self.member.duty_cycle(now, &mut io, &mut self.reporter) {
                 Ok(work) => work,
-                Err(MemberError::Behind { index, .. }) => return Ok(Ended::Behind(index)),
+                Err(MemberError::Behind { index, .. }) => return Ok(ExitReason::Behind(index)),
                 Err(error) => return Err(member_error(error, self.member.replica())),
             };
             if let Some(node) = self.member.node_mut().filter(|node| node.denied.is_some()) {
@@ -140,7 +140,7 @@ impl Agent {
                     end_ns = end_ns.min(now.steady_ns + LINGER_NS);
                 }
                 if now.steady_ns >= end_ns || has_disk_failed() {
-                    return Ok(Ended::Stopped);
+                    return Ok(ExitReason::Stopped);
                 }
             }
             if let Some(sender) = self.sender.as_ref().filter(|_| work > 0) {

@@ -8,7 +8,7 @@ use sequencer::log::frame::SequencedFrame;
 use sequencer::node::NodeObserver;
 use sequencer::replica::{Applied, Replica};
 use sequencer_io::node::counters::Counters;
-use sequencer_io::node::handoff::Commits;
+use sequencer_io::node::handoff::CommitTracker;
 use sequencer_io::node::statistics::CommandStatistics;
 
 /// Interval at which the per-reason and latency counters are published.
@@ -20,7 +20,7 @@ const REJECTION_INTERVAL_NS: i64 = 10_000_000_000;
 pub struct Reporter {
     counters: Counters,
     pub statistics: CommandStatistics,
-    commits: Commits,
+    commits: CommitTracker,
     /// Steady time at which the detailed counters are next published.
     details_ns: i64,
     /// Steady time before which no further invalid message is logged.

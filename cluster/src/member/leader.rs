@@ -1,6 +1,6 @@
 //! The leader's side of a member: promotion, the node's duty cycle, handing over and demotion.
 
-use super::operations::Plan;
+use super::operations::PendingAction;
 use super::{Follower, Io, Member, Role};
 use crate::consensus::Consensus;
 use crate::error::MemberError;
@@ -30,7 +30,7 @@ pub(super) struct Leader<A> {
     /// The last block that was committed while this member led. Later commits may be of another leader's blocks.
     pub released: LogPosition,
     /// Set while the node drains for an operator's request.
-    pub plan: Option<Plan>,
+    pub pending_action: Option<PendingAction>,
 }
 
 impl<A: ResponseStreams> Member<A> {
@@ -49,7 +49,7 @@ impl<A: ResponseStreams> Member<A> {
         epoch.assigned.iter().for_each(|assigned| sequencer.assign(assigned));
         sequencer.list_users(epoch.users.iter().copied(), epoch.listed_users_only);
         let node = redirector.promote(sequencer);
-        self.role = Role::Leader(Box::new(Leader { node, term, released, plan: None }));
+        self.role = Role::Leader(Box::new(Leader { node, term, released, pending_action: None }));
     }
 
     /// Replaces the users of this member's later epochs and, if it leads, of the current one. See

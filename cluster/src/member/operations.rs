@@ -11,7 +11,7 @@ use sequencer::node::responses::ResponseStreams;
 
 /// The step that a leader takes once it has finished the commands that it has accepted.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Plan {
+pub(super) enum PendingAction {
     /// Hand over to this voter.
     Transfer(MemberId),
     /// Open a new epoch: for an upgrade, or because a transfer has failed.
@@ -34,12 +34,12 @@ impl<A: ResponseStreams> Member<A> {
     }
 
     /// Returns true while the leader accepts no commands because of a request.
-    pub fn has_plan(&self) -> bool {
-        matches!(&self.role, Role::Leader(leader) if leader.plan.is_some())
+    pub fn is_draining_for_request(&self) -> bool {
+        matches!(&self.role, Role::Leader(leader) if leader.pending_action.is_some())
     }
 
     fn may_change(&self) -> bool {
-        let is_free = self.node().is_some() && !self.has_plan() && !self.consensus.is_transferring();
+        let is_free = self.node().is_some() && !self.is_draining_for_request() && !self.consensus.is_transferring();
         is_free && self.consensus.is_eligible() && self.consensus.is_membership_committed()
     }
 
@@ -49,7 +49,7 @@ impl<A: ResponseStreams> Member<A> {
         }
         if id != self.consensus.config().id {
             self.ready_status(id)?;
-            self.drain_for(Plan::Transfer(id));
+            self.drain_for(PendingAction::Transfer(id));
         }
         Ok(())
     }
@@ -57,7 +57,7 @@ impl<A: ResponseStreams> Member<A> {
     fn add_learner(&mut self, id: MemberId) -> Result<(), Refusal> {
         let membership @ Membership { voters, learners, last_id, .. } = *self.consensus.membership();
         match id {
-            _ if membership.contains(id) => return Err(Refusal::Exists(id)),
+            _ if membership.contains(id) => return Err(Refusal::AlreadyMember(id)),
             _ if id <= last_id.into() || id > u16::MAX.into() => return Err(Refusal::InvalidId(last_id.into())),
             _ if membership.members().count() >= MEMBERS_MAX => return Err(Refusal::Full),
             _ => self.consensus.change_membership(voters, learners.with(id)),
@@ -73,7 +73,7 @@ impl<A: ResponseStreams> Member<A> {
         let running: MemberSet = new.voters.iter().filter(is_running).collect();
         match running.count() {
             _ if !old.contains(id) => {}
-            count if count < new.majority() => return Err(Refusal::Needed(id)),
+            count if count < new.majority() => return Err(Refusal::NeededForQuorum(id)),
             _ if id == own => return running.iter().next().map_or(Ok(()), |successor| self.begin_transfer(successor)),
             _ => self.consensus.change_membership(new.voters, new.learners),
         }
@@ -84,13 +84,13 @@ impl<A: ResponseStreams> Member<A> {
         let own = (self.epoch_config.sequencer.logic_version, self.consensus.config().id);
         let (mut lowest, mut highest) = (own, own);
         for id in self.consensus.membership().members().filter(|id| *id != own.1) {
-            let supported = (self.consensus.recent_status(id).ok_or(Refusal::Silent(id))?.logic_version_max, id);
+            let supported = (self.consensus.recent_status(id).ok_or(Refusal::Unresponsive(id))?.logic_version_max, id);
             (lowest, highest) = (lowest.min(supported), highest.max(supported));
         }
         let (logic_version, id) = lowest;
         if logic_version > current {
             self.upgrade_to = logic_version;
-            self.drain_for(Plan::Reopen);
+            self.drain_for(PendingAction::Reopen);
         } else if highest.0 > current {
             return Err(Refusal::OlderRelease { id, logic_version });
         }
@@ -100,28 +100,28 @@ impl<A: ResponseStreams> Member<A> {
     /// Returns the status of a peer that is healthy and keeps up with the log.
     fn ready_status(&self, id: MemberId) -> Result<Status, Refusal> {
         let status = self.consensus.recent_status(id).filter(|_| self.consensus.is_responding(id));
-        let status = status.ok_or(Refusal::Silent(id))?;
+        let status = status.ok_or(Refusal::Unresponsive(id))?;
         if status.is_healthy && self.consensus.is_caught_up(id) { Ok(status) } else { Err(Refusal::NotReady(id)) }
     }
 
-    fn drain_for(&mut self, plan: Plan) {
+    fn drain_for(&mut self, pending_action: PendingAction) {
         if let Role::Leader(leader) = &mut self.role {
             leader.node.drain();
-            leader.plan = Some(plan);
+            leader.pending_action = Some(pending_action);
         }
     }
 
-    /// Takes the planned step, once the node has drained. An ineligible leader hands over instead.
-    pub(super) fn follow_plan(&mut self, observer: &mut impl NodeObserver) -> Result<(), MemberError> {
+    /// Runs the pending action, once the node has drained. An ineligible leader hands over instead.
+    pub(super) fn run_pending_action(&mut self, observer: &mut impl NodeObserver) -> Result<(), MemberError> {
         let Role::Leader(leader) = &mut self.role else { return Ok(()) };
-        let Some(plan) = leader.plan else { return Ok(()) };
-        match plan {
+        let Some(pending_action) = leader.pending_action else { return Ok(()) };
+        match pending_action {
             _ if !leader.node.is_finished() || self.consensus.is_transferring() || !self.consensus.is_eligible() => {}
-            Plan::Transfer(id) => {
+            PendingAction::Transfer(id) => {
                 self.consensus.transfer_to(id);
-                leader.plan = Some(Plan::Reopen);
+                leader.pending_action = Some(PendingAction::Reopen);
             }
-            Plan::Reopen => self.demote(observer)?,
+            PendingAction::Reopen => self.demote(observer)?,
         }
         Ok(())
     }

@@ -80,7 +80,7 @@ def load(snapshot: bytes) -> tuple[EngineState, int]:
         section = reader.section(name)
         read(section, state)
         section.finish()
-    if state.logic_version >= 7 and reader.more:
+    if state.logic_version >= 7 and reader.has_remaining:
         calendars.read(reader.section(b"CALE"), state)
     reader.finish()
     _check_canonical(snapshot, save(state, outcome_hash))

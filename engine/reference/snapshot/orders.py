@@ -71,7 +71,7 @@ def _attributes(order: Order) -> bytes:
 
 def read_queues(reader: SectionReader, state: EngineState) -> None:
     """Read the resting orders, which are stored in priority order."""
-    while reader.more:
+    while reader.has_remaining:
         instrument, side, levels = _group(reader, state)
         for _ in range(levels):
             price, count = reader.take("qI")
@@ -100,7 +100,7 @@ def _read_resting(reader: SectionReader, order: Order) -> None:
 
 def read_stops(reader: SectionReader, state: EngineState) -> None:
     """Read the stops. Their arrival order is that of their order ids."""
-    while reader.more:
+    while reader.has_remaining:
         instrument, side, count = _group(reader, state)
         for _ in range(count):
             order = _read_order(reader, state, instrument, side)

@@ -15,7 +15,7 @@ from seriatim.engine.reference.life_cycle import ClearBookTask
 from seriatim.engine.reference.phases import InstrumentTask, SetHaltTask, SetPhaseTask
 from seriatim.engine.reference.stops import StopCascadeTask
 from seriatim.engine.state.engine_state import EngineState
-from seriatim.engine.state.snapshot.packing import SectionReader, flagged, pack
+from seriatim.engine.state.snapshot.packing import SectionReader, pack, with_presence_flag
 from seriatim.engine.state.task import Task
 from seriatim.schemas import CancelReason, OptionalSide, TimeInForce, TradingPhase
 
@@ -36,7 +36,7 @@ def write(state: EngineState) -> bytes:
 def _task(state: EngineState, task: Task) -> bytes:
     match task:
         case MassCancelTask(session, last, instrument, side, account, affected):
-            filters = pack("?IB?I", *flagged(instrument), side, *flagged(account))
+            filters = pack("?IB?I", *with_presence_flag(instrument), side, *with_presence_flag(account))
             return pack("BI", MASS_CANCEL, session) + filters + pack("QI", last, affected) + _cursor(state, task)
         case SessionCancelTask(session, last, reason):
             kind, cursor = (INTRADAY, _cursor(state, task)) if isinstance(task, IntradayCancelTask) else (SESSION, b"")
@@ -69,7 +69,7 @@ def _cursor(state: EngineState, scan: OrderScan) -> bytes:
 
 def read(reader: SectionReader, state: EngineState) -> None:
     """Read the tasks. The orders and instruments that they refer to must be loaded already."""
-    while reader.more:
+    while reader.has_remaining:
         (kind,) = reader.take("B")
         reader.check(kind in READERS, "unknown task kind")
         state.tasks.append(READERS[kind](reader, state))

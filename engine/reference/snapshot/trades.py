@@ -25,7 +25,7 @@ def _trade(trade: Trade) -> bytes:
 
 def read(reader: SectionReader, state: EngineState) -> None:
     """Read the trades. Their ids are derived from `last_trade_id` and `skipped_trade_ids`."""
-    while reader.more:
+    while reader.has_remaining:
         *parties, price, quantity, instrument, side, busted = reader.take(TRADE)
         order_ids, cl_ord_ids, sessions, accounts = zip(parties[:4], parties[4:], strict=True)
         reader.check(all(1 <= order_id <= state.last_order_id for order_id in order_ids), "an order id never assigned")

@@ -8,8 +8,8 @@
 //!   bits 0..8, up to three small values in bits 8..32 and a 32-bit value in bits 32..64. Signed values are two's
 //!   complement, and an absent price is −2^63.
 //! - Its digest is the xor over all i of fold(w[2i] ^ KEYS[2i], w[2i+1] ^ KEYS[2i+1]).
-//! - The hash starts as SEED, and each event turns it into rotate_left(hash ^ digest, 29) × GROWTH mod 2^64. This step
-//!   is a bijection for a given digest, so histories that have diverged do not converge by losing bits.
+//! - The hash starts as SEED, and each event turns it into rotate_left(hash ^ digest, 29) × MULTIPLIER mod 2^64. This
+//!   step is a bijection for a given digest, so histories that have diverged do not converge by losing bits.
 //! - An `AcceptedExtended` has more words than there are keys: its last two make a second digest and a second step.
 //!
 //! Digests do not depend on each other and the step is one multiplication, so the processor overlaps them with the
@@ -41,7 +41,7 @@ pub const KEYS: [u64; 10] = [
 /// The first 64 bits of the fractional part of pi.
 pub const SEED: u64 = 0x243f_6a88_85a3_08d3;
 /// The multiplier of each step: 2^64 divided by the golden ratio, odd.
-pub const GROWTH: u64 = 0x9e37_79b9_7f4a_7c15;
+pub const MULTIPLIER: u64 = 0x9e37_79b9_7f4a_7c15;
 
 /// Folds an event into the hash.
 #[inline(always)]
@@ -56,7 +56,7 @@ pub fn extend(hash: u64, event: &Event) -> u64 {
 /// Folds a digest into the hash.
 #[inline(always)]
 pub fn chain(hash: u64, digest: u64) -> u64 {
-    (hash ^ digest).rotate_left(29).wrapping_mul(GROWTH)
+    (hash ^ digest).rotate_left(29).wrapping_mul(MULTIPLIER)
 }
 
 #[inline(always)]

@@ -3,7 +3,7 @@
 use super::CommandResult;
 use crate::collections::NONE;
 use crate::engine::Engine;
-use crate::limits::{ORDERS_RESERVED, RISK_ENTRIES_OWN_MAX};
+use crate::limits::{OPERATOR_RESERVE_DIVISOR, RISK_ENTRIES_OWN_MAX};
 use crate::logic::OWNERSHIP;
 use crate::protocol::event::RejectReason;
 use crate::venue::risk::Scope;
@@ -58,13 +58,13 @@ impl Engine {
 
     /// Clears all assignments within an epoch.
     pub fn clear_assignments(&mut self) {
-        self.users.release_all();
+        self.users.clear_assignments();
     }
 
     /// Clears all assignments for a new epoch. On an upgrade to [`OWNERSHIP`], each account's position becomes the
     /// starting position for every user of that account number.
     pub(crate) fn reset_ownership(&mut self, version: u32) {
-        self.users.release_all();
+        self.users.clear_assignments();
         if self.logic_version < OWNERSHIP && version >= OWNERSHIP {
             self.risk.positions.rebase();
         }
@@ -99,7 +99,7 @@ impl Engine {
     /// a tenant, whose orders count twice.
     #[inline]
     pub(super) fn is_near_capacity(&self) -> bool {
-        self.books.orders.live() >= self.orders_max / 3 - self.orders_max / ORDERS_RESERVED
+        self.books.orders.live() >= self.orders_max / 3 - self.orders_max / OPERATOR_RESERVE_DIVISOR
     }
 
     /// Checks the live order quota. A user must hold fewer orders than there are free slots, so that no user can
@@ -107,7 +107,7 @@ impl Engine {
     #[cold]
     pub(super) fn check_quota(&self, user: u32) -> CommandResult {
         let free = self.orders_max.saturating_sub(self.books.orders.live());
-        let free_for_users = free.saturating_sub(self.orders_max / ORDERS_RESERVED);
+        let free_for_users = free.saturating_sub(self.orders_max / OPERATOR_RESERVE_DIVISOR);
         match user {
             OPERATOR_NUMBER if free == 0 => Err(RejectReason::BookFull),
             OPERATOR_NUMBER => Ok(()),

@@ -113,7 +113,7 @@ impl Engine {
         }
         match phase {
             TradingPhase::Closed if phase != previous => self.end_period(book, TimeInForce::Day),
-            TradingPhase::Continuous if phase != previous => self.begin_stop_search(book),
+            TradingPhase::Continuous if phase != previous => self.begin_stop_cascade(book),
             _ => {}
         }
     }

@@ -57,16 +57,16 @@ impl Engine {
         if is_reached && self.is_continuous(book_of(ladder)) {
             self.tasks.step();
             if self.trigger(slot, events) {
-                self.begin_stop_search(book_of(ladder));
+                self.begin_stop_cascade(book_of(ladder));
             }
         }
     }
 
     /// Starts a task that triggers a book's stops, if any is reached. Called after trades and on entering `Continuous`.
     #[cold]
-    pub(super) fn begin_stop_search(&mut self, book: u32) {
+    pub(super) fn begin_stop_cascade(&mut self, book: u32) {
         if self.next_triggered_stop(book).is_some() {
-            self.tasks.begin(Task::SearchStops { book });
+            self.tasks.begin(Task::StopCascade { book });
         }
     }
 
@@ -78,7 +78,7 @@ impl Engine {
     }
 
     /// Triggers reached stops within the frame's step budget. Returns true if none is left.
-    pub(super) fn search_stops(&mut self, book: u32, events: &mut Vec<Event>) -> bool {
+    pub(super) fn continue_stop_cascade(&mut self, book: u32, events: &mut Vec<Event>) -> bool {
         while self.is_continuous(book)
             && let Some(slot) = self.next_triggered_stop(book)
         {

@@ -57,7 +57,7 @@ impl Engine {
                 self.cancel_period(book, time_in_force, last_order_id, events)
             }
             Task::ClearBook { book } => self.clear_book(book, events),
-            Task::SearchStops { book } => self.search_stops(book, events),
+            Task::StopCascade { book } => self.continue_stop_cascade(book, events),
             Task::ChangePhases(ref mut phase_task) => self.continue_phase_changes(phase_task, events),
         }
     }

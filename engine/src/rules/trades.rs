@@ -47,7 +47,7 @@ impl Engine {
     fn trade_and_search_stops(&mut self, taker: &Taker, events: &mut Vec<Event>) -> (i64, i64) {
         let mut taker = *taker;
         if self.trade(&mut taker, events) && self.books.specials.has_stops() {
-            self.begin_stop_search(book_of(taker.ladder));
+            self.begin_stop_cascade(book_of(taker.ladder));
         }
         (taker.leaves, taker.decremented)
     }

@@ -18,7 +18,7 @@ const MASS_CANCEL: u8 = 1;
 const CANCEL_SESSION: u8 = 2;
 const CANCEL_ACCOUNT: u8 = 3;
 const END_DAY: u8 = 4;
-const SEARCH_STOPS: u8 = 5;
+const STOP_CASCADE: u8 = 5;
 const SET_PHASES: u8 = 6;
 const SET_HALTS: u8 = 7;
 const CLEAR_BOOK: u8 = 8;
@@ -84,8 +84,8 @@ impl Engine {
                     out.u8(CLEAR_BOOK);
                     out.u32(self.books.terms(book).id);
                 }
-                &Task::SearchStops { book } => {
-                    out.u8(SEARCH_STOPS);
+                &Task::StopCascade { book } => {
+                    out.u8(STOP_CASCADE);
                     out.u32(self.books.terms(book).id);
                 }
                 Task::ChangePhases(phase_task) => {
@@ -146,7 +146,7 @@ impl Engine {
                 END_OPENING => self.load_period_end(TimeInForce::AtTheOpening, reader)?,
                 END_CLOSING => self.load_period_end(TimeInForce::AtTheClose, reader)?,
                 CLEAR_BOOK => Task::ClearBook { book: self.load_book(reader)? },
-                SEARCH_STOPS => Task::SearchStops { book: self.load_book(reader)? },
+                STOP_CASCADE => Task::StopCascade { book: self.load_book(reader)? },
                 SET_PHASES => {
                     let (session, phase) = (reader.u32()?, load_trading_phase(reader)?);
                     self.load_phase_task(session, PhaseChange::Phase(phase), reader)?

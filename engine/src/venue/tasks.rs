@@ -23,7 +23,7 @@ pub(crate) enum Task {
     /// Cancels all orders of a retired book.
     ClearBook { book: u32 },
     /// Triggers a book's stop orders whose stop price has been reached.
-    SearchStops { book: u32 },
+    StopCascade { book: u32 },
     /// Changes the phases of all instruments.
     ChangePhases(PhaseChangeTask),
 }

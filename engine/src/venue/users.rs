@@ -189,7 +189,7 @@ impl Users {
     }
 
     /// Clears all assignments.
-    pub fn release_all(&mut self) {
+    pub fn clear_assignments(&mut self) {
         (self.accounts, self.groups) = (AssignedRanges::default(), AssignedRanges::default());
     }
 }

@@ -4,7 +4,7 @@ The reference engine adds the sections for orders, trades and unfinished tasks.
 """
 
 from seriatim.engine.state.engine_state import EngineState
-from seriatim.engine.state.limits import COUNT_MAX, ORDERS_MAX, TRADES_RETAINED
+from seriatim.engine.state.limits import ASSIGNED_ID_MAX, ORDERS_MAX, TRADES_RETAINED
 from seriatim.engine.state.snapshot.packing import SectionReader
 
 MAGIC = b"SRTMENGN"
@@ -20,10 +20,10 @@ def read_venue(reader: SectionReader) -> tuple[EngineState, int]:
     reader.check(logic_version in LOGIC_VERSIONS, "an unsupported logic version")
     reader.check(orders_max <= ORDERS_MAX, "a limit of live orders out of range")
     reader.check(now_ns >= 0, "a negative time")
-    reader.check(max(last_order_id, last_trade_id) <= COUNT_MAX, "an order or trade count out of range")
+    reader.check(max(last_order_id, last_trade_id) <= ASSIGNED_ID_MAX, "an order or trade count out of range")
     state = EngineState(logic_version, orders_max, now_ns, last_order_id, last_trade_id=last_trade_id)
     previous = 0
-    while logic_version >= 7 and reader.more:
+    while logic_version >= 7 and reader.has_remaining:
         first, last = reader.take("QQ")
         is_valid = previous < first < last <= last_trade_id and (last - first + 1) % TRADES_RETAINED == 0
         reader.check(is_valid, "an invalid range of skipped trade ids")

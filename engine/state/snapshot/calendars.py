@@ -43,7 +43,7 @@ def read(reader: SectionReader, state: EngineState) -> None:
         is_valid = instrument in state.books and name_of(padded) in state.calendars and due_ns >= 0
         reader.check(is_valid and instrument not in state.retired, "an invalid assignment of a calendar")
         state.books[instrument].calendar, state.books[instrument].calendar_due_ns = name_of(padded), due_ns
-    if reader.more:
+    if reader.has_remaining:
         (session,) = reader.take("I")
         state.calendar_draft = {session: _read_timetable(reader, "")}
     reader.finish()

@@ -3,13 +3,19 @@
 from seriatim.engine.commands import SetInstrumentRules
 from seriatim.engine.state.engine_state import Book, EngineState, ScheduleEntry
 from seriatim.engine.state.limits import PRICE_MAX, SCHEDULE_INTERVAL_MIN_NS, SCHEDULE_MAX
-from seriatim.engine.state.snapshot.packing import SectionReader, decode_optional, encode_optional, flagged, pack
+from seriatim.engine.state.snapshot.packing import (
+    SectionReader,
+    decode_optional,
+    encode_optional,
+    pack,
+    with_presence_flag,
+)
 from seriatim.engine.state.validation import (
-    halted,
     instrument,
     is_valid_amendment,
     is_valid_instrument,
     is_valid_rules,
+    phase_during_halt,
     sizes_of,
 )
 from seriatim.schemas import TradingPhase
@@ -25,7 +31,9 @@ RETIRED = "I?I"
 def write(state: EngineState) -> bytes:
     """Serialise the instruments by ascending id."""
     books = [state.books[number] for number in sorted(state.books)]
-    retired = b"".join(pack(RETIRED, number, *flagged(state.retired[number])) for number in sorted(state.retired))
+    retired = b"".join(
+        pack(RETIRED, number, *with_presence_flag(state.retired[number])) for number in sorted(state.retired)
+    )
     return pack("I", len(books)) + b"".join(_book(book, state.logic_version) for book in books) + retired
 
 
@@ -65,7 +73,7 @@ def read(reader: SectionReader, state: EngineState) -> None:
         for _ in range(entry_count):
             book.schedule.append(_entry(reader, state))
         state.books[terms.id] = book
-    while state.logic_version >= 7 and reader.more:
+    while state.logic_version >= 7 and reader.has_remaining:
         _read_retired(reader, state)
 
 
@@ -88,7 +96,7 @@ def _read_phase(reader: SectionReader, logic_version: int) -> tuple[TradingPhase
     """Read the effective phase and, during a halt, the underlying one."""
     phase = reader.to_enum(TradingPhase, *reader.take("B"))
     is_halted = logic_version >= 4 and reader.take("?")[0]
-    return (halted(phase), phase) if is_halted else (phase, None)
+    return (phase_during_halt(phase), phase) if is_halted else (phase, None)
 
 
 def _entry(reader: SectionReader, state: EngineState) -> ScheduleEntry:

@@ -43,7 +43,7 @@ def decode_optional(value: int) -> int | None:
     return None if value == NONE else value
 
 
-def flagged(value: int | None) -> tuple[bool, int]:
+def with_presence_flag(value: int | None) -> tuple[bool, int]:
     """Encode an optional value as a presence flag and the value."""
     return value is not None, value or 0
 
@@ -75,7 +75,7 @@ class SectionReader:
         self._end = len(data) if end is None else end
 
     @property
-    def more(self) -> bool:
+    def has_remaining(self) -> bool:
         """True if bytes remain."""
         return self._offset < self._end
 
@@ -111,4 +111,4 @@ class SectionReader:
 
     def finish(self) -> None:
         """Raise `SnapshotError` if bytes remain."""
-        self.check(not self.more, "trailing bytes", at=self._offset)
+        self.check(not self.has_remaining, "trailing bytes", at=self._offset)

@@ -3,7 +3,13 @@
 from seriatim.engine.commands import ConfigureSession, SetLimits
 from seriatim.engine.state.engine_state import EngineState, RiskCounters, RiskEntry
 from seriatim.engine.state.limits import RISK_ENTRIES_MAX, TRADED_POSITION_MAX
-from seriatim.engine.state.snapshot.packing import SectionReader, decode_optional, encode_optional, flagged, pack
+from seriatim.engine.state.snapshot.packing import (
+    SectionReader,
+    decode_optional,
+    encode_optional,
+    pack,
+    with_presence_flag,
+)
 from seriatim.engine.state.snapshot.users import NAME, read_name
 from seriatim.engine.state.validation import OPERATOR, is_valid_limits, is_valid_session_config
 from seriatim.schemas import CancelOn, RiskScope
@@ -26,7 +32,7 @@ def _entry(state: EngineState, key: tuple[RiskScope, int]) -> bytes:
     risk = state.risks[key]
     maxima = [encode_optional(limit) for limit in (risk.order_quantity_max, risk.order_value_max, risk.position_max)]
     rate = risk.rate_interval_ns, risk.messages_max or 0
-    limits = pack(LIMITS, *maxima, *rate, *flagged(risk.open_orders_max), risk.cancel_on)
+    limits = pack(LIMITS, *maxima, *rate, *with_presence_flag(risk.open_orders_max), risk.cancel_on)
     limits += pack(KILLED, risk.killed, risk.own_cancel_on)
     if stores_grace(state, key[0]):
         limits += pack(GRACE, encode_optional(risk.own_grace_ns), encode_optional(risk.grace_until_ns))
@@ -73,7 +79,7 @@ def _positions(positions: dict[int, int]) -> bytes:
 def read(reader: SectionReader, state: EngineState) -> None:
     """Read the entries. Totals of live orders are not stored; they are derived from the orders."""
     users = {*state.users.values(), *state.tenants.values()}
-    while reader.more:
+    while reader.has_remaining:
         scope, number = reader.take(KEY)
         key = reader.to_enum(RiskScope, scope), number
         reader.check(number != 0 or scope == RiskScope.SESSION, "an entry for account 0")

@@ -19,7 +19,7 @@ def write_tenants(state: EngineState) -> bytes:
 def read_tenants(reader: SectionReader, state: EngineState) -> None:
     """Read the tenants. Each tenant must own a session. Unlike a user name, a tenant name contains a space."""
     owners = set(state.users.values())
-    while reader.more:
+    while reader.has_remaining:
         tenant = read_name(reader)
         reader.check(" " in tenant and tenant in owners, "an unknown tenant")
         user = reader.take(NAME)[0].rstrip(b"\0").decode("latin-1")
@@ -35,7 +35,7 @@ def write_statuses(state: EngineState) -> bytes:
 def read_statuses(reader: SectionReader, state: EngineState) -> None:
     """Read the statuses."""
     owners = {*state.users.values(), *(assigned.user for assigned in state.assigned)}
-    while reader.more:
+    while reader.has_remaining:
         user = read_name(reader)
         reader.check(is_user_name(user) or user in owners, "the status of an unknown tenant")
         state.statuses[user] = status = UserStatus(*reader.take(FLAGS))

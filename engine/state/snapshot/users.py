@@ -30,7 +30,7 @@ def _user(state: EngineState, name: str) -> bytes:
 
 def read(reader: SectionReader, state: EngineState) -> None:
     """Read the users. No session, account or group may belong to two of them."""
-    while reader.more:
+    while reader.has_remaining:
         name = read_name(reader)
         (count,) = reader.take("I")
         for session in reader.take(f"{count}I"):

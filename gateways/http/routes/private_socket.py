@@ -31,7 +31,7 @@ GRACE = "cancel_on_disconnect"
 async def accepted_socket(socket: WebSocket) -> AsyncIterator[None]:
     """Accept a WebSocket. On exit, close it with the HttpError that was raised, or else ask the client to reconnect."""
     if GRACE in socket.query_params:
-        socket.state.ping_every(PING_S)
+        socket.state.set_ping_interval(PING_S)
     await socket.accept()
     code, reason = TRY_AGAIN_LATER, "come_again"
     try:

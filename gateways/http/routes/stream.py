@@ -26,7 +26,7 @@ class StreamRoutes:
         """Stream updates until either side closes the connection."""
         async with accepted_socket(socket):
             caller = await authorize(socket, self._auth, Scope.READ, *PARAMETERS)
-            start = resume.point_of(after or 0, cursor or "")
+            start = resume.parse_point(after or 0, cursor or "")
             trader = await resume.trader_at(self._venue, caller.owner, start, socket)
             updates = self._send_updates(socket, trader, None if after is None and cursor is None else start)
             await serve(socket, caller, trader, updates, _ignore_messages(socket))

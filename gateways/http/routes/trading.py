@@ -145,7 +145,7 @@ class TradingRoutes:
         `after`. A busted trade appears a second time, with `busted` set.
         """
         owner = self._auth.authorize(request, Scope.READ).owner
-        start = resume.point_of(after, cursor)
+        start = resume.parse_point(after, cursor)
         trader = await resume.trader_at(self._venue, owner, start, request)
         if text := await self._venue.with_instruments(lambda: trader.orders.executions(start)):
             return JsonResponse(text)

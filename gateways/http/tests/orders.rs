@@ -10,11 +10,11 @@ use engine::rows::EventRow;
 use messages::event_flags::EventFlags;
 use proptest::prelude::*;
 use recorder::checkpoint::SessionCheckpoint;
-use sequencer::replica::recipients::each_recipient;
+use sequencer::replica::recipients::for_each_recipient;
 use web::limits::RESUMABLE_EVENTS;
 use web::trading::account::{AccountQuery, QueryError, changes, run_query, snapshot};
 use web::trading::body::Body;
-use web::trading::fast_path::Recognized;
+use web::trading::fast_path::FastPathInput;
 use web::trading::listings::Listings;
 use web::trading::orders::{CommandResult, OrderTracker};
 use web::trading::timeline::ResumePoint;
@@ -64,7 +64,7 @@ impl TradingFixture {
     fn deliver(&mut self, session: u32, events: &[Event]) {
         self.seq += 1;
         let mut output = Vec::new();
-        each_recipient(events, session, |to, index, recipient| {
+        for_each_recipient(events, session, |to, index, recipient| {
             if to == OWNER {
                 let number = if session == OWNER { self.seq } else { 0 };
                 let row = EventRow::from_event(&events[index], number, index as u32).for_recipient(recipient);
@@ -315,17 +315,17 @@ proptest! {
         let head = "POST /orders HTTP/1.1\r\nAuthorization: Bearer k\r\nConnection: keep-alive\r\nContent-Length: 61\r\n\r\n";
         let mut data = [head, order].concat().into_bytes();
         let listings = TradingFixture::new().listings;
-        prop_assert!(matches!(Recognized::read(&data), Recognized::Order(_)));
+        prop_assert!(matches!(FastPathInput::read(&data), FastPathInput::Order(_)));
         for (index, byte) in changes {
             let index = index.index(data.len());
             data[index] = byte;
         }
-        if let Recognized::Order(posted) = Recognized::read(&data)
+        if let FastPathInput::Order(posted) = FastPathInput::read(&data)
             && let Ok(Body::One(body)) = Body::parse(posted.body)
             && let Ok(order) = body.resolve(&listings)
         {
             prop_assert_ne!(order.order.side, Side::NullVal);
         }
-        Recognized::read(&data[..end.index(data.len())]);
+        FastPathInput::read(&data[..end.index(data.len())]);
     }
 }

@@ -6,7 +6,7 @@
 #![allow(deprecated, reason = "ring lacks post-quantum algorithms; see `tls.rs`")]
 
 use crate::tls::{parse_certificates, tls_error};
-use crate::x509::Rewritten;
+use crate::x509::RewrittenCertificate;
 use rustls::client::danger::HandshakeSignatureValid;
 use rustls::crypto::ring::default_provider;
 use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature};
@@ -98,8 +98,8 @@ impl ClientCertVerifier for ClientVerifier {
     }
 }
 
-fn rewrite(leaf: &[u8]) -> Result<Rewritten, CertificateError> {
-    Rewritten::new(leaf).ok_or(CertificateError::BadEncoding)
+fn rewrite(leaf: &[u8]) -> Result<RewrittenCertificate, CertificateError> {
+    RewrittenCertificate::new(leaf).ok_or(CertificateError::BadEncoding)
 }
 
 /// Chooses the error, and with it the alert that the client receives.

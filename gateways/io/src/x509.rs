@@ -28,7 +28,7 @@ pub fn expiries(pem: &[u8]) -> Vec<(i64, String)> {
 }
 
 /// A certificate, rewritten as version 3 and without basic constraints. Nothing else differs.
-pub(crate) struct Rewritten {
+pub(crate) struct RewrittenCertificate {
     pub certificate: CertificateDer<'static>,
     /// Its `TBSCertificate`.
     pub body: Vec<u8>,
@@ -36,7 +36,7 @@ pub(crate) struct Rewritten {
     pub signed_body: Vec<u8>,
 }
 
-impl Rewritten {
+impl RewrittenCertificate {
     /// Returns `None` if the certificate is malformed.
     pub fn new(certificate: &[u8]) -> Option<Self> {
         let [signed_body, algorithm, signature] = <[_; 3]>::try_from(elements(certificate)?).ok()?;

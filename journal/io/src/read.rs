@@ -12,7 +12,7 @@ use std::path::Path;
 
 /// The result of [`published_blocks`].
 #[derive(Debug, Default)]
-pub struct Published {
+pub struct PublishedBlocks {
     /// Index of the last published block; `None` without a valid index file.
     pub last_index: Option<u64>,
     /// The blocks, unpacked and concatenated.
@@ -22,8 +22,8 @@ pub struct Published {
 }
 
 /// Reads the published blocks from the start of `indexes`: as many as fit into `bytes_max`, but at least one.
-pub fn published_blocks(folder: &Path, indexes: RangeInclusive<u64>, bytes_max: usize) -> io::Result<Published> {
-    let mut published = Published { last_index: last_published(folder)?, ..Published::default() };
+pub fn published_blocks(folder: &Path, indexes: RangeInclusive<u64>, bytes_max: usize) -> io::Result<PublishedBlocks> {
+    let mut published = PublishedBlocks { last_index: last_published(folder)?, ..PublishedBlocks::default() };
     let indexes = *indexes.start()..=published.last_index.unwrap_or(0).min(*indexes.end());
     if indexes.is_empty() {
         return Ok(published);

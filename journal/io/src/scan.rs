@@ -43,7 +43,7 @@ pub struct FoundBlock {
 
 /// The hashes with which the neighbouring segments link to a segment, as far as they are known.
 #[derive(Clone, Copy, Default)]
-pub struct Links {
+pub struct NeighbourHashes {
     /// The hash of the block before the segment's first.
     pub previous: Option<HeaderHash>,
     /// The hash of its last block.
@@ -52,7 +52,12 @@ pub struct Links {
 
 /// Returns a segment's blocks among `indexes`, ascending. A block is confirmed if it is stored as an LMDB value. Only
 /// the last may be uncommitted, because no block follows a commit that has failed.
-pub fn scan_segment(file: &File, page_bytes: usize, indexes: Range<u64>, links: Links) -> io::Result<Vec<FoundBlock>> {
+pub fn scan_segment(
+    file: &File,
+    page_bytes: usize,
+    indexes: Range<u64>,
+    links: NeighbourHashes,
+) -> io::Result<Vec<FoundBlock>> {
     let bytes = readable_bytes(file)?;
     let mut found = find_blocks(&bytes, &(1..indexes.end));
     // A page with a block of an earlier segment was misdirected here, and so was whatever else it holds.

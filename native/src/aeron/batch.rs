@@ -110,13 +110,13 @@ pub unsafe extern "C" fn seriatim_poll_batch(poller: *mut Poller, batch: *mut Ba
     let batch = unsafe { &mut *batch };
     (batch.count, batch.used, batch.needed) = (0, 0, 0);
     batch.events = poller.gate().events();
-    let first = poller.next_first();
+    let first = poller.rotate_first_image();
     let result = {
         let mut assembler = poller.assembler.lock().unwrap_or_else(PoisonError::into_inner);
         let mut filling = BatchFill { batch, assembler: (assemble != 0).then_some(&mut *assembler) };
         let filling = (&raw mut filling).cast();
         // SAFETY: the image is retained, and `filling` outlives the call.
-        poller.each_image(first, |image| unsafe {
+        poller.for_each_image(first, |image| unsafe {
             aeron_image_controlled_poll(image, fill, filling, NO_LIMIT);
         });
         (batch.count, batch.needed)

@@ -138,13 +138,13 @@ impl Poller {
     }
 
     /// Rotates the image that is polled first, for fairness.
-    pub fn next_first(&mut self) -> usize {
+    pub fn rotate_first_image(&mut self) -> usize {
         self.first = self.first.wrapping_add(1);
         self.first
     }
 
     /// Calls `poll` with each image, retained for the call.
-    pub fn each_image(&self, first: usize, mut poll: impl FnMut(*mut aeron_image_t)) {
+    pub fn for_each_image(&self, first: usize, mut poll: impl FnMut(*mut aeron_image_t)) {
         match self.gate().resource() {
             Resource::Subscription(subscription) => {
                 for visited in 0.. {
@@ -225,7 +225,7 @@ pub unsafe extern "C" fn seriatim_poller_begin(poller: *mut Poller, limit: i32, 
     let block = unsafe { &mut *block };
     block.count = 0;
     poller.visited = 0;
-    poller.next_first();
+    poller.rotate_first_image();
     block.events = poller.gate().events();
     if poller.peek(limit.max(0) as usize, block) {
         return block.count;

@@ -1,7 +1,7 @@
 //! `seriatim._core.blocks`: validating the chain of blocks, locating their commands, and packing their frames.
 
 use super::buffer::{Buffer, BufferMut, Plain, uncleared_bytes};
-use super::call::{catching, detached};
+use super::call::{catch_panic, detached};
 use pyo3::prelude::*;
 use sequencer::limits::BLOCK_HEADER_BYTES;
 use sequencer::log::block::{HeaderHash, SealedBlock, split};
@@ -125,7 +125,7 @@ pub mod blocks {
     #[pyfunction]
     fn locate_commands(py: Python<'_>, data: Buffer<'_, u8>, mut rows: BufferMut<'_, LocationRow>) -> bool {
         let (data, rows) = (&*data, &mut *rows);
-        matches!(py.detach(|| catching(|| Ok(locate(data, rows)))), Ok(Some(())))
+        matches!(py.detach(|| catch_panic(|| Ok(locate(data, rows)))), Ok(Some(())))
     }
 
     #[pyfunction]

@@ -8,13 +8,13 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, TryLockError};
 
 /// Runs `body`, and turns its panic into an error.
-pub fn catching<T>(body: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
+pub fn catch_panic<T>(body: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
     catch_unwind(AssertUnwindSafe(body)).unwrap_or_else(|panic| Err(Error::new(Code::Panic, panic_text(&*panic))))
 }
 
 /// Runs `body` without the GIL. Its error or panic is raised as an exception of `seriatim.errors`.
 pub fn detached<T: Send>(py: Python<'_>, body: impl FnOnce() -> Result<T, Error> + Send) -> PyResult<T> {
-    py.detach(|| catching(body)).map_err(native_error)
+    py.detach(|| catch_panic(body)).map_err(native_error)
 }
 
 /// Locks a mutex even if it is poisoned: the call that panicked has already reported its error.

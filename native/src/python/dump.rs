@@ -39,9 +39,9 @@ pub struct DumpHandle(Mutex<Dump>);
 #[pymethods]
 impl DumpHandle {
     #[new]
-    #[pyo3(signature = (*, first_seq, last_seq, count, has_ticks, is_raw))]
-    fn new(first_seq: u64, last_seq: u64, count: u64, has_ticks: bool, is_raw: bool) -> Self {
-        Self(Mutex::new(Dump::new(Selection { first_seq, last_seq, count, has_ticks, is_raw })))
+    #[pyo3(signature = (*, first_seq, last_seq, count, include_idle_ticks, is_raw))]
+    fn new(first_seq: u64, last_seq: u64, count: u64, include_idle_ticks: bool, is_raw: bool) -> Self {
+        Self(Mutex::new(Dump::new(Selection { first_seq, last_seq, count, include_idle_ticks, is_raw })))
     }
 
     fn new_headers(&self, py: Python<'_>, blocks: Buffer<'_, u8>) -> PyResult<Vec<Header>> {

@@ -2,7 +2,7 @@
 //! and others query them.
 
 use super::buffer::Buffer;
-use super::call::{Exclusive, Shared, catching, detached};
+use super::call::{Exclusive, Shared, catch_panic, detached};
 use super::certificates::replace_tls;
 use super::error::exception;
 use super::marketdata::Books;
@@ -67,7 +67,7 @@ impl MarketGateway {
             let agent = Shared::new(Exclusive::new(WebSocketAgent::new(acceptor, policy, Arc::clone(&shared))));
             Ok(Self { agent, shared, tls })
         };
-        py.detach(|| catching(build)).map_err(|error| exception("ConfigError", (error.message,)))
+        py.detach(|| catch_panic(build)).map_err(|error| exception("ConfigError", (error.message,)))
     }
 
     fn run(&self, py: Python<'_>) -> PyResult<()> {

@@ -3,7 +3,7 @@
 mod history;
 
 use super::buffer::Buffer;
-use super::call::{Exclusive, catching};
+use super::call::{Exclusive, catch_panic};
 use crate::engine::instruments::InstrumentRow;
 use engine::rows::EventRow;
 use pyo3::exceptions::PyRuntimeError;
@@ -17,7 +17,7 @@ use web::trading::account::{self, AccountQuery, QueryError};
 use web::trading::batches::{Batch, BatchId, Batches, Rejects};
 use web::trading::body::{Body, digest};
 use web::trading::commands::{self, NewOrderCommand, NotSent};
-use web::trading::fast_path::Recognized;
+use web::trading::fast_path::FastPathInput;
 use web::trading::listings::Listings;
 use web::trading::orders;
 use web::trading::problem::Problem;
@@ -25,7 +25,7 @@ use web::trading::timeline::ResumePoint;
 
 /// Runs `body`, and raises its panic as `RuntimeError`, so that only the current request fails.
 fn checked<T>(body: impl FnOnce() -> T) -> PyResult<T> {
-    catching(|| Ok(body())).map_err(|panic| PyRuntimeError::new_err(panic.message))
+    catch_panic(|| Ok(body())).map_err(|panic| PyRuntimeError::new_err(panic.message))
 }
 
 /// A query's response: empty if nothing was found, and `None` if an instrument is not known yet.
@@ -127,10 +127,10 @@ impl OrderCodec {
 
     fn parse_request<'a>(&mut self, data: &'a [u8]) -> Parsed<'a> {
         let parse = || {
-            let found = match Recognized::read(data) {
-                Recognized::Order(found) => found,
-                Recognized::Incomplete => return Parsed::Other(true),
-                Recognized::Other => return Parsed::Other(false),
+            let found = match FastPathInput::read(data) {
+                FastPathInput::Order(found) => found,
+                FastPathInput::Incomplete => return Parsed::Other(true),
+                FastPathInput::Other => return Parsed::Other(false),
             };
             let Ok(Body::One(order)) = &Body::parse(found.body) else { return Parsed::Other(false) };
             self.posted = NewOrderCommand::new(order, found.key, 0, &self.listings).ok();
@@ -232,7 +232,7 @@ impl OrderTracker {
             Ok(command) => Some(Prepared::Command(command)),
             Err(NotSent::Invalid(problem)) => Some(problem.into()),
             Err(NotSent::Rejected(reason)) => Some(Prepared::Rejected(reason as u8)),
-            Err(NotSent::UnknownTerms) => None,
+            Err(NotSent::UnknownInstrument) => None,
         })
     }
 

@@ -4,7 +4,7 @@
 
 use super::blocks::{PositionFields, log_end, position_fields};
 use super::buffer::Buffer;
-use super::call::{Shared, catching, detached};
+use super::call::{Shared, catch_panic, detached};
 use journal_io::read::{checkpoint_batch, committed_blocks, logged_blocks, published_blocks};
 use journal_io::{Appender, WalFiles};
 use pyo3::exceptions::PyOSError;
@@ -16,7 +16,7 @@ use std::time::Duration;
 
 /// Runs `body` without the GIL. Its failure is raised as `OSError`, with `EIO` unless a system call has failed.
 pub fn file_call<T: Send>(py: Python<'_>, body: impl FnOnce() -> io::Result<T> + Send) -> PyResult<T> {
-    let result = py.detach(|| catching(|| Ok(body())).unwrap_or_else(|panic| Err(io::Error::other(panic.message))));
+    let result = py.detach(|| catch_panic(|| Ok(body())).unwrap_or_else(|panic| Err(io::Error::other(panic.message))));
     result.or_else(|error| {
         let (errno, text) = match error.raw_os_error() {
             Some(errno) => (errno, py.import("os")?.call_method1("strerror", (errno,))?.extract()?),

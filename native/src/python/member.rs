@@ -4,14 +4,14 @@
 use super::blocks::log_end;
 use super::call::{Exclusive, Shared, detached};
 use super::node::{NoticeFields, notices};
-use super::node_config::{NodeConfig, Parts};
+use super::node_config::{NodeConfig, NodeParts};
 use super::replica::ReplicaHandle;
 use crate::sequencer::replica::State;
 use cluster::config::{ClusterConfig, ClusterId, EpochConfig, MemberId};
 use cluster::consensus::StoredLog;
 use cluster::request::Request;
 use cluster::wire::Status;
-use cluster_io::agent::{Agent, Ended, now};
+use cluster_io::agent::{Agent, ExitReason, now};
 use cluster_io::control::Control;
 use cluster_io::error::{damage_error, wal_error};
 use cluster_io::peers::{AeronPeers, Credentials, PeersConfig};
@@ -159,8 +159,8 @@ impl MemberHandle {
 
     fn run(&self, py: Python<'_>) -> PyResult<u64> {
         self.call(py, |member| match member.agent.lock().run(&member.files, &member.control, member.core)? {
-            Ended::Stopped => Ok(0),
-            Ended::Behind(index) => Ok(index),
+            ExitReason::Stopped => Ok(0),
+            ExitReason::Behind(index) => Ok(index),
         })
     }
 
@@ -283,7 +283,7 @@ fn build(node_config: &NodeConfig, config: MemberConfig, mut replica: Replica) -
     // SAFETY: Python keeps the Aeron client open until the member is closed.
     let peers = unsafe { AeronPeers::new(node_config.client as _, peers_config)? };
 
-    let Parts { sequencer, assigned, users, connections, ingress, counters, mut idle, unparker, park_max } =
+    let NodeParts { sequencer, assigned, users, connections, ingress, counters, mut idle, unparker, park_max } =
         node_config.parts(&mut replica)?;
     let cluster_config = ClusterConfig {
         cluster,

@@ -2,7 +2,7 @@
 
 use super::call::{Exclusive, Shared, detached};
 use super::journal::AppenderHandle;
-use super::node_config::{NodeConfig, Parts};
+use super::node_config::{NodeConfig, NodeParts};
 use super::replica::ReplicaHandle;
 use crate::sequencer::replica::State;
 use messages::durability::Durability;
@@ -131,7 +131,7 @@ fn build(config: &NodeConfig, term: u64, mut replica: Replica) -> Result<Node, E
     if !matches!(durability, Durability::Relaxed | Durability::Fsync) {
         return Err(Error::new(Code::InvalidArgument, "a single node's durability must be relaxed or fsync"));
     }
-    let Parts {
+    let NodeParts {
         sequencer: sequencer_config,
         assigned,
         users,

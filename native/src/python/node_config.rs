@@ -11,7 +11,7 @@ use messages::assigned_kind::AssignedKind;
 use messages::durability::Durability;
 use messages::roles::Roles;
 use pyo3::prelude::*;
-use sequencer::limits::ASSIGNED_MAX;
+use sequencer::limits::ASSIGNED_RANGES_MAX;
 use sequencer::replica::Replica;
 use sequencer::sequencer::SequencerConfig;
 use sequencer::session::users::{self, Assigned, UserName};
@@ -70,7 +70,7 @@ pub struct NodeConfig {
 type AssignedRange = (UserName, u8, u32, u32);
 
 /// The checked settings and the Aeron resources of a node.
-pub struct Parts {
+pub struct NodeParts {
     pub sequencer: SequencerConfig,
     pub assigned: Vec<Assigned>,
     pub users: Vec<UserName>,
@@ -84,7 +84,7 @@ pub struct Parts {
 
 impl NodeConfig {
     /// Checks the settings against `replica`, preallocates the replica's orders, and builds the parts.
-    pub fn parts(&self, replica: &mut Replica) -> Result<Parts, Error> {
+    pub fn parts(&self, replica: &mut Replica) -> Result<NodeParts, Error> {
         let Self { nonce_seed, responds_beyond_loopback, tick_interval_ns, session_expiry_ns, .. } = *self;
         let (durability, logic_version) =
             (Durability::from(self.durability), check_logic(self.logic_version, replica.logic_version())?);
@@ -93,7 +93,7 @@ impl NodeConfig {
         let users = self.known_users();
         let (parker, park_max) = (Parker::new(self.asleep as _), Duration::from_nanos(self.park_max_ns));
         let tls = TlsAcceptor::new(self.certificate.as_ref().map(|shared| shared.get().0.clone()), self.requires_tls);
-        Ok(Parts {
+        Ok(NodeParts {
             sequencer: SequencerConfig { durability, tick_interval_ns, session_expiry_ns, logic_version },
             assigned,
             users: users.names(),
@@ -138,7 +138,7 @@ fn check_assigned(rows: &[AssignedRange], logic_version: u32) -> Result<Vec<Assi
         let assigned = Assigned { user, kind: AssignedKind::from(kind), first, last };
         trial.assign(assigned.kind, assigned.first, assigned.last, assigned.user).then_some(assigned)
     };
-    let assigned = if rows.len() > ASSIGNED_MAX { None } else { rows.iter().map(validate).collect() };
+    let assigned = if rows.len() > ASSIGNED_RANGES_MAX { None } else { rows.iter().map(validate).collect() };
     assigned.ok_or_else(|| {
         Error::new(Code::InvalidArgument, "the account and self-trade group assignments cannot be recorded in the log")
     })

@@ -3,7 +3,7 @@
 use super::call::Shared;
 use super::journal::file_call;
 use journal_io::pages::Tree;
-use journal_io::scan::{FoundBlock, Links, scan_segment};
+use journal_io::scan::{FoundBlock, NeighbourHashes, scan_segment};
 use journal_io::segment::{RunBuffer, stored_blocks};
 use pyo3::prelude::*;
 use sequencer::log::block::HeaderHash;
@@ -109,7 +109,7 @@ impl SegmentScan {
         last_hash: Option<HeaderHash>,
     ) -> PyResult<Self> {
         file_call(py, || {
-            let (file, links) = (File::open(path)?, Links { previous: previous_hash, last: last_hash });
+            let (file, links) = (File::open(path)?, NeighbourHashes { previous: previous_hash, last: last_hash });
             let found = scan_segment(&file, page_bytes, indexes.0..indexes.1, links)?;
             let spans = found.into_iter().map(|FoundBlock { index, span, .. }| (index, span)).collect();
             Ok(Self(Shared::new((file, spans))))

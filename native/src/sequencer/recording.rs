@@ -9,11 +9,11 @@ use engine::logic::EVENT_NUMBERS;
 use engine::rows::EventRow;
 use recorder::frame_rows::{append_rows, eventless_command};
 use sequencer::collections::by_session::BySession;
-use sequencer::event_log::session_commands::keep;
+use sequencer::event_log::session_commands::append_gateway_command;
 use sequencer::log::block::split;
 use sequencer::log::frame::SequencedFrame;
 use sequencer::replica::Replica;
-use sequencer::replica::recipients::each_recipient;
+use sequencer::replica::recipients::for_each_recipient;
 use sequencer_io::error::Error;
 
 /// Number of state hashes kept, one per command. A busy node executes far fewer commands between two hash checks.
@@ -103,7 +103,7 @@ impl Recording {
         if replica.logic_version() >= EVENT_NUMBERS {
             self.note_recipients(frame, replica);
             if !replica.events().is_empty() {
-                keep(frame, &mut self.output.gateway_commands);
+                append_gateway_command(frame, &mut self.output.gateway_commands);
             }
         }
         append_rows(frame, replica.events(), &mut self.output.events);
@@ -127,7 +127,7 @@ impl Recording {
     /// Records each session's first event number in these blocks, and the command if no event is about its sender.
     fn note_recipients(&mut self, frame: &SequencedFrame, replica: &Replica) {
         let (events, sender) = (replica.events(), frame.command.sender());
-        each_recipient(events, sender, |session, _, _| {
+        for_each_recipient(events, sender, |session, _, _| {
             let seen = self.seen.of(session);
             if seen.count == 0 {
                 self.recipients.push(session);

@@ -70,7 +70,7 @@ pub fn loaded_with_ledger<'a>(
 fn for_this_process(mut replica: Replica) -> Replica {
     replica.set_hash_secret(secret());
     if fault_injection::is_armed() {
-        replica.probe_with(fault_injection::probe);
+        replica.set_probe(fault_injection::probe);
     }
     replica
 }

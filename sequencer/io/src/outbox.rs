@@ -149,7 +149,7 @@ impl Outbox {
                 Err(
                     AERON_PUBLICATION_BACK_PRESSURED | AERON_PUBLICATION_ADMIN_ACTION | AERON_PUBLICATION_NOT_CONNECTED,
                 ) if self.queued_bytes() <= bytes_max && !self.is_abandoned => {
-                    return FlushState::Waiting;
+                    return FlushState::BackPressured;
                 }
                 Err(_) => return FlushState::Lost,
             }

@@ -100,7 +100,7 @@ impl ClientSession {
     }
 
     /// Creates the state for a new logon whose client has all events up to `last_event`.
-    pub fn returning(logon: Logon, last_event: LastEvent) -> Self {
+    pub fn with_last_event(logon: Logon, last_event: LastEvent) -> Self {
         Self { missed: last_event.missed(logon.next_event, logon.relaxed_epoch), ..Self::new(logon) }
     }
 

@@ -2,7 +2,7 @@
 //! stored once, and each connection queues only references to them.
 
 use crate::egress::envelope::Envelope;
-use crate::limits::{EVENTS_KEPT_MAX, LONG_FRAME_EVENTS};
+use crate::limits::{LONG_FRAME_EVENTS, RETAINED_EVENTS_MAX};
 use engine::Recipient;
 use engine::event::Event;
 use messages::durability::Durability;
@@ -81,7 +81,7 @@ pub struct LongFrames {
 
 impl Default for LongFrames {
     fn default() -> Self {
-        Self { events_min: LONG_FRAME_EVENTS, events_max: EVENTS_KEPT_MAX, frames: Vec::new() }
+        Self { events_min: LONG_FRAME_EVENTS, events_max: RETAINED_EVENTS_MAX, frames: Vec::new() }
     }
 }
 

@@ -10,7 +10,7 @@ const ALIGNMENT: usize = 8;
 /// Appends the frame's command to `records` if it carries gateway fields, which the gateway must echo to its client and
 /// which the events lack.
 #[inline]
-pub fn keep(frame: &SequencedFrame, records: &mut Vec<u8>) {
+pub fn append_gateway_command(frame: &SequencedFrame, records: &mut Vec<u8>) {
     let body = frame.command.body;
     if frame.command.number == 0 || engine::trailer(body).is_empty() {
         return;

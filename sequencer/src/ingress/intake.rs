@@ -3,7 +3,7 @@
 
 use crate::collections::by_connection::ByConnection;
 use crate::collections::by_id::ById;
-use crate::limits::{SESSION_WINDOW, SESSIONS};
+use crate::limits::{SESSION_QUOTA, SESSION_WINDOW};
 use crate::log::frame::CommandFrame;
 use crate::quota::QuotaStatus;
 use crate::session::drop_copies::CopyPosition;
@@ -29,7 +29,7 @@ pub enum Verdict {
     /// A duplicate of an executed command: respond with the stored outcome.
     Repeat(Outcome),
     /// A duplicate of a command that is stamped and not yet released; its events will be the response.
-    Waiting,
+    InFlight,
     /// The command does not enter the log.
     Refuse {
         /// Reason for the refusal.
@@ -180,14 +180,14 @@ impl Intake {
     /// Starts the fast path for consecutive commands of a session. Returns `None` if the session is unknown or intake
     /// is stopped.
     #[inline]
-    pub fn run(&mut self, connection: ConnectionId, session: u32) -> Option<CommandRun<'_>> {
+    pub fn start_run(&mut self, connection: ConnectionId, session: u32) -> Option<CommandRun<'_>> {
         let overlay = self.overlays.get_mut(session).filter(|_| !self.stopped)?;
         Some(CommandRun { overlay, connection, session })
     }
 
     /// Records that a refusal could not be sent, so that the next command of the burst is refused explicitly.
     #[cold]
-    pub fn refusal_unsent(&mut self, session: u32) {
+    pub fn mark_refusal_unsent(&mut self, session: u32) {
         if let Some(overlay) = self.overlays.get_mut(session) {
             overlay.refused = None;
             overlay.others_refused = None;
@@ -196,7 +196,7 @@ impl Intake {
 
     /// Stops or resumes the intake of new commands. Duplicates still get their responses.
     #[inline]
-    pub fn stop(&mut self, stopped: bool) {
+    pub fn set_stopped(&mut self, stopped: bool) {
         self.stopped = stopped;
     }
 
@@ -338,8 +338,8 @@ impl Intake {
     fn create(&mut self, claim: &Claim) -> Result<u32, RefusalReason> {
         let owner = claim.user.name;
         let holder = claim.holder(owner);
-        let reserved = if owner == OPERATOR && holder.tenant.is_none() { 0 } else { SESSIONS.reserved };
-        match self.usage.check(SESSIONS, holder, self.overlays.count()) {
+        let reserved = if owner == OPERATOR && holder.tenant.is_none() { 0 } else { SESSION_QUOTA.reserved };
+        match self.usage.check(SESSION_QUOTA, holder, self.overlays.count()) {
             QuotaStatus::Available if self.ids.1 - self.ids.0 > reserved => {}
             QuotaStatus::UserLimit => return Err(RefusalReason::ShareUsed),
             _ => return Err(RefusalReason::TooManySessions),
@@ -477,7 +477,7 @@ impl Overlay {
         let stamped_crc = index.and_then(|index| self.crcs.get(usize::try_from(index).ok()?));
         let executed = sessions.get(frame.session).and_then(|session| session.outcome(frame.number));
         match (stamped_crc, executed) {
-            (Some(crc), _) if crc.is_none_or(|crc| crc == frame.crc) => Verdict::Waiting,
+            (Some(crc), _) if crc.is_none_or(|crc| crc == frame.crc) => Verdict::InFlight,
             (None, Some(outcome)) if outcome.matches_crc(frame.crc) => Verdict::Repeat(*outcome),
             (None, None) => self.refuse(frame.number, RefusalReason::OutcomeForgotten),
             _ => self.refuse(frame.number, RefusalReason::NumberReused),

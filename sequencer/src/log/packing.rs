@@ -50,7 +50,7 @@ impl Packer {
     }
 
     /// Returns the number of frame bytes packed so far.
-    pub fn taken_bytes(&self) -> usize {
+    pub fn consumed_bytes(&self) -> usize {
         self.consumed_words * WORD_BYTES
     }
 

@@ -81,7 +81,7 @@ impl<A: ResponseStreams> Node<A> {
         let due = self.held_refusals.0.partition_point(|held| held.seq <= positions.executed);
         for HeldRefusal { connection, refusal, .. } in self.held_refusals.0.drain(..due) {
             if !self.egress.refuse(connection, refusal) {
-                self.sequencer.refusal_unsent(refusal.session);
+                self.sequencer.mark_refusal_unsent(refusal.session);
             }
         }
         if self.held_refusals.0.front().is_some_and(|held| held.seq > positions.stamped) {

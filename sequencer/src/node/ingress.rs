@@ -164,7 +164,7 @@ impl<A: ResponseStreams> Node<A> {
                 self.counts.repeats += 1;
                 self.egress.repeat(poll.connection, command, &outcome, self.sequencer.epoch());
             }
-            Verdict::Waiting => self.counts.repeats += 1,
+            Verdict::InFlight => self.counts.repeats += 1,
             Verdict::Refuse { reason, expected } => {
                 let refusal = Refusal { number: command.number, expected, session: command.session, reason };
                 self.refuse(poll.connection, refusal);
@@ -185,7 +185,7 @@ impl<A: ResponseStreams> Node<A> {
         self.counts.refused += 1;
         self.counts.refusals[usize::from(u8::from(refusal.reason)) % REFUSAL_REASONS_MAX] += 1;
         if !self.send_or_hold(connection, refusal) {
-            self.sequencer.refusal_unsent(refusal.session);
+            self.sequencer.mark_refusal_unsent(refusal.session);
         }
     }
 
@@ -266,7 +266,7 @@ impl<A: ResponseStreams> Node<A> {
                     self.move_or_hold(logon);
                 } else {
                     observer.attached(connection, &attached);
-                    self.egress.expect(logon);
+                    self.egress.expect_logon(logon);
                 }
                 if ![0, INHERITED, connection].contains(&attached.replaced) {
                     let (session, reason) = (attached.session, RefusalReason::StaleEpoch);

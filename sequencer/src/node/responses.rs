@@ -19,7 +19,7 @@ pub enum FlushState {
     /// Everything has been sent.
     Sent,
     /// Back pressure: some output waits for the client to read.
-    Waiting,
+    BackPressured,
     /// More can be sent in the next duty cycle.
     Partial,
     /// The client is gone, or so slow that it must log on again.

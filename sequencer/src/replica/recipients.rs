@@ -7,7 +7,7 @@ use engine::event::Event;
 /// is the session whose command caused the events, or 0; if no event belongs to the sender, the sender gets the last
 /// event as the response.
 #[inline(always)]
-pub fn each_recipient(events: &[Event], sender: u32, mut deliver: impl FnMut(u32, usize, Recipient)) {
+pub fn for_each_recipient(events: &[Event], sender: u32, mut deliver: impl FnMut(u32, usize, Recipient)) {
     let mut has_response = sender == 0;
     let mut visit = |session: u32, index: usize, recipient: Recipient| {
         has_response |= session == sender;

@@ -158,7 +158,7 @@ fn load_position(reader: &mut Reader, cluster: &ClusterId) -> Result<Replica, Sn
 }
 
 fn save_sessions(sessions: &Sessions, logic_version: u32, out: &mut Writer) {
-    out.u32(sessions.first_new());
+    out.u32(sessions.new_id_min());
     let placeholder = Session { expired: true, next_number: 1, ..Session::default() };
     let mut all_expired = sessions.expired_ids().flat_map(|(first, last)| first..=last).peekable();
     for (id, session) in sessions.iter() {
@@ -205,7 +205,7 @@ fn save_session(id: u32, session: &Session, logic_version: u32, out: &mut Writer
 
 fn load_sessions(reader: &mut Reader, logic_version: u32) -> Result<Sessions, SnapshotError> {
     let mut sessions = Sessions::default();
-    sessions.set_first_new(reader.u32()?);
+    sessions.set_new_id_min(reader.u32()?);
     let mut lower_bound = 1;
     while !reader.is_empty() {
         let id = reader.u32()?;
@@ -384,7 +384,7 @@ fn load_keys(sessions: &Sessions, logic_version: u32, reader: &mut Reader) -> Re
         let is_same_holder = holder.tenant.is_none() || live.is_none_or(|session| session.holder() == holder);
         reader.check(is_same_holder, "a key's tenant differs from its session's")?;
         keys.insert(key, KeyedOutcome { holder, ends_ns: reader.i64()?, outcome: load_outcome(reader)? });
-        reader.check(keys.count() <= limits::KEYS.max, "too many keys")?;
+        reader.check(keys.count() <= limits::IDEMPOTENCY_KEY_QUOTA.max, "too many keys")?;
         if live.is_none() && previous.is_none_or(|(session, _)| session != key.0) {
             keys.forget(key.0);
         }

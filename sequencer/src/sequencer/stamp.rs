@@ -29,7 +29,8 @@ impl Sequencer {
         stamped: impl FnMut(&CommandFrame),
     ) -> &'a [u8] {
         let last = Stamp { seq: self.positions.stamped, time_ns: self.stamp_time_ns(), epoch: self.epoch };
-        let Some(run) = CommandFrame::session_of(bytes).and_then(|session| self.intake.run(connection, session)) else {
+        let Some(run) = CommandFrame::session_of(bytes).and_then(|session| self.intake.start_run(connection, session))
+        else {
             return bytes;
         };
         let (stamp, rest) = stamp_run(run, self.blocks.open_mut(), last, bytes, stamped);

@@ -1,7 +1,7 @@
 //! Idempotency keys and their outcomes. A command resent under its key gets the original outcome and is not executed
 //! again. Replicated state.
 
-use crate::limits::{KEY_EVICTIONS_MAX, KEYS};
+use crate::limits::{IDEMPOTENCY_KEY_QUOTA, KEY_EVICTIONS_MAX};
 use crate::log::origin::CommandKey;
 use crate::quota::QuotaStatus;
 use crate::session::outcome::Outcome;
@@ -60,7 +60,8 @@ impl IdempotencyKeys {
     /// Returns true if the holder may add a key. While evictions are pending the usage is not exact, so the key is
     /// allowed.
     pub fn has_capacity(&self, holder: QuotaHolder, now_ns: i64) -> bool {
-        self.is_eviction_due(now_ns) || self.usage.check(KEYS, holder, self.count()) == QuotaStatus::Available
+        self.is_eviction_due(now_ns)
+            || self.usage.check(IDEMPOTENCY_KEY_QUOTA, holder, self.count()) == QuotaStatus::Available
     }
 
     /// Stores a result, replacing an expired one under the same key.

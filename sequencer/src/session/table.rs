@@ -1,7 +1,7 @@
 //! The session table: logons, next command numbers, and the outcomes stored for duplicates. Replicated state.
 
 use crate::collections::by_id::ById;
-use crate::limits::{COPIES_TO_OBSERVERS, COPIES_TO_TRADERS, SESSIONS};
+use crate::limits::{OBSERVER_COPY_QUOTA, SESSION_QUOTA, TRADER_COPY_QUOTA};
 use crate::log::frame::CommandFrame;
 use crate::quota::QuotaStatus;
 use crate::session::drop_copies::DropCopies;
@@ -146,7 +146,7 @@ pub struct Sessions {
     detached: BTreeSet<(i64, u32)>,
     copies: DropCopies,
     /// Lowest id for a new session.
-    first_new: u32,
+    new_id_min: u32,
 }
 
 impl Sessions {
@@ -164,7 +164,7 @@ impl Sessions {
 
     /// Assigns the session's next event number. Returns `None` for an expired session.
     #[inline]
-    pub(crate) fn number_event(&mut self, id: u32) -> Option<u64> {
+    pub(crate) fn assign_event_number(&mut self, id: u32) -> Option<u64> {
         let session = self.by_id.get_mut(id)?;
         session.event_count += 1;
         Some(session.event_count)
@@ -206,8 +206,8 @@ impl Sessions {
     }
 
     /// Returns the lowest id for a new session.
-    pub fn first_new(&self) -> u32 {
-        self.first_new
+    pub fn new_id_min(&self) -> u32 {
+        self.new_id_min
     }
 
     /// Restores a session from a snapshot; `id` must be above all earlier ids. Returns false if the table is full.
@@ -216,7 +216,7 @@ impl Sessions {
             self.by_id.push_removed(id);
             return true;
         }
-        let has_capacity = self.count() < SESSIONS.max;
+        let has_capacity = self.count() < SESSION_QUOTA.max;
         if has_capacity {
             if session.is_detached() {
                 self.detached.insert((session.detached_ns, id));
@@ -227,13 +227,13 @@ impl Sessions {
     }
 
     /// Sets the lowest id for a new session.
-    pub(crate) fn set_first_new(&mut self, id: u32) {
-        self.first_new = id;
+    pub(crate) fn set_new_id_min(&mut self, id: u32) {
+        self.new_id_min = id;
     }
 
     /// Returns the id of the next new session.
     pub fn next_id(&self) -> u32 {
-        self.first_new.max(self.by_id.last_id().saturating_add(1))
+        self.new_id_min.max(self.by_id.last_id().saturating_add(1))
     }
 
     /// Returns the drop copy subscriptions.
@@ -263,14 +263,14 @@ impl Sessions {
         let is_same_user = |other: &u32| self.get(*other).is_some_and(|session| session.owner == *owner);
         let (held, in_use) =
             (self.copies.subscribers(source).filter(is_same_user).count(), self.copies.subscribers(source).count());
-        let quota = if roles.get_observe() { COPIES_TO_OBSERVERS } else { COPIES_TO_TRADERS };
+        let quota = if roles.get_observe() { OBSERVER_COPY_QUOTA } else { TRADER_COPY_QUOTA };
         quota.check(*owner, held as u32, in_use as u32)
     }
 
     /// Applies a logon, and creates the session with this name if `id` is the next new one. Drop copies that the
     /// logon's roles do not allow are ended. Returns false if the logon is invalid.
     pub fn open(&mut self, id: u32, epoch: u32, instance: u64, user: User, name: Option<SessionName>) -> bool {
-        if id == self.next_id() && self.count() < SESSIONS.max {
+        if id == self.next_id() && self.count() < SESSION_QUOTA.max {
             let name = name.map(Box::new);
             self.by_id.push(id, Session { owner: user.name, name, next_number: 1, ..Session::default() });
         }
@@ -312,9 +312,9 @@ impl Sessions {
     }
 
     /// Applies the epoch of a restart at `time_ns`: ends all logons, and raises the lowest new id to
-    /// `first_new`. Returns the sessions that were logged on.
-    pub fn open_epoch(&mut self, first_new: u32, time_ns: i64) -> Vec<u32> {
-        self.first_new = self.first_new.max(first_new);
+    /// `new_id_min`. Returns the sessions that were logged on.
+    pub fn open_epoch(&mut self, new_id_min: u32, time_ns: i64) -> Vec<u32> {
+        self.new_id_min = self.new_id_min.max(new_id_min);
         let mut ended = Vec::new();
         for (id, session) in self.by_id.iter_mut().filter(|(_, session)| session.open) {
             session.open = false;

@@ -37,9 +37,9 @@ fn a_duplicate_waits_until_the_original_is_executed_and_then_gets_its_outcome() 
     let logon = node.log_on();
     let order = command(logon, 1, &new_order(1));
     assert_eq!(node.send(&order), Verdict::Stamp);
-    assert_eq!(node.send(&order), Verdict::Waiting);
+    assert_eq!(node.send(&order), Verdict::InFlight);
     node.commit();
-    assert_eq!(node.send(&order), Verdict::Waiting, "committed is not yet executed");
+    assert_eq!(node.send(&order), Verdict::InFlight, "committed is not yet executed");
     node.execute();
     let Verdict::Repeat(outcome) = node.send(&order) else { panic!("no outcome") };
     assert_eq!((outcome.kind, outcome.events, outcome.cl_ord_id), (OutcomeKind::Rejected, 1, 1), "no such instrument");
@@ -101,7 +101,7 @@ fn only_a_refusal_sent_to_the_same_connection_suppresses_the_rest_of_a_burst() {
     assert_eq!(verdicts, [unknown, Verdict::Drop, unknown, Verdict::Drop]);
     let gap = refused(RefusalReason::Gap, 1);
     assert_eq!([2, 3].map(|number| verdict_of(&mut node, CONNECTION, number)), [gap, Verdict::Drop]);
-    node.sequencer.refusal_unsent(logon.session);
+    node.sequencer.mark_refusal_unsent(logon.session);
     assert_eq!([7, 8].map(|number| verdict_of(&mut node, 9, number)), [unknown, Verdict::Drop]);
     assert_eq!([4, 5].map(|number| verdict_of(&mut node, CONNECTION, number)), [gap, Verdict::Drop]);
 }

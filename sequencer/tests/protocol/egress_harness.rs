@@ -108,7 +108,7 @@ impl EgressHarness {
         if attached.is_moved {
             self.egress.expect_move(logon, self.node.sequencer.positions().stamped);
         } else {
-            self.egress.expect(logon);
+            self.egress.expect_logon(logon);
         }
         attached
     }
@@ -131,7 +131,7 @@ impl EgressHarness {
         loop {
             let committed = self.node.commit();
             let count = self.node.sequencer.execute(usize::MAX, &mut self.egress).expect("frames that can be executed");
-            while self.egress.move_next(self.node.sequencer.replica()).is_some() {}
+            while self.egress.complete_next_move(self.node.sequencer.replica()).is_some() {}
             frames += count;
             if !committed && count == 0 {
                 return frames;

@@ -14,7 +14,7 @@ use messages::outcome_kind::OutcomeKind;
 use messages::roles::Roles;
 use messages::{origin_codec, set_numbers_codec};
 use sequencer::ingress::intake::{Attached, Claim, Verdict};
-use sequencer::limits::{KEY_EVICTIONS_MAX, KEYS};
+use sequencer::limits::{IDEMPOTENCY_KEY_QUOTA, KEY_EVICTIONS_MAX};
 use sequencer::log::frame::MESSAGE_HEADER_BYTES;
 use sequencer::replica::{Applied, Replica};
 use sequencer::session::gateway_numbers::GatewayNumbers;
@@ -317,7 +317,7 @@ fn keys_have_a_quota_per_user_and_are_evicted_incrementally() {
         id += 1;
         keys.insert((1, id.to_le_bytes()), keyed_outcome(TRADER, 5));
     }
-    assert_eq!(keys.count(), (KEYS.max - KEYS.reserved) / 2);
+    assert_eq!(keys.count(), (IDEMPOTENCY_KEY_QUOTA.max - IDEMPOTENCY_KEY_QUOTA.reserved) / 2);
     assert!(keys.has_capacity(holder(*b"somebody else\0\0\0"), 0) && keys.has_capacity(holder(OPERATOR), 0));
     keys.insert((2, OTHER_KEY), keyed_outcome(OPERATOR, 6));
     assert!(!keys.is_eviction_due(4) && keys.is_eviction_due(5));

@@ -58,7 +58,7 @@ fn not_executed_closes_the_number_permanently_before_and_after_the_query_is_exec
     let mut node = TestSequencer::new(Fsync);
     let logon = node.log_on();
     assert_eq!(node.send(&query(logon, 1)), Verdict::Stamp);
-    assert_eq!(node.send(&command(logon, 1, &new_order(1))), Verdict::Waiting, "the query's outcome is its response");
+    assert_eq!(node.send(&command(logon, 1, &new_order(1))), Verdict::InFlight, "the query's outcome is its response");
     assert_eq!(node.send(&command(logon, 2, &new_order(2))), Verdict::Stamp, "the closed number is skipped");
     node.advance_and_settle();
     assert_eq!(query_results(&node)[0].1.kind, OutcomeKind::NotExecuted);
@@ -79,7 +79,7 @@ fn querying_a_future_number_closes_only_that_number() {
     let mut node = node.restarted(Fsync);
     let logon = node.sequencer.open_session(takeover(logon.session), CONNECTION).expect("known");
     assert_eq!(node.send(&command(logon, 2, &new_order(2))), Verdict::Stamp);
-    assert_eq!(node.send(&command(logon, 3, &new_order(3))), Verdict::Waiting);
+    assert_eq!(node.send(&command(logon, 3, &new_order(3))), Verdict::InFlight);
     assert_eq!(node.send(&command(logon, 4, &new_order(4))), Verdict::Stamp);
     node.settle();
     let session = node.sequencer.replica().sessions().get(logon.session).expect("known").clone();

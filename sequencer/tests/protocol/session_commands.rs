@@ -4,7 +4,7 @@ use crate::gateways::{origin, set_numbers};
 use crate::harness::{new_order, sell_order};
 use engine::rows::EventRow;
 use engine::trailer;
-use sequencer::event_log::session_commands::{commands_of_events, keep};
+use sequencer::event_log::session_commands::{append_gateway_command, commands_of_events};
 use sequencer::log::frame::{CommandFrame, MESSAGE_HEADER_BYTES, SequencedFrame};
 
 /// Returns the event log records for commands given as (seq, command number, body).
@@ -13,7 +13,10 @@ fn records(commands: &[(u64, u64, Vec<u8>)]) -> Vec<u8> {
     for &(seq, number, ref body) in commands {
         let (acked_through, session, session_epoch, crc) = (0, 1, 1, 0);
         let command = CommandFrame { number, acked_through, session, session_epoch, crc, body, bytes: body };
-        keep(&SequencedFrame { seq, time_ns: 0, epoch: 1, command, length: body.len() }, &mut records);
+        append_gateway_command(
+            &SequencedFrame { seq, time_ns: 0, epoch: 1, command, length: body.len() },
+            &mut records,
+        );
     }
     records
 }

@@ -8,7 +8,7 @@ use messages::durability::Durability::{Fsync, Relaxed};
 use messages::refusal_reason::RefusalReason;
 use messages::session_end::SessionEnd;
 use sequencer::ingress::intake::{Claim, Intake, Verdict};
-use sequencer::limits::{BLOCK_HEADER_BYTES, SESSIONS, SESSIONS_GRANTED, SESSIONS_PER_RELAXED_EPOCH};
+use sequencer::limits::{BLOCK_HEADER_BYTES, SESSION_IDS_PER_GRANT, SESSION_QUOTA, SESSIONS_PER_RELAXED_EPOCH};
 use sequencer::log::block::BlockError;
 use sequencer::log::frame::{SequencedFrame, aligned};
 use sequencer::replica::{Applied, Replica};
@@ -146,7 +146,7 @@ fn a_relaxed_epoch_is_granted_more_ids_and_uses_none_before_the_grant_is_persist
     assert!(node.commit() && node.execute() > 0, "the epoch");
     let next = node.log_on().session;
     assert!(Some(next) > last, "{next} {last:?}");
-    assert_eq!(next, 1 + SESSIONS_PER_RELAXED_EPOCH + SESSIONS_GRANTED, "after all granted ids");
+    assert_eq!(next, 1 + SESSIONS_PER_RELAXED_EPOCH + SESSION_IDS_PER_GRANT, "after all granted ids");
     node.settle();
     assert_eq!(node.replayed().state_hash(), node.sequencer.replica().state_hash());
 }
@@ -170,7 +170,7 @@ fn the_last_ids_of_a_relaxed_epoch_are_reserved_for_the_operator() {
     let mut node = TestSequencer::new(Relaxed);
     let user_claim = Claim { user: User { name: [b'a'; 16], ..User::default() }, ..Claim::default() };
     let mut open = |claim| node.sequencer.open_session(claim, CONNECTION).map(|attached| attached.session);
-    let last = SESSIONS_PER_RELAXED_EPOCH - SESSIONS.reserved;
+    let last = SESSIONS_PER_RELAXED_EPOCH - SESSION_QUOTA.reserved;
     assert_eq!((0..last).filter_map(|_| open(user_claim).ok()).last(), Some(last));
     assert_eq!(open(user_claim), Err(RefusalReason::TooManySessions));
     assert_eq!(open(Claim::default()), Ok(last + 1));
@@ -183,7 +183,7 @@ fn one_user_may_open_half_of_all_sessions_which_leaves_some_for_others_and_the_o
         let user = User { name: [name; 16], ..User::default() };
         intake.attach(Claim { user, ..Claim::default() }, CONNECTION).map(|attached| attached.session)
     };
-    let half = (SESSIONS.max - SESSIONS.reserved) / 2;
+    let half = (SESSION_QUOTA.max - SESSION_QUOTA.reserved) / 2;
     assert!((0..half).all(|_| open(b'a').is_ok()));
     assert_eq!(open(b'a'), Err(RefusalReason::ShareUsed));
     assert_eq!((open(b'b'), open(0)), (Ok(half + 1), Ok(half + 2)));

@@ -109,7 +109,7 @@ impl Application {
                 None => context.report.add(Count::EventsCaughtUp, u64::from(row.flags == 0 && row.number != 0)),
                 Some((MissedReason::Copies, _)) => {}
                 Some((MissedReason::TakenBack, _)) if context.checker.durability() == Durability::Relaxed => {
-                    context.report.count(Count::EventsTakenBack)
+                    context.report.count(Count::EventLossesFound)
                 }
                 Some((MissedReason::NoRecorder, count)) if self.may_miss_events => {
                     context.report.add(Count::EventsMissed, count)
@@ -174,7 +174,7 @@ impl Application {
             Error::NotConnected => self.log_on(link, context),
             Error::TakenOver(_) | Error::SessionEnded { .. } if self.random.one_in(2) => self.restart(link, context),
             Error::TakenOver(_) | Error::SessionEnded { .. } => self.log_on(link, context),
-            Error::LogLost(_) if may_lose => context.report.count(Count::OrdersLost),
+            Error::LogLost(_) if may_lose => context.report.count(Count::LogLossesFound),
             Error::Disconnected(_) | Error::NoResponse(_) | Error::OutcomeUnknown { .. } => {}
             Error::CommandRefused { reason: BadCrc, .. } | Error::LogonRefused(IntakeStopped) => {}
             Error::LogonRefused(UserDisabled) => {

@@ -12,7 +12,7 @@ use crate::checkers::responses::ResponseChecker;
 use crate::context::Context;
 use crate::environment::network::{ChannelId, Network};
 use crate::environment::random::Random;
-use crate::environment::wire::CLOSE_NOTICED_NS;
+use crate::environment::wire::CLOSE_DETECTION_DELAY_NS;
 use crate::report::Count;
 use engine::rows::EventRow;
 use messages::durability::Durability;
@@ -152,7 +152,7 @@ impl SimulatedClient {
     /// Abandons the connection. Messages already sent stay in transit.
     pub fn disconnect(&mut self, now_ns: i64, network: &mut Network) {
         if let Some(connection) = self.connection().and_then(|id| network.get_mut(id)) {
-            connection.closed_ns = Some(now_ns + CLOSE_NOTICED_NS);
+            connection.closed_ns = Some(now_ns + CLOSE_DETECTION_DELAY_NS);
         }
         self.state = ConnectionState::Down { until_ns: now_ns + self.random.between(0, 2_000_000) };
     }
@@ -366,7 +366,7 @@ impl SimulatedClient {
     /// Handles an error that resending cannot repair: like a real application, it starts a new session.
     fn start_new_session(&mut self, error: SessionError, context: &mut Context) {
         if matches!(error, SessionError::Lost { .. }) {
-            context.report.count(Count::OrdersLost);
+            context.report.count(Count::LogLossesFound);
             let may_lose = context.checker.durability() == Durability::Relaxed;
             context.checker.require(may_lose, || format!("session {} found acknowledged commands lost", self.session));
         }

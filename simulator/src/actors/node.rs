@@ -18,7 +18,7 @@ use sequencer::sequencer::{Sequencer, SequencerConfig};
 
 const HEARTBEAT_INTERVAL_NS: i64 = 20_000_000;
 /// The production timeout for resuming a logon, scaled to the simulated clients' clock.
-const RESUME_LOGON_NS: i64 = sequencer::limits::RESUME_LOGON_NS / CLOCK_RATE;
+const RESUME_TIMEOUT_NS: i64 = sequencer::limits::RESUME_TIMEOUT_NS / CLOCK_RATE;
 /// Small, so that ordinary frames exercise the path for long frames.
 const LONG_FRAME_EVENTS: usize = 4;
 
@@ -98,7 +98,7 @@ impl SimulatedNode {
 pub fn scale_down(node: &mut Node<Outbound>, heartbeat_interval_ns: i64) {
     node.egress.long_frames.events_min = LONG_FRAME_EVENTS;
     node.heartbeat_interval_ns = heartbeat_interval_ns;
-    node.resume_logon_ns = RESUME_LOGON_NS;
+    node.resume_timeout_ns = RESUME_TIMEOUT_NS;
     node.sequencer.in_flight_bytes_max = IN_FLIGHT_BYTES_MAX;
 }
 

@@ -6,7 +6,7 @@ use sequencer::client::missed::Missed;
 use sequencer::event_log::session_events::{IndirectResponse, session_events};
 use sequencer::log::frame::SequencedFrame;
 use sequencer::replica::Replica;
-use sequencer::replica::recipients::each_recipient;
+use sequencer::replica::recipients::for_each_recipient;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The events of every session, in the order of their event numbers.
@@ -53,7 +53,7 @@ impl SessionLog {
         let has_own = events.iter().any(|event| event.session() == sender);
         let indirect_responses = if sender == 0 || has_own { &[] } else { &indirect_responses[..] };
         let mut sessions = BTreeSet::new();
-        each_recipient(events, sender, |session, index, _| {
+        for_each_recipient(events, sender, |session, index, _| {
             sessions.insert(session);
             for subscriber in replica.sessions().copies().subscribers(session) {
                 self.copies.entry(subscriber).or_default().push((seq, index as u32, session));

@@ -53,7 +53,7 @@ impl DeliveryChecker {
     }
 
     /// Records a stamped logon.
-    pub fn expect(&mut self, session: u32, epoch: u32, connection: ConnectionId) {
+    pub fn expect_logon(&mut self, session: u32, epoch: u32, connection: ConnectionId) {
         self.logons.insert((session, epoch), connection);
     }
 

@@ -31,7 +31,7 @@ impl EventStreamChecker {
         }
         let last = self.skipped_count + self.recorded.len() as u64;
         let epoch = self.missed.map_or(self.epoch, |missed| missed.epoch);
-        ClientSession::returning(logon, LastEvent { number: last, epoch })
+        ClientSession::with_last_event(logon, LastEvent { number: last, epoch })
     }
 
     /// Records a logon and the events missed before it.
@@ -55,7 +55,7 @@ impl EventStreamChecker {
         match log.read(self.session, missed) {
             MissedEventsResult::Pending => return false,
             MissedEventsResult::Lost(first) => {
-                report.count(Count::EventsTakenBack);
+                report.count(Count::EventLossesFound);
                 self.skipped_count = self.skipped_count.min(first - 1);
                 self.recorded.truncate((first - 1 - self.skipped_count) as usize);
                 self.missed = Some(Missed { first, epoch: 0, ..missed });

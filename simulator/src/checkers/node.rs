@@ -133,7 +133,7 @@ impl NodeObserver for CheckingObserver<'_> {
             }
             (Verdict::Stamp, _) => {}
             (Verdict::Repeat(_), _) => self.report.count(Count::RepeatsAnswered),
-            (Verdict::Waiting, _) => self.report.count(Count::RepeatsWaiting),
+            (Verdict::InFlight, _) => self.report.count(Count::RepeatsWaiting),
             (Verdict::Refuse { reason, .. }, Durability::Quorum) if is_final(reason) => {
                 self.node.refusals.on_sent(connection); // the refusal is held until the next commit
                 self.report.count(Count::Refused);
@@ -143,7 +143,7 @@ impl NodeObserver for CheckingObserver<'_> {
     }
 
     fn attached(&mut self, connection: ConnectionId, attached: &Attached) {
-        self.node.delivery.expect(attached.session, attached.epoch, connection);
+        self.node.delivery.expect_logon(attached.session, attached.epoch, connection);
         self.report.count(Count::Logons);
     }
 

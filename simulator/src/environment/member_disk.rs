@@ -43,7 +43,7 @@ impl DiskImage {
 
 /// The result of a write that a crash interrupts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Interrupted {
+pub enum WriteOutcome {
     /// The whole write reaches the disk.
     Kept,
     /// Nothing reaches the disk.
@@ -121,15 +121,15 @@ impl MemberDisk {
     }
 
     /// Drops everything that is not durable.
-    pub fn crash(&mut self, interrupted: Interrupted) {
+    pub fn crash(&mut self, outcome: WriteOutcome) {
         (self.written, self.checkpoint) = (None, None);
         self.published.clear();
         let Some((record, _)) = self.writing.take() else { return };
         let sectors = self.image.file[record.offset..].chunks_mut(SECTOR_BYTES);
         for (sector, bytes) in sectors.zip(record.bytes.chunks(SECTOR_BYTES)) {
-            match (interrupted, self.random.below(8)) {
-                (Interrupted::Kept, _) | (Interrupted::Torn, 0..5) => sector.copy_from_slice(bytes),
-                (Interrupted::Torn, 5) => sector.fill_with(|| self.random.next_u64() as u8),
+            match (outcome, self.random.below(8)) {
+                (WriteOutcome::Kept, _) | (WriteOutcome::Torn, 0..5) => sector.copy_from_slice(bytes),
+                (WriteOutcome::Torn, 5) => sector.fill_with(|| self.random.next_u64() as u8),
                 _ => {}
             }
         }

@@ -140,7 +140,7 @@ impl PeerNetwork {
     }
 
     /// Returns the last message in transit to a member.
-    pub fn last_for(&self, member: usize) -> Option<&PeerMessage> {
+    pub fn last_message_to(&self, member: usize) -> Option<&PeerMessage> {
         self.inboxes[member].values().rfind(|message| !message.is_garbage)
     }
 }

@@ -14,7 +14,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 /// Delay until the node notices a closed connection. A client that reconnects sooner moves its logon.
-pub const CLOSE_NOTICED_NS: i64 = 5_000_000;
+pub const CLOSE_DETECTION_DELAY_NS: i64 = 5_000_000;
 const DELAY_NS: (i64, i64) = (1_000, 300_000);
 /// A lossy path loses one in this many messages. Retransmission delays each lost message by `RETRANSMISSION_NS`.
 const LOST_ONE_IN: u64 = 3;
@@ -167,7 +167,7 @@ fn disconnect(socket: &mut Socket, remote: &mut Remote, context: &mut Context) {
     if let Remote::Node(id) = std::mem::replace(remote, Remote::Gone)
         && let Some(channel) = context.network.get_mut(id)
     {
-        channel.closed_ns = Some(context.now_ns + CLOSE_NOTICED_NS);
+        channel.closed_ns = Some(context.now_ns + CLOSE_DETECTION_DELAY_NS);
     }
     socket.outbound.clear();
     socket.status = Status::Failed("the connection broke".into());

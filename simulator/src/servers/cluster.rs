@@ -53,7 +53,7 @@ const CRITICAL_MOMENT_FAULTS: [Fault; 11] = [
     Fault::Reconfigure,
 ];
 /// The faults that lead clients, or an operator, to a superseded leader.
-const AIMED_AT_STALE_LEADER: [Fault; 3] = [Fault::Ghost, Fault::Rival, Fault::Reconfigure];
+const AIMED_AT_STALE_LEADER: [Fault; 3] = [Fault::Reconnect, Fault::Takeover, Fault::Reconfigure];
 /// A running member reads a changed cluster file once in this many duty cycles, on average.
 const READS_FILE_ONE_IN: u64 = 32;
 
@@ -85,7 +85,7 @@ enum Condition {
     /// The member runs from a new member's disk.
     Wiped,
     /// The member has stopped, and waits to be replaced.
-    Out,
+    Failed,
 }
 
 /// One member's machine.
@@ -191,8 +191,8 @@ impl Cluster {
     }
 
     /// Returns true if a member has stopped permanently.
-    pub fn is_out(&self, index: usize) -> bool {
-        matches!(self.hosts[index].condition, Condition::Out)
+    pub fn has_failed(&self, index: usize) -> bool {
+        matches!(self.hosts[index].condition, Condition::Failed)
     }
 
     /// Returns the index of the member that serves clients in the highest term.
@@ -214,15 +214,17 @@ impl Cluster {
                 let is_current = member.consensus.term() == leader.consensus.term() && member.status().is_healthy;
                 is_current && member.consensus.end() == end && [member.executed().index, published] == [end.index; 2]
             }
-            (condition, _) => matches!(condition, Condition::Out),
+            (condition, _) => matches!(condition, Condition::Failed),
         };
-        leader.node().filter(|_| running.is_idle && !leader.has_plan() && self.hosts.iter().all(has_converged))
+        leader
+            .node()
+            .filter(|_| running.is_idle && !leader.is_draining_for_request() && self.hosts.iter().all(has_converged))
     }
 
     /// Describes each member's state.
     pub fn describe(&self) -> String {
         let describe = |host @ Host { id, .. }: &Host| match (&host.condition, &host.process) {
-            (Condition::Out, _) => format!("member {id} is out"),
+            (Condition::Failed, _) => format!("member {id} has failed"),
             (Condition::Diverged(_) | Condition::RolledBack { .. } | Condition::Wiped, _) => {
                 format!("damaged member {id} has not stopped")
             }
@@ -296,7 +298,7 @@ impl Cluster {
             member.peers = peers;
         }
         let mut port = self.network.port(host.id, &member.peers, context.now_ns);
-        damage::confine(&host.condition, &member.core, &mut port, context);
+        damage::isolate_rolled_back(&host.condition, &member.core, &mut port, context);
         let was_serving = member.core.node().is_some();
         let result = member.step(now, &mut port, &mut host.disk, &mut self.checker, context);
         let last_stamp_ns = member.core.node().filter(|_| was_serving).map(|_| member.core.consensus.end().time_ns);

@@ -109,7 +109,7 @@ fn choose<T: Copy, const N: usize>(random: &mut Random, choices: [T; N]) -> T {
 fn weight(fault: Fault) -> usize {
     match fault {
         Fault::PowerCut | Fault::Diverge | Fault::Rollback | Fault::Wipe | Fault::Recover => 1,
-        Fault::BitRot | Fault::Deaf => 2,
+        Fault::BitRot | Fault::SlowConsumer => 2,
         Fault::Crash | Fault::Partition | Fault::Pause | Fault::Upgrade => 8,
         Fault::Reconfigure => 16,
         _ => 4,

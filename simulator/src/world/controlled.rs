@@ -12,7 +12,7 @@ use crate::environment::random::Random;
 use crate::environment::transport::SimulatedLink;
 use crate::faults::Fault;
 use crate::servers::Servers;
-use crate::servers::cluster::hold::Held;
+use crate::servers::cluster::hold::HeldFault;
 use crate::servers::profile::Profile;
 use crate::servers::single::FAULT_ONE_IN;
 use crate::timeline::{Entry, Timeline};
@@ -43,7 +43,7 @@ pub struct ControlledWorld {
     /// End times of the caller's own faults, which also apply to new clients.
     udp_blocked_until_ns: i64,
     recorder_absent_until_ns: i64,
-    held: Vec<Held>,
+    held: Vec<HeldFault>,
     /// The term of the last leader that the timeline has.
     observed_term: u64,
 }
@@ -150,11 +150,12 @@ impl ControlledWorld {
 
     /// Chooses the member that a fault hits: the leader at least half of the time.
     fn choose_member(&mut self, fault: Fault) -> Option<usize> {
-        use Fault::{Corrupt, Cut, Deaf, Ghost, PowerCut, Rival, Twice};
+        use Fault::{Corrupt, Cut, DuplicateCommand, PowerCut, Reconnect, SlowConsumer, Takeover};
         let nodes = self.world.config.nodes as u64;
         let cluster = self.world.cluster()?;
         let (hits_leader, any) = (self.schedule.one_in(2), self.schedule.below(nodes) as usize);
-        let has_target = !matches!(fault, Cut | Ghost | Corrupt | Twice | Deaf | Rival | PowerCut);
+        let has_target =
+            !matches!(fault, Cut | Reconnect | Corrupt | DuplicateCommand | SlowConsumer | Takeover | PowerCut);
         has_target.then(|| cluster.leader().filter(|_| hits_leader).unwrap_or(any))
     }
 
@@ -165,7 +166,7 @@ impl ControlledWorld {
     }
 
     /// Starts a fault of a cluster that lasts until [`ControlledWorld::clear_faults`].
-    pub fn hold(&mut self, held: Held) {
+    pub fn hold(&mut self, held: HeldFault) {
         self.note(held);
         if !self.held.contains(&held) {
             self.held.push(held);

@@ -11,7 +11,7 @@ use sequencer::ingress::intake::Claim;
 use sequencer::log::frame::{COMMAND_HEADER_BYTES, CommandFrame};
 
 /// A client that logs on to another client's session and disconnects immediately.
-pub(super) struct Rival {
+pub(super) struct TakeoverClient {
     channel_id: ChannelId,
     claim: Claim,
 }
@@ -38,19 +38,19 @@ impl World {
         self.context.report.mix_into_trace(fault as u64);
         match fault {
             Fault::Cut => self.cut(),
-            Fault::Ghost => self.ghost(target),
+            Fault::Reconnect => self.force_reconnect(target),
             Fault::Corrupt => self.corrupt(),
-            Fault::Twice => self.send_twice(),
-            Fault::Deaf => {
+            Fault::DuplicateCommand => self.duplicate_command(),
+            Fault::SlowConsumer => {
                 if let Some(index) = self.random_client() {
                     match self.clients.get_mut(index) {
                         Some(client) => client.stalled_until_ns = end_ns,
                         None => self.links[index - self.clients.len()].stall(end_ns),
                     }
-                    self.context.report.count(Count::Deaf);
+                    self.context.report.count(Count::SlowConsumers);
                 }
             }
-            Fault::Rival => self.rival(target),
+            Fault::Takeover => self.start_takeover(target),
             Fault::Operator => {}
             Fault::Recover => self.recover(),
             _ => self.servers.inject((fault, target), end_ns, &mut self.context),
@@ -68,7 +68,7 @@ impl World {
         context.network = Network::default();
         cluster.continue_from(&blocks, context);
         (self.clients, self.links) = new_clients(&self.config, &self.servers, &mut context.random);
-        self.rivals.clear();
+        self.takeover_clients.clear();
     }
 
     /// Returns a random index into the concatenation of `clients` and `links`.
@@ -87,15 +87,15 @@ impl World {
 
     /// Makes a client abandon its connection while messages are in transit. With a `target`, the client connects to
     /// that node next.
-    fn ghost(&mut self, target: Option<usize>) {
+    fn force_reconnect(&mut self, target: Option<usize>) {
         let Some(index) = self.random_client() else { return };
         if let Some(index) = index.checked_sub(self.clients.len()) {
             self.links[index].wire.abandon(&mut self.context);
-            self.context.report.count(Count::Ghosts);
+            self.context.report.count(Count::ForcedReconnects);
         } else if self.clients[index].connection().is_some() {
             self.clients[index].disconnect(self.context.now_ns, &mut self.context.network);
             self.clients[index].members.hint = target;
-            self.context.report.count(Count::Ghosts);
+            self.context.report.count(Count::ForcedReconnects);
         }
     }
 
@@ -111,7 +111,7 @@ impl World {
         }
     }
 
-    fn send_twice(&mut self) {
+    fn duplicate_command(&mut self) {
         let Some(id) = self.context.random.pick(&self.context.network.ids()) else { return };
         let delay_ns = self.context.random.between(1_000, 1_000_000);
         let Some(channel) = self.context.network.get_mut(id) else { return };
@@ -122,7 +122,7 @@ impl World {
         }
     }
 
-    fn rival(&mut self, target: Option<usize>) {
+    fn start_takeover(&mut self, target: Option<usize>) {
         let Some(index) = self.random_client() else { return };
         let victim = match index.checked_sub(self.clients.len()).map(|index| &self.links[index]) {
             Some(client) => client.session().zip(find_user(client.link.config().user)),
@@ -136,18 +136,18 @@ impl World {
         let channel_id = self.context.network.connect(node);
         let Some(channel) = self.context.network.get_mut(channel_id) else { return };
         channel.up.send(self.context.now_ns, connect(channel_id));
-        self.rivals.push(Rival { channel_id, claim });
-        self.context.report.count(if is_intruder { Count::Intruders } else { Count::Rivals });
+        self.takeover_clients.push(TakeoverClient { channel_id, claim });
+        self.context.report.count(if is_intruder { Count::Intruders } else { Count::Takeovers });
     }
 
-    /// Lets each rival that has received its challenge log on.
-    pub(super) fn step_rivals(&mut self) {
+    /// Lets each takeover client that has received its challenge log on.
+    pub(super) fn step_takeover_clients(&mut self) {
         let (network, now_ns) = (&mut self.context.network, self.context.now_ns);
-        self.rivals.retain(|rival| {
-            let Some(channel) = network.get_mut(rival.channel_id) else { return false };
+        self.takeover_clients.retain(|client| {
+            let Some(channel) = network.get_mut(client.channel_id) else { return false };
             let Some(message) = channel.down.receive(now_ns) else { return true };
             if let Some(Handshake::Challenge(nonce)) = frames(&message).find_map(Handshake::read) {
-                channel.up.send(now_ns, log_on(&rival.claim, rival.claim.user, 1, &nonce));
+                channel.up.send(now_ns, log_on(&client.claim, client.claim.user, 1, &nonce));
             }
             channel.closed_ns = Some(now_ns);
             false

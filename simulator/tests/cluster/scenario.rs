@@ -103,7 +103,7 @@ impl Scenario {
     pub fn resume_logon_timeouts(&mut self) -> i64 {
         let [leader] = self.roles();
         let node = self.cluster().member(leader).and_then(|member| member.node()).expect("the leader has a node");
-        node.resume_logon_ns / self.timeout_ns + 1
+        node.resume_timeout_ns / self.timeout_ns + 1
     }
 
     pub fn run(&mut self, timeouts: i64) {

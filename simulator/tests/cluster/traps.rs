@@ -81,7 +81,7 @@ fn a_stopping_leader_is_deposed_by_a_block_that_it_does_not_accept() {
     let (follower, mut append) = (3 - old - successor, None);
     scenario.until(FAILOVER, |scenario| {
         let has_block = |sent: &&PeerMessage| decode(sent).is_some_and(|(message, _)| !message.entries.is_empty());
-        append = scenario.cluster().network.last_for(follower).filter(has_block).cloned();
+        append = scenario.cluster().network.last_message_to(follower).filter(has_block).cloned();
         append.is_some()
     });
     let append = PeerMessage { to: old as u64 + 1, ..append.expect("a block in transit") };
@@ -109,7 +109,7 @@ fn a_rolled_back_follower_stops_and_is_not_refilled() {
     let commit = scenario.cluster().checker.heartbeats[follower].commit;
     scenario.until(1, |scenario| scenario.cluster().checker.heartbeats[follower].commit > commit);
     scenario.inject(Fault::Rollback, follower, 0);
-    scenario.until(1, |scenario| scenario.cluster().is_out(follower));
+    scenario.until(1, |scenario| scenario.cluster().has_failed(follower));
     scenario.finish();
 }
 
@@ -122,7 +122,7 @@ fn a_wiped_member_is_refused_by_a_restarted_peer_that_has_never_led() {
     scenario.expect_progress();
     scenario.inject(Fault::Crash, leader, FOR_EVER);
     scenario.inject(Fault::Wipe, wiped, 0);
-    scenario.until(5 * FAILOVER, |scenario| scenario.cluster().is_out(wiped));
+    scenario.until(5 * FAILOVER, |scenario| scenario.cluster().has_failed(wiped));
     scenario.finish();
 }
 
@@ -195,8 +195,8 @@ fn a_voter_is_not_removed_just_after_another_has_crashed() {
     scenario.inject(Fault::Crash, dead, FOR_EVER);
     scenario.try_until(1, World::step_without_faults, |_| false);
     assert_eq!(scenario.consensus(leader).end().index, scenario.cluster().disk(dead).image.checkpointed);
-    assert_eq!(scenario.try_request(leader, Request::Remove(id(needed))), Err(Refusal::Needed(id(needed))));
-    assert_eq!(scenario.try_request(leader, Request::Transfer(id(dead))), Err(Refusal::Silent(id(dead))));
+    assert_eq!(scenario.try_request(leader, Request::Remove(id(needed))), Err(Refusal::NeededForQuorum(id(needed))));
+    assert_eq!(scenario.try_request(leader, Request::Transfer(id(dead))), Err(Refusal::Unresponsive(id(dead))));
     assert_eq!(scenario.try_request(leader, Request::Remove(id(dead))), Ok(()));
     scenario.expect_progress();
     scenario.finish();
@@ -229,7 +229,7 @@ fn only_the_member_whose_state_differs_stops_even_if_it_leads() {
     scenario.inject(Fault::Restart, follower, 1);
     scenario.until(2 * FAILOVER, |scenario| scenario.count(Count::Promotions) == 2);
     assert_eq!(scenario.roles(), [leader]);
-    scenario.until(3 * FAILOVER, |scenario| scenario.cluster().is_out(leader));
+    scenario.until(3 * FAILOVER, |scenario| scenario.cluster().has_failed(leader));
     scenario.expect_progress();
     scenario.finish();
 }
@@ -264,7 +264,7 @@ fn a_superseded_leader_does_not_move_a_logon() {
     scenario.inject(Fault::Pause, leader, 2);
     scenario.try_until(2, World::step_without_faults, |_| false);
     assert_eq!(scenario.count(Count::StaleLeaders), 1);
-    (0..8).for_each(|_| scenario.inject(Fault::Ghost, leader, 0));
+    (0..8).for_each(|_| scenario.inject(Fault::Reconnect, leader, 0));
     scenario.try_until(2, World::step_without_faults, |_| false);
     scenario.finish();
 }

@@ -11,7 +11,7 @@ __all__ = ["Dump"]
 class Dump:
     """Writes the selected messages of blocks as JSON lines, for `seriatim journal dump`."""
 
-    def __new__(cls, *, first_seq: int, last_seq: int, count: int, has_ticks: bool, is_raw: bool) -> Self: ...
+    def __new__(cls, *, first_seq: int, last_seq: int, count: int, include_idle_ticks: bool, is_raw: bool) -> Self: ...
     def new_headers(self, blocks: Buffer) -> list[int]:
         """The SBE headers in these blocks that have no layout, as little-endian integers."""
 

@@ -19,7 +19,7 @@ from seriatim.aeron import (
     is_driver_active,
 )
 from seriatim.aeron.driver_settings import AERON_NAMES
-from seriatim.aeron.liveness import is_taken
+from seriatim.aeron.liveness import is_dir_in_use
 from seriatim.config import CNC_FILE, IPC, driver_folder
 from seriatim.errors import ConfigError, Disconnected
 
@@ -48,7 +48,7 @@ def start_driver(aeron_dir: str, spins: bool = False, liveness_s: float | None =
 
 def check_startable(aeron_dir: str) -> None:
     """Raise ConfigError, DriverActiveError or DriverDeniedError if no driver can start in `aeron_dir`."""
-    is_active = is_taken(aeron_dir, DRIVER_TIMEOUT_MS)
+    is_active = is_dir_in_use(aeron_dir, DRIVER_TIMEOUT_MS)
     check_deletable(aeron_dir)
     if is_active:
         raise DriverActiveError(
@@ -71,7 +71,7 @@ def available_bytes(aeron_dir: str) -> int:
     return shutil.disk_usage(existing).free + reclaimable
 
 
-def driver_runs(aeron_dir: str) -> bool:
+def is_driver_running(aeron_dir: str) -> bool:
     """True if a driver runs in `aeron_dir`. False while one starts or stops, because its CnC file is then unreadable.
 
     Raises DriverDeniedError if this user may not use the driver.
@@ -86,7 +86,7 @@ def driver_runs(aeron_dir: str) -> bool:
 
 def check_running(aeron_dir: str) -> None:
     """Raise ConfigError if no driver runs in `aeron_dir`, DriverDeniedError if this user may not use it."""
-    if not driver_runs(aeron_dir):
+    if not is_driver_running(aeron_dir):
         raise ConfigError(
             f"no media driver is running in {aeron_dir}; start one with `seriatim driver --aeron-dir {aeron_dir}`"
         )

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 
 from seriatim._common.limits import DRIVER_TIMEOUT_MS
-from seriatim._transport.drivers import check_accepted, driver_runs
+from seriatim._transport.drivers import check_accepted, is_driver_running
 from seriatim._transport.response_stream import Streams
 from seriatim.aeron import Aeron, AeronError, FragmentAssembler, Header
 from seriatim.auth._follow_proof import PROTOCOL_VERSION, Request, proof_of
@@ -89,7 +89,7 @@ class RecorderConnection:
 
     def _open(self, no_recorder: str) -> Iterator[str]:
         """Open both streams, and wait for the recorder's challenge."""
-        while not driver_runs(self._aeron_dir):
+        while not is_driver_running(self._aeron_dir):
             yield f"no media driver in {self._aeron_dir}"
         self._aeron = aeron = Aeron(self._aeron_dir, name="seriatim-follower", driver_timeout_ms=DRIVER_TIMEOUT_MS)
         yield no_recorder

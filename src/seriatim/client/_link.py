@@ -9,7 +9,7 @@ from seriatim._core import client as core
 from seriatim.aeron._gate import release_at_exit
 from seriatim.client._blocking import Client
 from seriatim.client._native_link import NativeLink
-from seriatim.client._session import close_dropped, log, raise_or_attach
+from seriatim.client._session import close_if_unconfirmed, log, raise_or_attach
 from seriatim.config import ClientConfig
 from seriatim.errors import ConfigError, OutcomeUnknown
 
@@ -182,7 +182,7 @@ class Link:
 
     def __del__(self) -> None:
         if "_sessions" in vars(self):
-            close_dropped(self._release_at_exit, [session._session for session in self._sessions.values()])
+            close_if_unconfirmed(self._release_at_exit, [session._session for session in self._sessions.values()])
 
 
 class LinkSession(Client):

@@ -8,7 +8,7 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from seriatim._core import client as core
-from seriatim._transport.drivers import driver_runs
+from seriatim._transport.drivers import is_driver_running
 from seriatim._transport.grpc_relay import Relay, load_grpc, open_channel
 from seriatim._transport.recorder_choice import prefer_recorder_of
 from seriatim._transport.recorder_connection import recorder_channel
@@ -30,7 +30,7 @@ class LinkSettings(NamedTuple):
     egress: str | None
     tls_ca: bytes | None
     is_cluster: bool
-    is_recorder_guessed: bool
+    uses_default_recorder: bool
     has_fallback: bool
     is_shared: bool
     user: str
@@ -48,7 +48,7 @@ def link_settings(config: ClientConfig, *, is_shared: bool) -> LinkSettings:
         egress=config.egress or None,
         tls_ca=config.tls_ca,
         is_cluster=bool(config.members),
-        is_recorder_guessed=config.recorder is None and not config.recorders,
+        uses_default_recorder=config.recorder is None and not config.recorders,
         has_fallback=config.fallback is not None,
         is_shared=is_shared,
         user=config.user,
@@ -144,7 +144,7 @@ def _provide_relay(link: core.Link, fallback: Fallback, aeron_dir: str, stopping
             relay = None
         if is_needed and relay is None:
             with suppress(AeronError, ConfigError):  # the link's timeout reports a fallback that does not connect
-                if driver_runs(aeron_dir):
+                if is_driver_running(aeron_dir):
                     relay = Relay(fallback, aeron_dir)
                     link.update_relay(relay.channel)
     if relay is not None:

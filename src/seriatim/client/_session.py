@@ -239,10 +239,10 @@ class BaseClient:
 
     def __del__(self) -> None:
         if "_session" in vars(self):
-            close_dropped(self._release_at_exit, [self._session])
+            close_if_unconfirmed(self._release_at_exit, [self._session])
 
 
-def close_dropped(close: Callable[[], object], sessions: Iterable[core.Session]) -> None:
+def close_if_unconfirmed(close: Callable[[], object], sessions: Iterable[core.Session]) -> None:
     """Run `close` in a thread if a garbage-collected client or link would otherwise lose unconfirmed commands."""
     with suppress(UsedAfterFork):
         if not sys.is_finalizing() and any(session.has_unconfirmed for session in sessions):

@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from seriatim.errors import Disconnected
-from seriatim.gateways.fix.message import encode, text_of
+from seriatim.gateways.fix.message import encode, format_value
 from seriatim.tools.supervisor.helpers import free_port
 from seriatim.tools.supervisor.services import GatewayProcess
 from tests.bus.bus_help import has_logged, popen, suspended, wait_for
@@ -42,7 +42,7 @@ def test_a_gateway_that_stops_logs_out_the_clients_of_both_ports(deployment: Dep
 def test_the_log_has_the_reason_for_a_refused_logon(
     deployment: Deployment, *, name: str, version: str, age_s: int, fields: dict[int, str], reason: str
 ):
-    sending_time = text_of(datetime.now(UTC) - timedelta(seconds=age_s))
+    sending_time = format_value(datetime.now(UTC) - timedelta(seconds=age_s))
     logon = {35: "A", 34: "1", 49: name, 52: sending_time, 56: "SERIATIM", 98: "0", 108: "30", **fields}
     with socket.create_connection(("127.0.0.1", deployment.gateway.port), 30) as connection:
         connection.sendall(encode(version, logon.items()))

@@ -45,7 +45,9 @@ def test_bench_prints_the_rows_of_the_table_in_the_manual(tmp_path: Path, monkey
 def test_a_real_cluster_echoes_and_leaves_nothing_behind(tmp_path: Path, monkeypatch):
     monkeypatch.setattr(cluster_peer, "IDLE_STRATEGIES", ["sleep"])
     monkeypatch.setattr(contenders, "JIT_S", 0)
-    result, systems = cluster_peer.beside_peer(SERIATIM_RESULT, [], replace(SETTINGS, rates=[100], core=0), tmp_path)
+    result, systems = cluster_peer.compare_with_peer(
+        SERIATIM_RESULT, [], replace(SETTINGS, rates=[100], core=0), tmp_path
+    )
     assert result["cluster"].get("messages_per_second", 0) > 0, result
     assert result["times_cluster"] == round(1_000_000 / result["cluster"]["messages_per_second"], 3)
     assert result["cluster"]["open_loop"]["idle"] == {"100": "sleep"}
@@ -91,5 +93,5 @@ def test_our_cluster_is_measured_over_udp_even_without_its_peer(tmp_path: Path, 
 def test_without_java_the_missing_tools_are_reported(tmp_path: Path, monkeypatch):
     (tmp_path / "sh").symlink_to("/bin/sh")  # for the scratch directory
     monkeypatch.setenv("PATH", str(tmp_path))
-    result = cluster_peer.beside_peer(SERIATIM_RESULT, [], SETTINGS, tmp_path)
+    result = cluster_peer.compare_with_peer(SERIATIM_RESULT, [], SETTINGS, tmp_path)
     assert result.fields == SERIATIM_RESULT | {"cluster": {"not_measured": "it needs java and mvn"}}

@@ -101,7 +101,10 @@ def test_any_bytes_in_any_message_of_any_version_are_dumped_as_python_decodes_th
 
 def test_valid_commands_never_fall_back_to_the_python_decoder(tmp_path: Path):
     folder = trading_day(200).write(tmp_path)
-    decoder, native = CommandDecoder(folder), Dump(first_seq=1, last_seq=999, count=999, has_ticks=True, is_raw=False)
+    decoder, native = (
+        CommandDecoder(folder),
+        Dump(first_seq=1, last_seq=999, count=999, include_idle_ticks=True, is_raw=False),
+    )
     with JournalReader(folder) as reader:
         while (run := reader.run()) is not None:
             for header in native.new_headers(run.data):

@@ -27,7 +27,7 @@ from seriatim.tools.bench.machine import machine
 from seriatim.tools.bench.options import RESTING_MAX, WINDOW_MAX, benchmark, core_option
 from seriatim.tools.bench.path import pause
 from seriatim.tools.bench.path.cluster_path import measure_cluster
-from seriatim.tools.bench.path.cluster_peer import beside_peer
+from seriatim.tools.bench.path.cluster_peer import compare_with_peer
 from seriatim.tools.bench.path.contenders import TIMEOUT_S, ClosedLoop, OwnVenue, PathSettings, measure_closed_loop
 from seriatim.tools.bench.path.disk import PageWriter
 from seriatim.tools.bench.path.open_loop import MESSAGES_MAX, PathResult, measure_rates
@@ -105,7 +105,7 @@ def measure_node(settings: PathSettings, folder: Path) -> PathResult:
         "orders": state["seq"],
         "outcome_hash": state["outcome_hash"],
     }
-    return beside_peer(fields, rates, settings, folder)
+    return compare_with_peer(fields, rates, settings, folder)
 
 
 def measure_with_write_baseline(

@@ -33,7 +33,7 @@ def measure_failover(start: Callable[[], AbstractContextManager[Contender]], kil
     return {"p50": round(statistics.median(times_ms)), "min": min(times_ms), "max": max(times_ms)}
 
 
-def beside_peer(own: dict[str, Any], rates: list[RateResult], settings: PathSettings, folder: Path) -> PathResult:
+def compare_with_peer(own: dict[str, Any], rates: list[RateResult], settings: PathSettings, folder: Path) -> PathResult:
     """Extend our results with the peer's, and with ratios, if requested. Failover is compared only if `own` has it."""
     fields, systems = own | rate_fields(rates), {"Seriatim": rates}
     if not settings.with_peer:

@@ -3,7 +3,7 @@
 from functools import partial
 from pathlib import Path
 
-from seriatim.tools.bench.path.cluster_peer import KILLS, beside_peer, measure_failover
+from seriatim.tools.bench.path.cluster_peer import KILLS, compare_with_peer, measure_failover
 from seriatim.tools.bench.path.contenders import PathSettings, measure_closed_loop, udp_venue
 from seriatim.tools.bench.path.open_loop import PathResult, measure_rates
 from seriatim.tools.output import progress
@@ -20,4 +20,4 @@ def measure_udp(settings: PathSettings, folder: Path, *, with_failover: bool = F
             fields["election_timeout_ms"] = own.cluster.config.election_timeout_ns // 1_000_000
             fields["failover_ms"] = measure_failover(start, KILLS)
         advance_to(1)
-        return beside_peer(fields, rates, settings, folder)
+        return compare_with_peer(fields, rates, settings, folder)

@@ -5,12 +5,12 @@ use crate::conductor::ClientId;
 
 /// The clients that the running lookup serves, and those that wait for the next one.
 #[derive(Default)]
-pub struct Lookups {
+pub struct InstrumentLookups {
     running: Vec<ClientId>,
     next: Vec<ClientId>,
 }
 
-impl Lookups {
+impl InstrumentLookups {
     /// Adds a client's request. Returns true if a lookup has to be started for it.
     pub fn add(&mut self, client: ClientId) -> bool {
         let is_idle = self.running.is_empty();

@@ -2,7 +2,7 @@
 
 use crate::conductor::{ClientId, ConductorRequest, OrderMessage, STOP_NS};
 use crate::idle::SocketIdleStrategy;
-use crate::lookups::Lookups;
+use crate::lookups::InstrumentLookups;
 use crate::message_log::MessageLog;
 use crate::order_connection::{OrderConnection, SharedState};
 use crate::renumbering::RenumberingTask;
@@ -70,7 +70,7 @@ impl OrderAgent {
         let (OrderSettings { link, channels, market_port, logs_messages }, clock) = (settings, Clock::start(0));
         let shared = SharedState {
             instruments: Instruments::default(),
-            lookups: Lookups::default(),
+            lookups: InstrumentLookups::default(),
             requests,
             venue: VenueLink::open(link, &channels, clock.now_ns()),
             saved_states: HashMap::new(),

@@ -2,7 +2,7 @@
 
 use crate::conductor::{Admission, ClientId, ConductorRequest, QueryResult, STOPPING};
 use crate::logon::{ClientLogon, parse_logon};
-use crate::lookups::Lookups;
+use crate::lookups::InstrumentLookups;
 use crate::message_log::MessageLog;
 use crate::timing::{InFlight, StageLatencies};
 use crate::venue::VenueLink;
@@ -43,7 +43,7 @@ const RESTORED: &str = "the venue was restored from a backup";
 pub struct SharedState {
     pub instruments: Instruments,
     /// Clients that need the instruments looked up.
-    pub lookups: Lookups,
+    pub lookups: InstrumentLookups,
     pub requests: Sender<ConductorRequest>,
     pub venue: VenueLink,
     /// The state of disconnected clients, by session.

@@ -78,7 +78,7 @@ enum DelayUntil {
 
 /// Offsets in the client's byte stream. One instrument lookup serves all messages that arrived before it.
 #[derive(Default)]
-pub(super) struct Offsets {
+pub(super) struct InputOffsets {
     /// End of the message being processed.
     pub consumed: u64,
     /// End of the received bytes.
@@ -135,7 +135,7 @@ pub(super) struct OrderEntryHandler {
     receipt_requested: Option<u64>,
     logout: Option<LogoutExchange>,
     batch: Option<Box<CopyBatch>>,
-    pub offsets: Offsets,
+    pub offsets: InputOffsets,
     delayed: Option<DelayedMessage>,
     resends: VecDeque<Resend>,
     replay: Option<Box<Replay>>,
@@ -273,7 +273,7 @@ impl OrderEntryHandler {
             receipt_requested: None,
             logout: None,
             batch: None,
-            offsets: Offsets::default(),
+            offsets: InputOffsets::default(),
             delayed: None,
             resends: VecDeque::new(),
             replay: None,

@@ -7,7 +7,7 @@ use crate::trading::report::{MissingData, Report, ReportGenerator};
 use engine::rows::EventRow;
 
 /// The reason for regenerating messages.
-pub enum Purpose {
+pub enum ReplayPurpose {
     /// The client has requested them.
     Resend(Resender),
     /// The messages predate a sequence reset, and the client may lack them.
@@ -23,12 +23,12 @@ pub struct Replay {
     /// The event of the last message.
     pub last_event: u64,
     /// Why the messages are regenerated.
-    pub purpose: Purpose,
+    pub purpose: ReplayPurpose,
 }
 
 impl Replay {
     /// Creates a replay of `first_event..=last_event`. `cursor` must not be past `first_event`.
-    pub fn new(cursor: LogCursor, first_event: u64, last_event: u64, purpose: Purpose) -> Self {
+    pub fn new(cursor: LogCursor, first_event: u64, last_event: u64, purpose: ReplayPurpose) -> Self {
         Self { cursor, first_event, last_event, purpose }
     }
 

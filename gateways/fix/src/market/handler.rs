@@ -3,7 +3,7 @@
 use crate::market::book_copy::CopyRequest;
 use crate::market::entries::Entries;
 use crate::market::feed::Feed;
-use crate::market::outgoing::Outgoing;
+use crate::market::outgoing::OutgoingMessages;
 use crate::market::request::{Action, Reason, Request, RequestReject, action_of, route_of, unsupported_field};
 use crate::market::subscriptions::{Subject, SubscriptionKey, Subscriptions};
 use crate::market::tags::*;
@@ -55,7 +55,7 @@ pub(super) struct MarketDataHandler {
     update_time: UpdateTime,
     /// Number of trades that were sent or are not needed.
     pub trade_position: u64,
-    pub outgoing: Outgoing,
+    pub outgoing: OutgoingMessages,
     close_reason: Option<Box<str>>,
 }
 
@@ -111,7 +111,7 @@ impl MarketDataHandler {
             entries: Entries::default(),
             update_time: UpdateTime::new(version),
             trade_position: u64::MAX,
-            outgoing: Outgoing::new(comp_ids),
+            outgoing: OutgoingMessages::new(comp_ids),
             close_reason: None,
         }
     }
@@ -261,7 +261,7 @@ impl MarketDataHandler {
                 MARKET_DATA_REQUEST => {
                     self.reject_request(message, &RequestReject { reason: None, text: text.into() }, now_ns)
                 }
-                _ => self.outgoing.send_encoded(self.responder.decline(message, &text, 0), now_ns),
+                _ => self.outgoing.send_encoded(self.responder.business_reject(message, &text, 0), now_ns),
             }
             return true;
         }
@@ -281,11 +281,11 @@ impl MarketDataHandler {
                 responder.list(message, 0, &feed.instruments, &mut |command| outgoing.send_encoded(command, now_ns));
             }
             SECURITY_LIST_REQUEST | TRADING_SESSION_STATUS_REQUEST => {
-                encoded_reject = Some(self.responder.decline(message, NO_DATA, 0))
+                encoded_reject = Some(self.responder.business_reject(message, NO_DATA, 0))
             }
             SECURITY_STATUS_REQUEST => {
                 if let Err(reason_text) = self.on_status_request(message, feed, now_ns) {
-                    encoded_reject = Some(self.responder.decline(message, reason_text, 0));
+                    encoded_reject = Some(self.responder.business_reject(message, reason_text, 0));
                 }
             }
             _ => encoded_reject = Some(self.responder.redirect(message, WRONG_PORT, 0)),

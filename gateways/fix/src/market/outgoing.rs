@@ -10,7 +10,7 @@ use crate::wire::write::{Body, CompIds, Header};
 
 /// Writes messages with consecutive sequence numbers.
 #[derive(Debug)]
-pub struct Outgoing {
+pub struct OutgoingMessages {
     comp_ids: CompIds,
     next: u64,
     /// Number of SecurityList messages sent, which is used as SecurityResponseID (322).
@@ -19,7 +19,7 @@ pub struct Outgoing {
     pub outbox: Outbox,
 }
 
-impl Outgoing {
+impl OutgoingMessages {
     /// Starts at sequence number 1.
     pub fn new(comp_ids: CompIds) -> Self {
         Self { comp_ids, next: 1, lists: 0, outbox: Outbox::default() }

@@ -204,7 +204,7 @@ impl Dictionary {
     }
 
     /// Returns true if any session message has this field.
-    pub fn session_has(&self, tag: Tag) -> bool {
+    pub fn is_session_field(&self, tag: Tag) -> bool {
         let has_tag = |def: &MessageDefinition| matches!(def, MessageDefinition::Supported(block) if block.holds(tag));
         SESSION_KINDS.iter().filter_map(|kind| self.message(kind)).any(has_tag)
     }

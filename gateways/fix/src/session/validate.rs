@@ -53,7 +53,7 @@ impl Validator {
             // `None` if the message may not have this tag; `Some(Some(entry))` if the tag is a repeating group's count.
             let group = envelope_member.or_else(|| body.member(tag));
             // FIXT is a version of its own, and defines only the tags of session messages.
-            if group.is_none() && has_versions && is_session_message && !dictionary.session_has(tag) {
+            if group.is_none() && has_versions && is_session_message && !dictionary.is_session_field(tag) {
                 return Err(Reason::InvalidTag.of(tag));
             }
             check_value(dictionary, tag, value)?;

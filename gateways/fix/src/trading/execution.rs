@@ -50,7 +50,7 @@ pub enum ExecKind<'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Restated {
     /// The quantity was reduced: FIX's "partial decline of OrderQty".
-    Declined,
+    PartialDecline,
     /// Anything else.
     Other,
 }
@@ -191,7 +191,7 @@ impl ExecutionReport<'_> {
         }
         if version != Version::Fix42 {
             if !order.stop_price.is_none() && order.state == State::Live {
-                body.field(WORKING_INDICATOR, if order.is_waiting { b"N" } else { b"Y" });
+                body.field(WORKING_INDICATOR, if order.is_untriggered { b"N" } else { b"Y" });
             }
             if let ExecKind::Trade { liquidity, .. } = self.cause
                 && (liquidity != Liquidity::Auction as u8 || version == Version::Fix50)
@@ -236,7 +236,7 @@ impl ExecKind<'_> {
     /// Returns `ExecRestatementReason` (378). FIX 4.2 has neither Market Option (8) nor Other (99).
     fn restatement_reason(&self, version: Version) -> Option<&'static [u8]> {
         match (self, version) {
-            (Self::Restated(Restated::Declined), _) => Some(b"5"),
+            (Self::Restated(Restated::PartialDecline), _) => Some(b"5"),
             (Self::Triggered, Version::Fix50) => None,
             (Self::Restated(Restated::Other) | Self::Triggered | Self::Ended(true), Version::Fix42) => Some(b"4"),
             (Self::Restated(Restated::Other) | Self::Triggered, _) => Some(b"99"),

@@ -51,7 +51,7 @@ pub enum Rule {
     Informational,
     /// A description of the instrument, accepted with one of these values, or with any if none is listed. A request
     /// that selects orders or instruments must also have a symbol, or this field would act as a filter.
-    Describes(&'static [&'static str]),
+    DescribesInstrument(&'static [&'static str]),
     /// Accepted with one of these values.
     Only(&'static [&'static str]),
     /// Accepted if a condition holds.
@@ -138,10 +138,10 @@ pub fn check(message: &Message) -> Result<(), Unsupported> {
         let is_accepted = match field(tag).map(|field| &field.rule) {
             Some(Rule::Honoured(requests)) => requests & request != 0,
             Some(Rule::Informational) => true,
-            Some(Rule::Describes(_)) if selects_without_symbol(message) => {
+            Some(Rule::DescribesInstrument(_)) if selects_without_symbol(message) => {
                 return Err(Unsupported { tag, needs_symbol: true });
             }
-            Some(Rule::Describes(values)) => values.is_empty() || is_among(values),
+            Some(Rule::DescribesInstrument(values)) => values.is_empty() || is_among(values),
             Some(Rule::Only(values)) => is_among(values),
             Some(Rule::When(condition)) => (condition.holds)(message, value),
             Some(Rule::Rejected) => false,
@@ -170,7 +170,7 @@ impl Unsupported {
         text.push(b' ');
         let (requirement, values): (&str, &[&str]) = match rule {
             _ if self.needs_symbol => ("is not supported as a filter; select by Symbol (55)", &[]),
-            Rule::Describes(values) | Rule::Only(values) => ("is supported only with the value ", values),
+            Rule::DescribesInstrument(values) | Rule::Only(values) => ("is supported only with the value ", values),
             Rule::When(condition) => (condition.requirement, &[]),
             Rule::Honoured(_) => ("is not supported in this message", &[]),
             Rule::Informational | Rule::Rejected => ("is not supported", &[]),

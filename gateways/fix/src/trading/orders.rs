@@ -172,7 +172,7 @@ impl Orders {
     }
 
     /// Returns true if a live order has a busted trade.
-    pub fn has_live_busted(&self) -> bool {
+    pub fn has_live_order_with_bust(&self) -> bool {
         self.live_busted > 0
     }
 

@@ -10,7 +10,7 @@ pub use messages::reason_texts::reject_text;
 pub const INVALID_PRICE_INCREMENT: u8 = 18;
 
 /// Returns `OrdRejReason` (103). A reason that FIX has no code for is Broker/Exchange Option (0).
-pub fn of_order(reason: RejectReason, version: Version) -> u8 {
+pub fn ord_rej_reason(reason: RejectReason, version: Version) -> u8 {
     match reason {
         RejectReason::UnknownInstrument | RejectReason::InstrumentDelisted => 1,
         RejectReason::WrongPhase | RejectReason::Halted => 2,
@@ -37,7 +37,7 @@ pub fn of_order(reason: RejectReason, version: Version) -> u8 {
 }
 
 /// Returns `CxlRejReason` (102) for a cancel or replace of an order that the gateway knows.
-pub fn of_change(reason: RejectReason, version: Version) -> u8 {
+pub fn cxl_rej_reason(reason: RejectReason, version: Version) -> u8 {
     match reason {
         RejectReason::UnknownOrder => 0, // Too Late to Cancel
         RejectReason::DuplicateClOrdId if version != Version::Fix42 => 6,
@@ -48,7 +48,7 @@ pub fn of_change(reason: RejectReason, version: Version) -> u8 {
 
 /// Returns `MassCancelRejectReason` (532). FIX 4.4 defines 99 too, but the QuickFIX/J dictionary allows only one
 /// character.
-pub fn of_mass_cancel(reason: RejectReason, version: Version) -> u8 {
+pub fn mass_cancel_reject_reason(reason: RejectReason, version: Version) -> u8 {
     match reason {
         RejectReason::UnknownInstrument => 1,
         _ if version == Version::Fix50 => 99,

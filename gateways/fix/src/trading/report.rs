@@ -216,7 +216,9 @@ impl ReportGenerator {
                 let (quantity, price, liquidity) = (event.quantity, event.price, event.liquidity);
                 (ExecKind::Trade { quantity, price, liquidity }, "")
             }
-            reduced_codec::SBE_TEMPLATE_ID => (ExecKind::Restated(Restated::Declined), reasons::cancel_text(reason)),
+            reduced_codec::SBE_TEMPLATE_ID => {
+                (ExecKind::Restated(Restated::PartialDecline), reasons::cancel_text(reason))
+            }
             cancelled_codec::SBE_TEMPLATE_ID => (ExecKind::Ended(is_unsolicited(reason)), reasons::cancel_text(reason)),
             replaced_codec::SBE_TEMPLATE_ID => (ExecKind::Replaced, ""),
             triggered_codec::SBE_TEMPLATE_ID => (ExecKind::Triggered, "stop order triggered"),
@@ -280,7 +282,7 @@ impl ReportGenerator {
         body.field(MASS_CANCEL_REQUEST_TYPE, kind);
         body.field(MASS_CANCEL_RESPONSE, if rejected.is_some() { b"0" } else { kind });
         if let Some(reason) = rejected {
-            body.number(MASS_CANCEL_REJECT_REASON, reasons::of_mass_cancel(reason, self.version).into());
+            body.number(MASS_CANCEL_REJECT_REASON, reasons::mass_cancel_reject_reason(reason, self.version).into());
         }
         if is_completed {
             body.number(TOTAL_AFFECTED_ORDERS, event.quantity as u64);

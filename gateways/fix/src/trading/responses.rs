@@ -115,7 +115,7 @@ impl Responder {
         let kind = match message.kind() {
             NEW_ORDER => {
                 let fields = [CL_ORD_ID, ORDER_QTY, SIDE, SYMBOL].map(|tag| (tag, echoable(message, tag)));
-                let (reason, text) = (code(reasons::of_order(reason, self.version)), &self.text[..]);
+                let (reason, text) = (code(reasons::ord_rej_reason(reason, self.version)), &self.text[..]);
                 let rejected = OrderlessReport { exec_id: None, fields, reason, text, extra_fields: &[] };
                 self.fields.clear();
                 let body = &mut Body::new(&mut self.fields);
@@ -125,7 +125,7 @@ impl Responder {
                 EXECUTION_REPORT
             }
             MASS_CANCEL_REQUEST => {
-                self.write_mass_cancel_reject(message, reasons::of_mass_cancel(reason, self.version));
+                self.write_mass_cancel_reject(message, reasons::mass_cancel_reject_reason(reason, self.version));
                 MASS_CANCEL_REPORT
             }
             kind @ (CANCEL_REQUEST | REPLACE_REQUEST) => {
@@ -136,7 +136,7 @@ impl Responder {
                     echoable(message, tag).into_iter().for_each(|id| body.field(tag, id));
                 }
                 body.field(TEXT, &self.text);
-                body.number(CXL_REJ_REASON, code(reasons::of_change(reason, self.version)).into());
+                body.number(CXL_REJ_REASON, code(reasons::cxl_rej_reason(reason, self.version)).into());
                 body.field(CXL_REJ_RESPONSE_TO, if kind == REPLACE_REQUEST { b"2" } else { b"1" });
                 body.fields(&self.echo);
                 CANCEL_REJECT // the order's status is added when the reject is sent
@@ -154,7 +154,7 @@ impl Responder {
     }
 
     /// Encodes a business reject with the reason Other.
-    pub fn decline(&mut self, message: &Message, reason_text: &str, next_in: u64) -> &[u8] {
+    pub fn business_reject(&mut self, message: &Message, reason_text: &str, next_in: u64) -> &[u8] {
         self.decline_for(Reason::Other, message, reason_text, next_in)
     }
 

@@ -16,7 +16,7 @@ use sequencer::ingress::intake::{Attached, Claim, Verdict};
 use sequencer::limits::COMMAND_BODY_BYTES_MAX;
 use sequencer::log::frame::{COMMAND_HEADER_BYTES, CommandFields, CommandFrame, SequencedFrame, write_command_header};
 use sequencer::replica::Replica;
-use sequencer::replica::recipients::each_recipient;
+use sequencer::replica::recipients::for_each_recipient;
 use sequencer::sequencer::{Sequencer, SequencerConfig};
 use sequencer::session::gateway_numbers::GatewayNumbers;
 use sequencer::session::table::Session;
@@ -286,7 +286,7 @@ impl Node {
         let (first, is_from_client) = (self.events.len(), sender.session == client_session);
         let number = if is_from_client { number } else { 0 };
         let (events, rows) = (self.replica.events(), &mut self.events);
-        each_recipient(events, sender.session, |session, index, recipient| {
+        for_each_recipient(events, sender.session, |session, index, recipient| {
             if session == client_session {
                 let row = EventRow::from_event(&events[index], number, index as u32).for_recipient(recipient);
                 rows.push(EventRow { seq, time_ns, ..row });

@@ -205,7 +205,7 @@ fn chained_replaces_after_a_bust_get_the_quantities_that_they_ask_for() {
         let chain = ["35=G 11=Y 41=X 55=OAK 54=1 38=7 40=2 44=50", "35=G 11=Z 41=Y 55=OAK 54=1 38=3 40=2 44=50"];
         assert_eq!(fixture.exchange(&chain, &[150, 38, 14, 151]), ["5|7|0|7", "5|3|0|3"]);
         fixture.send(1, &["35=F 11=C 41=Z"]);
-        assert!(!fixture.clients[0].orders.has_live_busted(), "replaces need not wait any longer");
+        assert!(!fixture.clients[0].orders.has_live_order_with_bust(), "replaces need not wait any longer");
     });
 }
 

@@ -14,7 +14,7 @@ use fix::trading::report::{Report, ReportGenerator};
 use fix::wire::message::Parser;
 use fix::wire::write::Body;
 use messages::set_numbers_codec;
-use sequencer::replica::recipients::each_recipient;
+use sequencer::replica::recipients::for_each_recipient;
 
 /// The operator's session, which gets no reports.
 pub const OPERATOR: u32 = 99;
@@ -167,7 +167,7 @@ impl OrderFixture {
     /// Delivers the pending events. Each party to a trade gets its own side.
     fn deliver(&mut self, sender: u32, command: &[u8]) {
         let events = std::mem::take(&mut self.events);
-        each_recipient(&events, sender, |session, index, recipient| {
+        for_each_recipient(&events, sender, |session, index, recipient| {
             let Some(client) = self.clients.get_mut(session as usize - 1) else { return };
             let row = EventRow::from_event(&events[index], 0, index as u32).for_recipient(recipient);
             let row = EventRow { seq: self.seq, time_ns: self.engine.time_ns(), ..row };

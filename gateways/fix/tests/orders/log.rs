@@ -15,7 +15,7 @@ use fix::wire::message::Parser;
 use messages::durability::Durability;
 use sequencer::ingress::intake::{Attached, Claim, Verdict};
 use sequencer::log::frame::{COMMAND_HEADER_BYTES, CommandFields, SequencedFrame, write_command_header};
-use sequencer::replica::recipients::each_recipient;
+use sequencer::replica::recipients::for_each_recipient;
 use sequencer::replica::{Applied, Replica};
 use sequencer::sequencer::{FrameSink, Sequencer, SequencerConfig};
 use sequencer::session::drop_copies::DropCopies;
@@ -45,7 +45,7 @@ impl ReportLog {
             }
         });
         let sender = frame.command.sender();
-        each_recipient(events, sender, |session, index, recipient| {
+        for_each_recipient(events, sender, |session, index, recipient| {
             if session == self.session {
                 let row =
                     EventRow::from_event(&events[index], frame.command.number, index as u32).for_recipient(recipient);

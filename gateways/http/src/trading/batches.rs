@@ -79,7 +79,7 @@ impl Batch {
                     Some(problem)
                 }
                 Err(NotSent::Rejected(reason)) => Some(rejected(reason as u8, rejects)),
-                Err(NotSent::UnknownTerms) => {
+                Err(NotSent::UnknownInstrument) => {
                     batch.lacks_instrument = true;
                     let message = "the order's instrument cannot be looked up; nothing was done, try again".into();
                     Some(Problem { status: 503, code: "venue_away".into(), message })

@@ -76,7 +76,7 @@ pub enum NotSent {
     /// The venue would reject it.
     Rejected(RejectReason),
     /// The order's instrument is newer than the listings.
-    UnknownTerms,
+    UnknownInstrument,
 }
 
 /// Encodes the cancel of an order for a node with this logic version.
@@ -96,7 +96,7 @@ pub fn replace(
     let change = ChangeBody::parse(body).map_err(NotSent::Invalid)?;
     // `now` is the order's current state.
     let order = &orders.find(order_id).ok_or(NotSent::Rejected(RejectReason::UnknownOrder))?.now;
-    let terms = listings.terms(order.instrument).ok_or(NotSent::UnknownTerms)?;
+    let terms = listings.terms(order.instrument).ok_or(NotSent::UnknownInstrument)?;
     let replace = change.resolve(order_id, order.busted, terms).map_err(NotSent::Invalid)?;
     encode_for_order(Command::ReplaceExtended(replace), order_id, orders, logic_version)
 }

@@ -10,7 +10,7 @@ const BYTES_MAX: usize = 1 << 16;
 
 /// The classification of the bytes that a connection has received.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Recognized<'a> {
+pub enum FastPathInput<'a> {
     /// Exactly one complete, plain order request.
     Order(OrderRequest<'a>),
     /// A prefix of a possible order request.
@@ -30,7 +30,7 @@ pub struct OrderRequest<'a> {
     pub key: Option<&'a [u8]>,
 }
 
-impl<'a> Recognized<'a> {
+impl<'a> FastPathInput<'a> {
     /// Classifies `data`, which must start at the first byte of a request.
     pub fn read(data: &'a [u8]) -> Self {
         if !data.starts_with(REQUEST_LINE) {
@@ -116,12 +116,12 @@ fn is_harmless_option(option: &[u8]) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::Recognized;
+    use super::FastPathInput;
 
     const BODY: &str = r#"{"instrument":"OAK","side":"sell","quantity":3,"price":"1.25"}"#;
 
-    fn read(data: &str) -> Recognized<'_> {
-        Recognized::read(data.as_bytes())
+    fn read(data: &str) -> FastPathInput<'_> {
+        FastPathInput::read(data.as_bytes())
     }
 
     fn request(headers: &str, body: &str) -> String {
@@ -132,7 +132,7 @@ mod tests {
     #[test]
     fn an_order_request_yields_its_headers_and_body() {
         let data = request("Connection: Keep-Alive\r\nIdempotency-Key: a b \r\nHost: x\r\n", BODY);
-        let Recognized::Order(order) = read(&data) else { panic!("{:?}", read(&data)) };
+        let FastPathInput::Order(order) = read(&data) else { panic!("{:?}", read(&data)) };
         assert_eq!((order.authorization, order.key), (&b"Bearer k"[..], Some(&b"a b"[..])));
         assert_eq!(order.body, BODY.as_bytes());
     }
@@ -140,14 +140,14 @@ mod tests {
     #[test]
     fn an_offer_of_http_2_is_ignored() {
         let data = request("Connection: Upgrade, HTTP2-Settings\r\nUpgrade: h2c\r\nHTTP2-Settings: AAMA\r\n", BODY);
-        assert!(matches!(read(&data), Recognized::Order(_)));
+        assert!(matches!(read(&data), FastPathInput::Order(_)));
     }
 
     #[test]
     fn every_prefix_of_an_order_request_is_incomplete() {
         let data = request("", BODY);
         for end in 0..data.len() {
-            assert_eq!(read(&data[..end]), Recognized::Incomplete, "{}", &data[..end]);
+            assert_eq!(read(&data[..end]), FastPathInput::Incomplete, "{}", &data[..end]);
         }
     }
 
@@ -164,7 +164,7 @@ mod tests {
             "POST /orders HTTP/1.0\r\n",
             "POST /orders?x HTTP/1.1\r\n",
         ] {
-            assert_eq!(read(data), Recognized::Other, "{data}");
+            assert_eq!(read(data), FastPathInput::Other, "{data}");
         }
         for header in [
             "Authorization: Bearer j",
@@ -178,11 +178,11 @@ mod tests {
             "Idempotency-Key: a\r\nidempotency-key: b",
             "Content-Length : 1",
         ] {
-            assert_eq!(read(&request(&format!("{header}\r\n"), BODY)), Recognized::Other, "{header}");
+            assert_eq!(read(&request(&format!("{header}\r\n"), BODY)), FastPathInput::Other, "{header}");
         }
         for length in ["", "-1", "+1", "1 1", "0x10", "9999999", "65536"] {
             let data = request("", BODY).replace("Content-Length: 62", &format!("Content-Length: {length}"));
-            assert_eq!(read(&data), Recognized::Other, "{length}");
+            assert_eq!(read(&data), FastPathInput::Other, "{length}");
         }
     }
 }

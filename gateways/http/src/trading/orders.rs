@@ -186,7 +186,7 @@ impl OrderTracker {
         match known.chain([self.evicted, Cursor::default()]).find(|cursor| cursor.number == point.number) {
             Some(cursor) => Some(point.matches(cursor)),
             // Before any restore, a bare number cannot be from another history.
-            None => (point.time_ns.is_none() && first.is_plain()).then_some(true),
+            None => (point.time_ns.is_none() && first.precedes_any_restore()).then_some(true),
         }
     }
 

@@ -107,7 +107,7 @@ fn prepare(
     }
     let order_id = if has_target { target.required(target.id()?)? } else { 0 };
     if has_target && orders.find(order_id).is_some_and(|known| listings.terms(known.now.instrument).is_none()) {
-        return Err(NotSent::UnknownTerms);
+        return Err(NotSent::UnknownInstrument);
     }
     let command = match operation {
         Operation::Place => {

@@ -25,7 +25,7 @@ impl Cursor {
     }
 
     /// Returns true if no restore precedes the event.
-    pub fn is_plain(self) -> bool {
+    pub fn precedes_any_restore(self) -> bool {
         self.number < TIMED_NUMBER_MIN
     }
 }
@@ -64,7 +64,7 @@ impl Default for Timeline {
 impl Timeline {
     /// Starts after the session's event number `event`.
     pub fn after(event: u64, cursor: Cursor) -> Self {
-        Self { cursors: [cursor].into(), last_event: event, is_restored: !cursor.is_plain() }
+        Self { cursors: [cursor].into(), last_event: event, is_restored: !cursor.precedes_any_restore() }
     }
 
     /// Appends the next event.

@@ -33,7 +33,7 @@ pub struct Settings {
     egress: Option<String>,
     tls_ca: Option<Vec<u8>>,
     is_cluster: bool,
-    is_recorder_guessed: bool,
+    uses_default_recorder: bool,
     has_fallback: bool,
     is_shared: bool,
     user: String,
@@ -57,12 +57,12 @@ pub struct ClaimFields {
 
 impl Settings {
     pub fn split(self) -> PyResult<(Config, Channels)> {
-        let Settings { aeron_dir, members, recorders, egress, is_cluster, is_recorder_guessed, .. } = self;
+        let Settings { aeron_dir, members, recorders, egress, is_cluster, uses_default_recorder, .. } = self;
         let config = Config {
             members: members.clone(),
             is_cluster,
             recorders: recorders.len(),
-            is_recorder_guessed,
+            uses_default_recorder,
             has_fallback: self.has_fallback,
             is_shared: self.is_shared,
             user: padded(&self.user)?,

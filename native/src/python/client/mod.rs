@@ -56,10 +56,10 @@ impl Handle {
         for notice in self.with(|link, _| Ok(std::mem::take(&mut link.notices)))? {
             let module = "seriatim.client._notices";
             match notice {
-                Notice::FellBack(hold_ns) => call_in_module(py, module, "fell_back", (hold_ns as f64 / 1e9,)),
-                Notice::Returned => call_in_module(py, module, "returned", ()),
+                Notice::FellBack(hold_ns) => call_in_module(py, module, "log_fallback", (hold_ns as f64 / 1e9,)),
+                Notice::ReturnedToUdp => call_in_module(py, module, "log_return_to_udp", ()),
                 Notice::RecorderRefused(session, reason) => {
-                    call_in_module(py, module, "recorder_refused", (session, reason))
+                    call_in_module(py, module, "log_recorder_refusal", (session, reason))
                 }
             }?;
         }

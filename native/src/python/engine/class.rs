@@ -4,7 +4,7 @@ use super::executor::Executor;
 use crate::engine::instruments::InstrumentRow;
 use crate::engine::orders::LiveOrderRow;
 use crate::python::buffer::{Buffer, BufferMut, Plain, row_bytes};
-use crate::python::call::catching;
+use crate::python::call::catch_panic;
 use engine::command::{Command, Decimal, Instrument, Side};
 use engine::rows::{CommandRow, EventRow};
 use engine::{Engine, QueuePosition, QueuedOrder, UserName, limits};
@@ -45,7 +45,7 @@ impl EngineHandle {
     fn guarded<T>(&self, call: impl FnOnce(&mut Executor) -> T) -> Result<T, String> {
         let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let executor = state.as_mut().map_err(|fault| fault.clone())?;
-        let result = catching(|| Ok(call(executor))).map_err(|panic| panic.message);
+        let result = catch_panic(|| Ok(call(executor))).map_err(|panic| panic.message);
         result.inspect_err(|fault| *state = Err(fault.clone()))
     }
 
@@ -76,7 +76,7 @@ impl EngineHandle {
     #[staticmethod]
     fn load(py: Python<'_>, snapshot: Buffer<'_, u8>) -> PyResult<Self> {
         let snapshot = &*snapshot;
-        let loaded = py.detach(|| catching(|| Ok(Self::of(Engine::load(snapshot)?))));
+        let loaded = py.detach(|| catch_panic(|| Ok(Self::of(Engine::load(snapshot)?))));
         loaded.map_err(|error| SnapshotError::new_err(error.message))
     }
 

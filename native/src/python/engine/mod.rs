@@ -11,7 +11,7 @@ pub mod engine {
     use super::executor::duration_ns;
     use super::order_state::{OrderStateRow, apply_events};
     use crate::python::buffer::{Buffer, BufferMut};
-    use crate::python::call::catching;
+    use crate::python::call::catch_panic;
     use engine::limits::COMMAND_BODY_BYTES_MAX;
     use engine::rows::{CommandRow, EventRow};
     use pyo3::exceptions::PyValueError;
@@ -45,7 +45,7 @@ pub mod engine {
             apply_events(states, events);
             Ok(())
         };
-        py.detach(|| catching(apply)).map_err(|panic| {
+        py.detach(|| catch_panic(apply)).map_err(|panic| {
             EngineError::new_err(format!("the stored state of an order is out of range: {}", panic.message))
         })
     }

@@ -55,7 +55,7 @@ impl OrderStateRow {
             cl_ord_id: self.cl_ord_id,
             state: if self.leaves > 0 { State::Live } else { State::Cancelled },
             reason: self.cancel_reason.into(),
-            is_waiting: price.is_none(),
+            is_untriggered: price.is_none(),
             price,
             stop_price: Some(self.stop_price).into(),
             quantity: self.quantity,

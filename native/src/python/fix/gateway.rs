@@ -3,7 +3,7 @@
 use super::request::Request;
 use crate::engine::instruments::InstrumentRow;
 use crate::python::buffer::Buffer;
-use crate::python::call::{catching, detached, lock};
+use crate::python::call::{catch_panic, detached, lock};
 use crate::python::callback::call_python;
 use crate::python::certificates::replace_tls;
 use crate::python::client::link::{ClaimFields, Settings};
@@ -179,7 +179,7 @@ impl Gateway {
     fn run_market(&self, py: Python, on_failure: Py<PyAny>) -> PyResult<()> {
         py.detach(|| {
             let mut agent = start(&self.start_market).map_err(native_error)?;
-            while let Err(error) = catching(|| agent.run()) {
+            while let Err(error) = catch_panic(|| agent.run()) {
                 Python::attach(|py| call_python(on_failure.bind(py), (error.message,)).map(drop))?;
             }
             Ok(())

@@ -10,7 +10,7 @@ mod session;
 
 use super::Owned;
 use super::venue::{SharedWorld, Venue, ended};
-use crate::python::call::{catching, lock};
+use crate::python::call::{catch_panic, lock};
 use crate::python::callback::call_in_module;
 use crate::python::client::link::ClaimFields;
 use crate::python::client::{self as real, disconnected_error, order};
@@ -80,7 +80,7 @@ impl WorldLink {
 
     fn with<T>(&self, work: impl FnOnce(&mut Guard, i64) -> Result<T, Error>) -> Result<T, Error> {
         let mut link = self.lock()?;
-        let result = catching(|| Ok(work(&mut link, self.locked_ns.load(Ordering::Relaxed))));
+        let result = catch_panic(|| Ok(work(&mut link, self.locked_ns.load(Ordering::Relaxed))));
         link.venue().observe(self.client);
         result.map_err(|panic| Error::System(panic.message))?
     }

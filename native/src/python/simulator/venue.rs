@@ -3,14 +3,14 @@
 use super::{Outcome, Owned, Simulation, outcome};
 use crate::engine::orders::LiveOrderRow;
 use crate::python::buffer::{bytes_of, row_bytes};
-use crate::python::call::{catching, lock};
+use crate::python::call::{catch_panic, lock};
 use crate::python::error::{exception, native_error};
 use crate::sequencer::replica::State;
 use client::error::Error;
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use pyo3::types::PyByteArray;
-use simulator::servers::cluster::hold::Held;
+use simulator::servers::cluster::hold::HeldFault;
 use simulator::timeline::Entry;
 use simulator::world::WorldConfig;
 use simulator::world::controlled::ControlledWorld;
@@ -36,7 +36,7 @@ pub(super) fn ended() -> Error {
 impl Venue {
     /// Runs `work` on the world, and turns its panic into an error.
     pub(super) fn with<T>(&self, work: impl FnOnce(&mut ControlledWorld) -> T) -> PyResult<T> {
-        let result = catching(|| Ok(lock(&self.world).0.as_mut().map(work))).map_err(native_error)?;
+        let result = catch_panic(|| Ok(lock(&self.world).0.as_mut().map(work))).map_err(native_error)?;
         result.ok_or_else(|| exception("SeriatimError", (ended().to_string(),)))
     }
 
@@ -46,7 +46,7 @@ impl Venue {
         index.ok_or_else(|| PyValueError::new_err(format!("there is no member {member}")))
     }
 
-    fn hold(&self, held: Held) -> PyResult<()> {
+    fn hold(&self, held: HeldFault) -> PyResult<()> {
         self.with(|venue| venue.hold(held))
     }
 }
@@ -85,19 +85,19 @@ impl Venue {
     }
 
     fn kill(&self, member: usize) -> PyResult<()> {
-        self.hold(Held::Killed(self.index(member)?))
+        self.hold(HeldFault::Killed(self.index(member)?))
     }
 
     fn pause(&self, member: usize) -> PyResult<()> {
-        self.hold(Held::Paused(self.index(member)?))
+        self.hold(HeldFault::Paused(self.index(member)?))
     }
 
     fn fill_disk(&self, member: usize) -> PyResult<()> {
-        self.hold(Held::FullDisk(self.index(member)?))
+        self.hold(HeldFault::FullDisk(self.index(member)?))
     }
 
     fn partition(&self, first: usize, second: usize) -> PyResult<()> {
-        self.hold(Held::Partition(self.index(first)?, self.index(second)?))
+        self.hold(HeldFault::Partition(self.index(first)?, self.index(second)?))
     }
 
     fn leader(&self) -> PyResult<Option<usize>> {

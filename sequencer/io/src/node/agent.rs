@@ -2,9 +2,9 @@
 
 use super::Node;
 use super::counters::Counters;
-use super::handoff::{Commits, JournalHandoff};
+use super::handoff::{CommitTracker, JournalHandoff};
 use super::ingress::Ingress;
-use super::notices::Warnings;
+use super::notices::WarningThrottle;
 use super::statistics::CommandStatistics;
 use crate::clock::Clock;
 use crate::error::Error;
@@ -29,7 +29,7 @@ pub struct Agent {
     pub node: Node,
     ingress: Ingress,
     counters: Counters,
-    commits: Commits,
+    commits: CommitTracker,
     statistics: CommandStatistics,
     idle: IdleStrategy,
     driver: DriverWaker,
@@ -40,7 +40,7 @@ pub struct Agent {
     wall_ahead_ns: i64,
     housekeeping_ns: i64,
     details_ns: i64,
-    warnings: Warnings,
+    warnings: WarningThrottle,
 }
 
 impl Agent {
@@ -59,14 +59,14 @@ impl Agent {
             node,
             ingress,
             counters,
-            commits: Commits::default(),
+            commits: CommitTracker::default(),
             statistics: CommandStatistics::default(),
             idle,
             clock,
             wall_ahead_ns: 0,
             housekeeping_ns: 0,
             details_ns: 0,
-            warnings: Warnings::default(),
+            warnings: WarningThrottle::default(),
         }
     }
 
@@ -74,7 +74,7 @@ impl Agent {
     pub fn run(&mut self, handoff: &JournalHandoff) -> Result<(), Error> {
         let outcome = catch_unwind(AssertUnwindSafe(|| self.run_until_stopped(handoff)));
         if outcome.is_err() {
-            self.write_rest(handoff);
+            self.persist_remaining(handoff);
         }
         handoff.end();
         self.statistics.end_cycle(self.clock.now_ns());
@@ -85,11 +85,11 @@ impl Agent {
 
     /// Journals the stamped frames after a panic, without executing any. In `relaxed` mode the poison command may not
     /// be journaled yet, and only a journaled command can be inspected and skipped.
-    fn write_rest(&mut self, handoff: &JournalHandoff) {
+    fn persist_remaining(&mut self, handoff: &JournalHandoff) {
         let deadline_ns = self.clock.now_ns() + LINGER_NS;
         while !handoff.is_aborted() && self.clock.now_ns() < deadline_ns {
             let now_ns = self.clock.now_ns();
-            if self.node.write_rest(&mut handoff.journal(&mut self.commits, now_ns)) {
+            if self.node.persist_remaining(&mut handoff.journal(&mut self.commits, now_ns)) {
                 return;
             }
             self.idle.after(0);

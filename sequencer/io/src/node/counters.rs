@@ -1,7 +1,7 @@
 //! The node's Aeron counters: statistics in shared memory that any process can read without blocking the node.
 
 use super::Node;
-use super::handoff::Commits;
+use super::handoff::CommitTracker;
 use super::statistics::{CommandStatistics, refusal_reasons};
 use crate::histogram::LatencyHistogram;
 use sequencer::replica::Replica;
@@ -97,7 +97,7 @@ impl Counters {
     pub fn publish(
         &mut self,
         node: &Node,
-        commits: &Commits,
+        commits: &CommitTracker,
         statistics: &CommandStatistics,
         wall_ahead_ns: i64,
         is_intake_stopped: bool,
@@ -167,7 +167,7 @@ impl Counters {
 
     /// Publishes the per-reason and latency counters. Call it less often than `publish`: there are so many that writing
     /// them evicts the node's working set from the cache.
-    pub fn publish_details(&self, node: &Node, commits: &Commits, statistics: &CommandStatistics) {
+    pub fn publish_details(&self, node: &Node, commits: &CommitTracker, statistics: &CommandStatistics) {
         let refusals = refusal_reasons().map(|(value, _)| node.counts.refusals[value]);
         let stages = [&commits.gather, &commits.commit, &commits.wake].into_iter().flat_map(LatencyHistogram::values);
         write(

@@ -156,7 +156,7 @@ impl JournalHandoff {
 
     /// Agent: returns the journal for the duty cycle at `now_ns`.
     #[inline]
-    pub fn journal<'a>(&'a self, commits: &'a mut Commits, now_ns: i64) -> JournalThread<'a> {
+    pub fn journal<'a>(&'a self, commits: &'a mut CommitTracker, now_ns: i64) -> JournalThread<'a> {
         JournalThread { handoff: self, commits, now_ns }
     }
 
@@ -204,7 +204,7 @@ impl JournalHandoff {
 
 /// The agent's record of commits.
 #[derive(Default)]
-pub struct Commits {
+pub struct CommitTracker {
     persisted: u64,
     /// Time from the return of the last commit until the agent saw it.
     pub wake_latency_ns: i64,
@@ -229,7 +229,7 @@ pub struct Commits {
 /// The agent's view of the journal thread.
 pub struct JournalThread<'a> {
     handoff: &'a JournalHandoff,
-    commits: &'a mut Commits,
+    commits: &'a mut CommitTracker,
     now_ns: i64,
 }
 

@@ -2,7 +2,7 @@
 
 use super::Node;
 use super::ingress::Ingress;
-use sequencer::limits::SESSIONS;
+use sequencer::limits::SESSION_QUOTA;
 use sequencer::session::users::UserName;
 use std::collections::VecDeque;
 use std::sync::{Mutex, PoisonError};
@@ -26,13 +26,13 @@ pub struct Notice {
 
 /// Decides which warnings about a node's clients are due.
 #[derive(Default)]
-pub struct Warnings {
+pub struct WarningThrottle {
     denials: DenialLimiter,
     /// Number of free sessions at the last warning.
     sessions_left: Option<u32>,
 }
 
-impl Warnings {
+impl WarningThrottle {
     /// Takes the node's last denied logon, and returns a notice unless the rate limit is reached.
     #[cold]
     pub fn denied(&mut self, node: &mut Node, ingress: &mut Ingress, now_ns: i64) -> Option<Notice> {
@@ -42,11 +42,11 @@ impl Warnings {
 
     /// Warns early that sessions are running out: when half are left, and again each time that number halves.
     pub fn sessions_low(&mut self, node: &Node) -> Option<Notice> {
-        self.on_sessions_left(SESSIONS.max - node.sequencer.replica().sessions().count())
+        self.on_sessions_left(SESSION_QUOTA.max - node.sequencer.replica().sessions().count())
     }
 
     fn on_sessions_left(&mut self, left: u32) -> Option<Notice> {
-        (self.sessions_left != Some(0) && left <= self.sessions_left.unwrap_or(SESSIONS.max) / 2).then(|| {
+        (self.sessions_left != Some(0) && left <= self.sessions_left.unwrap_or(SESSION_QUOTA.max) / 2).then(|| {
             self.sessions_left = Some(left);
             Notice { is_denial: false, user: [0; 16], source: [0; 64], count: u64::from(left) }
         })
@@ -100,7 +100,7 @@ mod tests {
 
     #[test]
     fn running_out_of_sessions_is_reported_once() {
-        let mut warnings = Warnings::default();
+        let mut warnings = WarningThrottle::default();
         assert_eq!([1, 1, 0, 0].map(|left| warnings.on_sessions_left(left).is_some()), [true, false, true, false]);
     }
 

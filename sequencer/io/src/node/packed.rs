@@ -28,8 +28,8 @@ impl PackedBlock {
     /// Packs one more step of a block that may still grow. Returns false if less than a step is left.
     #[inline]
     pub fn step(&mut self, index: u64, block: &[u8]) -> bool {
-        let taken_bytes = if index == self.index { self.packer.taken_bytes() } else { 0 };
-        block.len() >= BLOCK_HEADER_BYTES + taken_bytes + STEP_BYTES && self.pack(index, block, STEP_BYTES).is_some()
+        let consumed_bytes = if index == self.index { self.packer.consumed_bytes() } else { 0 };
+        block.len() >= BLOCK_HEADER_BYTES + consumed_bytes + STEP_BYTES && self.pack(index, block, STEP_BYTES).is_some()
     }
 
     /// Packs the rest of a sealed block and returns it with its header, or `block` itself if packing does not shrink

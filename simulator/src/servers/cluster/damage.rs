@@ -4,7 +4,7 @@ use super::{Cluster, Condition, Host, Process};
 use crate::actors::outbound::Outbound;
 use crate::checkers::consensus::decode;
 use crate::context::Context;
-use crate::environment::member_disk::{DiskImage, Interrupted};
+use crate::environment::member_disk::{DiskImage, WriteOutcome};
 use crate::environment::peer_network::PeerPort;
 use crate::report::Count;
 use cluster::member::Member;
@@ -55,7 +55,7 @@ impl Cluster {
         let durable_state = |wal: &Recovered| (HardState { commit: 0, ..wal.state }, wal.blocks.clone());
         match image.recover() {
             Err(_) => {
-                host.condition = Condition::Out;
+                host.condition = Condition::Failed;
                 context.report.count(Count::BitRotFound);
             }
             Ok(after) if durable_state(&after) == durable_state(&before) => {
@@ -114,7 +114,7 @@ impl Cluster {
     pub(super) fn end_rollback(&mut self, index: usize, context: &mut Context) {
         let host = &mut self.hosts[index];
         if let Condition::RolledBack { intact, .. } = std::mem::replace(&mut host.condition, Condition::Intact) {
-            host.disk.crash(Interrupted::Lost);
+            host.disk.crash(WriteOutcome::Lost);
             (host.disk.image, host.process) = (intact, Process::Down { until_ns: context.now_ns });
         }
     }
@@ -150,7 +150,12 @@ impl Cluster {
 
 /// Drops the messages to a rolled-back member, except those from the leader whose heartbeat reveals the rollback.
 /// Checks that this leader does not refill the member's log, which would hide that the member has lost its vote.
-pub(super) fn confine(condition: &Condition, member: &Member<Outbound>, port: &mut PeerPort, context: &mut Context) {
+pub(super) fn isolate_rolled_back(
+    condition: &Condition,
+    member: &Member<Outbound>,
+    port: &mut PeerPort,
+    context: &mut Context,
+) {
     let Condition::RolledBack { heartbeat, .. } = condition else { return };
     let sender = Some((heartbeat.leader, heartbeat.term));
     port.received.retain(|received| decode(received).map(|(message, _)| (message.from, message.term)) == sender);

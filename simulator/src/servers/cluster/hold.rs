@@ -6,7 +6,7 @@ use std::fmt;
 
 /// A fault that lasts until the cluster is healed. Each `usize` is the index of a member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Held {
+pub enum HeldFault {
     /// The member's process is killed, and does not start again.
     Killed(usize),
     /// The member's process is suspended.
@@ -17,7 +17,7 @@ pub enum Held {
     Partition(usize, usize),
 }
 
-impl fmt::Display for Held {
+impl fmt::Display for HeldFault {
     fn fmt(&self, formatter: &mut fmt::Formatter) -> fmt::Result {
         match *self {
             Self::Killed(index) => write!(formatter, "kills member {}", index + 1),
@@ -30,18 +30,18 @@ impl fmt::Display for Held {
 
 impl Cluster {
     /// Starts a fault, or renews it after a seeded fault has set an end time. [`Cluster::clear_faults`] ends it.
-    pub fn hold(&mut self, held: Held, context: &mut Context) {
+    pub fn hold(&mut self, held: HeldFault, context: &mut Context) {
         match held {
-            Held::Killed(index) => {
+            HeldFault::Killed(index) => {
                 self.crash(index, i64::MAX, context);
                 self.hosts[index].process = Process::Down { until_ns: i64::MAX };
             }
-            Held::Paused(index) => self.hosts[index].paused_until_ns = i64::MAX,
-            Held::FullDisk(index) => {
+            HeldFault::Paused(index) => self.hosts[index].paused_until_ns = i64::MAX,
+            HeldFault::FullDisk(index) => {
                 let faults = &mut self.hosts[index].disk.faults;
                 (faults.full_until_ns, faults.stalled_until_ns) = (i64::MAX, i64::MAX);
             }
-            Held::Partition(first, second) => {
+            HeldFault::Partition(first, second) => {
                 self.network.links[first][second].blocked_until_ns = i64::MAX;
                 self.network.links[second][first].blocked_until_ns = i64::MAX;
             }

@@ -3,7 +3,7 @@
 use super::{Cluster, Process};
 use crate::checkers::consensus::CLUSTER_ID;
 use crate::context::Context;
-use crate::environment::member_disk::{DiskFaults, Interrupted};
+use crate::environment::member_disk::{DiskFaults, WriteOutcome};
 use crate::environment::peer_network::{Link, PeerMessage};
 use crate::faults::Fault;
 use crate::report::Count;
@@ -24,7 +24,7 @@ impl Cluster {
         }
         match fault {
             Fault::Crash => self.crash(index, end_ns, context),
-            Fault::TornWrite => self.crash_with(Interrupted::Torn, index, end_ns, context),
+            Fault::TornWrite => self.crash_with(WriteOutcome::Torn, index, end_ns, context),
             Fault::PowerCut => self.cut_power(end_ns, context),
             Fault::Restart => self.stop(index, end_ns, context),
             Fault::Pause => self.pause(index, is_aimed, end_ns, context),
@@ -47,7 +47,7 @@ impl Cluster {
             Fault::Duplicate => self.impair_links(index, |link| link.duplicating_until_ns = end_ns),
             Fault::Reorder => self.impair_links(index, |link| link.reordering_until_ns = end_ns),
             Fault::Garbage => self.send_garbage(index, context),
-            Fault::Partition | Fault::OneWay | Fault::Partial => {
+            Fault::Partition | Fault::OneWay | Fault::PartialPartition => {
                 self.partition(fault, index, is_aimed, end_ns, context)
             }
             Fault::Transfer => self.transfer(context),
@@ -137,8 +137,8 @@ impl Cluster {
             let directions: &[_] = match fault {
                 Fault::Partition if side.contains(&first) && !side.contains(&second) => &[true, false],
                 Fault::OneWay if first == index => &[is_outbound],
-                Fault::Partial if first == index && second == other => &[true, false],
-                Fault::Partial if count > 3 && first < second && random.one_in(3) => &[true, false],
+                Fault::PartialPartition if first == index && second == other => &[true, false],
+                Fault::PartialPartition if count > 3 && first < second && random.one_in(3) => &[true, false],
                 _ => &[],
             };
             for is_forward in directions {
@@ -157,7 +157,7 @@ impl Cluster {
         let bytes = (0..1 + random.below(200)).map(|_| random.next_u64() as u8).collect();
         let noise =
             PeerMessage { from: self.hosts[(index + 1) % count].id, to, lane: Lane::Control, bytes, is_garbage: true };
-        let mut message = self.network.last_for(index).filter(|_| !random.one_in(4)).cloned().unwrap_or(noise);
+        let mut message = self.network.last_message_to(index).filter(|_| !random.one_in(4)).cloned().unwrap_or(noise);
         let cluster_offset = message.bytes.windows(CLUSTER_ID.len()).position(|window| window == CLUSTER_ID);
         match (random.below(3), cluster_offset) {
             (_, None) => {}

@@ -6,7 +6,7 @@ use crate::actors::outbound::Outbound;
 use crate::actors::users::assignments;
 use crate::checkers::consensus::CLUSTER_ID;
 use crate::context::Context;
-use crate::environment::member_disk::Interrupted;
+use crate::environment::member_disk::WriteOutcome;
 use crate::environment::random::Random;
 use crate::faults::Fault;
 use crate::report::Count;
@@ -28,7 +28,7 @@ impl Cluster {
         context.network.cut_all(index);
         self.network.discard(index, context.now_ns);
         match self.hosts[index].process {
-            _ if self.is_out(index) => {} // it has stopped permanently
+            _ if self.has_failed(index) => {} // it has stopped permanently
             Process::Down { until_ns } if context.now_ns >= until_ns => self.start(index, context),
             Process::CatchingUp { through, until_ns } => self.catch_up(index, through, until_ns, context),
             _ => {}
@@ -108,21 +108,21 @@ impl Cluster {
 
     /// Kills a member's process, which starts again at `until_ns`. A write in progress is kept, lost or torn.
     pub(super) fn crash(&mut self, index: usize, until_ns: i64, context: &mut Context) {
-        let outcomes = [Interrupted::Kept, Interrupted::Lost, Interrupted::Torn];
+        let outcomes = [WriteOutcome::Kept, WriteOutcome::Lost, WriteOutcome::Torn];
         let count = if self.profile.faults.has(Fault::TornWrite) { 3 } else { 2 };
         self.crash_with(outcomes[context.random.below(count) as usize], index, until_ns, context);
     }
 
-    pub(super) fn crash_with(&mut self, outcome: Interrupted, index: usize, until_ns: i64, context: &mut Context) {
+    pub(super) fn crash_with(&mut self, outcome: WriteOutcome, index: usize, until_ns: i64, context: &mut Context) {
         if matches!(self.hosts[index].process, Process::Down { .. }) {
             return;
         }
         context.report.count(Count::Crashes);
         if self.hosts[index].disk.is_writing() {
             context.report.count(match outcome {
-                Interrupted::Kept => Count::CommitsKept,
-                Interrupted::Lost => Count::CommitsLost,
-                Interrupted::Torn => Count::TornWrites,
+                WriteOutcome::Kept => Count::CommitsKept,
+                WriteOutcome::Lost => Count::CommitsLost,
+                WriteOutcome::Torn => Count::TornWrites,
             });
         }
         self.end_process(index, outcome, Process::Down { until_ns }, context);
@@ -130,10 +130,10 @@ impl Cluster {
 
     pub(super) fn finish_stop(&mut self, index: usize, context: &mut Context) {
         context.report.count(Count::Restarts);
-        self.end_process(index, Interrupted::Lost, Process::Down { until_ns: self.hosts[index].restart_ns }, context);
+        self.end_process(index, WriteOutcome::Lost, Process::Down { until_ns: self.hosts[index].restart_ns }, context);
     }
 
-    fn end_process(&mut self, index: usize, outcome: Interrupted, next: Process, context: &mut Context) {
+    fn end_process(&mut self, index: usize, outcome: WriteOutcome, next: Process, context: &mut Context) {
         let host = &mut self.hosts[index];
         host.disk.crash(outcome);
         (host.process, host.paused_until_ns) = (next, 0);
@@ -148,13 +148,13 @@ impl Cluster {
                 context.report.count(Count::CatchUps);
                 let until_ns = context.now_ns + self.profile.election_timeout_ns;
                 let next = Process::CatchingUp { through: *through, until_ns };
-                return self.end_process(index, Interrupted::Kept, next, context);
+                return self.end_process(index, WriteOutcome::Kept, next, context);
             }
             (MemberError::Behind { .. }, Condition::RolledBack { .. }) => return self.end_rollback(index, context),
             // An upgrade does not check a learner that joins later, so restart it with the new release.
             (MemberError::NewerLogic { logic_version }, _) if !self.checker.was_upgraded_with(self.hosts[index].id) => {
                 self.hosts[index].release = *logic_version;
-                return self.end_process(index, Interrupted::Kept, Process::Down { until_ns: 0 }, context);
+                return self.end_process(index, WriteOutcome::Kept, Process::Down { until_ns: 0 }, context);
             }
             (MemberError::LostBlocks { .. }, Condition::RolledBack { .. }) => Count::RollbacksFound,
             (MemberError::Wiped { .. }, Condition::Wiped) => Count::WipesFound,
@@ -170,8 +170,8 @@ impl Cluster {
             }
         };
         context.report.count(counter);
-        self.end_process(index, Interrupted::Kept, Process::Down { until_ns: 0 }, context);
-        self.hosts[index].condition = Condition::Out;
+        self.end_process(index, WriteOutcome::Kept, Process::Down { until_ns: 0 }, context);
+        self.hosts[index].condition = Condition::Failed;
     }
 }
 

@@ -3,7 +3,7 @@
 
 use super::{Cluster, Condition, Host, Process};
 use crate::context::Context;
-use crate::environment::member_disk::{DiskImage, Interrupted};
+use crate::environment::member_disk::{DiskImage, WriteOutcome};
 use crate::report::Count;
 use cluster::config::MemberId;
 use cluster::request::Request;
@@ -74,7 +74,7 @@ impl Cluster {
         let id = (old_id..).step_by(self.hosts.len()).find(|id| *id > highest).expect("the range is endless");
         context.network.cut_all(index);
         let host = &mut self.hosts[index];
-        host.disk.crash(Interrupted::Lost);
+        host.disk.crash(WriteOutcome::Lost);
         host.disk.image = DiskImage::empty(self.profile.wal_bytes, context.random.next_u64(), MemberSet::default());
         (host.id, host.first_membership, host.backup) = (id, Membership::default(), None);
         (host.condition, host.process) = (Condition::Intact, Process::Down { until_ns: context.now_ns });

@@ -4,7 +4,7 @@
 
 use super::OrderEntryHandler;
 use crate::client::copy_batch::CopyBatch;
-use crate::client::replay::{Purpose, Replay};
+use crate::client::replay::{Replay, ReplayPurpose};
 use crate::session::resend::SentMessage;
 
 /// Events per batch. The next batch begins when the copies of this one are in the log, which bounds the queue of
@@ -55,7 +55,7 @@ impl OrderEntryHandler {
         } else {
             let cursor = previous.cursor.filter(|cursor| cursor.next_event <= first);
             let cursor = cursor.unwrap_or_else(|| self.state.first_cursor());
-            self.begin_replay(Replay::new(cursor, first, last, Purpose::CarryOver));
+            self.begin_replay(Replay::new(cursor, first, last, ReplayPurpose::CarryOver));
         }
         self.batch = Some(batch);
         true
@@ -66,7 +66,7 @@ impl OrderEntryHandler {
     pub(super) fn stop_carrying_over(&mut self) {
         self.is_logged_on = false;
         self.batch = None;
-        if self.replay.take_if(|replay| matches!(replay.purpose, Purpose::CarryOver)).is_some() {
+        if self.replay.take_if(|replay| matches!(replay.purpose, ReplayPurpose::CarryOver)).is_some() {
             self.request_missed_events();
         }
     }

@@ -3,7 +3,7 @@
 
 use super::OrderEntryHandler;
 use crate::client::history::NO_CHECKPOINT;
-use crate::client::replay::Purpose;
+use crate::client::replay::ReplayPurpose;
 use crate::client::state::SessionState;
 use crate::session::news;
 use crate::session::resend::SentMessage;
@@ -54,7 +54,7 @@ impl OrderEntryHandler {
         if let Some((first, last)) = gone {
             let is_loss = last_resendable >= first; // otherwise only session messages are gone
             match &mut replay.purpose {
-                Purpose::Resend(resender) => {
+                ReplayPurpose::Resend(resender) => {
                     let events = [first, last.min(replay.last_event)];
                     let [first, last] = events.map(|event| self.state.number_of(event));
                     resender.skip(first, last, now_ns);
@@ -62,7 +62,7 @@ impl OrderEntryHandler {
                         self.push_news(|body| news::write_unavailable(&format!("Messages {first} to {last}"), body));
                     }
                 }
-                Purpose::CarryOver => self.skip_carry_over(last, is_loss),
+                ReplayPurpose::CarryOver => self.skip_carry_over(last, is_loss),
             }
         }
         self.end_replay_if_finished(now_ns);

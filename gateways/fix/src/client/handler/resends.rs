@@ -2,7 +2,7 @@
 
 use super::{OrderEntryHandler, Resend};
 use crate::client::recorded_events::RecordedEvent;
-use crate::client::replay::{Purpose, Replay};
+use crate::client::replay::{Replay, ReplayPurpose};
 use crate::session::resend::{Resender, write_keep_alive};
 use crate::trading::instruments::Instruments;
 use crate::trading::report::MissingData;
@@ -40,7 +40,7 @@ impl OrderEntryHandler {
             resender.end(comp_ids, now_ns, writer);
         } else {
             let cursor = self.state.first_cursor();
-            self.begin_replay(Replay::new(cursor, first_event, last_event, Purpose::Resend(resender)));
+            self.begin_replay(Replay::new(cursor, first_event, last_event, ReplayPurpose::Resend(resender)));
         }
         true
     }
@@ -56,7 +56,7 @@ impl OrderEntryHandler {
         self.reporter.epoch = epoch;
         if let Some(report) = replay.apply(number, event, command, &mut self.reporter, instruments)? {
             let sent = report.sent(self.state.number_of(number), event.time_ns);
-            if let Purpose::Resend(resender) = &mut replay.purpose {
+            if let ReplayPurpose::Resend(resender) = &mut replay.purpose {
                 resender.write(&sent, &self.comp_ids, now_ns, &mut self.outbox.writer);
             } else if let Some(batch) = &mut self.batch {
                 // The reports are carried over a sequence reset.
@@ -71,7 +71,7 @@ impl OrderEntryHandler {
 
     pub(super) fn end_replay_if_finished(&mut self, now_ns: i64) {
         if let Some(replay) = self.replay.take_if(|replay| replay.is_finished()) {
-            if let Purpose::Resend(resender) = replay.purpose {
+            if let ReplayPurpose::Resend(resender) = replay.purpose {
                 resender.end(&self.comp_ids, now_ns, &mut self.outbox.writer);
             } else if let Some(batch) = &mut self.batch {
                 batch.cursor = Some(replay.cursor);
@@ -86,7 +86,8 @@ impl OrderEntryHandler {
         if self.awaits_logon_response || self.is_resetting() || !self.outbox.output().is_empty() {
             return false;
         }
-        let is_resending = self.replay.as_ref().is_some_and(|replay| matches!(replay.purpose, Purpose::Resend(_)));
+        let is_resending =
+            self.replay.as_ref().is_some_and(|replay| matches!(replay.purpose, ReplayPurpose::Resend(_)));
         let may_have_gap = is_resending || !self.resends.is_empty() || self.state.delivery.may_have_gap();
         if may_have_gap && self.state.first_number == 0 {
             return false; // after an operator's reset, message 1 may be a report, which a gap fill would replace

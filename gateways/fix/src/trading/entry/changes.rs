@@ -19,7 +19,7 @@ use gateways::addressing::for_logic_version;
 /// Returns true if a replace depends on something that the engine does not keep: the quantity that was busted, the
 /// minimum quantity, or the type and stop price of a stop-limit order, which may have been triggered.
 pub(super) fn needs_order(message: &Message, orders: &Orders) -> bool {
-    orders.has_live_busted()
+    orders.has_live_order_with_bust()
         || message.get(ORD_TYPE) == Some(b"4")
         || message.get(MIN_QTY).is_some_and(|quantity| quantity != b"0")
 }

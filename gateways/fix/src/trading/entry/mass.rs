@@ -81,7 +81,7 @@ impl CommandEncoder {
         let count = orders.live().filter(is_selected).count();
         if count > MASS_STATUS_MAX {
             let reason_text = "too many live orders to report; request one Symbol (55) at a time";
-            return send(self.responder.decline(message, reason_text, next_in));
+            return send(self.responder.business_reject(message, reason_text, next_in));
         }
         // `ClientOrderId` serves here and below only as a buffer for a number's digits.
         let total = ClientOrderId::of_number(count as u64);

@@ -1,7 +1,7 @@
 //! The classification of every standard field of the messages that the gateway accepts. A standard field that is
 //! not listed is rejected, too.
 
-use super::Rule::{Describes, Honoured, Informational, Only, Rejected, When};
+use super::Rule::{DescribesInstrument, Honoured, Informational, Only, Rejected, When};
 use super::messages::*;
 use super::{Field, conditions};
 
@@ -79,13 +79,13 @@ table! {
     ];
 
     // Descriptions of the instrument that Symbol (55) identifies.
-    Describes(&[]) => [
+    DescribesInstrument(&[]) => [
         22 SecurityIDSource, 106 Issuer, 107 SecurityDesc, 207 SecurityExchange, 348 EncodedIssuerLen,
         349 EncodedIssuer, 350 EncodedSecurityDescLen, 351 EncodedSecurityDesc, 454 NoSecurityAltID, 455 SecurityAltID,
         456 SecurityAltIDSource, 470 CountryOfIssue, 471 StateOrProvinceOfIssue, 472 LocaleOfIssue
     ];
-    Describes(&["CS", "FOR", "FXSPOT", "NONE"]) => [167 SecurityType];
-    Describes(&["4", "5"]) => [460 Product];
+    DescribesInstrument(&["CS", "FOR", "FXSPOT", "NONE"]) => [167 SecurityType];
+    DescribesInstrument(&["4", "5"]) => [460 Product];
 
     // Accepted with the values that ask for what the venue does anyway.
     Only(&["0"]) => [63 SettlType, 775 BookingType, 854 QtyType, 1092 PriceProtectionScope];

@@ -77,7 +77,7 @@ impl ReportGenerator {
     ) -> Result<(), MissingData> {
         let instrument = instruments.get(order.instrument).ok_or(MissingData::Instrument(order.instrument))?;
         let execution = ExecutionReport {
-            cause: ExecKind::Rejected(reasons::of_order(reason, self.version)),
+            cause: ExecKind::Rejected(reasons::ord_rej_reason(reason, self.version)),
             exec_id: &self.exec_id,
             id: order.id.text(),
             original_id: None,
@@ -106,7 +106,7 @@ impl ReportGenerator {
         let reject = CancelReject {
             id: field(fix_fields, CL_ORD_ID).unwrap_or_default(),
             target,
-            reason: reasons::of_change(reason, self.version),
+            reason: reasons::cxl_rej_reason(reason, self.version),
             text,
             is_replace: REPLACES.contains(&event.template),
             format: self.format,

@@ -45,7 +45,7 @@ impl Responder {
             }
             Some(b"4") if is_snapshot_request && instruments.all().count() > LIST_MAX => {
                 let reason_text = "too many instruments to list; request one Symbol (55) at a time";
-                send(self.decline(message, reason_text, next_in));
+                send(self.business_reject(message, reason_text, next_in));
             }
             Some(b"4") if is_snapshot_request => self.send_fragments(message, next_in, instruments.all(), send),
             _ => {
@@ -107,7 +107,11 @@ impl Responder {
     /// Responds to a `SecurityStatusRequest`.
     pub fn security_status(&mut self, message: &Message, next_in: u64, instruments: &Instruments) -> &[u8] {
         if message.get(SUBSCRIPTION_REQUEST_TYPE) != Some(b"0") {
-            return self.decline(message, "SubscriptionRequestType (263) must be 0 on the order entry port", next_in);
+            return self.business_reject(
+                message,
+                "SubscriptionRequestType (263) must be 0 on the order entry port",
+                next_in,
+            );
         }
         let symbol = symbol_of(message).filter(|symbol| symbol.len() <= ID_BYTES_MAX).unwrap_or(NO_SYMBOL);
         let phase = instruments.find(symbol).and_then(|instrument| instruments.phase(instrument.id));

@@ -52,8 +52,8 @@ impl Responder {
             Some(b"2") if self.status_subscription.as_ref().is_some_and(|active| active.id == id) => {
                 self.status_subscription = None;
             }
-            Some(b"2") => return self.decline(message, "no subscription has this TradSesReqID (335)", next_in),
-            _ => return self.decline(message, "SubscriptionRequestType (263) must be 0, 1 or 2", next_in),
+            Some(b"2") => return self.business_reject(message, "no subscription has this TradSesReqID (335)", next_in),
+            _ => return self.business_reject(message, "SubscriptionRequestType (263) must be 0, 1 or 2", next_in),
         }
         write(id, DAY, status, false, &mut self.fields);
         self.encode_message(TRADING_SESSION_STATUS, next_in)
