@@ -54,7 +54,7 @@ class Report:
         return not self.problems
 
 
-def verify(folder: Path, *, on_segment: Callable[[SegmentReport], None] = lambda _: None) -> Report:
+def verify(folder: Path | str, *, on_segment: Callable[[SegmentReport], None] = lambda _: None) -> Report:
     """Check every segment of a journal: page lengths, headers, checksums, hash chain and numbering. Data read from the
     page cache is compared with the disk.
 
@@ -62,6 +62,7 @@ def verify(folder: Path, *, on_segment: Callable[[SegmentReport], None] = lambda
 
     Raises `NotAJournal`, `UnknownFormat`.
     """
+    folder = Path(folder)
     check_utf8_path(folder)
     if not folder.is_dir():
         raise NotAJournal(f"there is no journal in {folder}")

@@ -122,7 +122,7 @@ class LogBuilder(ABC):
         self._retention: LogRetention | None = None
         self._caught_up = False
         self._committed_at = self._housekeeping_at = self._progress_reported_at = self._status_logged_at = 0.0
-        self._full = False
+        self._is_open = self._full = False
         self._end_seq = 0
         self._appended_index = self._committed_index = 0
         """Indices of the last block that was recorded, and of the last one whose record is durable."""
@@ -179,6 +179,7 @@ class LogBuilder(ABC):
         except BaseException:
             self._stack.close()
             raise
+        self._is_open = True
         self.log.info(f"{self.service_name} started", journal=str(config.journal), log=str(config.log), seq=self._seq)
 
     @property
@@ -413,6 +414,7 @@ class LogBuilder(ABC):
     def catch_up(self, stopped: Callable[[], bool] = lambda: False) -> None:
         """Record until the end of the journal is reached and committed."""
         started_at, recorded_before = time.monotonic(), self.recorded
+        self._caught_up = False  # the journal may have grown since the last duty cycle
         while not (self._caught_up and self._commit()):
             if stopped():
                 return
@@ -428,6 +430,8 @@ class LogBuilder(ABC):
 
     def do_work(self) -> bool:
         """Run one duty cycle of recording and serving. Return True if any work was done."""
+        if not self._is_open:
+            raise RecorderFailed(f"the {self.service_name} is not open; call start(), or use it in a `with` block")
         try:
             return self._duty_cycle()
         except EventLogDamaged:
@@ -572,6 +576,7 @@ class LogBuilder(ABC):
 
     def close(self) -> None:
         """Close without committing pending records."""
+        self._is_open = False
         self._stack.close()
 
     def __enter__(self) -> Self:

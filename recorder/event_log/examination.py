@@ -37,7 +37,7 @@ class SegmentEnd:
 
 
 def examine(
-    folder: Path,
+    folder: Path | str,
     on_segment: Callable[[int], None] = lambda _: None,
     *,
     from_seq: int = 1,
@@ -49,6 +49,7 @@ def examine(
 
     `on_segment(next_seq)` is called after each segment. `row_bytes` is the row size to assume without a `log.json`.
     """
+    folder = Path(folder)
     first_seqs, ends = segments(folder), []
     end = len(first_seqs) if to_seq is None else bisect.bisect_right(first_seqs, to_seq)
     first_seqs = first_seqs[max(bisect.bisect_right(first_seqs, from_seq) - 1, 0) : end]
