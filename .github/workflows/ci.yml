@@ -24,7 +24,7 @@ jobs:
           python-version: "3.11"
       - uses: mamba-org/setup-micromamba@v2
       - name: Install the servers that the tests start
-        run: sudo apt-get update && sudo apt-get install -y postgresql redis-server prometheus
+        run: sudo apt-get update && sudo apt-get install -y postgresql pgbouncer redis-server prometheus
       - run: .ci/run
 
   wheel:
