@@ -7,7 +7,9 @@ import numpy as np
 BUCKETS = 480
 LATENCY_NS_MIN, LATENCY_NS_MAX = 1e3, 1e11
 EDGES_NS = np.geomspace(LATENCY_NS_MIN, LATENCY_NS_MAX, BUCKETS)
-"""Upper edges of the latency buckets: each 4 % above the one before."""
+"""Upper edges of the latency buckets: each 4 % above the one before. The 1-2-5 buckets of the metrics are too
+coarse for the percentiles that the demo prints.
+"""
 
 STATS = np.dtype(
     [

@@ -1,4 +1,5 @@
-//! Appends JSON to a buffer, byte for byte as Python's `json.dumps` writes it.
+//! Appends JSON to a buffer, byte for byte as Python's `json.dumps` writes it. That is the released output of
+//! `journal dump`; serde_json spaces differently and does not escape non-ASCII text.
 
 use std::fmt::{self, Debug, Write};
 
