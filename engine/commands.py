@@ -15,6 +15,7 @@ from typing import SupportsIndex
 import numpy as np
 from numpy.typing import NDArray
 
+from seriatim._common.pickles import loads_older_pickles
 from seriatim.engine.calendar_commands import CalendarCommand
 from seriatim.engine.decimals import amount_of, count_of
 from seriatim.engine.values import I64, U8, U32, U64, checked_int
@@ -119,6 +120,7 @@ class NewOrder:
         )
 
 
+@loads_older_pickles
 @dataclass(frozen=True, slots=True)
 class CancelOrder:
     """FIX OrderCancelRequest (F): cancels one of the session's live orders.
@@ -149,6 +151,7 @@ class ReduceOrder:
     quantity: int
 
 
+@loads_older_pickles
 @dataclass(frozen=True, slots=True)
 class ReplaceOrder:
     """FIX OrderCancelReplaceRequest (G): sets a new price and total quantity, including the filled quantity. Priority
@@ -199,6 +202,7 @@ class MassCancel:
     account: int | None = None
 
 
+@loads_older_pickles
 @dataclass(frozen=True, slots=True)
 class ConfigureSession:
     """Configures cancel-on-disconnect and cancel-on-logoff for the sending session. With `grace_ns`, orders survive a

@@ -14,6 +14,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import asdict, dataclass, field, replace
 from fractions import Fraction
 
+from seriatim._common.pickles import loads_older_pickles
 from seriatim.engine.calendars import Calendar
 from seriatim.engine.commands import Instrument, SetInstrumentRules, SetLimits
 from seriatim.engine.instrument_table import InstrumentTable
@@ -37,6 +38,7 @@ class ScheduledPhase:
     phase: TradingPhase
 
 
+@loads_older_pickles
 @dataclass(frozen=True, slots=True)
 class InstrumentSettings:
     """Settings of one instrument."""
@@ -71,6 +73,7 @@ class Holding:
     open_sells: int
 
 
+@loads_older_pickles
 @dataclass(frozen=True, slots=True)
 class OwnerSettings:
     """Risk entry of a session or of a user's account. The entry is created when first configured.
@@ -156,6 +159,7 @@ class UserSettings:
     """Session ids, ascending. A user's sessions exclude those of its tenants."""
 
 
+@loads_older_pickles
 @dataclass(frozen=True, slots=True)
 class Settings:
     """All settings of an engine."""

@@ -4,6 +4,7 @@ from dataclasses import InitVar, dataclass, field
 from pathlib import Path
 from typing import Annotated
 
+from seriatim._common.pickles import loads_older_pickles
 from seriatim._common.validation import Range, check_types
 from seriatim.aeron import Channel
 from seriatim.auth.keys import check_channel, check_reach, resolve_key
@@ -86,6 +87,7 @@ class ReceiverChannels:
             check_channel("response_channel", self.response)
 
 
+@loads_older_pickles
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PublisherConfig:
     """Settings of one publisher.

@@ -7,12 +7,14 @@ from typing import Any, Self
 
 from seriatim._common.closeable import Closeable
 from seriatim._common.deferred import np
+from seriatim._common.pickles import loads_older_pickles
 from seriatim._core.replica import Replica as NativeReplica
 
 CLUSTER_ID_BYTES = 16
 USER_NAME_BYTES = 16
 
 
+@loads_older_pickles
 @dataclass(frozen=True, slots=True)
 class State:
     """A replica's position and state hashes."""

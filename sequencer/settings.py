@@ -7,6 +7,7 @@ with Replica.load(…) as replica:
 from collections.abc import Iterator
 from dataclasses import dataclass
 
+from seriatim._common.pickles import loads_older_pickles
 from seriatim.engine.open_orders import LiveOrders, live_orders
 from seriatim.engine.sections import Sections
 from seriatim.engine.settings import Settings, settings_of
@@ -24,6 +25,7 @@ COPY = "II"
 """`struct` format of a drop copy subscription: recipient and source."""
 
 
+@loads_older_pickles
 @dataclass(frozen=True, slots=True)
 class SessionSettings:
     """The settings of one session, open or ended. Its limits are in the engine's settings."""
@@ -46,6 +48,7 @@ class SessionSettings:
     """The label of the tenant (a gateway's client) that owns it; empty if it has none."""
 
 
+@loads_older_pickles
 @dataclass(frozen=True, slots=True)
 class VenueSettings:
     """A venue's settings at one position of the log."""

@@ -1,5 +1,7 @@
 """Limits of the engine. The native engine defines its own copy."""
 
+from seriatim._aliases import add_aliases
+
 PRICE_MAX = 10**12
 QUANTITY_MAX = 10**12
 VALUE_MAX = 2**63 - 1
@@ -39,3 +41,5 @@ RISK_ENTRIES_OWN_MAX = 32_768
 RATE_INTERVAL_MIN_NS = 1_000_000
 RATE_INTERVAL_MAX_NS = 3_600_000_000_000
 GRACE_MAX_NS = 86_400_000_000_000
+
+add_aliases(globals())

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Annotated, Any, BinaryIO
 
 from seriatim._common.numbers import UNITS_NS
+from seriatim._common.pickles import loads_older_pickles
 from seriatim._common.validation import Range, check_types, from_table, named_tables, read_toml
 from seriatim.auth.users import check_user_name
 from seriatim.config import IPC, ClientConfig, check_settings
@@ -36,6 +37,7 @@ RELOADABLE = frozenset({"counterparties", "tls"})
 """The fields of `FixConfig` that may change while the gateway runs."""
 
 
+@loads_older_pickles
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Counterparty:
     """A firm that may log on.
@@ -101,6 +103,7 @@ class Counterparty:
         return max(int(match[1]) * UNITS_NS[match[2]], 1) if match else 0
 
 
+@loads_older_pickles
 @dataclass(frozen=True, slots=True, kw_only=True)
 class FixConfig:
     """Settings of one FIX gateway.

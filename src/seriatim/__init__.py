@@ -13,7 +13,7 @@ import sys
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
-from seriatim._aliases import AliasImporter
+from seriatim._aliases import AliasImporter, former_submodule
 
 if TYPE_CHECKING:
     from seriatim.client import AsyncClient, Client, Link, administer
@@ -69,7 +69,7 @@ if not TYPE_CHECKING:  # otherwise a type checker would accept any name
 
     def __getattr__(name: str) -> Any:
         if name not in _MODULES:
-            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+            return former_submodule(__name__, name)
         value = getattr(import_module(_MODULES[name]), name)
         globals()[name] = value
         return value

@@ -1,11 +1,12 @@
-"""Import paths and names that earlier releases offered. Each resolves to the same object as its current name."""
+"""Import paths and names that earlier releases offered. Each behaves like its current name."""
 
 import sys
-from functools import partial
+from functools import partial, wraps
 from importlib import import_module
 from importlib.machinery import ModuleSpec
 from importlib.util import find_spec
-from types import ModuleType
+from operator import attrgetter
+from types import FunctionType, ModuleType
 from typing import Any, TypeVar
 
 T = TypeVar("T")
@@ -18,15 +19,18 @@ MODULES = {
     "seriatim.journal.segment": "seriatim.journal.storage.segment",
     "seriatim.link": "seriatim.client._link",
     "seriatim.sequencer.follow": "seriatim.recorder.follow",
+    "seriatim.sequencer.recorder.lag": "seriatim.sequencer.service.lag",
     "seriatim.sequencer.recorder": "seriatim.recorder",
     "seriatim.session_history": "seriatim.client.history",
     "seriatim.trust": "seriatim.auth.keys",
     "seriatim.users": "seriatim.auth.users",
 }
-"""Former import path to current import path."""
+"""Former import path to current import path. The first match counts, so a module precedes its package."""
 
 NAMES = {
     "seriatim.auth.keys": {"bare_key": "strip_key", "one_key": "resolve_key"},
+    "seriatim.auth.users": {"OWNED_SINCE": "ASSIGNMENTS_LOGIC_VERSION"},
+    "seriatim.engine.state.limits": {"ORDERS_RESERVED": "OPERATOR_RESERVE_DIVISOR"},
     "seriatim.journal": {"HistoryGone": "HistoryTruncated", "NotThisEventLog": "EventLogMismatch"},
     "seriatim.recorder.event_log": {"Told": "SessionEventBatch"},
     "seriatim.recorder.follow": {"COMMAND_PLACE": "COMMAND_ROW", "Follow": "Follower"},
@@ -71,22 +75,27 @@ PICKLED_MODULES = {
 
 
 def add_aliases(namespace: dict[str, Any]) -> None:
-    """Add a module's former names to its namespace and `__all__`, and bind its former submodules that are loaded."""
+    """Add a module's former names to its namespace and `__all__`, and make its former submodules attributes."""
     path = namespace["__name__"]
-    names = NAMES[path]
+    names = NAMES.get(path, {})
     namespace.update({former: namespace[current] for former, current in names.items()})
     if "__all__" in namespace:
         namespace["__all__"] = [*namespace["__all__"], *names]
-    for former, current in MODULES.items():
-        package, _, name = former.rpartition(".")
-        if package == path and current in sys.modules:
-            namespace[name] = sys.modules[current]
+    if any(former.startswith(f"{path}.") for former in MODULES):
+        namespace["__getattr__"] = partial(former_submodule, path)
     # A pickle refers to the module that defined a class, not to the package that exports it.
     for former, current in names.items():
         if isinstance(renamed := namespace[current], type):
             setattr(sys.modules[renamed.__module__], former, renamed)
     # Not left to `AliasImporter`: importing `journal.verify` would replace the function of that name with a module.
     sys.modules.update(dict.fromkeys(PICKLED_MODULES.get(path, ()), sys.modules[path]))
+
+
+def former_submodule(package: str, name: str) -> ModuleType:
+    """Import the module that was once `package.name`. Raises AttributeError if there was none."""
+    if (current := MODULES.get(f"{package}.{name}")) is None:
+        raise AttributeError(f"module {package!r} has no attribute {name!r}")
+    return import_module(current)
 
 
 def with_member_aliases(cls: type[T]) -> type[T]:
@@ -96,12 +105,22 @@ def with_member_aliases(cls: type[T]) -> type[T]:
     and so reaches an override or a patch of either.
     """
     for former, current in MEMBERS[f"{cls.__module__}.{cls.__name__}"].items():
-        setattr(cls, former, vars(cls)[current])
-        setattr(cls, current, ForwardedMember(former))
+        member = vars(cls)[current]
+        setattr(cls, former, member)
+        setattr(cls, current, _forwarder(member, former))
     return cls
 
 
-class ForwardedMember:
+def _forwarder(member: object, target: str) -> object:
+    """Return a member of the same kind (property, method or class attribute) that forwards to the name `target`."""
+    if isinstance(member, property):
+        return property(attrgetter(target), doc=member.__doc__)
+    if isinstance(member, FunctionType):
+        return wraps(member)(lambda self, /, *args, **kwargs: getattr(self, target)(*args, **kwargs))
+    return ForwardedAttribute(target)
+
+
+class ForwardedAttribute:
     """A descriptor that returns another attribute of the same instance or class."""
 
     def __init__(self, target: str) -> None:

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Annotated, Any
 
 from seriatim._common.limits import CLIENT_TIMEOUT_S, NODE_SEGMENT_BYTES_MIN, ORDERS_MAX
+from seriatim._common.pickles import loads_older_pickles
 from seriatim._common.validation import Range, check_types
 from seriatim.auth._tls import check_server_tls, resolve_ca
 from seriatim.auth.keys import check_channel, check_listening, resolve_key, strip_key
@@ -116,6 +117,7 @@ class RetentionPolicy:
 KEEP_ALL = RetentionPolicy()
 
 
+@loads_older_pickles
 @dataclass(frozen=True, slots=True, kw_only=True)
 class NodeConfig:
     """Settings of a node.
@@ -240,6 +242,7 @@ class MemberSource(ABC):
         """Return `config` itself, or a copy with further `members` and `recorders` appended."""
 
 
+@loads_older_pickles
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ClientConfig:
     """Settings of a client, such as `ClientConfig(user="alice", key_file="alice.key")`.
@@ -318,6 +321,7 @@ FIX_HOLD_NS = 7 * 24 * 3_600 * 1_000_000_000
 """Default of `RecorderConfig.fix_hold_ns`: a week, long enough for a firm that is away over a holiday."""
 
 
+@loads_older_pickles
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RecorderConfig:
     """Settings of a recorder.

@@ -3,17 +3,18 @@
 import pickle
 import subprocess
 import sys
-from dataclasses import replace
+from dataclasses import MISSING, fields, replace
 from importlib import import_module
 from inspect import signature
 from pathlib import Path
 from pkgutil import resolve_name
-from unittest.mock import patch, sentinel
+from unittest.mock import Mock, create_autospec
 
 import pytest
 
 from seriatim import journal, marketdata, simulator
 from seriatim._aliases import MEMBERS, MODULES, NAMES
+from seriatim.aeron import Channel
 from seriatim.gateways.fix.message import Message
 from seriatim.recorder import event_log
 from seriatim.recorder.follow import Follower
@@ -34,10 +35,12 @@ def test_a_former_name_is_the_current_object_and_is_exported():
             assert exported[former] is exported[current], f"{path}.{former}"
 
 
-def test_a_former_member_is_the_current_one():
+def test_every_current_member_forwards_to_its_former_name():
     for path, names in MEMBERS.items():
         for former, current in names.items():
-            assert resolve_name(f"{path}.{former}") is resolve_name(f"{path}.{current}")
+            member, instance = vars(resolve_name(path))[current], Mock()
+            value, expected = member.__get__(instance), getattr(instance, former)
+            assert value() is expected() if callable(member) else value is expected
 
 
 @pytest.mark.parametrize("name", ["whole", "unsigned"])
@@ -49,13 +52,21 @@ def test_the_library_calls_an_override_of_either_name(name):
     assert type("Subclass", (mixin, Message), {})(((34, "7"),)).number == 14
 
 
-def test_an_override_or_a_patch_of_a_former_member_replaces_the_current_one():
-    for path, names in MEMBERS.items():
-        cls = resolve_name(path)
-        for former, current in names.items():
-            assert getattr(type("Subclass", (cls,), {former: sentinel.override}), current) is sentinel.override
-            with patch.object(cls, former, sentinel.patch):
-                assert getattr(cls, current) is sentinel.patch
+def test_a_renamed_method_can_be_mocked_with_its_signature():
+    message = create_autospec(Message, instance=True)
+    message.unsigned(34)
+    message.unsigned.assert_called_once_with(tag=34)
+
+
+def test_a_renamed_property_stays_read_only():
+    with pytest.raises(AttributeError):
+        marketdata.Books().feed_state = None
+
+
+def test_is_loopback_of_the_first_release_is_still_offered():
+    is_loopback = resolve_name("seriatim.trust:is_loopback")
+    assert is_loopback(Channel.parse("aeron:udp?endpoint=localhost:9000"))
+    assert not is_loopback(Channel.parse("aeron:udp?endpoint=0.0.0.0:9000"))
 
 
 def test_every_form_of_import_works_as_the_first_import():
@@ -86,6 +97,16 @@ def test_a_pickle_of_an_earlier_release_loads():
         *(journal.Block, journal.FrameTable, journal.Meta, journal.HistoryTruncated),
         *(event_log.Examination, event_log.SessionEventBatch, marketdata.MarketReplica, marketdata.Packets, Follower),
     ]
+
+
+@pytest.mark.parametrize("release", ["a6accdb", "eec19dc"])
+def test_pickled_dataclasses_keep_each_value_in_its_field(release):
+    """The file pairs an instance of each slotted dataclass with its field names. Each field holds its own name."""
+    for instance, names in pickle.loads(PICKLE.with_name(f"{release}-fields.pickle").read_bytes()):
+        assert [getattr(instance, name) for name in names] == names, type(instance)
+        for added in (field for field in fields(instance) if field.name not in names):
+            default = added.default_factory() if added.default is MISSING else added.default
+            assert getattr(instance, added.name) == default, type(instance)
 
 
 def test_a_pickle_loads_before_any_import_and_replaces_no_function():
@@ -126,8 +147,11 @@ with ThreadPoolExecutor(8) as pool:
     subprocess.run([sys.executable, "-c", program], check=True, timeout=60)
 
 
-def test_a_former_submodule_is_an_attribute_of_the_package_that_loads_it():
-    program = "import seriatim.journal; seriatim.journal.segment.Segment"
+def test_a_former_submodule_is_an_attribute_of_its_package():
+    program = """
+import seriatim.journal, seriatim.sequencer
+seriatim.users.User, seriatim.journal.segment.Segment, seriatim.journal.event_log.Told, seriatim.sequencer.follow.Follow
+"""
     subprocess.run([sys.executable, "-c", program], check=True, timeout=60)
 
 

@@ -63,6 +63,11 @@ def check_channel(what: str, text: str) -> None:
         raise ConfigError(f"{what} is {text!r}, a spy channel, which cannot be used here; {hint}")
 
 
+def is_loopback(channel: Channel) -> bool:
+    """True if all hosts of a UDP channel are `localhost` or a loopback address. No name is looked up."""
+    return bool(hosts(channel)) and all(host == "localhost" or _is_loopback(host) for host in hosts(channel))
+
+
 def resolves_to_loopback(channel: Channel) -> bool:
     """True if all hosts of a UDP channel resolve to loopback. The name lookup can take seconds."""
     return bool(hosts(channel)) and all(

@@ -18,6 +18,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
+from seriatim._aliases import add_aliases
+from seriatim._common.pickles import loads_older_pickles
 from seriatim._common.validation import check_types, path_in, read_toml
 from seriatim.auth._assignments import RANGES_MAX, Span, check_disjoint, read_numbers, spans
 from seriatim.auth.keys import read_key, read_retiring_key, strip_key
@@ -42,6 +44,7 @@ OWNED = {"accounts": AssignedKind.ACCOUNT, "self-trade-groups": AssignedKind.SEL
 """Optional keys of a user's table, and the kind of assignment that each lists."""
 
 
+@loads_older_pickles
 @dataclass(frozen=True, slots=True)
 class User:
     """A user of a venue. Raises ConfigError if the name, key or roles are invalid."""
@@ -168,3 +171,6 @@ def _read_user(path: Path, name: str, table: Any) -> User:
         roles |= ROLES[role]
     accounts, groups = (read_numbers(table.get(field, []), f"user {name!r}: {field}") for field in OWNED)
     return User(name, read_key(key_file), roles, accounts, groups, read_retiring_key(key_file))
+
+
+add_aliases(globals())
