@@ -86,7 +86,8 @@ class RedisStore(Closeable):
         self._refresh_nodes()
         self._check_eviction()
         if not self._redis.exists(CHECKPOINT):
-            # XGROUP CREATE with MKSTREAM creates an empty stream. Another sink may have begun meanwhile.
+            # A stream that never had an entry is unused: a reader may have created it with XGROUP CREATE MKSTREAM.
+            # The checkpoint is checked again because another sink may have started meanwhile.
             is_used = any(_last_id(self._redis, name) > (0, 0) for name in STREAMS)
             if (is_used or self._redis.exists(POSITIONS, INSTRUMENTS)) and not self._redis.exists(CHECKPOINT):
                 raise ConfigError(f"the checkpoint {CHECKPOINT} is missing: delete all keys {PREFIX}*")
@@ -156,7 +157,8 @@ class RedisStore(Closeable):
         }
         with self._translated_errors():
             self._refresh_nodes()
-            # The first attempt also proves that the user may run each command; a script would stop halfway.
+            # Try a plain transaction first: Redis rejects all of it if the user lacks permission for a command,
+            # whereas a script would stop halfway.
             for is_script in (False, True, True):
                 with self._redis.pipeline(transaction=True) as pipe:
                     last_ids = self._queue_batch(pipe, events, streams, instruments, watches_streams=not is_script)
@@ -272,7 +274,7 @@ class RedisStore(Closeable):
     def _reset_lease(self) -> Iterator[None]:
         self._lease = secrets.token_hex(8)
         if not self._redis.set(RESET_LEASE, self._lease, nx=True, px=RESET_LEASE_MS):
-            raise StoreBusy("another sink is resetting this Redis database, or was a moment ago")
+            raise StoreBusy("another sink is resetting this Redis database, or its lease has not expired yet")
         try:
             yield
         finally:

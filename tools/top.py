@@ -107,7 +107,7 @@ def positions(seqs: dict[str, int]) -> Table:
 
 
 def retention(logs: dict[str, dict[str, Any]]) -> Table:
-    """Table of each truncated log's size, and of the holders that keep the most data from being truncated."""
+    """Table of each log's retained size, and of the largest holds on its truncation."""
     table = plain_table("retention", "MiB")
     for name, usage in logs.items():
         table.add_row(name, f"{usage['kept_bytes'] / MIB:,.1f}")

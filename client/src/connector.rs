@@ -1,4 +1,4 @@
-//! Keeps the connections that a link could use next: to every member of a cluster, and over the fallback.
+//! Maintains a link's standby connections: one to each cluster member, and one over the gRPC fallback.
 //!
 //! A follower responds to a `Connect` with `NotLeader` and a challenge, and keeps the connection. Every member then
 //! announces the leader and its term, and the link changes to the leader of the highest term at once.
@@ -62,7 +62,7 @@ impl<C: Connection> Candidate<C> {
             for (frame, bytes) in frames(message) {
                 match frame {
                     EgressFrame::Refused { number, reason, .. } if number == handshake.correlation_id => match reason {
-                        RefusalReason::NotLeader => redirect = Some(named_leader(bytes)),
+                        RefusalReason::NotLeader => redirect = Some(leader_hint(bytes)),
                         _ => (*refusal, is_valid) = (Some(reason), false),
                     },
                     EgressFrame::Challenge => {
@@ -81,7 +81,7 @@ impl<C: Connection> Candidate<C> {
             }
             true
         });
-        // Members announce themselves. Any other server may have been restarted, and forgotten this connection.
+        // Cluster members send announcements. Other servers are probed, in case a restart has dropped this connection.
         let is_probing = !has_active && !config.is_cluster;
         if !is_probing {
             peer.handshake.postpone_probe(now_ns);
@@ -114,8 +114,9 @@ impl<C: Connection> Candidate<C> {
         self.peer.as_ref().map_or(0, |peer| peer.handshake.term)
     }
 
-    fn leads(&self, silence_ns: i64) -> bool {
-        let is_alive = |peer: &Peer<C>| peer.handshake.nonce.is_some() && peer.handshake.silent_ns < silence_ns;
+    fn leads(&self, liveness_timeout_ns: i64) -> bool {
+        let is_alive =
+            |peer: &Peer<C>| peer.handshake.nonce.is_some() && peer.handshake.silent_ns < liveness_timeout_ns;
         self.follows.is_none() && self.peer.as_ref().is_some_and(is_alive)
     }
 
@@ -180,7 +181,7 @@ impl<C: Connection> Connector<C> {
             }
         }
         let (mut found, newest_term) = (None, self.candidates.iter().map(Candidate::term).max().unwrap_or(0));
-        let mut is_on_trial = false;
+        let mut is_trying_udp = false;
         for candidate in &mut self.candidates {
             let stays_on_primary_path = ![in_use, Some(candidate.endpoint)].contains(&Some(Endpoint::FallbackNode));
             let is_due = self.fallback.as_ref().is_none_or(|fallback| now_ns >= fallback.try_other_path_ns);
@@ -193,13 +194,14 @@ impl<C: Connection> Connector<C> {
             }
             candidate.maintain(transport, config, active.is_some(), now_ns);
             let term = candidate.term();
-            let leads = candidate.leads(silence_ns(config, candidate.endpoint)) && !(1..newest_term).contains(&term);
+            let leads =
+                candidate.leads(liveness_timeout_ns(config, candidate.endpoint)) && !(1..newest_term).contains(&term);
             let is_better = match (active, &mut self.fallback, &mut candidate.peer) {
                 (None, ..) => leads,
                 (Some(active), ..) if stays_on_primary_path => leads && term > active.handshake.term,
                 _ if candidate.endpoint == Endpoint::FallbackNode => leads,
                 (_, Some(fallback), Some(udp)) if udp.handshake.nonce.is_some() && candidate.follows.is_none() => {
-                    is_on_trial = true;
+                    is_trying_udp = true;
                     fallback.try_udp(udp, now_ns)
                 }
                 _ => false,
@@ -209,7 +211,7 @@ impl<C: Connection> Connector<C> {
                 (candidate.status, candidate.reopen_ns) = (Status::Unconnected, now_ns + BACKOFF_MIN_NS);
             }
         }
-        if let Some(fallback) = self.fallback.as_mut().filter(|_| !is_on_trial) {
+        if let Some(fallback) = self.fallback.as_mut().filter(|_| !is_trying_udp) {
             fallback.end_trial();
         }
         if found.is_some() && self.chosen.is_some() && config.members.len() > 1 {
@@ -231,13 +233,13 @@ impl<C: Connection> Connector<C> {
     /// Returns the liveness timeout of the active connection. Dropping the connection to a leader that is only slow
     /// triggers cancel-on-disconnect. A leader therefore gets a single node's longer timeout, unless there is a
     /// fallback to try, or another member reports no leader or a newer term.
-    pub fn active_silence_ns(&self, active: &Handshake, config: &Config) -> i64 {
+    pub fn active_timeout_ns(&self, active: &Handshake, config: &Config) -> i64 {
         let disputes_leader = |candidate: &Candidate<C>| {
             let has_responded = candidate.peer.as_ref().is_some_and(|peer| peer.handshake.nonce.is_some());
             has_responded && (candidate.follows == Some(0) || candidate.term() > active.term)
         };
         match config.has_fallback || self.candidates.iter().any(disputes_leader) {
-            true => silence_ns(config, active.endpoint),
+            true => liveness_timeout_ns(config, active.endpoint),
             false => NODE_SILENCE_NS,
         }
     }
@@ -285,7 +287,7 @@ impl<C: Connection> Connector<C> {
 }
 
 /// Returns the silence after which the node on `endpoint` counts as lost.
-fn silence_ns(config: &Config, endpoint: Endpoint) -> i64 {
+fn liveness_timeout_ns(config: &Config, endpoint: Endpoint) -> i64 {
     match endpoint {
         _ if config.is_cluster => MEMBER_SILENCE_NS,
         Endpoint::Member(_) if config.has_fallback => UDP_SILENCE_NS,
@@ -293,6 +295,6 @@ fn silence_ns(config: &Config, endpoint: Endpoint) -> i64 {
     }
 }
 
-fn named_leader(refused: &[u8]) -> u64 {
+fn leader_hint(refused: &[u8]) -> u64 {
     refused_codec::RefusedDecoder::default().wrap(ReadBuf::new(refused), MESSAGE_HEADER_BYTES, 0, 0).expected()
 }

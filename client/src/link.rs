@@ -371,7 +371,7 @@ impl<T: Transport> Link<T> {
                 peer.repeat_connect(now_ns);
             }
             if status != Status::Connected
-                || peer.handshake.silent_ns > connector.active_silence_ns(&peer.handshake, &self.config)
+                || peer.handshake.silent_ns > connector.active_timeout_ns(&peer.handshake, &self.config)
             {
                 self.on_connection_ended(now_ns);
             }

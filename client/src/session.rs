@@ -369,7 +369,7 @@ pub(crate) fn session_error(session: u32, error: SessionError) -> Error {
         SessionError::TakenOver => Error::TakenOver(session),
         SessionError::Refused { number, reason } => Error::CommandRefused { session, number, reason },
         SessionError::Lost { first, last } => Error::LogLost(Commands { session, first, last }),
-        SessionError::Unknown { first, last } => Error::OutcomeUnknown {
+        SessionError::OutcomeUnknown { first, last } => Error::OutcomeUnknown {
             commands: Commands { session, first, last },
             cause: "they were resent several times without a response from the node".into(),
         },

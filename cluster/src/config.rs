@@ -2,7 +2,7 @@
 
 use journal::membership::Membership;
 use sequencer::sequencer::SequencerConfig;
-use sequencer::session::users::{Assigned, UserName};
+use sequencer::session::users::{Assignment, UserName};
 
 /// Id of a member, never 0.
 pub type MemberId = u64;
@@ -50,7 +50,7 @@ pub struct EpochConfig {
     /// supports; a leader keeps the log's version until an upgrade, because the other members may not know a newer one.
     pub sequencer: SequencerConfig,
     /// Accounts and self-trade groups of users.
-    pub assigned: Vec<Assigned>,
+    pub assigned: Vec<Assignment>,
     /// The names of all users.
     pub users: Vec<UserName>,
     /// True if a gateway may log on only for the names in `users`.

@@ -57,7 +57,7 @@ class Playback:
         """The recorded time of the first paced command, and the monotonic time at which it was sent."""
         self._live: set[int] = set()
         self._ended: deque[tuple[int, int]] = deque()
-        """Pairs of a command number and an order that must have ended once that command is answered."""
+        """(command number, order id) of orders filled in the journal; cancelled if still live after that command."""
         self._answered_at = 0.0
         self._last_trade = 0
         self._counts: Counter[str] = Counter()
@@ -182,7 +182,7 @@ class Playback:
                 log.warning("the venue rejects commands, so its book will differ", reason=reject_text(reason))
             self._rejects[reason] += 1
         for trade in events["orig_cl_ord_id"][is_fill].tolist():  # the session gets both sides of its own trades
-            self._counts["second_sides" if trade == self._last_trade else "trades"] += 1
+            self._counts["self_trades" if trade == self._last_trade else "trades"] += 1
             self._last_trade = trade
 
     def _drain(self) -> None:
@@ -214,7 +214,7 @@ class Playback:
             "session": self._client.session,
             "commands": counts["commands"],
             "trades": counts["trades"],
-            "trades_with_others": counts["trades"] - counts["second_sides"],
+            "trades_with_others": counts["trades"] - counts["self_trades"],
             "already_filled": sum(rejects.pop(reason, 0) for reason in ALREADY_FILLED),
             "displaced": counts["displaced"],
             "off_grid": counts["off_grid"],
@@ -227,7 +227,7 @@ class Playback:
 
 
 def _playable(source: JournalRange, table: InstrumentTable, symbols: Sequence[str]) -> InstrumentTable:
-    """The instruments that are listed at any time in the range. Raises ConfigError if a wanted one changes its id."""
+    """The instruments that are listed at any time in the range. Raises ConfigError if a selected one changes its id."""
     if not table.retired:
         return table
     with source.replica_at(source.first_seq - 1) as replica:

@@ -2,7 +2,7 @@
 
 from seriatim.engine.commands import BustTrade, Instrument, SetInstrumentRules
 from seriatim.engine.events import Administered, BustedParty, InstrumentDefined, TradeBusted
-from seriatim.engine.reference.risk import move_positions
+from seriatim.engine.reference.risk import update_positions
 from seriatim.engine.state.engine_state import Book, EngineState
 from seriatim.engine.state.limits import (
     ASSIGNED_ID_MAX,
@@ -52,6 +52,6 @@ def bust(state: EngineState, command: BustTrade) -> None:
     check(len(matches) == 1, RejectReason.UNKNOWN_TRADE)
     trade = matches[0]
     trade.busted = True
-    move_positions(state, trade, -trade.quantity)
+    update_positions(state, trade, -trade.quantity)
     own, contra = map(BustedParty, trade.order_ids, trade.cl_ord_ids, trade.sessions)
     state.emit(TradeBusted(trade.trade_id, own, contra, trade.price, trade.quantity, trade.instrument, trade.side))

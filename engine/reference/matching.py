@@ -115,7 +115,7 @@ def fill(state: EngineState, parties: tuple[Order, Order], price: int, quantity:
     )
     state.trades.append(executed)
     state.books[taker.instrument].last = price
-    risk.move_positions(state, executed, quantity)
+    risk.update_positions(state, executed, quantity)
 
 
 def dry_run(state: EngineState, taker: Order, limit: int | None) -> list[Trade]:

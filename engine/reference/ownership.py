@@ -1,6 +1,6 @@
 """Ownership of sessions, accounts and self-trade groups, and each user's quota of live orders."""
 
-from seriatim.engine.reference.risk import stop_grace_at_logon
+from seriatim.engine.reference.risk import stop_grace_on_logon_change
 from seriatim.engine.state.engine_state import Assignment, EngineState
 from seriatim.engine.state.limits import OPERATOR_RESERVE_DIVISOR
 from seriatim.engine.state.order import Order
@@ -11,7 +11,7 @@ from seriatim.schemas import AssignedKind, RejectReason, RiskScope
 
 def open_session(state: EngineState, session: int, user: str) -> None:
     """Process a logon. Only a session's first user counts; a session without one belongs to the operator."""
-    stop_grace_at_logon(state, session)
+    stop_grace_on_logon_change(state, session)
     if state.logic_version >= 5 and user != OPERATOR:
         state.users.setdefault(session, user)
 

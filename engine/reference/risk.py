@@ -94,14 +94,14 @@ def cancel_grace(state: EngineState, session: int) -> None:
         state.risks[RiskScope.SESSION, session].grace_until_ns = None
 
 
-def stop_grace_at_logon(state: EngineState, session: int) -> None:
+def stop_grace_on_logon_change(state: EngineState, session: int) -> None:
     """Stop a grace period when a logon begins or ends, unless the session has set `CancelOn.UNCONFIRMED_LOGON`."""
     risk = state.risks.get((RiskScope.SESSION, session))
     if risk is not None and not risk.own_cancel_on & CancelOn.UNCONFIRMED_LOGON:
         cancel_grace(state, session)
 
 
-def move_positions(state: EngineState, trade: Trade, quantity: int) -> None:
+def update_positions(state: EngineState, trade: Trade, quantity: int) -> None:
     """Update both parties' positions by `quantity` lots; a negative quantity reverses the trade."""
     taker_bought = quantity if trade.side == Side.BUY else -quantity
     for bought, session, account in zip((taker_bought, -taker_bought), trade.sessions, trade.accounts, strict=True):

@@ -2,7 +2,7 @@
 
 from seriatim.engine.reference.cancelling import IntradayCancelTask, SessionCancelTask, cancel
 from seriatim.engine.reference.phases import enter_scheduled, follow_schedule, next_change, next_entry
-from seriatim.engine.reference.risk import cancel_grace, cancels_on, stop_grace_at_logon
+from seriatim.engine.reference.risk import cancel_grace, cancels_on, stop_grace_on_logon_change
 from seriatim.engine.state.engine_state import EngineState
 from seriatim.engine.state.limits import FRAME_STEPS_MAX, TIME_MAX
 from seriatim.engine.state.task import run, start_task
@@ -10,8 +10,12 @@ from seriatim.schemas import CancelOn, CancelReason, RiskScope, SessionEnd
 
 
 def tick(state: EngineState) -> None:
-    """Spend one frame's step budget in this order: due phase changes; ended grace periods and expiries, until half of
-    the budget is spent; unfinished tasks; further expiries.
+    """Spend one frame's step budget in this order:
+
+    1. Phase changes that are due.
+    2. Ended grace periods, then expiries, until half of the budget is spent.
+    3. Unfinished tasks.
+    4. Further expiries.
     """
     state.started = state.tasks  # tasks that this tick starts are queued after the unfinished ones
     if state.logic_version < 5:
@@ -71,7 +75,7 @@ def session_closed(state: EngineState, session: int, end: SessionEnd) -> None:
     """Process the end of a logon: if so configured, cancel the session's orders or start its grace period."""
     if end == SessionEnd.EXPIRED:
         cancel_grace(state, session)
-    stop_grace_at_logon(state, session)  # also applies when a logon ends
+    stop_grace_on_logon_change(state, session)
     trigger = CancelOn.LOGOFF if end == SessionEnd.LOGOFF else CancelOn.DISCONNECT
     if not cancels_on(state, session, trigger):
         return

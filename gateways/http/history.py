@@ -14,7 +14,7 @@ SEARCH_S = 2.0
 
 
 class Search(NamedTuple):
-    """A request for one page. `src/trading/history.rs` describes the conditions."""
+    """A request for one page. `Filter` in `src/trading/history.rs` documents the filter fields."""
 
     wants_executions: bool
     since_ns: int
@@ -38,7 +38,7 @@ class Progress(NamedTuple):
 
 
 def fill(page: HistoryPage, replay: SessionReplay, search: Search, events: range) -> Progress:
-    """Fill the page from these events. Blocks, and raises SeriatimError."""
+    """Fill the page from this range of event numbers. This call blocks, and may raise SeriatimError."""
     if search.since_ns > 0:
         events = range(_bisect_time(page, replay, events, search.since_ns).start, events.stop)
     if search.until_ns < TIME_MAX_NS:
@@ -54,9 +54,9 @@ def _bisect_time(page: HistoryPage, replay: SessionReplay, events: range, time_n
     first, low, high = events.start, events.start, events.stop
     while high - low > STEP_EVENTS:
         middle = (low + high) // 2
-        found = replay.start(middle)
+        checkpoint_event = replay.start(middle)
         if page.time_ns < time_ns:
-            first, low = max(first, found + 1), middle
+            first, low = max(first, checkpoint_event + 1), middle
         else:
             high = middle
     return range(first, high)
@@ -66,13 +66,13 @@ def _scan_backwards(
     page: HistoryPage, replay: SessionReplay, search: Search, events: range, deadline: float
 ) -> Progress:
     while True:
-        found, has_earlier = replay.start(events[-1] - 1), page.time_ns >= search.since_ns
-        if found >= events[-1]:
+        checkpoint_event, has_earlier = replay.start(events[-1] - 1), page.time_ns >= search.since_ns
+        if checkpoint_event >= events[-1]:
             return Progress(is_truncated=has_earlier)
         replay.advance(events[-1])
         if page.overflow is not None:
             return Progress(range(events.start, page.overflow + 1))
-        events = range(events.start, found + 1 if has_earlier else 0)
+        events = range(events.start, checkpoint_event + 1 if has_earlier else 0)
         if not events or time.monotonic() > deadline:
             return Progress(events)
 

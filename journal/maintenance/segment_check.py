@@ -15,8 +15,8 @@ from seriatim.journal.storage.segment import Segment
 @loads_older_pickles
 @dataclass(frozen=True, slots=True)
 class SegmentReport:
-    """The result of verifying one segment. `blocks` counts those before the first problem, and the `last_*` fields
-    describe the last of them, if there is one.
+    """The result of verifying one segment. `blocks` counts the valid blocks before the first problem, and the
+    `last_*` fields describe the last of them, if there is one.
     """
 
     first_index: int
@@ -57,7 +57,7 @@ def check_segments(
 
 
 def _check(segment: Segment, end_index: int | None) -> SegmentReport:
-    entry_count(segment.path)  # raises if the meta pages contradict each other, so that LMDB may pick the older tree
+    entry_count(segment.path)  # raises if the meta pages disagree, in which case LMDB might pick the older tree
     first_index, stop = segment.first_index, segment.end_index()
     blocks, damage = range(first_index, min(stop, end_index or stop)), []
     stretches = read_stretches(segment, first_index, blocks, lambda *found: damage.append(found))

@@ -309,7 +309,7 @@ impl Replica {
         let CommandFrame { session: id, body, crc, acked_through, .. } = frame.command;
         let session = self.sessions.get_mut(id).filter(|session| session.is_next(&frame.command));
         let session = session.ok_or(BlockError::Frame)?;
-        match users::allow(session.roles, template, self.logic_version) {
+        match users::is_allowed(session.roles, template, self.logic_version) {
             true => self.engine.execute(id, body, &mut self.events),
             false => self.engine.deny(id, body, &mut self.events),
         }
@@ -361,7 +361,7 @@ impl Replica {
             return self.apply_drop_copy(frame);
         } else if template == set_numbers_codec::SBE_TEMPLATE_ID && self.logic_version >= GATEWAYS {
             return self.apply_set_numbers(frame);
-        } else if !users::allow(session.roles, template, self.logic_version) {
+        } else if !users::is_allowed(session.roles, template, self.logic_version) {
             self.engine.deny(command.session, command.body, &mut self.events);
         } else if logs_off {
             self.engine.session_closed(command.session, SessionEnd::Logoff, &mut self.events);

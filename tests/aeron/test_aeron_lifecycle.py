@@ -164,8 +164,8 @@ aeron = Aeron(driver)
 publication, subscription = stream(aeron)
 claim = publication.try_claim(10)
 image = subscription.images[0]
-warn = {ending.startswith("del")}
-if warn:
+ignore_warnings = {ending.startswith("del")}
+if ignore_warnings:
     import warnings
     warnings.simplefilter("ignore")
 {ending}
@@ -311,7 +311,7 @@ driver.close()
 """)
 
 
-def test_an_interrupt_while_waiting_for_the_driver_leaves_a_usable_client() -> None:
+def test_an_interrupt_while_waiting_for_the_driver_leaves_a_client_that_closes_cleanly() -> None:
     check("""
 driver = MediaDriver(threading_mode=ThreadingMode.INVOKER)
 class Interrupt(Exception): pass

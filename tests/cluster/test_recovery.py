@@ -124,6 +124,7 @@ def test_a_recovery_keeps_the_uncommitted_end_opens_halted_and_shuts_the_old_mem
     output = output_of("cluster", "recover", lost_cluster.file)
     assert end.next_seq - 1 > committed_seq
     assert f"Any command after seq {end.next_seq - 1} is lost" in output
+    assert "`seriatim admin halt --all --resume`" in output
     assert (lost_cluster.file.parent / "ca.key.replaced-1").read_bytes() == old.file.with_name("ca.key").read_bytes()
 
     new = SupervisedCluster(lost_cluster.file, SMALL_SEGMENTS)

@@ -27,7 +27,7 @@ SCREENS = {"desktop": (1440, 860), "laptop": (1240, 760), "phone": (390, 844)}
 def bitcoin_market(folder: Path) -> Iterator[MarketVenue]:
     """A venue in which bob quotes 20 levels on each side of 67,000."""
     with market(folder) as venue:
-        operate(venue, BITCOIN)
+        run_operator_command(venue, BITCOIN)
         for level in range(1, 21):
             quantity = Decimal(level * 7_654_321 * level % 1_300_000_000 + 1) / 10**8
             for side, price in (("buy", 67_000 - level * Decimal("2.5")), ("sell", 67_000 + level * Decimal("2.5"))):
@@ -36,7 +36,7 @@ def bitcoin_market(folder: Path) -> Iterator[MarketVenue]:
         yield venue
 
 
-def operate(venue: MarketVenue, command: Any) -> None:
+def run_operator_command(venue: MarketVenue, command: Any) -> None:
     """Execute an operator's command."""
     with venue.deployment.node.client() as operator:
         administer(operator, command)
@@ -130,7 +130,7 @@ def main(folder: Path) -> None:
         browser.click("#ticket summary")
         browser.write("[name=stop_price]", "67100")
         browser.click("#ticket summary")
-        operate(venue, SetHalt(BITCOIN.id))
+        run_operator_command(venue, SetHalt(BITCOIN.id))
         browser.until("document.querySelector('.halted') !== null")
         take_screenshots(browser, folder, "-halt")
         browser.click("#cancel-all")

@@ -157,7 +157,7 @@ def test_the_halts_journal_differs_under_version_3(tmp_path: Path):
     assert reference.engine.outcome_hash != older.engine.outcome_hash
 
 
-def test_the_owned_journal_rejects_other_users_accounts_and_closes_after_downtime(tmp_path: Path):
+def test_the_owned_journal_rejects_other_users_accounts_and_closes_the_market_after_downtime(tmp_path: Path):
     reference, events = ReferenceReplica(set()), []
     for frame in frames(unpacked("owned", tmp_path)):
         events += reference.apply(frame)
@@ -217,7 +217,7 @@ def test_the_reference_engine_reproduces_a_released_snapshot_and_continues_from_
 
 
 def test_the_logic_version_of_a_journal_affects_its_outcome(tmp_path: Path):
-    """Without a command that the versions treat differently, the tests above could not distinguish them."""
+    """The tests above can detect a wrong logic version only if some command's result depends on the version."""
     journal = unpacked("fsync", tmp_path)
     oldest, newest = ReferenceEngine(logic_version=1), ReferenceEngine()
     for frame in frames(journal):

@@ -66,7 +66,9 @@ def test_a_backup_includes_snapshots_even_if_the_source_replaces_them_meanwhile(
 
 
 def test_a_copy_has_no_skip_beyond_its_end(folder: Path, tmp_path: Path):
-    """A node refuses a skip past the end of its log. A salvage, or a skip added during a backup, could leave one."""
+    """A node refuses an operator's skip override for a seq past the end of its log. A salvage, or an override added
+    during a backup, could leave one in the copy.
+    """
     write_blocks(folder, 3)
     last_seq = journal_end(folder)
     with Meta(folder) as meta:
@@ -77,7 +79,7 @@ def test_a_copy_has_no_skip_beyond_its_end(folder: Path, tmp_path: Path):
 
 
 def test_a_journal_is_not_backed_up_onto_itself(folder: Path, tmp_path: Path):
-    """Such a backup would report success without a copy, and make the next start a restore."""
+    """Such a backup would report success without a copy, and the next start would be treated as a restore."""
     write_blocks(folder, 3)
     (tmp_path / "link").symlink_to(folder)
     meta = (folder / "meta.lmdb").read_bytes()

@@ -20,7 +20,7 @@ from tests.journal.journal_chain import chain, crash_copy, fill, indices, open_w
 from tests.journal.member_wal import MemberWal
 
 PAGE_BYTES = os.sysconf("SC_PAGE_SIZE")
-PAGE_SIZE, ENTRIES, TRANSACTION = 40, 120, 144
+PAGE_SIZE_OFFSET, ENTRIES_OFFSET, TRANSACTION_OFFSET = 40, 120, 144
 """Offsets in a meta page of LMDB."""
 
 
@@ -134,13 +134,13 @@ def test_a_corrupt_entry_count_does_not_commit_a_block(folder: Path, is_successo
         write_blocks(folder, 3, spares=0)
         segment_path(folder, 5).unlink()
     fail_commit(folder, next(chain(1, Position.after(Block(written[3])), messages=1)))
-    flip(segment_path(folder, 1), ENTRIES)  # the fourth commit wrote the first meta page
+    flip(segment_path(folder, 1), ENTRIES_OFFSET)  # the fourth commit wrote the first meta page
     assert 5 not in salvaged(folder)
 
 
 def test_a_corrupt_transaction_id_does_not_hide_the_last_commit(folder: Path):
     written = write_blocks(folder, 4, spares=0)
-    flip(segment_path(folder, 1), PAGE_BYTES + TRANSACTION + 6)
+    flip(segment_path(folder, 1), PAGE_BYTES + TRANSACTION_OFFSET + 6)
     assert list(salvaged(folder).values()) == written
 
 
@@ -211,7 +211,7 @@ def test_without_the_wal_index_a_salvage_takes_the_commit_position_from_later_re
     assert salvaged(folder) == {index: bytes(blocks[index - 1].data) for index in (3, 4, 5, 6)}
 
 
-def test_a_changed_value_in_meta_is_found_from_format_4_on(folder: Path):
+def test_a_corrupt_value_in_meta_is_detected_in_format_4_or_later(folder: Path):
     with wal_writer(folder) as writer:
         fill(writer, 1)
         journal_id = writer.meta.cluster_id
@@ -253,7 +253,7 @@ def empty_segment(folder: Path, page_bytes: int) -> Segment:
     open_writer(folder, spares=0).close()
     path = segment_path(folder, 1)
     page = bytearray(path.read_bytes()[:512].ljust(page_bytes, b"\0"))
-    page[PAGE_SIZE : PAGE_SIZE + 4] = page_bytes.to_bytes(4, "little")
+    page[PAGE_SIZE_OFFSET : PAGE_SIZE_OFFSET + 4] = page_bytes.to_bytes(4, "little")
     path.write_bytes(page + b"\1" + page[1:])
     os.truncate(path, 32 << 20)
     return Segment(folder, 1)
@@ -274,7 +274,7 @@ def test_a_segment_with_larger_pages_is_read_and_salvaged(folder: Path, page_byt
 @pytest.mark.parametrize(("page_bytes", "depth"), [(4096, 3), (32768, 2)])
 def test_the_page_reader_agrees_with_lmdb_on_a_deep_tree(folder: Path, page_bytes: int, depth: int):
     with empty_segment(folder, page_bytes) as segment:
-        large = (page_bytes // 2 - 50, page_bytes - 50, 2 * page_bytes - 50)  # around the limits of a node and a page
+        large = (page_bytes // 2 - 50, page_bytes - 50, 2 * page_bytes - 50)  # near LMDB's node and page size limits
         sizes = [first + extra for first in large for extra in range(50)]
         values = [index.to_bytes(4) * (1 + index % 300) for index in range(3849)] + list(map(os.urandom, sizes))
         segment.put_values(1, values)

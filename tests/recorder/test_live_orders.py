@@ -1,4 +1,4 @@
-"""A client queries its session's live orders, consistently with a known event number."""
+"""A client queries its session's live orders, and gets a snapshot as of a known event number."""
 
 from dataclasses import replace
 from pathlib import Path

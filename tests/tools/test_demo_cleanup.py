@@ -76,7 +76,7 @@ def test_a_demo_stopped_while_trading_verifies_its_journal_and_leaves_nothing(te
     assert list(temp.iterdir()) == list((tmp_path / "here").iterdir()) == []
 
 
-def test_a_demo_with_a_page_serves_it_until_the_end_and_leaves_nothing(temp: Path, tmp_path: Path):
+def test_a_demo_serves_its_web_page_and_leaves_nothing(temp: Path, tmp_path: Path):
     with demo(tmp_path / "here", "--page") as process:
         assert process.stdout is not None
         address = next(line for line in process.stdout if "page" in line).split()[2].rstrip(",")

@@ -77,7 +77,7 @@ def test_top_and_readiness_show_a_members_role(tmp_path: Path):
         assert Activity(follower.aeron_dir).sample()["member"]["role"] == "no leader"
 
 
-def test_a_node_that_has_only_its_first_counters_is_sampled_and_not_ready(
+def test_a_starting_node_with_incomplete_counters_is_sampled_but_not_ready(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):
     first = [Count("node", "stamped seq", 0, {})]

@@ -1,4 +1,4 @@
-"""`seriatim bench campaign`: orders through the HTTP gateway, against a no-op endpoint on the same server stack.
+"""`seriatim bench campaign`: orders through the HTTP gateway, compared with a no-op endpoint on the same server stack.
 
 The load generator is wrk. The same orders are also sent over the order entry WebSocket, and over Aeron.
 """
@@ -35,7 +35,7 @@ CONNECTIONS, MANY_CONNECTIONS = 10, 100
 WEBSOCKET_LOADS = {"websocket_singles": (1, 200), "websocket_lists": (500, 8)}
 """Orders per message, and messages in flight."""
 WARM_UP_S = 1
-START_S = 20.0
+START_TIMEOUT_S = 20.0
 SCRIPT = """
 local orders = {}
 function init()
@@ -138,7 +138,7 @@ def wrk(port: int, connections: int, seconds: float, script: Path) -> dict[str, 
 @contextmanager
 def bare_server() -> Iterator[int]:
     """Run the no-op HTTP server and yield its port."""
-    port, deadline = free_port(), time.monotonic() + START_S
+    port, deadline = free_port(), time.monotonic() + START_TIMEOUT_S
     with python_process("-m", "seriatim.tools.bench.peers.bare_http", port):
         while True:
             try:
@@ -157,8 +157,8 @@ def bare_server() -> Iterator[int]:
 def command(*, seconds: float, folder: Path) -> dict[str, Any]:
     """Measure orders through the HTTP gateway. Needs wrk.
 
-    Runs one connection, ten, a sustained load on ten, and a hundred; then one WebSocket, with single orders and with
-    lists of 500. The baselines are a no-op endpoint on the same server stack, and the same orders over Aeron.
+    Runs with 1, 10 and 100 connections, plus a sustained load on 10. Then sends single orders and lists of 500 over one
+    WebSocket. The baselines are a no-op endpoint on the same server stack, and the same orders over Aeron.
 
     \b
     Examples:

@@ -24,13 +24,13 @@ from seriatim.tools.supervisor.node import SupervisedNode
 WINDOW = 65_536
 LOAD_S = 1.0
 RATE_MAX = 10e6
-"""Upper bound of a node's commands per second. It keeps the last load runs short, so that they overshoot little."""
+"""Upper bound of a node's commands per second. `fill` uses it to shorten its last runs and limit the overshoot."""
 FAR_PRICE = 1
 """A bid price so low that the order never trades."""
 
 
 def measure(commands: int, behind: int, resting: int, folder: Path) -> dict[str, Any]:
-    """Write a journal in `folder`, with `behind` commands after its snapshot, then time node starts on it.
+    """Write a journal in `folder`, with `behind` commands after its snapshot, and measure node startup on it.
 
     `resting` orders are kept in the book; with 0, orders trade with each other.
     """
@@ -43,7 +43,7 @@ def measure(commands: int, behind: int, resting: int, folder: Path) -> dict[str,
         fill(client, flow, commands, advance_to)
         venue.stop()
     node = SupervisedNode(journal)
-    full_replay_s = start_time_s(node)
+    full_replay_s = measure_startup_s(node)
     node.close()
     replayed = journal_state(journal)
     snapshot = write_snapshot(journal)
@@ -52,9 +52,9 @@ def measure(commands: int, behind: int, resting: int, folder: Path) -> dict[str,
         commands_after_snapshot = fill(client, flow, behind, lambda _: None)
         venue.stop()
     node = SupervisedNode(journal)
-    from_snapshot_s = start_time_s(node)
+    from_snapshot_s = measure_startup_s(node)
     node.kill()
-    after_kill_s = start_time_s(node)
+    after_kill_s = measure_startup_s(node)
     node.close()
     return {
         "messages": journal_end(journal),
@@ -80,7 +80,7 @@ def fill(client: Client, flow: CyclicFlow, commands: int, advance_to: Any) -> in
     return sent
 
 
-def start_time_s(node: SupervisedNode) -> float:
+def measure_startup_s(node: SupervisedNode) -> float:
     """Seconds from starting the node to its first acknowledgement."""
     start_s = time.monotonic()
     node.start()

@@ -1,4 +1,5 @@
-//! Converts C's pointers. Each must be null, which is an error, or else valid while the result is used.
+//! Converts C pointers. A non-null pointer must stay valid while the result is used. Null is an error, except for an
+//! optional argument or an empty read-only array.
 
 use seriatim_client::Error;
 use std::ffi::{CStr, c_char};

@@ -116,7 +116,7 @@ impl SharedLink {
         let conductor = std::thread::Builder::new().name("seriatim-client".into());
         let spawned = conductor.spawn(move || run_conductor(&shared, generation));
         spawned.map_err(|error| Error::System(format!("cannot start the client's thread: {error}")))?;
-        link.transport.open_routes(routes);
+        link.transport.set_routes(routes);
         link.open(self.now_ns());
         link.do_work(self.now_ns());
         Ok(true)
@@ -126,7 +126,7 @@ impl SharedLink {
     pub fn add_members(&self, config: Config, channels: Channels) -> Result<(), Error> {
         let (routes, mut link) = (channels.routes(), self.lock()?);
         link.add_members(config)?;
-        link.transport.open_routes(routes);
+        link.transport.set_routes(routes);
         link.0.channels = channels;
         Ok(())
     }

@@ -28,7 +28,7 @@ pub struct Channels {
     pub members: Vec<String>,
     /// The channels of the recorders.
     pub recorders: Vec<String>,
-    /// The channel for responses; by default a free port on the address that leads to the server.
+    /// The channel for responses; by default a free port on the local address that routes to the server.
     pub egress: Option<String>,
     /// The trusted certificate authorities. If set, every connection that uses UDP is encrypted.
     pub authorities: Option<Authorities>,
@@ -94,7 +94,7 @@ pub struct AeronTransport {
 }
 
 impl AeronTransport {
-    /// Creates a transport that is closed until [`AeronTransport::open_routes`].
+    /// Creates a transport that has no routes until [`AeronTransport::set_routes`].
     pub fn new(aeron_dir: PathBuf) -> Self {
         let (client, needs_liveness_check, relay) = (RefCell::new(Err(String::new())), Cell::default(), Rc::default());
         let routes = Routes { members: Vec::new(), recorders: Vec::new(), authorities: None };
@@ -104,7 +104,7 @@ impl AeronTransport {
 
     /// Sets the routes of the connections that are opened from now on. The new certificate authorities also apply to
     /// open connections whose server has not responded yet.
-    pub fn open_routes(&mut self, routes: Routes) {
+    pub fn set_routes(&mut self, routes: Routes) {
         self.driver.authorities.replace(routes.authorities.clone());
         self.routes = routes;
     }
@@ -130,7 +130,7 @@ impl AeronTransport {
         *self.driver.relay.borrow_mut() = channel;
     }
 
-    /// Passes the futex word on which senders wake this client to `use_word`, if there is one.
+    /// Calls `use_word` with the futex word that senders use to wake this client. Returns `None` if there is none.
     #[inline]
     pub fn with_futex_word<R>(&self, use_word: impl FnOnce(&AtomicI64) -> R) -> Option<R> {
         self.driver.client.borrow().as_ref().ok()?.word().map(use_word)

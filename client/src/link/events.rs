@@ -65,7 +65,7 @@ impl<T: Transport> Link<T> {
                 self.close_session(slot);
                 self.sessions.fail(slot, State::Closed, error);
             }
-            SessionError::Refused { .. } | SessionError::Unknown { .. } => {
+            SessionError::Refused { .. } | SessionError::OutcomeUnknown { .. } => {
                 self.sessions.get(slot).error = Some(Box::new(error))
             }
         }

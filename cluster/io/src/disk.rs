@@ -27,7 +27,7 @@ pub struct DiskState {
     /// True while the write-ahead log fails for lack of space, as it can on a copy-on-write file system.
     is_wal_full: AtomicBool,
     /// True once the agent has ended.
-    is_abandoned: AtomicBool,
+    has_agent_ended: AtomicBool,
 }
 
 /// The agent's side of the disk thread. Dropping it ends the thread.
@@ -82,7 +82,7 @@ impl Storage for Disk<'_> {
 
 impl Drop for Disk<'_> {
     fn drop(&mut self) {
-        self.state.is_abandoned.store(true, Ordering::Relaxed);
+        self.state.has_agent_ended.store(true, Ordering::Relaxed);
     }
 }
 
@@ -120,7 +120,7 @@ impl DiskThread<'_> {
                 Err(io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded | io::ErrorKind::FileTooLarge)
             );
             self.state.is_wal_full.store(is_full, Ordering::Relaxed);
-            if !is_full || self.state.is_abandoned.load(Ordering::Relaxed) {
+            if !is_full || self.state.has_agent_ended.load(Ordering::Relaxed) {
                 return result;
             }
             std::thread::sleep(FULL_RETRY);

@@ -18,7 +18,7 @@ use sequencer::node::responses::ResponseStreams;
 use sequencer::node::{Journal, Node, NodeObserver};
 use sequencer::replica::{Applied, LogPosition, Replica};
 use sequencer::sequencer::{CheckedCommand, Sequencer, SequencerConfig};
-use sequencer::session::users::{Assigned, UserName};
+use sequencer::session::users::{Assignment, UserName};
 
 /// Election timeouts between two transfers. No block is accepted during a transfer, so without this pause repeated
 /// failed transfers would stop all progress.
@@ -57,7 +57,7 @@ impl<A: ResponseStreams> Member<A> {
     pub fn replace_users(
         &mut self,
         users: Vec<UserName>,
-        assigned: Vec<Assigned>,
+        assigned: Vec<Assignment>,
         is_revoked: impl Fn(ConnectionId, &UserName, &UserName) -> bool,
     ) {
         if let Some(node) = self.node_mut() {

@@ -16,13 +16,13 @@ use sequencer::replica::snapshot::ClusterId;
 use sequencer::replica::{LogPosition, Replica};
 use sequencer::session::users::ALL_ROLES;
 
-/// The session of the file's orders.
+/// The session of the orders in the imported file.
 pub const BOOK_SESSION: u32 = 1;
 /// The session of the aggressors, which market data does not identify.
 pub const TAKER_SESSION: u32 = 2;
 const SESSIONS: [(u32, &[u8]); 2] = [(BOOK_SESSION, b"book"), (TAKER_SESSION, b"takers")];
 
-/// The log's epoch, the logons' epoch and the blocks' term, as at a node's first start.
+/// The initial value of the log epoch, the session epochs and the Raft term, as on a new node.
 const FIRST: u32 = 1;
 /// Upper bound on a frame's size. The longest frame is `OpenSession`.
 const FRAME_BYTES_MAX: usize = 512;
@@ -71,7 +71,8 @@ impl LogBuilder {
         self.replica.events()
     }
 
-    /// Sets the time of the following commands. Time never goes back: returns how far `time_ns` was raised.
+    /// Sets the time of the following commands. A `time_ns` before the log's current time is clamped to that time.
+    /// Returns the adjustment in nanoseconds.
     pub fn advance(&mut self, time_ns: i64) -> i64 {
         self.time_ns = self.time_ns.max(time_ns);
         if self.replica.position().seq == 0 {
@@ -97,7 +98,7 @@ impl LogBuilder {
         }
     }
 
-    /// Ends the logons, which leaves their orders in the book, and seals the last block.
+    /// Logs the sessions off, leaving their orders in the book, and seals the last block.
     pub fn close(&mut self) {
         for (session, _) in SESSIONS.into_iter().filter(|(id, _)| self.replica.logon(*id).is_some()).collect::<Vec<_>>()
         {

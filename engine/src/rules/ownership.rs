@@ -14,7 +14,7 @@ impl Engine {
     /// Handles a logon, which normally ends the session's grace period. The first user given for a session owns it, so
     /// call this before the session sends commands. Until then the session belongs to the operator.
     pub fn session_opened(&mut self, session: u32, user: UserName) {
-        self.stop_grace_at_logon(session);
+        self.stop_grace_on_logon_change(session);
         if self.logic_version < OWNERSHIP || user == OPERATOR {
             return;
         }

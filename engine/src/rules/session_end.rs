@@ -58,7 +58,7 @@ impl Engine {
         if end == SessionEnd::Expired {
             self.grace_periods.stop(session);
         } else {
-            self.stop_grace_at_logon(session);
+            self.stop_grace_on_logon_change(session);
         }
         let cancel_on = self.risk.cancel_on(session);
         let reason = match end {
@@ -110,7 +110,7 @@ impl Engine {
 
     /// Stops the grace period when a logon begins or ends, unless the session has set the unconfirmed-logon flag. With
     /// that flag, the client stops the period by sending `ConfigureSession`.
-    pub(super) fn stop_grace_at_logon(&mut self, session: u32) {
+    pub(super) fn stop_grace_on_logon_change(&mut self, session: u32) {
         if !self.risk.cancel_on(session).get_unconfirmed_logon() {
             self.grace_periods.stop(session);
         }

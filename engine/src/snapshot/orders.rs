@@ -51,7 +51,7 @@ impl Engine {
                 out.u8(side as u8);
                 out.count(levels.len());
                 for levels in levels.chunks(PARALLEL_QUEUES) {
-                    books.queues(levels, &mut queues);
+                    books.collect_queues(levels, &mut queues);
                     for (&level, queue) in levels.iter().zip(&queues) {
                         out.i64(books.ladders.price(level));
                         out.count(queue.len());

@@ -10,7 +10,7 @@ pub(super) const PARALLEL_QUEUES: usize = 16;
 impl Books {
     /// Collects the slots in the queues of up to [`PARALLEL_QUEUES`] levels, in priority order. This also brings the
     /// orders into the cache, if they fit.
-    pub(super) fn queues(&self, levels: &[u32], queues: &mut [Vec<u32>; PARALLEL_QUEUES]) {
+    pub(super) fn collect_queues(&self, levels: &[u32], queues: &mut [Vec<u32>; PARALLEL_QUEUES]) {
         let mut next = [NONE; PARALLEL_QUEUES];
         for (next, &level) in next.iter_mut().zip(levels) {
             *next = self.ladders[level].head;

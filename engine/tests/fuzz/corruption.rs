@@ -72,7 +72,7 @@ pub fn corrupt(random: &mut Random, body: &mut Vec<u8>) {
             let block = random.choose(&[body.len() as u16 - 9, body.len() as u16 - 7, 0, 200, u16::MAX]);
             put(body, 0, &block.to_le_bytes());
         }
-        7 => put(body, 2, &(random.below(80) as u16).to_le_bytes()),
+        7 => put(body, 2, &(random.below(128) as u16).to_le_bytes()),
         8 => {
             let (offset, value) = random.choose(&[(4, 0u16), (4, 5302), (6, 0), (6, 1), (6, 9), (6, u16::MAX)]);
             put(body, offset, &value.to_le_bytes());

@@ -80,7 +80,7 @@ export class Changes {
     const orders = [...this.account.orders.values()];
     const symbols = [...new Set(orders.map(({ instrument }) => instrument))];
     const where = symbols.length > 3 ? `${grouped(symbols.length)} instruments` : symbols.join(", ");
-    write(find("#confirm-text"), `You have ${grouped(orders.length)} in ${where}.`);
+    write(find("#confirm-text"), `Open orders: ${grouped(orders.length)} in ${where}.`);
     find("#confirm").showModal();
   }
 

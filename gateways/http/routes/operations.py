@@ -47,7 +47,7 @@ class OperationRoutes:
         self._auth, self._activity, self._watch = auth, Activity(venue.aeron_dir), watch_of(venue)
         self._activity_sample, self._cluster_sample = SharedSample(self._take_sample), SharedSample(self._query_cluster)
         self._leader_dir: str | None = None
-        """The media driver of the last known leader, if the cluster file names one."""
+        """The media driver directory of the last known leader, if the cluster file names one."""
         self.router = APIRouter(tags=["operation"])
         self.router.get("/key", **documented(schema.Key))(self.key)
         self.router.get("/activity", **documented(schema.Activity))(self.activity)

@@ -79,7 +79,8 @@ impl Appender {
         Ok(true)
     }
 
-    /// Publishes the block just appended to readers and checkpoints. If that fails, the next append reports the error.
+    /// Makes the last appended block visible to readers and to the checkpoint thread. If that fails, the next append
+    /// reports the error.
     pub fn publish(&self) {
         let state = &mut *lock(&self.state);
         let checkpointed = self.checkpointed.load(Ordering::Acquire);

@@ -14,7 +14,7 @@ use pyo3::prelude::*;
 use sequencer::limits::ASSIGNED_RANGES_MAX;
 use sequencer::replica::Replica;
 use sequencer::sequencer::SequencerConfig;
-use sequencer::session::users::{self, Assigned, UserName};
+use sequencer::session::users::{self, Assignment, UserName};
 use sequencer_io::error::{Code, Error};
 use sequencer_io::node::connections::Connections;
 use sequencer_io::node::counters::Counters;
@@ -72,7 +72,7 @@ type AssignedRange = (UserName, u8, u32, u32);
 /// The checked settings and the Aeron resources of a node.
 pub struct NodeParts {
     pub sequencer: SequencerConfig,
-    pub assigned: Vec<Assigned>,
+    pub assigned: Vec<Assignment>,
     pub users: Vec<UserName>,
     pub connections: Connections,
     pub ingress: Ingress,
@@ -131,11 +131,11 @@ impl NodeConfig {
 }
 
 /// Converts the configured assignments for the log. Fails if a replica would reject them.
-fn check_assigned(rows: &[AssignedRange], logic_version: u32) -> Result<Vec<Assigned>, Error> {
+fn check_assigned(rows: &[AssignedRange], logic_version: u32) -> Result<Vec<Assignment>, Error> {
     let mut trial = Engine::new();
     trial.set_logic_version(logic_version);
     let validate = |&(user, kind, first, last): &AssignedRange| {
-        let assigned = Assigned { user, kind: AssignedKind::from(kind), first, last };
+        let assigned = Assignment { user, kind: AssignedKind::from(kind), first, last };
         trial.assign(assigned.kind, assigned.first, assigned.last, assigned.user).then_some(assigned)
     };
     let assigned = if rows.len() > ASSIGNED_RANGES_MAX { None } else { rows.iter().map(validate).collect() };

@@ -5,7 +5,7 @@ use messages::refusal_reason::RefusalReason;
 /// A failure that resending cannot repair.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SessionError {
-    /// The node does not know this connection's logon: log on again over a new one.
+    /// The node does not recognise this connection's logon: log on again over a new connection.
     LoggedOff,
     /// The session has since been logged on elsewhere, which ended this logon.
     TakenOver,
@@ -16,8 +16,9 @@ pub enum SessionError {
         /// Reason for the refusal.
         reason: RefusalReason,
     },
-    /// Commands or queries got no response despite repeated resends. Resending continues; a query settles the outcome.
-    Unknown {
+    /// Commands or queries got no response despite repeated resends. Resending continues.
+    /// Query a command's outcome to find out whether it was executed.
+    OutcomeUnknown {
         /// First command number without a response.
         first: u64,
         /// Last command number without a response.

@@ -255,7 +255,7 @@ impl ClientSession {
             self.timeout_retries = 0;
             self.error = self
                 .error
-                .or(Some(SessionError::Unknown { first: self.acked_through + 1, last: self.next_number - 1 }));
+                .or(Some(SessionError::OutcomeUnknown { first: self.acked_through + 1, last: self.next_number - 1 }));
         }
         self.resend(self.acked_through + 1, out);
     }

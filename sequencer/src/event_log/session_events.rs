@@ -19,8 +19,8 @@ pub struct IndirectResponse {
 }
 
 /// Passes the events of `rows` to `emit` in order, as `session` received them. `rows` must hold complete frames, and
-/// `indirect_responses` must be sorted by seq. No flags are set: a command's response is delivered again when the
-/// command is resent.
+/// `indirect_responses` must be sorted by seq. No `EventFlags` are set, not even `Last`: a client gets a command's
+/// response again by resending the command.
 pub fn session_events(
     rows: &[EventRow],
     indirect_responses: &[IndirectResponse],

@@ -3,7 +3,7 @@
 use super::Sequencer;
 use crate::ingress::intake::{Claim, ConnectionId};
 use crate::sequencer::node_commands::{self, NODE_COMMAND_BYTES_MAX};
-use crate::session::users::{Assigned, OPERATOR, UserName};
+use crate::session::users::{Assignment, OPERATOR, UserName};
 use engine::logic::{REASSIGNMENT, USER_STATUS};
 use messages::assigned_kind::AssignedKind;
 use messages::refusal_reason::RefusalReason;
@@ -11,12 +11,13 @@ use messages::session_end::SessionEnd;
 use std::collections::{BTreeSet, VecDeque};
 
 /// Sentinel: an assignment to the operator clears all assignments.
-const CLEAR_ASSIGNMENTS: Assigned = Assigned { user: OPERATOR, kind: AssignedKind::Account, first: 1, last: u32::MAX };
+const CLEAR_ASSIGNMENTS: Assignment =
+    Assignment { user: OPERATOR, kind: AssignedKind::Account, first: 1, last: u32::MAX };
 
 /// A node command needed to apply a new user list.
 enum Change {
     List { user: UserName, is_listed: bool },
-    Assign(Assigned),
+    Assign(Assignment),
     Close { session: u32, epoch: u32 },
 }
 
@@ -25,7 +26,7 @@ enum Change {
 pub(super) struct Access {
     listed: BTreeSet<UserName>,
     listed_only: bool,
-    assigned: Vec<Assigned>,
+    assigned: Vec<Assignment>,
     /// Changes that wait for capacity. They are stamped before the ingress is read, so no command comes between them.
     pending: VecDeque<Change>,
     /// The engine's status revision at which no disabled user was logged on.
@@ -48,7 +49,7 @@ impl Sequencer {
 
     /// Assigns accounts or self-trade groups to a user for this epoch. Call it before any logon, after checking
     /// capacity.
-    pub fn assign(&mut self, assigned: &Assigned) {
+    pub fn assign(&mut self, assigned: &Assignment) {
         self.access.assigned.push(*assigned);
         self.stamp_node_command(|body| node_commands::assign_to_user(assigned, body));
     }
@@ -59,7 +60,7 @@ impl Sequencer {
     pub fn replace_users(
         &mut self,
         users: &[UserName],
-        assigned: &[Assigned],
+        assigned: &[Assignment],
         is_revoked: impl Fn(ConnectionId, &UserName, &UserName) -> bool,
     ) {
         let access = &mut self.access;

@@ -5,7 +5,7 @@ use crate::ingress::intake::{Attached, Claim};
 use crate::log::frame::{COMMAND_HEADER_BYTES, SEQUENCED_HEADER_BYTES, aligned};
 use crate::sequencer::config::SequencerConfig;
 use crate::session::names::NO_NAME;
-use crate::session::users::{Assigned, UserName};
+use crate::session::users::{Assignment, UserName};
 use engine::message;
 use messages::boolean::Boolean;
 use messages::session_end::SessionEnd;
@@ -27,7 +27,7 @@ pub(crate) fn open_epoch(epoch: u32, first_session: u32, config: &SequencerConfi
     })
 }
 
-pub(crate) fn assign_to_user(assigned: &Assigned, body: &mut [u8]) -> usize {
+pub(crate) fn assign_to_user(assigned: &Assignment, body: &mut [u8]) -> usize {
     message!(assign_to_user_codec::AssignToUserEncoder, body, |assign| {
         assign.first(assigned.first).last(assigned.last).user(&assigned.user).kind(assigned.kind)
     })

@@ -68,7 +68,7 @@ impl User {
 
 /// An inclusive range of accounts or self-trade groups assigned to a user.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Assigned {
+pub struct Assignment {
     /// The owner.
     pub user: UserName,
     /// Accounts or self-trade groups.
@@ -89,7 +89,7 @@ impl Default for User {
 /// venue administration the administer role. Logoffs and queries need none, and the engine rejects templates unknown to
 /// this logic version. [`crate::replica::drop_copy`] checks drop copies itself.
 #[inline]
-pub fn allow(roles: Roles, template: u16, logic_version: u32) -> bool {
+pub fn is_allowed(roles: Roles, template: u16, logic_version: u32) -> bool {
     match template {
         new_order_codec::SBE_TEMPLATE_ID..=drop_copy_codec::SBE_TEMPLATE_ID => roles.get_trade(),
         define_instrument_codec::SBE_TEMPLATE_ID..=set_kill_switch_codec::SBE_TEMPLATE_ID => roles.get_administer(),

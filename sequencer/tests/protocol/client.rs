@@ -197,7 +197,7 @@ fn timeouts_resend_with_exponential_backoff_and_then_report_an_unknown_outcome()
         assert_eq!(client.take_error(), None);
     }
     run_until(&mut client, &mut out, &mut now_ns, start_ns + RESPONSE_TIMEOUT_NS * ((2 << TIMEOUT_RETRIES_MAX) - 1));
-    assert_eq!(client.take_error(), Some(SessionError::Unknown { first: 1, last: 2 }));
+    assert_eq!(client.take_error(), Some(SessionError::OutcomeUnknown { first: 1, last: 2 }));
     let until_ns = now_ns + RESPONSE_TIMEOUT_NS;
     assert_eq!(run_until(&mut client, &mut out, &mut now_ns, until_ns), [1, 2], "resending continues");
 }

@@ -11,7 +11,7 @@ use messages::durability::Durability::Fsync;
 use messages::risk_scope::RiskScope;
 use sequencer::ingress::intake::{Attached, Claim};
 use sequencer::replica::Replica;
-use sequencer::session::users::{ALL_ROLES, Assigned, User, UserName};
+use sequencer::session::users::{ALL_ROLES, Assignment, User, UserName};
 
 const DESK: UserName = *b"desk\0\0\0\0\0\0\0\0\0\0\0\0";
 const OTHER: UserName = *b"other\0\0\0\0\0\0\0\0\0\0\0";
@@ -50,7 +50,7 @@ fn reasons(node: &TestSequencer, count: usize) -> Vec<Option<RejectReason>> {
 #[test]
 fn an_account_belongs_to_its_user_until_an_epoch_omits_the_assignment() {
     let mut node = TestSequencer::new(Fsync);
-    node.sequencer.assign(&Assigned { user: DESK, kind: AssignedKind::Account, first: 7, last: 8 });
+    node.sequencer.assign(&Assignment { user: DESK, kind: AssignedKind::Account, first: 7, last: 8 });
     let (desk, other, operator) = (log_on(&mut node, DESK), log_on(&mut node, OTHER), node.log_on());
     node.send(&command(operator, 1, &instrument()));
     for (logon, number, account) in [(desk, 1, 7), (other, 1, 7), (operator, 2, 8), (other, 2, 9)] {
@@ -101,7 +101,7 @@ fn the_upgrade_splits_a_shared_account_into_one_per_user() {
 
 #[test]
 fn a_reload_moves_and_frees_accounts_within_the_epoch() {
-    let account = |user, first| Assigned { user, kind: AssignedKind::Account, first, last: 8 };
+    let account = |user, first| Assignment { user, kind: AssignedKind::Account, first, last: 8 };
     let mut node = TestSequencer::new(Fsync);
     node.sequencer.assign(&account(DESK, 7));
     let (desk, other, operator) = (log_on(&mut node, DESK), log_on(&mut node, OTHER), node.log_on());

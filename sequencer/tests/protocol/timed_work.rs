@@ -1,4 +1,4 @@
-//! Work caused by time and by the end of logons: ticks, and the events of frames that no session sent.
+//! Ticks and unsolicited events: expiries, scheduled phases, incremental cancels, and cancels when a logon ends.
 
 use crate::drop_copies::drop_copy;
 use crate::egress_harness::{EgressHarness, sent};
@@ -137,7 +137,7 @@ fn a_phase_changes_on_time_while_a_tick_is_in_flight() {
         assert_eq!(
             harness.node.sequencer.positions().stamped,
             stamped_before + 1,
-            "the close adds exactly one tick to the mass cancel's"
+            "the close adds exactly one tick after the mass cancel's pending tick"
         );
     }
     harness.send(TRADER, &command(trader, 516, &new_order(1_000)));

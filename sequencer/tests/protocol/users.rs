@@ -9,7 +9,7 @@ use messages::refusal_reason::RefusalReason;
 use messages::{define_instrument_codec, mass_cancel_codec, new_order_codec, roles::Roles, set_halt_codec};
 use sequencer::ingress::intake::Claim;
 use sequencer::log::frame::MESSAGE_HEADER_BYTES;
-use sequencer::session::users::{ALL_ROLES, OPERATOR, User, allow};
+use sequencer::session::users::{ALL_ROLES, OPERATOR, User, is_allowed};
 
 const TRADE: Roles = Roles(1);
 const ADMINISTER: Roles = Roles(2);
@@ -75,11 +75,14 @@ fn every_command_of_the_engine_needs_a_role() {
         let commands: Vec<u16> = (0..=u16::MAX).filter(|&template| known(template)).collect();
         assert!(commands.len() >= 6);
         for template in commands {
-            assert!(!allow(Roles(0), template, logic_version), "{template}");
-            assert!(allow(TRADE, template, logic_version) != allow(ADMINISTER, template, logic_version), "{template}");
+            assert!(!is_allowed(Roles(0), template, logic_version), "{template}");
+            assert!(
+                is_allowed(TRADE, template, logic_version) != is_allowed(ADMINISTER, template, logic_version),
+                "{template}"
+            );
         }
     }
-    assert!(allow(Roles(0), set_halt_codec::SBE_TEMPLATE_ID, HALTS - 1), "the engine refuses it");
+    assert!(is_allowed(Roles(0), set_halt_codec::SBE_TEMPLATE_ID, HALTS - 1), "the engine refuses it");
 }
 
 #[test]
@@ -119,7 +122,7 @@ fn open_session_decodes_to_the_operator_in_schema_0_and_to_none_if_truncated() {
 fn cancels_and_replaces_by_order_id_need_the_trade_role() {
     use messages::{cancel_order_extended_codec, replace_order_extended_codec};
     for template in [cancel_order_extended_codec::SBE_TEMPLATE_ID, replace_order_extended_codec::SBE_TEMPLATE_ID] {
-        assert!(allow(TRADE, template, engine::LOGIC_VERSION));
-        assert!(!allow(ADMINISTER, template, engine::LOGIC_VERSION));
+        assert!(is_allowed(TRADE, template, engine::LOGIC_VERSION));
+        assert!(!is_allowed(ADMINISTER, template, engine::LOGIC_VERSION));
     }
 }

@@ -294,7 +294,7 @@ impl SimulatedClient {
         if let Some(core) = &mut self.core {
             self.event_stream.logged_on(core, &logon);
         }
-        self.responses.begin(self.numbers().1);
+        self.responses.on_logon(self.numbers().1);
     }
 
     fn refused(&mut self, reason: RefusalReason, leader: u64, context: &mut Context) {

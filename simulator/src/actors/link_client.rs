@@ -126,7 +126,7 @@ impl LinkClient {
         for notice in self.link.notices.drain(..) {
             match notice {
                 Notice::FellBack(_) => context.report.count(Count::Fallbacks),
-                Notice::Returned => context.report.count(Count::ReturnsToUdp),
+                Notice::ReturnedToUdp => context.report.count(Count::ReturnsToUdp),
                 _ => {}
             }
         }

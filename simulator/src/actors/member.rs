@@ -1,4 +1,4 @@
-//! A simulated member: the production duty cycle over simulated networks and a disk, followed by the checks.
+//! A simulated member: runs the production duty cycle over simulated networks and a disk, and checks each cycle.
 
 use crate::actors::node::{deliver, scale_down};
 use crate::actors::outbound::Outbound;
@@ -45,7 +45,7 @@ impl SimulatedMember {
     }
 
     /// Marks the member as superseded once a later leader has committed a block.
-    pub fn watch_successor(&mut self, cluster: &ConsensusChecker, context: &mut Context) {
+    pub fn mark_if_superseded(&mut self, cluster: &ConsensusChecker, context: &mut Context) {
         if let Some(leadership) = &mut self.leadership
             && leadership.superseded_after.is_none()
             && cluster.end().term > self.core.consensus.term()

@@ -118,9 +118,9 @@ pub fn deliver(outbound: &mut Outbound, mut node: Option<&mut NodeChecker>, cont
             channel.is_cut_off = true;
         }
     }
-    let gone = outbound.gone.drain(..);
+    let removed = outbound.removed.drain(..);
     if let Some(node) = node {
-        gone.for_each(|connection| node.gone(connection));
+        removed.for_each(|connection| node.gone(connection));
         node.check_all_sent(&mut context.checker);
     }
 }

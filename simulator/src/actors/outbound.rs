@@ -28,7 +28,7 @@ pub struct Outbound {
     /// Messages sent in this duty cycle, each with the node's and the network's id of its connection.
     pub sent: Vec<(ConnectionId, ChannelId, Vec<u8>)>,
     /// Connections removed in this duty cycle.
-    pub gone: Vec<ConnectionId>,
+    pub removed: Vec<ConnectionId>,
     /// Connections whose response streams were closed in this duty cycle.
     pub cut_off: Vec<ChannelId>,
 }
@@ -61,7 +61,7 @@ pub fn take(outbox: &mut Outbox) -> Vec<Vec<u8>> {
 impl Outbound {
     /// Creates the state of a starting node, without streams.
     pub fn new(random: Random) -> Self {
-        Self { streams: BTreeMap::new(), random, now_ns: 0, sent: Vec::new(), gone: Vec::new(), cut_off: Vec::new() }
+        Self { streams: BTreeMap::new(), random, now_ns: 0, sent: Vec::new(), removed: Vec::new(), cut_off: Vec::new() }
     }
 
     /// Advances time, and opens the streams whose setup has finished.
@@ -133,7 +133,7 @@ impl ResponseStreams for Outbound {
 
     fn remove(&mut self, connection: ConnectionId) {
         self.streams.remove(&connection);
-        self.gone.push(connection);
+        self.removed.push(connection);
     }
 }
 

@@ -2,7 +2,7 @@
 
 use messages::assigned_kind::AssignedKind;
 use messages::roles::Roles;
-use sequencer::session::users::{Assigned, User, UserName};
+use sequencer::session::users::{Assignment, User, UserName};
 
 /// Returns the user that tries to take over other users' sessions. It has all roles and owns no session.
 pub fn intruder() -> User {
@@ -31,8 +31,8 @@ pub fn find_user(name: UserName) -> Option<User> {
 }
 
 /// Assigns one account to the first trader and one self-trade group to the second, although all clients use both.
-pub fn assignments() -> [Assigned; 2] {
+pub fn assignments() -> [Assignment; 2] {
     let assignment =
-        |index: usize, kind, number| Assigned { user: user(index).name, kind, first: number, last: number };
+        |index: usize, kind, number| Assignment { user: user(index).name, kind, first: number, last: number };
     [assignment(1, AssignedKind::Account, 3), assignment(2, AssignedKind::SelfTradeGroup, 2)]
 }

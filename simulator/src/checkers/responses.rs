@@ -26,13 +26,13 @@ struct Progress {
 
 impl ResponseChecker {
     /// Resets after a logon: incomplete responses are sent again, from their first event or as an outcome.
-    pub fn begin(&mut self, acked: u64) {
+    pub fn on_logon(&mut self, acked: u64) {
         self.acked = acked;
         self.progress.retain(|number, progress| *number > acked && progress.complete);
     }
 
-    /// Checks an event of a command that caused `own` events for this session.
-    pub fn event(&mut self, row: &EventRow, own: u32) -> Result<(), String> {
+    /// Checks an event of a command that caused `expected` events for this session.
+    pub fn event(&mut self, row: &EventRow, expected: u32) -> Result<(), String> {
         if row.outcome == OutcomeKind::Forgotten as u8 {
             return Ok(()); // not a response
         }
@@ -50,8 +50,8 @@ impl ResponseChecker {
         progress.events += 1;
         progress.next_index = index + 1;
         progress.complete = row.flags & LAST_FLAG != 0;
-        if progress.complete && !repeated && progress.events != own {
-            return Err(format!("{} events of command {number} were received instead of {own}", progress.events));
+        if progress.complete && !repeated && progress.events != expected {
+            return Err(format!("{} events of command {number} were received instead of {expected}", progress.events));
         }
         Ok(())
     }

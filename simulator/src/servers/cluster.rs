@@ -250,7 +250,7 @@ impl Cluster {
         let host = &mut self.hosts[index];
         let mut is_superseded = false;
         if let Process::Running(member) = &mut host.process {
-            member.watch_successor(&self.checker, context);
+            member.mark_if_superseded(&self.checker, context);
             is_superseded = member.is_superseded();
         }
         match host.process {

@@ -9,7 +9,15 @@ import pytest
 from seriatim.engine import SetHalt
 from tests.gateways.browser import CHROMIUM, Browser
 from tests.gateways.market_venue import MarketVenue
-from tests.gateways.page_scene import BITCOIN, bitcoin_market, open_page, operate, place, place_wide_orders, resize
+from tests.gateways.page_scene import (
+    BITCOIN,
+    bitcoin_market,
+    open_page,
+    place,
+    place_wide_orders,
+    resize,
+    run_operator_command,
+)
 
 pytestmark = pytest.mark.skipif(CHROMIUM is None, reason="chromium is not installed")
 SEND_BUTTON = "#ticket button"
@@ -143,7 +151,7 @@ def test_cancel_all_asks_for_confirmation(page: Page):
     place_wide_orders(page.venue)
     page.await_rows(3)
     page.browser.click("#cancel-all")
-    assert page.text("#confirm-text") == "You have 3 in BTC/USD."
+    assert page.text("#confirm-text") == "Open orders: 3 in BTC/USD."
     page.browser.press("Enter", 13, "\r")
     assert page.sent() == []
     page.browser.click("#cancel-all")
@@ -218,7 +226,7 @@ def test_the_navigation_stays_in_place_while_the_header_fills(page: Page):
 
 
 def test_a_halt_is_in_view_wherever_the_page_is_scrolled(page: Page):
-    operate(page.venue, SetHalt(BITCOIN.id))
+    run_operator_command(page.venue, SetHalt(BITCOIN.id))
     try:
         page.await_text("#notice", "BTC/USD: trading is halted")
         for width in (1440, 390):
@@ -228,7 +236,7 @@ def test_a_halt_is_in_view_wherever_the_page_is_scrolled(page: Page):
             assert 0 <= box["top"] < box["bottom"] < 700
             assert box["width"] == width
     finally:
-        operate(page.venue, SetHalt(BITCOIN.id, on=False))
+        run_operator_command(page.venue, SetHalt(BITCOIN.id, on=False))
     page.browser.until("document.querySelector('#notice').innerText === ''")
 
 

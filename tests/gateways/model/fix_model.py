@@ -125,15 +125,15 @@ class FixModel:
         self._orders_by_id |= {order.cl_ord_id: [order] for order in self._live}
         self._received.clear()
 
-    def holder(self, cl_ord_id: str) -> Order | None:
+    def live_order(self, cl_ord_id: str) -> Order | None:
         """The live order that has this ClOrdID."""
         return next((order for order in self._live if order.is_live and order.cl_ord_id == cl_ord_id), None)
 
     def may_resend(self, cl_ord_id: str, terms: Terms) -> bool:
         """Return True if the model can predict the effect of PossResend on this order.
 
-        It cannot if only other request types have used the id, or if the order resembles a request from before a reset,
-        where the outcome depends on the clock.
+        The effect is unpredictable if the id has been used, but not by a new order that reached the venue, or if the
+        order's fingerprint matches a request from before a reset, where the outcome depends on the clock.
         """
         is_unused = cl_ord_id not in self._orders_by_id and fingerprint(cl_ord_id, terms) not in self._sent
         return cl_ord_id in self._received or is_unused
@@ -147,7 +147,7 @@ class FixModel:
             ]
             return [*others, *([None] if order in self._before_reset else []), order]
         referents = self._orders_by_id.get(cl_ord_id, [None])
-        latest = self.holder(cl_ord_id) or referents[-1]
+        latest = self.live_order(cl_ord_id) or referents[-1]
         if latest and latest.is_live:
             return [latest]
         return referents.copy() if latest and latest.cl_ord_id == cl_ord_id else [None, *referents]
@@ -170,15 +170,15 @@ class FixModel:
             self._change(request)
 
     def _new(self, request: Request) -> None:
-        cl_ord_id, holder = request.cl_ord_id, self.holder(request.cl_ord_id)
+        cl_ord_id, existing = request.cl_ord_id, self.live_order(request.cl_ord_id)
         refusal = self._book.refusal(request.terms)
         if request.copy_of:
             self._status("resent order", [request.copy_of])
         elif request.poss_resend and cl_ord_id in self._received:  # F.1.b
-            self._status("resent order", [holder] if holder else self._orders_by_id[cl_ord_id].copy())
-        elif holder:  # F.1.a: the reject has the status of the live order
-            pattern: Pattern = {35: "8", 150: "8", 11: cl_ord_id, 37: holder, 39: self._ord_status(holder)}
-            self.expected.append(Expected("duplicate order", [pattern], [holder]))
+            self._status("resent order", [existing] if existing else self._orders_by_id[cl_ord_id].copy())
+        elif existing:  # F.1.a: the reject has the status of the live order
+            pattern: Pattern = {35: "8", 150: "8", 11: cl_ord_id, 37: existing, 39: self._ord_status(existing)}
+            self.expected.append(Expected("duplicate order", [pattern], [existing]))
         elif refusal:
             self._orders_by_id.setdefault(cl_ord_id, []).append(None)
             if refusal in ("would_trade", "wrong_phase") and not any_live(self._orders_by_id[cl_ord_id]):
@@ -210,7 +210,7 @@ class FixModel:
                 for candidate in candidates
             ]
             self.expected.append(Expected("cancel reject", [reject | state for state in states], candidates))
-            if not self.holder(request.cl_ord_id):
+            if not self.live_order(request.cl_ord_id):
                 referents += candidates  # a pipelined request names the order by this id
         elif request.kind == CANCEL:
             self._book.remove(order)
@@ -230,7 +230,7 @@ class FixModel:
             return False
         if request.kind == CANCEL:
             return (terms.instrument, terms.side) == (order.terms.instrument, order.terms.side)
-        is_duplicate = self.holder(request.cl_ord_id) not in (None, order)
+        is_duplicate = self.live_order(request.cl_ord_id) not in (None, order)
         return not (is_duplicate or terms.differs_from(order.terms) or self._book.refusal(terms, order.filled))
 
     def _status(self, outcome: str, candidates: list[Order | None]) -> None:

@@ -1,4 +1,4 @@
-"""`seriatim bench path` at fixed rates, and its choice among periods and idle strategies."""
+"""`seriatim bench path` at fixed rates, and how it picks the best measurement period and idle strategy."""
 
 import json
 import signal
@@ -30,7 +30,7 @@ def test_a_stall_adds_to_the_latency_of_every_order_due_during_it(tmp_path: Path
         result = load(client, 16, 4, flow, rate=100)
     assert result.commands == len(result.latencies_ns) == 400
     assert result.seconds >= 3.99, "an order was sent before it was due"
-    assert (result.latencies_ns > 0.3e9).sum() > 50, "a closed loop would show the stall in only 16"
+    assert (result.latencies_ns > 0.3e9).sum() > 50, "a closed loop would show the stall in only 16 orders"
 
 
 @pytest.mark.serial

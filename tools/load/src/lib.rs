@@ -1,4 +1,4 @@
-//! Load generators for the benchmarks: one bus [`session`], many sessions on a [`link`], a [`fix_client`], and
+//! Load generators for the benchmarks: one Aeron [`session`], many sessions on a [`link`], a [`fix_client`], and
 //! [`websocket`] subscribers.
 
 pub mod fix_client;

@@ -18,7 +18,7 @@ pub struct Profile {
     pub messages_per_s: u32,
     /// Port of the market data acceptor; 0 for none.
     pub market_port: u16,
-    /// Cancel-on-disconnect grace period; 0 disables it.
+    /// Cancel-on-disconnect grace period; 0 disables cancel on disconnect.
     pub cancel_after_ns: i64,
     /// Start of the trading day, at which both sides reset their sequence numbers; 0 for no daily reset.
     pub day_began_ns: i64,

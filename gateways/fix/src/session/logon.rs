@@ -7,7 +7,7 @@ use crate::wire::message::Message;
 use crate::wire::tags;
 
 /// For this long after the day begins, a logon that continues yesterday's sequence numbers is refused.
-const DAY_START_GRACE_NS: i64 = 60_000_000_000;
+const DAY_START_GUARD_NS: i64 = 60_000_000_000;
 /// Cap on `HeartBtInt` (108), about three years, so that multiples of it in nanoseconds do not overflow.
 const HEARTBEAT_S_MAX: u64 = 100_000_000;
 const RESTORED: &str = "The venue was restored from a backup: log on with ResetSeqNumFlag (141) Y and MsgSeqNum (34) \
@@ -27,14 +27,15 @@ impl Session {
         if message.is_set(tags::RESET_SEQ_NUM) {
             return self.on_reset_logon(message, number, handler);
         }
-        // Continuing would skip the reports that reuse lost sequence numbers, and request the lost orders again.
+        // After a restore, the client's sequence numbers may be ahead of ours. Without a reset, it would skip new
+        // reports that reuse lost numbers, and we would ask it to resend the lost orders.
         if self.is_stale && (number, self.next_out) != (1, 1) {
             return self.log_out_on_error(RESTORED, handler);
         }
         if self.day_began_ns > 0 {
             // The day's first logon resets both sequence numbers. Accepting yesterday's numbers would hide the messages
             // that the client sends after its own reset.
-            if number > 1 && number >= self.next_in && self.last_received_ns - self.day_began_ns < DAY_START_GRACE_NS {
+            if number > 1 && number >= self.next_in && self.last_received_ns - self.day_began_ns < DAY_START_GUARD_NS {
                 self.next_in += u64::from(number == self.next_in);
                 return self.log_out_on_error("A new trading day has started: log on with MsgSeqNum (34) 1", handler);
             }

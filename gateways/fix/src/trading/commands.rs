@@ -37,8 +37,8 @@ pub fn encode_message(outbound: &OutboundMessage, next_in: u64, command: &mut Ve
     body.fields(outbound.fields);
 }
 
-/// Encodes the command that sets the session's cancel-on-disconnect grace period; 0 disables it. `flags` are those
-/// other than `Disconnect`.
+/// Encodes the command that sets the session's cancel-on-disconnect grace period; 0 disables cancel-on-disconnect.
+/// `flags` holds the `CancelOn` flags other than `Disconnect`.
 pub fn encode_cancel_on_disconnect(cancel_after_ns: i64, mut flags: CancelOn, next_in: u64, command: &mut Vec<u8>) {
     let mut buffer = ENCODE_BUFFER;
     let length = message!(configure_session_codec::ConfigureSessionEncoder, buffer, |configure| {
@@ -77,8 +77,8 @@ pub fn template(command: &[u8]) -> u16 {
 /// generated it, so that a resend equals the original.
 pub fn predates_schema_6(command: &[u8]) -> bool {
     const VERSION_OFFSET: usize = 6;
-    const FIRST_CURRENT_VERSION: u16 = 6;
-    command.len() < ENCODED_LENGTH || ReadBuf::new(command).get_u16_at(VERSION_OFFSET) < FIRST_CURRENT_VERSION
+    const SCHEMA_6: u16 = 6;
+    command.len() < ENCODED_LENGTH || ReadBuf::new(command).get_u16_at(VERSION_OFFSET) < SCHEMA_6
 }
 
 /// Returns the FIX fields appended to a command; empty if another program wrote it.

@@ -1,6 +1,6 @@
-//! FIX's order state change matrices, from appendix D of the 4.2 and 4.4 specifications, which 5.0 adopted. Each test
-//! is one matrix. The engine decides at once, so no state is ever pending. Two tests deviate from the specification's
-//! example, and are marked. A test's name begins with its matrix: `b_1_a` is B.1.a.
+//! FIX's order state change matrices, from appendix D of the 4.2 and 4.4 specifications, which 5.0 adopted. The engine
+//! decides at once, so no state is ever pending. Two tests deviate from the specification's example, and are marked.
+//! Most test names begin with the matrices that they cover: `b_1_a` is B.1.a.
 
 use crate::harness::{OrderFixture, field};
 use engine::command::{BustTrade, Command, ReduceOrder, RiskScope, SetKillSwitch, SetPhase, TradingPhase};

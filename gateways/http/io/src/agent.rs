@@ -34,7 +34,7 @@ pub struct AgentShared {
     pub clients: AtomicU64,
     /// Number of clients disconnected as slow consumers.
     pub slow_consumers: AtomicU64,
-    /// SHA-256 of the API keys, after a reload.
+    /// The SHA-256 hash of each API key, posted when the keys are reloaded.
     pub keys: Mailbox<BTreeSet<[u8; 32]>>,
     /// Set to stop the loop.
     pub is_stopping: AtomicBool,

@@ -6,7 +6,7 @@ use marketdata::{Indication, Listing, Statistics};
 /// An instrument's market data other than its book and trades.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct InstrumentSummary {
-    /// The trading phase; null if unknown.
+    /// The trading phase; `NullVal` if unknown.
     pub phase: TradingPhase,
     /// The day's statistics and the auction indication; `None` if unknown.
     pub day: Option<(Statistics, Option<Indication>)>,

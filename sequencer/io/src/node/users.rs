@@ -4,7 +4,7 @@ use hmac::{Hmac, KeyInit, Mac};
 use messages::logon_codec::LogonDecoder;
 use messages::roles::Roles;
 use sequencer::ingress::intake::ConnectionId;
-use sequencer::session::users::{self, Assigned, UserName};
+use sequencer::session::users::{self, Assignment, UserName};
 use sha2::Sha256;
 use std::collections::BTreeSet;
 
@@ -79,7 +79,7 @@ pub struct UserList {
     /// The users and their keys.
     pub users: Users,
     /// Their ranges of accounts and self-trade groups, validated so that every replica accepts them.
-    pub assigned: Vec<Assigned>,
+    pub assigned: Vec<Assignment>,
 }
 
 /// The logons that a new user list ends.

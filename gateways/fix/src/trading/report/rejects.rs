@@ -32,7 +32,8 @@ impl ReportGenerator {
             new_order_codec::SBE_TEMPLATE_ID | new_order_extended_codec::SBE_TEMPLATE_ID => {
                 let Some(order) = rejected_order(event, command) else { return Ok(HEARTBEAT) };
                 let reason = RejectReason::from(event.reason);
-                // Applies only if a live order has this ClOrdID. From schema 6 on, that overrides any other reason.
+                // A duplicate is reported with the live order that has its ClOrdID (11), if any. From schema 6 on,
+                // this is done whatever the engine's reject reason.
                 let is_duplicate = reason == RejectReason::DuplicateClOrdId || !predates_schema_6(command);
                 match orders.live_by_cl_ord_id(order.cl_ord_id).filter(|_| is_duplicate) {
                     Some(live) => {
@@ -43,7 +44,7 @@ impl ReportGenerator {
                 Ok(EXECUTION_REPORT)
             }
             template if CANCELS.contains(&template) || REPLACES.contains(&template) => {
-                self.change_reject(event, command, fix_fields, orders);
+                self.cancel_or_replace_reject(event, command, fix_fields, orders);
                 Ok(CANCEL_REJECT)
             }
             mass_cancel_codec::SBE_TEMPLATE_ID => {
@@ -54,9 +55,9 @@ impl ReportGenerator {
         }
     }
 
-    /// Rejects a new order that has the ClOrdID of a live one. FIX gives that reject the status of the live order. It
-    /// takes precedence over any other reason, whose OrdStatus (39) would make the client believe that the live order
-    /// was rejected.
+    /// Rejects a new order that has the ClOrdID of a live one. FIX gives that reject the status of the live order.
+    /// This reason takes precedence: any other is sent with OrdStatus (39) Rejected, which the client would apply to
+    /// the live order.
     pub(super) fn duplicate_reject(
         &mut self,
         event: &EventRow,
@@ -91,7 +92,7 @@ impl ReportGenerator {
         Ok(())
     }
 
-    fn change_reject(&mut self, event: &EventRow, command: &[u8], fix_fields: &[u8], orders: &Orders) {
+    fn cancel_or_replace_reject(&mut self, event: &EventRow, command: &[u8], fix_fields: &[u8], orders: &Orders) {
         let reason = RejectReason::from(event.reason);
         let (target, (reason, text)) = if predates_schema_6(command) {
             let original_id = field(fix_fields, ORIG_CL_ORD_ID).unwrap_or_default();
