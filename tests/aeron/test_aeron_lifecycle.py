@@ -311,7 +311,7 @@ driver.close()
 """)
 
 
-def test_an_interrupt_while_waiting_for_the_driver_leaves_a_client_that_closes_cleanly() -> None:
+def test_an_interrupt_while_waiting_for_the_driver_leaves_a_usable_client() -> None:
     check("""
 driver = MediaDriver(threading_mode=ThreadingMode.INVOKER)
 class Interrupt(Exception): pass
@@ -320,6 +320,11 @@ signal.signal(signal.SIGALRM, interrupt)
 aeron = Aeron(driver, invoker=False)
 signal.setitimer(signal.ITIMER_REAL, 0.2)
 raises(Interrupt, lambda: aeron.add_publication("aeron:ipc", 10))
+from concurrent.futures import ThreadPoolExecutor
+adding = ThreadPoolExecutor().submit(aeron.add_publication, "aeron:ipc", 11)
+while not adding.done():
+    driver.do_work()
+assert adding.result().stream_id == 11
 aeron.close()
 driver.close()
 """)

@@ -28,7 +28,7 @@ impl VenueLink {
         // The link never gives up reconnecting, because FIX clients have their own timeouts.
         let config = Config { is_shared: true, has_fallback: false, reconnect_ns: i64::MAX, ..config };
         let mut link = Link::new(config, AeronTransport::new(channels.aeron_dir.clone()));
-        link.transport.open_routes(channels.routes());
+        link.transport.set_routes(channels.routes());
         link.open(now_ns);
         Self { link, reported: None, released: 0, next_work_ns: now_ns, next_report_ns: now_ns + REPORT_INTERVAL_NS }
     }
@@ -36,7 +36,7 @@ impl VenueLink {
     /// Adopts new routes, and any members that `config` adds.
     pub fn set_routes(&mut self, routes: Routes, config: Config) {
         if self.link.add_members(config).is_ok() {
-            self.link.transport.open_routes(routes);
+            self.link.transport.set_routes(routes);
         }
     }
 
