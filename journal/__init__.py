@@ -28,7 +28,7 @@ prints
     1 1 b'one'
     1 2 b'two'
     2 3 b'three'
-    whole
+    intact
 """
 
 from seriatim._aliases import add_aliases
