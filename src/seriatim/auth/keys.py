@@ -37,8 +37,8 @@ def check_reach(channels: Sequence[str], beyond_loopback: bool) -> None:
         if not beyond_loopback and not resolves_to_loopback(channel):
             raise ConfigError(
                 f"channel {text!r} listens beyond this machine, and plain Aeron traffic is not encrypted. Use "
-                "127.0.0.1 or ::1, or pass --listen-beyond-loopback (listen_beyond_loopback) if you trust the "
-                "network or run the node or recorder with --require-tls"
+                "127.0.0.1 or ::1, or pass --listen-beyond-loopback (listen_beyond_loopback). That option needs a "
+                "network that you trust, or --require-tls on the node or recorder"
             )
 
 
