@@ -4,7 +4,7 @@ PYTHON ?= python3
 SECONDS ?= 20
 NODES ?= 3
 BIN := .venv/bin
-PARTS := aeron cluster dataset engine gateways journal marketdata recorder schemas sequencer simulator sinks tools
+PARTS := aeron cluster dataset engine gateways journal marketdata recorder schemas sequencer simulator sinks tools venue
 SOURCES := pyproject.toml constraints.txt CMakeLists.txt Cargo.toml Cargo.lock \
            $(shell find aeron client cluster dataset engine gateways journal marketdata native recorder schemas sequencer simulator tools/load -name '*.rs' -o -name '*.c' -o -name '*.h' -o -name 'Cargo.*' -o -name 'build_cffi.py')
 # An editable install records the path of each module, so it is repeated when one is added, moved or removed.

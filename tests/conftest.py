@@ -13,7 +13,7 @@ import pytest
 from xdist.scheduler import LoadFileScheduling
 
 from seriatim._common.log import Log, emit_to_structlog
-from seriatim.tools.supervisor.process import SupervisedProcess
+from seriatim.venue.supervisor.process import SupervisedProcess
 from tests.bus.bus_help import external_driver
 
 CLUSTER_TESTS = "tests/cluster/"

@@ -41,7 +41,7 @@ from seriatim.tools.options.param_types import Integer
 from seriatim.tools.options.shared import option
 from seriatim.tools.output.labels import utc
 from seriatim.tools.output.tables import console, plain_table, print_line
-from seriatim.tools.runtime.signals import stop_signals
+from seriatim.venue.runtime.signals import stop_signals
 
 REFRESH_S = 0.25
 BOOKS_SHOWN = 4

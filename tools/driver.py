@@ -8,10 +8,10 @@ from seriatim._common.limits import CLIENT_LIVENESS_NS
 from seriatim._common.log import Log
 from seriatim._transport.drivers import start_driver
 from seriatim.tools.options.param_types import Number
+from seriatim.tools.options.service import service
 from seriatim.tools.options.shared import driver_option, option
-from seriatim.tools.runtime.service import service
-from seriatim.tools.runtime.signals import stop_signals
-from seriatim.tools.runtime.systemd import notify_ready
+from seriatim.venue.runtime.signals import stop_signals
+from seriatim.venue.runtime.systemd import notify_ready
 
 POLL_S = 0.25
 """Interval between checks for a stop signal."""

@@ -24,12 +24,12 @@ from seriatim.gateways.http.settings import read_config as read_http_config
 from seriatim.gateways.settings import certificate_files, cluster_file_of
 from seriatim.marketdata import publishers_of
 from seriatim.tools.options.gateway_settings import SettingsFile
+from seriatim.tools.options.service import service
 from seriatim.tools.options.shared import FILE, client_options, driver_option, is_given, option, tls_ca_option
-from seriatim.tools.runtime.gateway_reload import serve_reloading
-from seriatim.tools.runtime.reload import Reloader
-from seriatim.tools.runtime.service import service
-from seriatim.tools.runtime.signals import stop_signals
-from seriatim.tools.runtime.systemd import notify_ready
+from seriatim.venue.runtime.gateway_reload import serve_reloading
+from seriatim.venue.runtime.reload import Reloader
+from seriatim.venue.runtime.signals import stop_signals
+from seriatim.venue.runtime.systemd import notify_ready
 
 log = Log("seriatim.gateway")
 

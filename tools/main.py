@@ -7,7 +7,7 @@ from importlib import import_module
 import click
 
 from seriatim._common.base_error import SeriatimError
-from seriatim.tools.runtime.signals import INTERRUPTED, Terminated, exit_on_interrupt, raise_on_terminate
+from seriatim.venue.runtime.signals import INTERRUPTED, Terminated, exit_on_interrupt, raise_on_terminate
 
 COMMANDS = {
     "up": "Run a complete venue: node, recorder, market data and gateways.",

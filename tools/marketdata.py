@@ -16,11 +16,11 @@ from seriatim.marketdata import Publisher, PublisherConfig
 from seriatim.marketdata.settings import NO_PUBLISHER
 from seriatim.tools.options.param_types import Integer, NonEmptyPath, Number
 from seriatim.tools.options.retention import retention_options
+from seriatim.tools.options.service import service
 from seriatim.tools.options.shared import FILE, channels_option, driver_option, is_given, key_file_option, option
 from seriatim.tools.output import progress
-from seriatim.tools.runtime.service import service
-from seriatim.tools.runtime.signals import stop_signals
-from seriatim.tools.runtime.systemd import notify_ready
+from seriatim.venue.runtime.signals import stop_signals
+from seriatim.venue.runtime.systemd import notify_ready
 
 
 @click.command("marketdata")

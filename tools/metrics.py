@@ -20,11 +20,11 @@ from seriatim._common.log import Log
 from seriatim.errors import ConfigError
 from seriatim.gateways.settings import address_of
 from seriatim.metrics.counters import Count, counts, node_counts
+from seriatim.tools.options.service import service
 from seriatim.tools.options.shared import driver_option, option
 from seriatim.tools.output.metric_help import help_text
-from seriatim.tools.runtime.service import service
-from seriatim.tools.runtime.signals import stop_signals
-from seriatim.tools.runtime.systemd import notify_ready
+from seriatim.venue.runtime.signals import stop_signals
+from seriatim.venue.runtime.systemd import notify_ready
 
 log = Log("seriatim.metrics")
 

@@ -15,6 +15,7 @@ from seriatim.journal.storage.bounds import journal_end
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
 from seriatim.tools.options.placement import place_node
 from seriatim.tools.options.retention import retention_options
+from seriatim.tools.options.service import service
 from seriatim.tools.options.shared import (
     beyond_loopback_option,
     channels_option,
@@ -26,10 +27,9 @@ from seriatim.tools.options.shared import (
     user_options,
 )
 from seriatim.tools.output import progress
-from seriatim.tools.runtime.reload import Reloader
-from seriatim.tools.runtime.service import service
-from seriatim.tools.runtime.signals import stop_signals
-from seriatim.tools.runtime.systemd import notify_ready
+from seriatim.venue.runtime.reload import Reloader
+from seriatim.venue.runtime.signals import stop_signals
+from seriatim.venue.runtime.systemd import notify_ready
 
 POLL_S = 0.25
 """Interval between checks for a stop signal or a reload."""

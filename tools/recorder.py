@@ -18,6 +18,7 @@ from seriatim.journal.storage.bounds import journal_end
 from seriatim.recorder import Recorder
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
 from seriatim.tools.options.retention import fix_hold_option, retention_options
+from seriatim.tools.options.service import service
 from seriatim.tools.options.shared import (
     FILE,
     beyond_loopback_option,
@@ -29,10 +30,9 @@ from seriatim.tools.options.shared import (
     user_options,
 )
 from seriatim.tools.output import progress
-from seriatim.tools.runtime.reload import Reloader
-from seriatim.tools.runtime.service import service
-from seriatim.tools.runtime.signals import stop_signals
-from seriatim.tools.runtime.systemd import notify_ready
+from seriatim.venue.runtime.reload import Reloader
+from seriatim.venue.runtime.signals import stop_signals
+from seriatim.venue.runtime.systemd import notify_ready
 
 
 @click.command("recorder")

@@ -17,10 +17,10 @@ from seriatim.config import driver_folder
 from seriatim.errors import ConfigError
 from seriatim.sinks.passwords import redact
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
+from seriatim.tools.options.service import service
 from seriatim.tools.options.shared import FILE, driver_option, key_file_option, option, stacked, tls_ca_option
-from seriatim.tools.runtime.service import service
-from seriatim.tools.runtime.signals import stop_signals
-from seriatim.tools.runtime.systemd import notify_ready
+from seriatim.venue.runtime.signals import stop_signals
+from seriatim.venue.runtime.systemd import notify_ready
 
 if TYPE_CHECKING:
     from seriatim.sinks.cluster_source import ClusterRecorders

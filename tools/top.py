@@ -15,7 +15,7 @@ from seriatim.tools.options.param_types import Number
 from seriatim.tools.options.shared import driver_option, option
 from seriatim.tools.output.labels import LEAF_LABELS
 from seriatim.tools.output.tables import console, plain_table
-from seriatim.tools.runtime.signals import stop_signals
+from seriatim.venue.runtime.signals import stop_signals
 
 STAGES = {
     "all": "order, from stamp to response",

@@ -25,7 +25,7 @@ from seriatim.tools.options.moments import journal_range, range_options
 from seriatim.tools.options.param_types import Integer
 from seriatim.tools.options.shared import option
 from seriatim.tools.output.labels import utc
-from seriatim.tools.runtime.signals import stop_signals
+from seriatim.venue.runtime.signals import stop_signals
 
 HEADER = f"{'time, UTC':<29}  {'trade':>8}  {'instrument':<12}  {'price':>12}  {'lots':>8}  aggressor"
 SHOWN_BY_DEFAULT = 10

@@ -27,13 +27,13 @@ from seriatim.tools.options.retention import retention_options
 from seriatim.tools.options.shared import FILE, driver_option, nodes_option, option
 from seriatim.tools.output.logs import set_up_logs
 from seriatim.tools.output.tables import console, print_line
-from seriatim.tools.runtime.reload import Reloader
-from seriatim.tools.runtime.signals import stop_signals
-from seriatim.tools.venue.components import POLL_S, supervise, warn
-from seriatim.tools.venue.file import VENUE_FILE, VenueFile, read_venue_file
-from seriatim.tools.venue.plan import add_options, plan_components
-from seriatim.tools.venue.running import RunningVenue
-from seriatim.tools.venue.settings_files import (
+from seriatim.venue.components import POLL_S, supervise, warn
+from seriatim.venue.file import VENUE_FILE, VenueFile, read_venue_file
+from seriatim.venue.plan import add_options, plan_components
+from seriatim.venue.running import RunningVenue
+from seriatim.venue.runtime.reload import Reloader
+from seriatim.venue.runtime.signals import stop_signals
+from seriatim.venue.settings_files import (
     KEY_FILE,
     create_keys,
     read_secret,

@@ -2,7 +2,7 @@
 
 import gc
 
-from seriatim.tools.runtime.signals import exit_on_interrupt
+from seriatim.venue.runtime.signals import exit_on_interrupt
 
 
 def main() -> None:

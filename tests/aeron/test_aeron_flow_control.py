@@ -7,7 +7,7 @@ import pytest
 from aeron_help import wait_for
 
 from seriatim.aeron import Aeron, Channel, MediaDriver
-from seriatim.tools.supervisor.helpers import free_port
+from seriatim.venue.supervisor.helpers import free_port
 
 TERM_BYTES = 1 << 16
 MESSAGE = bytes(1_000)

@@ -14,7 +14,7 @@ import pytest
 from aeron_help import run_program, wait_for
 
 from seriatim.aeron import Aeron, DriverActiveError, MediaDriver, is_driver_active
-from seriatim.tools.supervisor.helpers import freeze
+from seriatim.venue.supervisor.helpers import freeze
 
 DRIVER_PROGRAM = (
     "import sys, time\nfrom seriatim.aeron import MediaDriver\nwith MediaDriver(sys.argv[1]): time.sleep(60)"

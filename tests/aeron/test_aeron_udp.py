@@ -7,7 +7,7 @@ import pytest
 from aeron_help import offer_until_sent, receive, run_program, wait_for
 
 from seriatim.aeron import Aeron, AeronError, Channel, ImageEvent, MediaDriver
-from seriatim.tools.supervisor.helpers import free_port
+from seriatim.venue.supervisor.helpers import free_port
 
 ANY_PORT = "127.0.0.1:0"
 

@@ -25,9 +25,9 @@ from seriatim.sequencer.node import COUNTER_TYPE_ID
 from seriatim.sequencer.recovery.replay import replay
 from seriatim.sequencer.replica import Replica, State
 from seriatim.tools.main import cli
-from seriatim.tools.supervisor.helpers import freeze
-from seriatim.tools.supervisor.node import SupervisedNode
-from seriatim.tools.supervisor.process import SupervisedProcess
+from seriatim.venue.supervisor.helpers import freeze
+from seriatim.venue.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.process import SupervisedProcess
 
 T = TypeVar("T")
 

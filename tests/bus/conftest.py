@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from seriatim.client import Client
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import instrument, small_node
 
 

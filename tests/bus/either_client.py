@@ -8,7 +8,7 @@ from typing import Any, Self
 import pytest
 
 from seriatim.client import AsyncClient, Client
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import instrument, small_node
 
 

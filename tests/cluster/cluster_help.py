@@ -20,9 +20,9 @@ from seriatim.journal import JournalReader
 from seriatim.recorder.follow import follow
 from seriatim.schemas import OpenSession, decode
 from seriatim.tools.journal.state import journal_state
-from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
-from seriatim.tools.supervisor.helpers import free_port
-from seriatim.tools.supervisor.process import SupervisedProcess
+from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
+from seriatim.venue.supervisor.helpers import free_port
+from seriatim.venue.supervisor.process import SupervisedProcess
 from tests.bus.bus_help import COMMAND_HEADER, SMALL_SEGMENTS, flow, instrument, order, popen, wait_for
 from tests.command_line import output_of, run_main, run_process
 

@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from seriatim.tools.supervisor.cluster import SupervisedCluster
+from seriatim.venue.supervisor.cluster import SupervisedCluster
 from tests.cluster.cluster_help import STABLE_TIMEOUT_MS, new_cluster
 
 

@@ -11,11 +11,11 @@ import numpy as np
 from seriatim.client import Client, administer
 from seriatim.cluster.clients import client_config
 from seriatim.config import ClientConfig
-from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
-from seriatim.tools.supervisor.driver import fresh_aeron_dir
-from seriatim.tools.supervisor.helpers import free_port
-from seriatim.tools.supervisor.process import SupervisedProcess, start_together
-from seriatim.tools.supervisor.services import GatewayProcess
+from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
+from seriatim.venue.supervisor.driver import fresh_aeron_dir
+from seriatim.venue.supervisor.helpers import free_port
+from seriatim.venue.supervisor.process import SupervisedProcess, start_together
+from seriatim.venue.supervisor.services import GatewayProcess
 from tests.bus.bus_help import instrument, wait_for
 from tests.cluster.cluster_help import BOUND_S, journal_events, new_cluster
 from tests.gateways.http_venue import HttpClient, write_http_config

@@ -41,7 +41,7 @@ from seriatim.sequencer.recovery.overrides import seal
 from seriatim.sequencer.recovery.replay import remaining_blocks, replay
 from seriatim.sequencer.recovery.snapshot_store import restore_replica
 from seriatim.sequencer.replica import Replica
-from seriatim.tools.supervisor.helpers import freeze
+from seriatim.venue.supervisor.helpers import freeze
 from tests.bus.bus_help import flow, instrument, send_all, wait_for
 from tests.cluster.cluster_help import BOUND_S, wait_queried
 from tests.journal.member_wal import MemberWal

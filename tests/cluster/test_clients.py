@@ -30,11 +30,11 @@ from seriatim.metrics.counters import counts
 from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.follow import follow
 from seriatim.schemas import Challenge, Side
-from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
-from seriatim.tools.supervisor.driver import supervised_driver
-from seriatim.tools.supervisor.helpers import free_port
-from seriatim.tools.supervisor.process import READY_TIMEOUT_S
-from seriatim.tools.supervisor.services import GatewayProcess, PublisherProcess, RecorderProcess
+from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
+from seriatim.venue.supervisor.driver import supervised_driver
+from seriatim.venue.supervisor.helpers import free_port
+from seriatim.venue.supervisor.process import READY_TIMEOUT_S
+from seriatim.venue.supervisor.services import GatewayProcess, PublisherProcess, RecorderProcess
 from tests.bus.bus_help import has_logged, instrument, order, suspended, wait_for
 from tests.bus.raw_connection import RawConnection
 from tests.cluster.cluster_help import BOUND_S, followers, new_cluster, wait_executed

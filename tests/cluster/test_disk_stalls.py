@@ -9,8 +9,8 @@ import pytest
 
 from seriatim.client import Client
 from seriatim.cluster.clients import client_config
-from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
-from seriatim.tools.supervisor.driver import supervised_driver
+from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
+from seriatim.venue.supervisor.driver import supervised_driver
 from tests.bus.bus_help import instrument, order, wait_for
 from tests.bus.failing_disk import failing_disk
 from tests.cluster.cluster_help import BOUND_S, followers, new_cluster

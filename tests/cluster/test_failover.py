@@ -35,8 +35,8 @@ from seriatim.journal.storage import sync_marker
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.journal.storage.sync_marker import is_in_sync
 from seriatim.schemas import RejectReason
-from seriatim.tools.supervisor.cluster import SupervisedCluster
-from seriatim.tools.supervisor.driver import supervised_driver
+from seriatim.venue.supervisor.cluster import SupervisedCluster
+from seriatim.venue.supervisor.driver import supervised_driver
 from tests.bus.bus_help import instrument, order, popen, wait_for
 from tests.cluster.cluster_help import BOUND_S, new_cluster
 from tests.cluster.traders import ClientTrader

@@ -18,9 +18,9 @@ from seriatim.engine import EventKind
 from seriatim.marketdata import AsyncReceiver, JournalBooks, Receiver, UpdateKind
 from seriatim.metrics.counters import counts
 from seriatim.recorder.follow import follow, follow_async
-from seriatim.tools.supervisor.cluster import SupervisedCluster
-from seriatim.tools.supervisor.driver import supervised_driver
-from seriatim.tools.supervisor.process import SupervisedProcess, start_together
+from seriatim.venue.supervisor.cluster import SupervisedCluster
+from seriatim.venue.supervisor.driver import supervised_driver
+from seriatim.venue.supervisor.process import SupervisedProcess, start_together
 from tests.bus.bus_help import flow, has_logged, instrument, order, send_all, suspended, wait_for
 from tests.cluster.cluster_help import new_cluster
 from tests.command_line import output_of

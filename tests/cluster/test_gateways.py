@@ -22,9 +22,9 @@ from seriatim.engine import EventKind
 from seriatim.errors import Disconnected
 from seriatim.gateways.fix.client import FixClient
 from seriatim.schemas import Side
-from seriatim.tools.supervisor.helpers import free_port
-from seriatim.tools.supervisor.process import start_together
-from seriatim.tools.supervisor.services import GatewayProcess
+from seriatim.venue.supervisor.helpers import free_port
+from seriatim.venue.supervisor.process import start_together
+from seriatim.venue.supervisor.services import GatewayProcess
 from tests.bus.bus_help import has_logged, instrument, suspended, wait_for
 from tests.bus.bus_help import order as bus_order
 from tests.cluster.cluster_help import BOUND_S, followers

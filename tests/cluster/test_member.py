@@ -20,8 +20,8 @@ from seriatim.errors import NodeFailed, OutcomeUnknown
 from seriatim.journal import Meta
 from seriatim.sequencer.node.resources import NodeResources
 from seriatim.sequencer.replica import State
-from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
-from seriatim.tools.supervisor.process import start_together
+from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
+from seriatim.venue.supervisor.process import start_together
 from tests.bus.bus_help import order, wait_for
 from tests.cluster.cluster_help import (
     BOUND_S,

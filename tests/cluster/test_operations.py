@@ -28,8 +28,8 @@ from seriatim.errors import ConfigError, NoAnswer, NodeFailed, OperationIncomple
 from seriatim.journal.format.layout import scan, segment_path
 from seriatim.journal.storage.claims import readers
 from seriatim.tools.journal.state import journal_state
-from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
-from seriatim.tools.supervisor.driver import supervised_driver
+from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
+from seriatim.venue.supervisor.driver import supervised_driver
 from tests.bus.bus_help import SMALL_SEGMENTS, instrument, wait_for
 from tests.cluster.cluster_help import (
     BOUND_S,

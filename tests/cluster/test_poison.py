@@ -8,8 +8,8 @@ import pytest
 
 from seriatim.errors import OutcomeUnknown
 from seriatim.recorder.event_log import EventLog
-from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
-from seriatim.tools.supervisor.process import start_together
+from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
+from seriatim.venue.supervisor.process import start_together
 from tests.bus.bus_help import order, popen, wait_for
 from tests.cluster.cluster_help import (
     BOUND_S,

@@ -28,7 +28,7 @@ from seriatim.journal.storage.bounds import journal_end, last_block
 from seriatim.journal.storage.wal import logged_blocks
 from seriatim.sequencer.node import Node
 from seriatim.tools.journal.state import journal_state
-from seriatim.tools.supervisor.cluster import SupervisedCluster
+from seriatim.venue.supervisor.cluster import SupervisedCluster
 from tests.bus.bus_help import COMMAND_HEADER, SMALL_SEGMENTS, instrument, order, wait_for
 from tests.cluster.cluster_help import (
     BOUND_S,

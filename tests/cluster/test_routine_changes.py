@@ -27,9 +27,9 @@ from seriatim.engine import EventKind
 from seriatim.errors import Disconnected, LogonRefused
 from seriatim.gateways.fix.client import FixClient
 from seriatim.schemas import Side
-from seriatim.tools.supervisor.driver import supervised_driver
-from seriatim.tools.supervisor.process import start_together
-from seriatim.tools.supervisor.services import GatewayProcess
+from seriatim.venue.supervisor.driver import supervised_driver
+from seriatim.venue.supervisor.process import start_together
+from seriatim.venue.supervisor.services import GatewayProcess
 from tests.bus.bus_help import instrument, order, popen, wait_for
 from tests.cluster.cluster_help import BOUND_S, check_journals_agree, journal_events, logons, new_cluster
 from tests.cluster.gateway_venue import VENUE

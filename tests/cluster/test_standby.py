@@ -29,8 +29,8 @@ from seriatim.journal.storage.sync_marker import is_in_sync
 from seriatim.metrics.counters import counts
 from seriatim.recorder.follow import follow
 from seriatim.sequencer.recovery.overrides import seal
-from seriatim.tools.supervisor.helpers import free_port
-from seriatim.tools.supervisor.process import SupervisedProcess
+from seriatim.venue.supervisor.helpers import free_port
+from seriatim.venue.supervisor.process import SupervisedProcess
 from tests.bus.bus_help import has_logged, wait_for
 from tests.cluster.cluster_help import (
     BOUND_S,

@@ -12,8 +12,8 @@ from seriatim.journal.storage.preallocation import discard
 from seriatim.sequencer.recovery.replay import remaining_blocks, replay
 from seriatim.sequencer.replica import Replica
 from seriatim.tools.journal.state import journal_state
-from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
-from seriatim.tools.supervisor.helpers import free_port
+from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
+from seriatim.venue.supervisor.helpers import free_port
 from tests.bus.bus_help import wait_for
 from tests.cluster.cluster_help import (
     BOUND_S,

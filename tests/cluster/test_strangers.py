@@ -9,8 +9,8 @@ from pathlib import Path
 from seriatim.aeron import Aeron
 from seriatim.cluster.certificates import generate
 from seriatim.cluster.config import load_cluster
-from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
-from seriatim.tools.supervisor.helpers import free_port
+from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
+from seriatim.venue.supervisor.helpers import free_port
 from tests.bus.bus_help import wait_for
 from tests.cluster.cluster_help import BOUND_S, STABLE_TIMEOUT_MS, new_cluster, trade, wait_logged
 

@@ -28,7 +28,7 @@ from seriatim.journal import JournalReader
 from seriatim.journal.format.layout import scan, snapshot_path
 from seriatim.recorder.ledger import LedgerReplica
 from seriatim.sequencer.recovery import snapshot_store
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.command_line import SERIATIM, error_of, output_of
 from tests.dataset.exchange_model import (
     BUY,

@@ -48,7 +48,7 @@ from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.tools.journal.state import journal_state
 from seriatim.tools.options.market_source import past_books
 from seriatim.tools.output import progress
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import wait_for
 from tests.command_line import error_of, output_of
 from tests.dataset import timed_journals as timed

@@ -21,8 +21,8 @@ from seriatim.dataset.source import JournalRange
 from seriatim.engine import EventKind, Instrument, NewOrder, ReplaceOrder, Side
 from seriatim.recorder.replica import RecordingReplica
 from seriatim.tools.journal.snapshot import write_snapshot
-from seriatim.tools.supervisor.node import SupervisedNode
-from seriatim.tools.supervisor.process import SupervisedProcess
+from seriatim.venue.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.process import SupervisedProcess
 from tests.command_line import SERIATIM, error_of, output_of
 from tests.dataset.exchange_model import OPEN_NS, as_itch, itch_add, random_day
 from tests.dataset.imported import import_file, save

@@ -15,9 +15,9 @@ from urllib.parse import urlencode
 import pytest
 
 from seriatim.gateways.fix.client import FixClient
-from seriatim.tools.supervisor.helpers import free_port
-from seriatim.tools.supervisor.process import SupervisedProcess, start_together
-from seriatim.tools.supervisor.services import GatewayProcess
+from seriatim.venue.supervisor.helpers import free_port
+from seriatim.venue.supervisor.process import SupervisedProcess, start_together
+from seriatim.venue.supervisor.services import GatewayProcess
 from tests.bus.bus_help import order, wait_for
 from tests.cluster.cluster_help import new_cluster, standby_process
 from tests.gateways.deployment import order as fix_order

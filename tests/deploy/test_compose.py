@@ -18,7 +18,7 @@ import yaml
 
 from seriatim.config import memory_folder
 from seriatim.gateways.fix.client import FixClient
-from seriatim.tools.supervisor.process import SupervisedProcess, start_together
+from seriatim.venue.supervisor.process import SupervisedProcess, start_together
 from tests.bus.bus_help import wait_for
 from tests.command_line import run_process
 from tests.gateways.deployment import order as fix_order

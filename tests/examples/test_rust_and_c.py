@@ -20,8 +20,8 @@ from seriatim.auth.keys import write_key
 from seriatim.engine import COMMAND, CommandKind, EventKind, OrdType, Side, TimeInForce
 from seriatim.schemas import OutcomeKind, RefusalReason
 from seriatim.tools.keygen import write_tls_files
-from seriatim.tools.supervisor.helpers import free_port
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.helpers import free_port
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import instrument, order, small_node, suspended
 from tests.examples.c_library import INCLUDE, ROOT, CClient, Failure, Library, build
 from tests.recorder.recorder_help import RecorderProcess

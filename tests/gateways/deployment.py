@@ -18,9 +18,9 @@ from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.fix.message import Message
 from seriatim.schemas import Decimal, DefineInstrument
 from seriatim.tools.main import cli
-from seriatim.tools.supervisor.services import GatewayProcess, PublisherProcess, RecorderProcess
 from seriatim.tools.testing import NodeProcess, node_process
 from seriatim.tools.testing.node_process import OPTIONS
+from seriatim.venue.supervisor.services import GatewayProcess, PublisherProcess, RecorderProcess
 from tests.bus.bus_help import wait_for
 
 CENT, ONE = Decimal(mantissa=1, exponent=-2), Decimal(mantissa=1, exponent=0)

@@ -11,8 +11,8 @@ from typing import Any
 from websockets.sync.client import ClientConnection, connect
 
 from seriatim.marketdata import JournalBooks
-from seriatim.tools.supervisor.helpers import free_port
-from seriatim.tools.supervisor.services import PublisherProcess
+from seriatim.venue.supervisor.helpers import free_port
+from seriatim.venue.supervisor.services import PublisherProcess
 from tests.bus.bus_help import wait_for
 from tests.gateways.deployment import Deployment
 from tests.gateways.http_venue import KEYS, HttpClient, Response, http_venue

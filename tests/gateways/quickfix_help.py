@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from datetime import UTC, datetime
 from pathlib import Path
 
-from seriatim.tools.supervisor.helpers import free_port
+from seriatim.venue.supervisor.helpers import free_port
 
 HERE = Path(__file__).parent
 VERSIONS = {"FIX.4.2": {}, "FIX.4.4": {}, "FIXT.1.1": {"DefaultApplVerID": "FIX.5.0SP2"}}

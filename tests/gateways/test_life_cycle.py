@@ -10,7 +10,7 @@ from click.testing import CliRunner
 
 from seriatim.gateways.fix.client import FixClient
 from seriatim.tools import admin as admin_commands
-from seriatim.tools.supervisor.helpers import free_port
+from seriatim.venue.supervisor.helpers import free_port
 from tests.bus.bus_help import wait_for
 from tests.gateways.deployment import SELL, order, request
 from tests.gateways.market_venue import MarketVenue, market

@@ -10,9 +10,9 @@ from seriatim.engine import BustTrade, NewOrder, Side
 from seriatim.errors import Disconnected
 from seriatim.gateways.fix.client import FixClient
 from seriatim.journal.maintenance.backup import backup
-from seriatim.tools.supervisor.helpers import free_port
-from seriatim.tools.supervisor.services import PublisherProcess
 from seriatim.tools.testing import NodeProcess
+from seriatim.venue.supervisor.helpers import free_port
+from seriatim.venue.supervisor.services import PublisherProcess
 from tests.bus.bus_help import wait_for
 from tests.gateways.market_venue import market
 

@@ -25,10 +25,10 @@ from seriatim.gateways.http.keys import hash_of
 from seriatim.gateways.settings import Tls
 from seriatim.gateways.tls import LoadedTls
 from seriatim.metrics.counters import counts
-from seriatim.tools.supervisor.helpers import free_port
-from seriatim.tools.supervisor.node import SupervisedNode
-from seriatim.tools.supervisor.process import start_together
-from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
+from seriatim.venue.supervisor.helpers import free_port
+from seriatim.venue.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.process import start_together
+from seriatim.venue.supervisor.services import GatewayProcess, RecorderProcess
 from tests.bus.bus_help import SMALL_SEGMENTS, has_logged, instrument, popen, wait_for
 from tests.command_line import output_of, run_main
 

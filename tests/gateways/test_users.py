@@ -20,9 +20,9 @@ from seriatim.errors import Disconnected, FollowRefused, LogonRefused
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.http.keys import hash_of
 from seriatim.schemas import RefusalReason
-from seriatim.tools.supervisor.helpers import free_port
-from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
 from seriatim.tools.testing import NodeProcess
+from seriatim.venue.supervisor.helpers import free_port
+from seriatim.venue.supervisor.services import GatewayProcess, RecorderProcess
 from tests.bus.bus_help import SMALL_SEGMENTS, has_logged, instrument, run_command, wait_for
 from tests.gateways.deployment import log_on, order
 from tests.gateways.http.test_trade_socket import PLACE, call, live_prices, trading

@@ -47,7 +47,7 @@ from seriatim.engine import (
 from seriatim.schemas import Decimal, DefineInstrument, Logoff, NewOrder, OptionalSide, OrdType, Side, TimeInForce
 from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.tools.journal.state import journal_state
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.golden import addressed, day, halts, numbered, owned
 
 HERE = Path(__file__).parent

@@ -22,7 +22,7 @@ from seriatim.tools.drill.coverage import packed_blocks
 from seriatim.tools.journal.inspect import journal_info
 from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.tools.journal.state import journal_state, replayed_journal
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.engine.differential import sections_of
 from tests.golden.reference_replica import ReferenceReplica
 from tests.recorder.recorder_help import record_once

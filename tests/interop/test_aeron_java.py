@@ -12,7 +12,7 @@ import numpy as np
 import pytest
 
 from seriatim.aeron import Aeron, ExclusivePublication, FragmentAssembler, MediaDriver, Subscription
-from seriatim.tools.supervisor.helpers import free_port
+from seriatim.venue.supervisor.helpers import free_port
 from tests import java_programs
 from tests.bus.bus_help import wait_for
 

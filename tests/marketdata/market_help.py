@@ -15,8 +15,8 @@ from seriatim.marketdata import Books, Receiver, UpdateKind
 from seriatim.marketdata.feed import MARKET_COUNTER_TYPE_ID
 from seriatim.marketdata.settings import MARKET_STREAM, SNAPSHOT_STREAM
 from seriatim.tools.drill.book_checker import digest_of_books, digest_of_engine
-from seriatim.tools.supervisor.node import SupervisedNode
-from seriatim.tools.supervisor.services import PublisherProcess
+from seriatim.venue.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.services import PublisherProcess
 from tests.bus.bus_help import SMALL_SEGMENTS, counters, flow, instrument, send_all, wait_for
 
 INSTRUMENT = 1

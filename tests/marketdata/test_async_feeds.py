@@ -19,8 +19,8 @@ from seriatim.engine import CancelOrder
 from seriatim.errors import ConfigError, Disconnected, NoAnswer, UsedAfterFork
 from seriatim.journal import JournalClosed
 from seriatim.marketdata import AsyncReceiver, Receiver, UpdateKind
-from seriatim.tools.supervisor.helpers import free_port
-from seriatim.tools.supervisor.services import RecorderProcess
+from seriatim.venue.supervisor.helpers import free_port
+from seriatim.venue.supervisor.services import RecorderProcess
 from tests.bus.bus_help import wait_for
 from tests.marketdata.market_help import UNKNOWN_ORDER_ID, PublishingVenue, assert_same, market
 

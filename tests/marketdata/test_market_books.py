@@ -13,7 +13,7 @@ from seriatim.journal import JournalReader
 from seriatim.marketdata import Books, MarketReplica, UpdateKind
 from seriatim.schemas import TEMPLATES, Side
 from seriatim.schemas.fields import Field
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, send_all
 from tests.recorder.recorder_help import replayed_events
 

@@ -20,9 +20,9 @@ from seriatim.marketdata import Indication, Receiver, UpdateKind
 from seriatim.marketdata.settings import MARKET_STREAM, REQUEST_STREAM
 from seriatim.marketdata.snapshot_cycle import SnapshotCycle
 from seriatim.schemas import MarketRequest, MarketRequestKind, Side, TradingPhase
-from seriatim.tools.supervisor.helpers import free_port
-from seriatim.tools.supervisor.node import SupervisedNode
-from seriatim.tools.supervisor.services import PublisherProcess
+from seriatim.venue.supervisor.helpers import free_port
+from seriatim.venue.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.services import PublisherProcess
 from tests.bus.bus_help import SMALL_SEGMENTS, instrument, wait_for
 from tests.marketdata.market_help import (
     Listener,

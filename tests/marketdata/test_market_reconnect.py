@@ -13,7 +13,7 @@ from seriatim.errors import Disconnected, NoAnswer
 from seriatim.marketdata import Receiver
 from seriatim.schemas import Side
 from seriatim.tools.drill.book_checker import digest_of_engine
-from seriatim.tools.supervisor.helpers import freeze
+from seriatim.venue.supervisor.helpers import freeze
 from tests.bus.bus_help import wait_for
 from tests.marketdata.market_help import INSTRUMENT, Listener, market
 

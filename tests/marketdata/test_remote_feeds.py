@@ -13,8 +13,8 @@ from seriatim.client import Client
 from seriatim.engine import Engine
 from seriatim.marketdata import Receiver
 from seriatim.recorder.follow import follow
-from seriatim.tools.supervisor.node import SupervisedNode
-from seriatim.tools.supervisor.services import PublisherProcess, RecorderProcess
+from seriatim.venue.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.services import PublisherProcess, RecorderProcess
 from tests.bus.bus_help import SMALL_SEGMENTS, external_driver, instrument
 from tests.gateways.networks import DESK, VENUE, Machines, inside, machines, run
 from tests.marketdata.market_help import Listener, PublishingVenue

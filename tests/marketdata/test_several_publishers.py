@@ -30,7 +30,7 @@ from seriatim.marketdata.public_log import UncommittedPackets
 from seriatim.marketdata.recovery import GIVE_UP_S
 from seriatim.marketdata.settings import feed_of
 from seriatim.schemas import Side
-from seriatim.tools.supervisor.helpers import free_port
+from seriatim.venue.supervisor.helpers import free_port
 from tests.bus.bus_help import wait_for
 from tests.command_line import run_main
 from tests.recorder.recorder_help import make_journal

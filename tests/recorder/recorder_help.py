@@ -27,7 +27,7 @@ from seriatim.recorder.follow import Follower
 from seriatim.recorder.replica import RecordingReplica
 from seriatim.sequencer.node import Node
 from seriatim.tools.drill.orders import noise
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import (
     SMALL_SEGMENTS,
     counters,

@@ -16,7 +16,7 @@ from seriatim.journal.format.layout import segment_path
 from seriatim.recorder.builder.log_builder import RecordPosition
 from seriatim.recorder.event_log import EventLog, EventLogWriter, encode_record
 from seriatim.recorder.event_log.layout import segments
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, replayed, send_all
 from tests.recorder.recorder_help import damage_segment, logged, make_journal, record_once, replayed_events
 

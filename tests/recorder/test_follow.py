@@ -16,7 +16,7 @@ from seriatim.journal.storage.bounds import first_after_epoch, journal_end
 from seriatim.recorder.event_log.layout import segments
 from seriatim.recorder.follow import Follower, SequencedCommand
 from seriatim.schemas import NewOrder, OpenEpoch
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, external_driver, flow, instrument, order, send_all, stamped
 from tests.recorder.recorder_help import RecorderProcess, remove_segments, replayed_events, running, take_until
 

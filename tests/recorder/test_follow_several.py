@@ -15,7 +15,7 @@ from seriatim.errors import PositionGone
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.recorder import Recorder
 from seriatim.recorder.follow import follow, remote
-from seriatim.tools.supervisor.helpers import free_port
+from seriatim.venue.supervisor.helpers import free_port
 from tests.bus.bus_help import wait_for
 from tests.recorder.recorder_help import recording, remove_segments, replayed_events, take_until
 

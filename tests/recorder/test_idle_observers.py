@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 
 from seriatim.aeron import Aeron
-from seriatim.tools.supervisor.node import SupervisedNode
-from seriatim.tools.supervisor.services import PublisherProcess
+from seriatim.venue.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.services import PublisherProcess
 from tests.bus.bus_help import SMALL_SEGMENTS
 from tests.idling import idling
 from tests.recorder.recorder_help import RecorderProcess

@@ -23,7 +23,7 @@ from seriatim.recorder.event_log.claim import LogClaim
 from seriatim.recorder.recorder import Recorder
 from seriatim.tools import admin, book, journal, trades
 from seriatim.tools.journal.inspect import journal_info
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, instrument
 from tests.files import file_contents
 from tests.recorder.recorder_help import logged, make_journal, record_once, replayed_events, run_journal, started

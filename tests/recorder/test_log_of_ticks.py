@@ -13,7 +13,7 @@ from seriatim.engine import EventKind, SchedulePhase, SetPhase, TradingPhase
 from seriatim.recorder.event_log import EventLog
 from seriatim.schemas import Side
 from seriatim.tools.main import cli
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, instrument, order, replayed, wait_for
 from tests.recorder.recorder_help import record_once, replayed_events
 

@@ -31,8 +31,8 @@ from seriatim.schemas import Boolean, EventsRequest, MissedReason, Roles, Side, 
 from seriatim.sequencer.recovery.replay import replay
 from seriatim.sequencer.replica import Replica
 from seriatim.sequencer.settings import venue_settings
-from seriatim.tools.supervisor.helpers import free_port, freeze
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.helpers import free_port, freeze
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, counters, flow, instrument, order, send_all, wait_for
 from tests.recorder.recorder_help import RecorderProcess, record_once, recording, running
 

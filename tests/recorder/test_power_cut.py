@@ -9,7 +9,7 @@ from seriatim.journal.storage.meta import Meta
 from seriatim.journal.storage.preallocation import make_segment_file
 from seriatim.journal.storage.segment import Segment
 from seriatim.journal.system.disk_space import reserve
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS
 from tests.recorder.recorder_help import RecorderProcess, record_once
 

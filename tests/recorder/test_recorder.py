@@ -12,7 +12,7 @@ from seriatim.client import Client
 from seriatim.journal import JournalReader
 from seriatim.recorder.event_log import EventLog
 from seriatim.sequencer.node import COUNTER_TYPE_ID
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, replayed, send_all, wait_for
 from tests.recorder.recorder_help import RecorderProcess, logged, recorder_counters, replayed_events
 

@@ -18,7 +18,7 @@ from seriatim.errors import ConfigError, FollowRefused, LogRewound, NoAnswer, Po
 from seriatim.journal.storage.bounds import first_after_epoch, journal_end, journal_start
 from seriatim.recorder.event_log import SequencedEvent
 from seriatim.schemas import Connect, FollowContent, FollowEnd, FollowRequest
-from seriatim.tools.supervisor.helpers import free_port
+from seriatim.venue.supervisor.helpers import free_port
 from tests.bus.bus_help import external_driver, wait_for
 from tests.recorder.recorder_help import (
     RecorderProcess,

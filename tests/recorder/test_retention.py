@@ -44,8 +44,8 @@ from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.tools.metrics import CounterCollector
 from seriatim.tools.output.tables import console
 from seriatim.tools.top import view
-from seriatim.tools.venue.plan import plan_components
-from seriatim.tools.venue.settings_files import api_key
+from seriatim.venue.plan import plan_components
+from seriatim.venue.settings_files import api_key
 from tests.bus.bus_help import replayed, wait_for
 from tests.bus.faults.test_full_disk import on_a_small_disk
 from tests.files import open_files

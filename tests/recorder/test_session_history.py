@@ -29,7 +29,7 @@ from seriatim.recorder.replay.session_source import SessionSource
 from seriatim.recorder.truncation.truncate import truncate
 from seriatim.schemas import Boolean, FollowEnd, Roles, SetNumbers, Side
 from seriatim.tools.journal.snapshot import write_snapshot
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, order, wait_for
 from tests.files import flip_all
 from tests.recorder.recorder_help import RecorderProcess, node_without_ticks, record_once, running

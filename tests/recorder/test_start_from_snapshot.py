@@ -11,7 +11,7 @@ from seriatim.journal.format.layout import scan, snapshot_path
 from seriatim.recorder.event_log import EventLog
 from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.tools.journal.state import journal_state
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, send_all, wait_for
 from tests.files import flip
 from tests.recorder.recorder_help import (

@@ -23,7 +23,7 @@ from seriatim.recorder.truncation import truncate as truncation
 from seriatim.recorder.truncation.truncate import truncate
 from seriatim.tools.journal import command as journal_commands
 from seriatim.tools.journal.state import journal_state
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, has_logged, wait_for
 from tests.command_line import error_of, output_of, run_main
 from tests.files import flip

@@ -19,7 +19,7 @@ from seriatim.tools.drill.years.stores import drill_stores
 from seriatim.tools.drill.years.traders.base import BARRIER
 from seriatim.tools.drill.years.traders.python import new_order
 from seriatim.tools.drill.years.venue import DrillVenue
-from seriatim.tools.supervisor.process import SupervisedProcess
+from seriatim.venue.supervisor.process import SupervisedProcess
 from tests.command_line import output_of
 from tests.sinks.postgres_server import PostgresServer
 from tests.sinks.redis_server import RedisServer

@@ -10,7 +10,7 @@ from click.testing import CliRunner
 
 from seriatim.tools.admin import command
 from seriatim.tools.main import cli
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 
 PAGE = (Path(__file__).parents[2] / "docs/operations/administration.md").read_text()
 COMMAND_LINES = re.findall(r"^\| `seriatim admin (.*?)` \|", PAGE, re.MULTILINE)

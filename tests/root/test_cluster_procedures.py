@@ -26,8 +26,8 @@ from seriatim.journal.format.layout import scan, segment_path
 from seriatim.journal.storage.claims import readers
 from seriatim.tools.drill.years.traders.base import TIMEOUT_S
 from seriatim.tools.drill.years.venue import DrillVenue
-from seriatim.tools.supervisor.driver import fresh_aeron_dir
-from seriatim.tools.supervisor.process import SupervisedProcess, start_together
+from seriatim.venue.supervisor.driver import fresh_aeron_dir
+from seriatim.venue.supervisor.process import SupervisedProcess, start_together
 from tests.bus.bus_help import has_logged, wait_for
 from tests.command_line import output_of, run_main, run_process
 

@@ -25,8 +25,8 @@ from seriatim.journal.storage.bounds import journal_start
 from seriatim.tools.drill.years.oracle import OpenOrder
 from seriatim.tools.drill.years.traders.http import HttpTrader
 from seriatim.tools.drill.years.venue import DrillVenue
-from seriatim.tools.supervisor.driver import supervised_driver
-from seriatim.tools.supervisor.process import STOP_TIMEOUT_S
+from seriatim.venue.supervisor.driver import supervised_driver
+from seriatim.venue.supervisor.process import STOP_TIMEOUT_S
 from tests.bus.bus_help import popen
 from tests.command_line import error_of, output_of
 

@@ -26,8 +26,8 @@ from seriatim.config import ClientConfig
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.tools.drill.years.traders.base import TIMEOUT_S
 from seriatim.tools.drill.years.venue import DrillVenue
-from seriatim.tools.supervisor.driver import fresh_aeron_dir, supervised_driver
-from seriatim.tools.supervisor.process import SupervisedProcess, start_together
+from seriatim.venue.supervisor.driver import fresh_aeron_dir, supervised_driver
+from seriatim.venue.supervisor.process import SupervisedProcess, start_together
 from tests.bus.bus_help import wait_for
 from tests.command_line import output_of, run_main
 

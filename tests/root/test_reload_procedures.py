@@ -23,9 +23,9 @@ from seriatim.engine import EventKind, NewOrder, Side
 from seriatim.errors import Disconnected, FollowRefused, LogonRefused
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.http.keys import hash_of
-from seriatim.tools.supervisor.driver import supervised_driver
-from seriatim.tools.supervisor.process import start_together
-from seriatim.tools.supervisor.services import GatewayProcess
+from seriatim.venue.supervisor.driver import supervised_driver
+from seriatim.venue.supervisor.process import start_together
+from seriatim.venue.supervisor.services import GatewayProcess
 from tests.bus.bus_help import instrument, popen, wait_for
 from tests.cluster.cluster_help import BOUND_S, followers, logons, new_cluster
 from tests.command_line import output_of, run_main

@@ -4,7 +4,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 
 HEAVY = {"asyncio", "numpy", "pygments", "rich", "seriatim.client", "seriatim.engine", "structlog"}
 

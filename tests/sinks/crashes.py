@@ -26,8 +26,8 @@ from seriatim.client import administer
 from seriatim.recorder.event_log import EventLog
 from seriatim.tools.drill.options import seed_or_random
 from seriatim.tools.options.param_types import Integer
-from seriatim.tools.runtime.scratch import scratch_folder
-from seriatim.tools.supervisor.process import SupervisedProcess
+from seriatim.venue.runtime.scratch import scratch_folder
+from seriatim.venue.supervisor.process import SupervisedProcess
 from tests.bus.bus_help import instrument, wait_for
 from tests.gateways.deployment import Deployment
 from tests.gateways.faulty_link import ALL_UDP

@@ -15,7 +15,7 @@ from typing import Any, Self
 import psycopg
 import pytest
 
-from seriatim.tools.supervisor.helpers import free_port
+from seriatim.venue.supervisor.helpers import free_port
 from tests.bus.bus_help import wait_for
 
 BIN = next(iter(sorted(glob("/usr/lib/postgresql/*/bin"), reverse=True)), None)

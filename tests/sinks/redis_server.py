@@ -10,7 +10,7 @@ from typing import Self
 import pytest
 from redis import Redis
 
-from seriatim.tools.supervisor.helpers import free_port
+from seriatim.venue.supervisor.helpers import free_port
 from tests.bus.bus_help import wait_for
 
 PROGRAM = shutil.which("redis-server")

@@ -11,10 +11,10 @@ from pathlib import Path
 from typing import Protocol
 
 from seriatim.config import IPC
-from seriatim.tools.supervisor.driver import supervised_driver
-from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
 from seriatim.tools.testing import NodeProcess
 from seriatim.tools.testing.node_process import LIVENESS_S, OPTIONS
+from seriatim.venue.supervisor.driver import supervised_driver
+from seriatim.venue.supervisor.services import GatewayProcess, RecorderProcess
 from tests.gateways.deployment import Deployment, self_signed
 from tests.gateways.faulty_link import ALL_UDP, Fault
 from tests.gateways.http_venue import HttpClient, write_http_config

@@ -10,8 +10,8 @@ import pytest
 from seriatim.sinks.postgres import PostgresStore
 from seriatim.sinks.postgres_connection import SET_TIMEOUTS
 from seriatim.sinks.store import Checkpoint
-from seriatim.tools.supervisor.services import RecorderProcess
 from seriatim.tools.testing import NodeProcess
+from seriatim.venue.supervisor.services import RecorderProcess
 from tests.bus.bus_help import instrument, order, wait_for
 from tests.gateways.faulty_link import Fault
 from tests.gateways.networks import DESK, Machines, inside, machines

@@ -16,7 +16,7 @@ from seriatim.sinks.postgres import PostgresStore
 from seriatim.sinks.postgres_schema import MIGRATIONS
 from seriatim.sinks.source import journal_id_of
 from seriatim.sinks.store import StoreBusy, StoreUnavailable
-from seriatim.tools.supervisor.helpers import free_port
+from seriatim.venue.supervisor.helpers import free_port
 from tests.bus.bus_help import popen, wait_for
 from tests.sinks.crashes import SinkProcess
 from tests.sinks.postgres_server import PostgresServer

@@ -12,7 +12,7 @@ from seriatim.errors import ConfigError
 from seriatim.sinks.redis import RedisStore
 from seriatim.sinks.store import StoreUnavailable
 from seriatim.tools.main import cli
-from seriatim.tools.supervisor.helpers import free_port
+from seriatim.venue.supervisor.helpers import free_port
 from tests.gateways.deployment import self_signed
 from tests.sinks.conftest import SYMBOLS
 from tests.sinks.redis_server import PROGRAM, RedisServer

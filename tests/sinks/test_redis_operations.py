@@ -20,7 +20,7 @@ from seriatim.sinks import exporter, source
 from seriatim.sinks.redis import RedisStore, _set_fields
 from seriatim.sinks.redis_script import execute_as_script
 from seriatim.sinks.store import BatchRefused, StoreBusy, StoreUnavailable
-from seriatim.tools.supervisor.helpers import free_port
+from seriatim.venue.supervisor.helpers import free_port
 from tests.bus.bus_help import wait_for
 from tests.sinks.redis_server import RedisServer
 from tests.sinks.sink_thread import sink_thread

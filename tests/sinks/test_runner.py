@@ -10,7 +10,7 @@ from seriatim.errors import ConfigError
 from seriatim.sinks.exporter import BATCHES_BEFORE_GROWTH, BatchLimit
 from seriatim.sinks.passwords import redact
 from seriatim.tools.main import cli
-from seriatim.tools.supervisor.helpers import free_port
+from seriatim.venue.supervisor.helpers import free_port
 from tests.command_line import run_main
 
 

@@ -12,9 +12,9 @@ from seriatim.engine import BustTrade, EventKind, ReduceOrder, ReplaceOrder
 from seriatim.errors import ConfigError
 from seriatim.metrics.counters import counts
 from seriatim.recorder.event_log import EventLog
-from seriatim.tools.supervisor.process import SupervisedProcess
-from seriatim.tools.supervisor.services import RecorderProcess
 from seriatim.tools.testing import NodeProcess
+from seriatim.venue.supervisor.process import SupervisedProcess
+from seriatim.venue.supervisor.services import RecorderProcess
 from tests.bus.bus_help import flow, instrument, order, send_all, wait_for
 from tests.sinks.crashes import run_crash_test
 from tests.sinks.postgres_server import PostgresServer

@@ -33,9 +33,11 @@ MAY_IMPORT = {
     "dataset": SERVER | {"marketdata", "recorder"},
     "sinks": SERVER | {"dataset", "recorder"},
     "gateways": CLIENT | {"cluster", "marketdata", "metrics", "sequencer"},
-    "tools": SERVER | {"_reload", "cluster", "dataset", "gateways", "marketdata", "recorder", "simulator", "sinks"},
+    "venue": SERVER | {"_reload", "cluster", "gateways", "tools"},
+    "tools": SERVER
+    | {"_reload", "cluster", "dataset", "gateways", "marketdata", "recorder", "simulator", "sinks", "venue"},
     "__init__": SERVER | {"dataset", "recorder"},
-    "__main__": {"tools"},
+    "__main__": {"tools", "venue"},
 }
 """By subpackage or module of `seriatim`: the others that it may import."""
 PRODUCT = [path for path in written(".py") if not path.startswith(("tests/", "native/", "docs/", "examples/"))]

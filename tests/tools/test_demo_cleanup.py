@@ -11,7 +11,7 @@ from urllib.request import urlopen
 
 import pytest
 
-from seriatim.tools.runtime.scratch import LOCK, scratch_folder
+from seriatim.venue.runtime.scratch import LOCK, scratch_folder
 from tests.command_line import SERIATIM
 from tests.tools.processes import children, driver_folders, wait_for
 

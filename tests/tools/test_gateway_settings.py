@@ -11,8 +11,8 @@ import pytest
 from seriatim.errors import ConfigError
 from seriatim.gateways.fix.client import FixClient
 from seriatim.tools.up import check_key_listed
-from seriatim.tools.venue.plan import fix_options, http_options
-from seriatim.tools.venue.settings_files import api_key
+from seriatim.venue.plan import fix_options, http_options
+from seriatim.venue.settings_files import api_key
 from tests.command_line import SERIATIM
 from tests.gateways.http_venue import HttpClient
 from tests.tools.test_up import free_ports

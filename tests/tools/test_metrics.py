@@ -7,10 +7,10 @@ from prometheus_client.parser import text_string_to_metric_families
 
 from seriatim.client import Client
 from seriatim.tools.metrics import CounterCollector, readiness
-from seriatim.tools.supervisor.driver import supervised_driver
-from seriatim.tools.supervisor.helpers import free_port, freeze
-from seriatim.tools.supervisor.process import SupervisedProcess
-from seriatim.tools.supervisor.services import RecorderProcess
+from seriatim.venue.supervisor.driver import supervised_driver
+from seriatim.venue.supervisor.helpers import free_port, freeze
+from seriatim.venue.supervisor.process import SupervisedProcess
+from seriatim.venue.supervisor.services import RecorderProcess
 from tests.bus.bus_help import instrument, order, small_node, wait_for
 
 

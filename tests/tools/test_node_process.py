@@ -6,9 +6,9 @@ from pathlib import Path
 import pytest
 
 from seriatim.errors import ConfigError, NodeFailed
-from seriatim.tools.supervisor.helpers import free_port
-from seriatim.tools.supervisor.services import RecorderProcess
 from seriatim.tools.testing import NodeProcess
+from seriatim.venue.supervisor.helpers import free_port
+from seriatim.venue.supervisor.services import RecorderProcess
 
 
 def test_a_node_cannot_be_started_or_stopped_twice(node_process: NodeProcess):

@@ -7,7 +7,7 @@ import sys
 
 PROGRAM = """
 import os, signal
-from seriatim.tools.runtime.signals import stop_signals
+from seriatim.venue.runtime.signals import stop_signals
 with stop_signals() as stopped:
     os.kill(os.getpid(), signal.SIGHUP)
     print("goes on" if not stopped.is_set() else "ends", signal.getsignal(signal.SIGHUP) is signal.SIG_IGN, flush=True)
@@ -39,7 +39,7 @@ def test_sighup_stops_a_service_only_after_it_loses_its_terminal():
 
 NOHUP_PROGRAM = """
 import os, signal, subprocess, sys, time
-from seriatim.tools.runtime.signals import on_hangup, stop_signals
+from seriatim.venue.runtime.signals import on_hangup, stop_signals
 hangups = []
 with stop_signals() as stopped, on_hangup(lambda: hangups.append(1)):
     child = subprocess.run([sys.executable, "-c", "import os; os.kill(os.getpid(), 1)"])
@@ -63,7 +63,7 @@ def test_under_nohup_a_service_and_its_children_outlive_the_terminal_and_sighup_
 
 SIGNAL_UNDER_LOCK_PROGRAM = """
 import os, signal
-from seriatim.tools.runtime.signals import stop_signals
+from seriatim.venue.runtime.signals import stop_signals
 with stop_signals() as stopped:
     with stopped._cond:  # `wait` holds this lock briefly
         os.kill(os.getpid(), signal.SIGTERM)

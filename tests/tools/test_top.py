@@ -11,7 +11,7 @@ from seriatim.client import Client
 from seriatim.metrics._activity import Activity
 from seriatim.metrics.counters import Count, counts, percentile_ns
 from seriatim.tools.metrics import readiness
-from seriatim.tools.supervisor.services import RecorderProcess
+from seriatim.venue.supervisor.services import RecorderProcess
 from tests.bus.bus_help import instrument, order, small_node, wait_for
 from tests.cluster.cluster_help import BOUND_S, followers, new_cluster
 from tests.command_line import SERIATIM, output_of

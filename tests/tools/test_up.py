@@ -23,11 +23,11 @@ from seriatim.gateways.fix.client import FixClient
 from seriatim.metrics._activity import Activity
 from seriatim.metrics.counters import node_counts
 from seriatim.tools.cluster.local import LeaderActivity, open_cluster
-from seriatim.tools.supervisor.cluster import SupervisedCluster
-from seriatim.tools.supervisor.process import SupervisedProcess
-from seriatim.tools.venue.components import STOP_TIMEOUT_S, Component, stop_component, supervise
-from seriatim.tools.venue.plan import plan_components
-from seriatim.tools.venue.settings_files import api_key
+from seriatim.venue.components import STOP_TIMEOUT_S, Component, stop_component, supervise
+from seriatim.venue.plan import plan_components
+from seriatim.venue.settings_files import api_key
+from seriatim.venue.supervisor.cluster import SupervisedCluster
+from seriatim.venue.supervisor.process import SupervisedProcess
 from tests.bus.bus_help import wait_for
 from tests.command_line import SERIATIM
 from tests.gateways.deployment import self_signed

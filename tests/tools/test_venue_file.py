@@ -20,9 +20,9 @@ from seriatim.engine.calendars import HOLIDAY
 from seriatim.errors import CommandRejected, ConfigError, LogonRefused
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.http.keys import hash_of, new_secret
-from seriatim.tools.venue.file import VenueFile, read_venue_file
-from seriatim.tools.venue.listing import InstrumentEntry, Listing, plan_steps
-from seriatim.tools.venue.settings_files import SettingsFiles, create_keys, settings_files
+from seriatim.venue.file import VenueFile, read_venue_file
+from seriatim.venue.listing import InstrumentEntry, Listing, plan_steps
+from seriatim.venue.settings_files import SettingsFiles, create_keys, settings_files
 from tests.bus.bus_help import wait_for
 from tests.command_line import output_of
 from tests.gateways.http_venue import KEYS, HttpClient

@@ -9,7 +9,7 @@ import numpy as np
 from seriatim.client import Client
 from seriatim.engine import COMMAND, CommandKind
 from seriatim.schemas import Decimal, DefineInstrument, OrdType, Side, TimeInForce
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 
 
 @dataclass(frozen=True)

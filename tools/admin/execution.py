@@ -28,7 +28,7 @@ from seriatim.tools.admin.shared_session import operator_client
 from seriatim.tools.options.param_types import Number
 from seriatim.tools.options.shared import client_options, driver_option, json_option, option, stacked
 from seriatim.tools.output.tables import print_line, stderr_console
-from seriatim.tools.runtime.signals import Terminated
+from seriatim.venue.runtime.signals import Terminated
 
 OUTCOME_UNKNOWN = (
     "the command may or may not have been executed. Before you retry, check that the node is running, and look for the "

@@ -24,7 +24,7 @@ from seriatim.tools.bench import (
 from seriatim.tools.bench.options import PREFIX, core_option, folder_option
 from seriatim.tools.options.param_types import Number
 from seriatim.tools.options.shared import json_option, option
-from seriatim.tools.runtime.scratch import scratch_folder
+from seriatim.venue.runtime.scratch import scratch_folder
 
 
 @click.group("bench", invoke_without_command=True)

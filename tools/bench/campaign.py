@@ -27,9 +27,9 @@ from seriatim.tools.bench.websocket_load import load_websocket
 from seriatim.tools.options.param_types import Number
 from seriatim.tools.options.shared import option
 from seriatim.tools.output import progress
-from seriatim.tools.supervisor.helpers import free_port, python_process
-from seriatim.tools.supervisor.node import SupervisedNode
-from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
+from seriatim.venue.supervisor.helpers import free_port, python_process
+from seriatim.venue.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.services import GatewayProcess, RecorderProcess
 
 CONNECTIONS, MANY_CONNECTIONS = 10, 100
 WEBSOCKET_LOADS = {"websocket_singles": (1, 200), "websocket_lists": (500, 8)}

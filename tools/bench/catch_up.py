@@ -21,7 +21,7 @@ from seriatim.tools.bench.percentiles import percentiles_us
 from seriatim.tools.options.param_types import Integer
 from seriatim.tools.options.shared import option
 from seriatim.tools.output import progress
-from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
+from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
 
 SLICE_S = 0.25
 """Duration of the load between two checks of the member's progress."""

@@ -27,9 +27,9 @@ from seriatim.tools.bench.percentiles import percentiles_us
 from seriatim.tools.options.param_types import Integer, Number
 from seriatim.tools.options.shared import option
 from seriatim.tools.output import progress
-from seriatim.tools.supervisor.helpers import free_port, python_process
-from seriatim.tools.supervisor.node import SupervisedNode
-from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
+from seriatim.venue.supervisor.helpers import free_port, python_process
+from seriatim.venue.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.services import GatewayProcess, RecorderProcess
 
 LATENCIES = 1 << 20
 PAIRS = 5

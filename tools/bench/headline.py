@@ -16,7 +16,7 @@ from seriatim.tools.bench.machine import machine
 from seriatim.tools.bench.path.contenders import PathSettings
 from seriatim.tools.output.labels import human
 from seriatim.tools.output.tables import console, plain_table
-from seriatim.tools.runtime.scratch import scratch_folder
+from seriatim.venue.runtime.scratch import scratch_folder
 
 BUS_WINDOW, FIX_WINDOW = 8_192, 4_096
 PERCENTILES = "p50", "p99"

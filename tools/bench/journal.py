@@ -23,7 +23,7 @@ from seriatim.tools.options.shared import json_option, option
 from seriatim.tools.output import progress
 from seriatim.tools.output.labels import human
 from seriatim.tools.output.tables import console, plain_table, print_line, print_results
-from seriatim.tools.runtime.scratch import scratch_folder
+from seriatim.venue.runtime.scratch import scratch_folder
 
 FRAME_HEADER_BYTES = 32
 MESSAGE_BYTES = 120

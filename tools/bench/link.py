@@ -22,7 +22,7 @@ from seriatim.tools.bench.usage import resident_bytes
 from seriatim.tools.options.param_types import Integer, Number
 from seriatim.tools.options.shared import durability_option, option
 from seriatim.tools.output import progress
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 
 SAMPLES_PER_SESSION = 1_024
 BASELINE_SAMPLES = 1 << 20

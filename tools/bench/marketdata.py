@@ -25,9 +25,9 @@ from seriatim.tools.bench.percentiles import percentiles_us
 from seriatim.tools.flow.run import run
 from seriatim.tools.options.param_types import Integer
 from seriatim.tools.options.shared import option
-from seriatim.tools.supervisor.driver import supervised_driver
-from seriatim.tools.supervisor.node import SupervisedNode
-from seriatim.tools.supervisor.services import PublisherProcess
+from seriatim.venue.supervisor.driver import supervised_driver
+from seriatim.venue.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.services import PublisherProcess
 
 PASSES = 3
 TIMEOUT_S = 5.0

@@ -32,10 +32,10 @@ from seriatim.tools.options.shared import durability_option, json_option, option
 from seriatim.tools.output import progress
 from seriatim.tools.output.labels import LEAF_LABELS, human
 from seriatim.tools.output.tables import console, plain_table, print_line
-from seriatim.tools.runtime.scratch import scratch_folder
-from seriatim.tools.supervisor.driver import supervised_driver
-from seriatim.tools.supervisor.helpers import python_process
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.runtime.scratch import scratch_folder
+from seriatim.venue.supervisor.driver import supervised_driver
+from seriatim.venue.supervisor.helpers import python_process
+from seriatim.venue.supervisor.node import SupervisedNode
 
 DISCONNECT_TIMEOUT_S = 60.0
 POLL_S = 0.02

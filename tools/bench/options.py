@@ -8,7 +8,7 @@ from typing import Any
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
 from seriatim.tools.options.shared import json_option, option
 from seriatim.tools.output import emit
-from seriatim.tools.runtime.scratch import scratch_folder
+from seriatim.venue.runtime.scratch import scratch_folder
 
 PREFIX = "seriatim-bench-"
 """Name prefix of the benchmarks' scratch directories."""

@@ -25,7 +25,7 @@ from seriatim.tools.bench.recovery import fill
 from seriatim.tools.options.param_types import Integer
 from seriatim.tools.options.shared import option
 from seriatim.tools.output import progress
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 
 
 def measure(commands: int, folder: Path) -> dict[str, Any]:

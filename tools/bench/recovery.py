@@ -19,7 +19,7 @@ from seriatim.tools.journal.state import journal_state
 from seriatim.tools.options.param_types import Integer
 from seriatim.tools.options.shared import option
 from seriatim.tools.output import progress
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 
 WINDOW = 65_536
 LOAD_S = 1.0

@@ -29,9 +29,9 @@ from seriatim.tools.bench.usage import resident_bytes
 from seriatim.tools.options.param_types import Integer, Number
 from seriatim.tools.options.shared import option
 from seriatim.tools.output import progress
-from seriatim.tools.supervisor.helpers import free_port
-from seriatim.tools.supervisor.node import SupervisedNode
-from seriatim.tools.supervisor.services import GatewayProcess, PublisherProcess, RecorderProcess
+from seriatim.venue.supervisor.helpers import free_port
+from seriatim.venue.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.services import GatewayProcess, PublisherProcess, RecorderProcess
 
 FIRST_MESSAGE_TIMEOUT_S = 120.0
 POLL_S = 0.1

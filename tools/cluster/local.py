@@ -8,7 +8,7 @@ from seriatim.cluster.clients import client_config
 from seriatim.config import KEEP_ALL, ClientConfig, RetentionPolicy
 from seriatim.errors import ConfigError
 from seriatim.metrics._activity import Activity
-from seriatim.tools.supervisor.cluster import SupervisedCluster
+from seriatim.venue.supervisor.cluster import SupervisedCluster
 
 VENUE_TABLE = f'[venue]\ncluster = "{CLUSTER_FILE}"\nkey-file = "{OPERATOR_KEY_FILE}"\n'
 """The table of a gateway's settings file that connects it to the cluster in the same directory."""

@@ -14,11 +14,11 @@ from seriatim.cluster.standby.run import Standby
 from seriatim.config import NodeConfig
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
 from seriatim.tools.options.retention import retention_options
+from seriatim.tools.options.service import service
 from seriatim.tools.options.shared import driver_option, json_option, key_file_option, option, segment_option
 from seriatim.tools.output import emit
-from seriatim.tools.runtime.service import service
-from seriatim.tools.runtime.signals import stop_signals
-from seriatim.tools.runtime.systemd import notify_ready
+from seriatim.venue.runtime.signals import stop_signals
+from seriatim.venue.runtime.systemd import notify_ready
 
 FILE = click.argument("file", type=NonEmptyPath(dir_okay=False))
 

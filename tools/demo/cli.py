@@ -20,9 +20,9 @@ from seriatim.tools.options.param_types import Integer, Number
 from seriatim.tools.options.shared import durability_option, new_journal_option, nodes_option, option, segment_option
 from seriatim.tools.output import emit
 from seriatim.tools.output.tables import console, print_line
-from seriatim.tools.runtime.scratch import scratch_folder
-from seriatim.tools.runtime.signals import stop_signals
-from seriatim.tools.supervisor.node import require_empty
+from seriatim.venue.runtime.scratch import scratch_folder
+from seriatim.venue.runtime.signals import stop_signals
+from seriatim.venue.supervisor.node import require_empty
 
 REFRESH_S = 0.25
 PLAIN_REFRESH_S = 5.0

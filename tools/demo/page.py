@@ -6,9 +6,9 @@ from pathlib import Path
 
 from seriatim.tools.demo.venues import ClusterVenue, NodeVenue
 from seriatim.tools.output.tables import print_line
-from seriatim.tools.venue.components import stop_component
-from seriatim.tools.venue.plan import plan_components
-from seriatim.tools.venue.settings_files import api_key
+from seriatim.venue.components import stop_component
+from seriatim.venue.plan import plan_components
+from seriatim.venue.settings_files import api_key
 
 PAGE_COMPONENTS = {"recorder", "market data", "http"}
 """The components to start. A cluster's recorders are already running, and their names do not match these."""

@@ -18,8 +18,8 @@ from seriatim.schemas import Side
 from seriatim.sequencer.replica import Replica
 from seriatim.tools.demo import stats as demo_stats
 from seriatim.tools.demo.venues import ClusterVenue, NodeVenue
-from seriatim.tools.supervisor.helpers import trader_process
 from seriatim.tools.synthetic import definition
+from seriatim.venue.supervisor.helpers import trader_process
 
 SYMBOLS = ("OAK", "ELM", "ASH", "FIR")
 BOOK_DEPTH = 8

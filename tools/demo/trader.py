@@ -18,8 +18,8 @@ from seriatim.cluster.clients import venue_config
 from seriatim.engine import CommandKind, EventKind
 from seriatim.schemas import TimeInForce
 from seriatim.tools.demo import stats as demo_stats
-from seriatim.tools.runtime.signals import stop_signals
 from seriatim.tools.synthetic import random_orders
+from seriatim.venue.runtime.signals import stop_signals
 
 BATCHES_PER_S = 100
 CANCEL_SHARE = 0.35

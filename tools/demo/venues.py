@@ -7,10 +7,10 @@ from typing import Any
 from seriatim.cluster.admin.init import init_cluster
 from seriatim.errors import NodeFailed
 from seriatim.metrics.counters import node_counts
-from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
-from seriatim.tools.supervisor.driver import supervised_driver
-from seriatim.tools.supervisor.node import SupervisedNode
-from seriatim.tools.supervisor.process import start_together
+from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
+from seriatim.venue.supervisor.driver import supervised_driver
+from seriatim.venue.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.process import start_together
 
 KILL_SHARE, KILL_S_MAX = 0.3, 7.0
 """The leader is killed after this fraction of the trading time, at most `KILL_S_MAX`, and restarted at twice that

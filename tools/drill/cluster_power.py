@@ -23,8 +23,8 @@ from seriatim.tools.drill.disk import Disk
 from seriatim.tools.drill.power import BATCHES, ERRORS_SHOWN, RESPONSE_TIMEOUT_S, tracing_environment, trade
 from seriatim.tools.drill.trace import Acknowledgements, RecordKind, TraceRecord, read_trace
 from seriatim.tools.journal.replicas import compare_replicas
-from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
-from seriatim.tools.supervisor.driver import supervised_driver
+from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
+from seriatim.venue.supervisor.driver import supervised_driver
 
 SEGMENT_MIB = 2
 WAL_BYTES = 20 << 20

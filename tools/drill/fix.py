@@ -25,10 +25,10 @@ from seriatim.tools.drill.options import drill, drill_folder
 from seriatim.tools.options.param_types import Integer
 from seriatim.tools.options.shared import option
 from seriatim.tools.output import progress
-from seriatim.tools.supervisor.driver import supervised_driver
-from seriatim.tools.supervisor.node import SupervisedNode
-from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
 from seriatim.tools.synthetic import definition
+from seriatim.venue.supervisor.driver import supervised_driver
+from seriatim.venue.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.services import GatewayProcess, RecorderProcess
 
 GATEWAY, NODE, RECORDER = "gateway", "node", "recorder"
 VICTIMS = (GATEWAY,), (NODE,), (RECORDER,), (NODE, GATEWAY), (RECORDER, GATEWAY)

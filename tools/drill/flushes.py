@@ -44,9 +44,9 @@ from seriatim.tools.drill.power import (
     written_log,
 )
 from seriatim.tools.drill.trace import FAILS, Acknowledgements, RecordKind, TraceRecord, read_trace
-from seriatim.tools.runtime.scratch import scratch_folder
-from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.synthetic import definition
+from seriatim.venue.runtime.scratch import scratch_folder
+from seriatim.venue.supervisor.node import SupervisedNode
 
 FAILURES = {"EIO": errno.EIO, "ENOSPC": errno.ENOSPC, "killed": 0}
 """The errno of a failed flush. With 0 the process is killed before it sees the failure."""

@@ -29,11 +29,11 @@ from seriatim.tools.journal.state import journal_state
 from seriatim.tools.options.param_types import Integer, Number
 from seriatim.tools.options.shared import option
 from seriatim.tools.output import progress
-from seriatim.tools.supervisor.driver import supervised_driver
-from seriatim.tools.supervisor.helpers import free_port
-from seriatim.tools.supervisor.node import UDP_INGRESS, SupervisedNode
-from seriatim.tools.supervisor.services import RecorderProcess, await_truncated
 from seriatim.tools.synthetic import definition
+from seriatim.venue.supervisor.driver import supervised_driver
+from seriatim.venue.supervisor.helpers import free_port
+from seriatim.venue.supervisor.node import UDP_INGRESS, SupervisedNode
+from seriatim.venue.supervisor.services import RecorderProcess, await_truncated
 
 EARLY_KILL_SHARE = 0.2
 """Fraction of kills that do not wait until every client has had a response again."""

@@ -31,9 +31,9 @@ from seriatim.tools.flow import lobster
 from seriatim.tools.options.param_types import Integer, NonEmptyPath, Number
 from seriatim.tools.options.shared import option
 from seriatim.tools.output import progress
-from seriatim.tools.supervisor.driver import supervised_driver
-from seriatim.tools.supervisor.node import SupervisedNode
-from seriatim.tools.supervisor.services import PublisherProcess
+from seriatim.venue.supervisor.driver import supervised_driver
+from seriatim.venue.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.services import PublisherProcess
 
 CHANNELS = ("multicast", "udp", "ipc")
 SNAPSHOT_INTERVAL_S = 0.05

@@ -14,7 +14,7 @@ from contextlib import ExitStack, contextmanager
 from typing import NamedTuple
 
 from seriatim.errors import ConfigError
-from seriatim.tools.supervisor.helpers import python_process
+from seriatim.venue.supervisor.helpers import python_process
 
 CLIENTS = 0
 """The host that clients run on. The other hosts are numbered by member id."""

@@ -14,7 +14,7 @@ from seriatim.tools.drill.power import remove_stale_images
 from seriatim.tools.options.param_types import Integer
 from seriatim.tools.options.shared import json_option, option
 from seriatim.tools.output import emit
-from seriatim.tools.runtime.scratch import scratch_folder
+from seriatim.venue.runtime.scratch import scratch_folder
 
 PREFIX = "seriatim-drill-"
 

@@ -36,10 +36,10 @@ from seriatim.tools.drill.coverage import filled_segments, packed_blocks
 from seriatim.tools.drill.disk import Disk, DiskImage
 from seriatim.tools.drill.orders import noise, orders
 from seriatim.tools.drill.trace import Acknowledgements, RecordKind, TraceRecord, read_trace
-from seriatim.tools.runtime.scratch import remove_stale, scratch_folder
-from seriatim.tools.supervisor.node import SupervisedNode
-from seriatim.tools.supervisor.services import RecorderProcess, await_truncated
 from seriatim.tools.synthetic import definition
+from seriatim.venue.runtime.scratch import remove_stale, scratch_folder
+from seriatim.venue.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.services import RecorderProcess, await_truncated
 
 IMAGES_PREFIX = "seriatim-images-"
 TRACER_LIBRARY = "libseriatim_recorder.so"

@@ -23,8 +23,8 @@ from seriatim.config import ClientConfig
 from seriatim.engine import COMMAND, EVENT
 from seriatim.tools.drill.event_record import EVENT_COLUMNS, RECEIVED_EVENT, SENT_HEADER, sent_file
 from seriatim.tools.drill.orders import noise, quotes
-from seriatim.tools.runtime.parent import die_with_parent
-from seriatim.tools.runtime.signals import stop_signals
+from seriatim.venue.runtime.parent import die_with_parent
+from seriatim.venue.runtime.signals import stop_signals
 
 BATCHES_PER_S = 200
 GENERATED_BATCHES = 200

@@ -12,7 +12,7 @@ import numpy as np
 
 from seriatim.errors import NodeFailed
 from seriatim.tools.drill.event_record import RECEIVED_EVENT, TraderRecord, read_record
-from seriatim.tools.supervisor.helpers import trader_process
+from seriatim.venue.supervisor.helpers import trader_process
 
 RESPONSE_TIMEOUT_S = 60.0
 FINISH_TIMEOUT_S = 120.0

@@ -27,7 +27,7 @@ from seriatim.tools.options.shared import (
     stacked,
 )
 from seriatim.tools.output import emit, progress
-from seriatim.tools.supervisor.node import UDP_INGRESS, SupervisedNode, require_empty
+from seriatim.venue.supervisor.node import UDP_INGRESS, SupervisedNode, require_empty
 
 CHANNELS = ("ipc", "udp")
 

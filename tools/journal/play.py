@@ -16,7 +16,7 @@ from seriatim.tools.options.moments import range_options
 from seriatim.tools.options.param_types import Number
 from seriatim.tools.options.shared import FILE, client_options, driver_option, json_option, option
 from seriatim.tools.output import emit, progress
-from seriatim.tools.runtime.signals import Terminated
+from seriatim.venue.runtime.signals import Terminated
 
 
 class Speed(Number):

@@ -26,11 +26,11 @@ from seriatim.simulator import FailoverVenue, InvariantViolation
 from seriatim.simulator.failover import MemberFault
 from seriatim.simulator.simulation import CLUSTER_SIZES
 from seriatim.tools.cluster.local import VENUE_TABLE
-from seriatim.tools.supervisor.cluster import POLL_S, SupervisedCluster, SupervisedMember
-from seriatim.tools.supervisor.driver import fresh_aeron_dir
-from seriatim.tools.supervisor.process import LOG_TAIL_LINES, SupervisedProcess, start_together
 from seriatim.tools.testing._network import LOOPBACK, Network
-from seriatim.tools.venue.settings_files import CONFIG_FILE, FIX_FILE, api_key
+from seriatim.venue.settings_files import CONFIG_FILE, FIX_FILE, api_key
+from seriatim.venue.supervisor.cluster import POLL_S, SupervisedCluster, SupervisedMember
+from seriatim.venue.supervisor.driver import fresh_aeron_dir
+from seriatim.venue.supervisor.process import LOG_TAIL_LINES, SupervisedProcess, start_together
 
 TIMEOUT_S = 60.0
 """Timeout of every wait, including those of clients. It is long, because a test machine may be busy."""

@@ -9,9 +9,9 @@ from typing import Any, Self
 
 from seriatim.client import Client
 from seriatim.errors import ConfigError, NodeFailed
-from seriatim.tools.supervisor.driver import supervised_driver
-from seriatim.tools.supervisor.helpers import freeze
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.driver import supervised_driver
+from seriatim.venue.supervisor.helpers import freeze
+from seriatim.venue.supervisor.node import SupervisedNode
 
 LIVENESS_S = 2.0
 OPTIONS = ("--segment-mib", "4")

@@ -10,7 +10,7 @@ import pytest
 from seriatim.client import AsyncClient, Client
 from seriatim.client._waiters import Waiters
 from seriatim.errors import Disconnected, LogLost
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import flow, instrument, order, small_node, suspended, wait_for
 
 

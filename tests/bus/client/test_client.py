@@ -12,7 +12,7 @@ from seriatim.config import ClientConfig
 from seriatim.engine import COMMAND, EVENT, EventKind
 from seriatim.errors import ConfigError, Disconnected, LogonRefused, NoAnswer
 from seriatim.schemas import CancelOrder, DefineInstrument, RejectReason, Side
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import flow, instrument, order, send_all, wait_for
 from tests.bus.either_client import BlockingAdapter, client, client_class, venue  # noqa: F401
 

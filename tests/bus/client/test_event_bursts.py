@@ -13,8 +13,8 @@ from seriatim.config import ClientConfig
 from seriatim.engine import COMMAND, CommandKind, EventKind
 from seriatim.schemas import MissedReason, OrdType, Side, TimeInForce
 from seriatim.sequencer.node import Node
-from seriatim.tools.supervisor.helpers import free_port
-from seriatim.tools.supervisor.services import GatewayProcess
+from seriatim.venue.supervisor.helpers import free_port
+from seriatim.venue.supervisor.services import GatewayProcess
 from tests.bus.bus_help import counters, instrument, order, send_all, small_config, wait_for
 
 ORDERS = 60_000

@@ -13,7 +13,7 @@ import pytest
 
 from seriatim.client import Link, LinkSession
 from seriatim.errors import Disconnected, NoAnswer, OutcomeUnknown
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import instrument, order, small_node, suspended, wait_for
 
 NON_BLOCKING_S = 0.2

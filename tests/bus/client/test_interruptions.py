@@ -17,7 +17,7 @@ from seriatim.client import AsyncClient, Client, Link
 from seriatim.config import IPC, ClientConfig
 from seriatim.engine import COMMAND, CommandKind, EventArray, EventKind, NewOrder, OrdType, Side, TimeInForce
 from seriatim.errors import Disconnected, UsedAfterFork
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import instrument, send_all, small_node
 from tests.recorder.recorder_help import RecorderProcess
 

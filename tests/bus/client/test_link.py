@@ -19,7 +19,7 @@ from seriatim.engine import (
 )
 from seriatim.errors import ConfigError, Disconnected, LogonRefused, SessionEnded
 from seriatim.schemas import Logoff, OrdType, RefusalReason, Side, TimeInForce
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import counters, flow, instrument, order, send_all, small_node, wait_for
 
 SESSION_COUNT = 300

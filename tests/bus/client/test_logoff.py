@@ -9,7 +9,7 @@ from seriatim.client import Client
 from seriatim.engine import EventKind
 from seriatim.errors import SessionEnded
 from seriatim.schemas import Logoff, SessionClosed, SessionEnd
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import flow, order, wait_for
 from tests.bus.either_client import client, client_class, venue  # noqa: F401
 

@@ -12,7 +12,7 @@ from seriatim.client import Client
 from seriatim.config import ClientConfig, NodeConfig, RecorderConfig
 from seriatim.engine import EventKind
 from seriatim.errors import ConfigError
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import order
 
 FORKING_PROGRAM = """

@@ -12,7 +12,7 @@ from seriatim.client import Client, Link
 from seriatim.engine import EventKind
 from seriatim.errors import Disconnected, OutcomeUnknown, SessionEnded
 from seriatim.schemas import Logoff
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import counters, flow, instrument, order, small_node, stamped, suspended, wait_for
 from tests.bus.either_client import client_class  # noqa: F401
 

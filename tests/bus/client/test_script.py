@@ -12,7 +12,7 @@ from seriatim import Client, Node, NodeConfig, Recorder
 from seriatim.errors import ConfigError
 from seriatim.journal.storage.lock import is_marked_running
 from seriatim.marketdata import Publisher
-from seriatim.tools.supervisor.services import RecorderProcess
+from seriatim.venue.supervisor.services import RecorderProcess
 from tests.bus.bus_help import small_node
 
 NEVER_STOPS_NODE = """

@@ -16,7 +16,7 @@ from seriatim.engine import Engine, EventKind
 from seriatim.engine.reference import decode
 from seriatim.errors import LogLost, LogonRefused
 from seriatim.schemas import RefusalReason
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import (
     external_driver,
     flow,

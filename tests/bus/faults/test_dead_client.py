@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 from seriatim.client import Client
-from seriatim.tools.supervisor.helpers import free_port
-from seriatim.tools.supervisor.node import UDP_INGRESS
+from seriatim.venue.supervisor.helpers import free_port
+from seriatim.venue.supervisor.node import UDP_INGRESS
 from tests.bus.bus_help import counters, external_driver, instrument, small_node, wait_for
 
 DYING_PROGRAM = """

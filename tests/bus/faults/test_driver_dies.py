@@ -11,8 +11,8 @@ from seriatim.client import Client, Link
 from seriatim.config import ClientConfig
 from seriatim.engine import EventKind
 from seriatim.errors import Disconnected, NoAnswer, OutcomeUnknown
-from seriatim.tools.supervisor.helpers import freeze
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.helpers import freeze
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import instrument, order, popen, small_node
 
 

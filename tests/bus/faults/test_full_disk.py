@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from seriatim.client import Client
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import (
     external_driver,
     flow,
@@ -31,7 +31,7 @@ from pathlib import Path
 from seriatim.client import Client
 from seriatim.engine import EventKind
 from seriatim.errors import LogonRefused, NoAnswer
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import flow, has_logged, instrument, numbers_by_session, order, replayed, stamped, wait_for
 
 folder = Path(sys.argv[1])
@@ -193,7 +193,7 @@ def on_a_small_disk(directory: Path, *arguments: str, size_mib: int = 16) -> sub
 ORPHANED_NODE = """
 import os, sys
 from pathlib import Path
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, wait_for
 folder = Path(sys.argv[1])
 venue = SupervisedNode(folder / "journal", options=SMALL_SEGMENTS)

@@ -16,7 +16,7 @@ from contextlib import ExitStack
 from pathlib import Path
 from seriatim.client import Client
 from seriatim.errors import Disconnected
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import flow, instrument, send_all, wait_for
 
 memory = Path(sys.argv[1])

@@ -24,7 +24,7 @@ from seriatim.schemas import (
     SessionClosed,
     SessionOpened,
 )
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import counters, order, wait_for
 from tests.bus.raw_connection import RawConnection, frame, raw_connections
 

@@ -11,7 +11,7 @@ import pytest
 from seriatim.client import Client
 from seriatim.engine import EventKind
 from seriatim.errors import LogonRefused
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import instrument, order, replayed, small_node, wait_for
 
 NOTICED_WITHIN_S = 1.0

@@ -19,7 +19,7 @@ from seriatim.tools.bench.neighbours import (
     define_instruments,
     started,
 )
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import counters, external_driver, small_node
 
 pytestmark = pytest.mark.serial

@@ -23,7 +23,7 @@ from seriatim.schemas import RejectReason
 from seriatim.sequencer.recovery.overrides import seal
 from seriatim.tools.journal.inspect import journal_info
 from seriatim.tools.journal.state import journal_state
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, instrument, numbers_by_session, order, popen, stamped, suspended
 
 POISON_ID = 4_711

@@ -298,7 +298,7 @@ def test_a_node_exits_when_its_parent_is_killed(journal: Path):
     script = f"""
 import sys, time
 from pathlib import Path
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 venue = SupervisedNode(Path({str(journal)!r}), options={SMALL_SEGMENTS!r})
 venue.start()
 print(venue.process.pid, venue.aeron_dir, flush=True)

@@ -8,8 +8,8 @@ import pytest
 
 from seriatim import Node, NodeConfig
 from seriatim.errors import ConfigError
-from seriatim.tools.supervisor.driver import fresh_aeron_dir
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.driver import fresh_aeron_dir
+from seriatim.venue.supervisor.node import SupervisedNode
 
 CORES = os.sched_getaffinity(0)
 CORE = max(CORES)

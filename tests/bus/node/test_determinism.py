@@ -12,8 +12,8 @@ from seriatim.config import IPC
 from seriatim.engine import Engine, EventKind
 from seriatim.errors import Disconnected, OutcomeUnknown
 from seriatim.schemas import CancelOrder, MassCancel, OptionalSide
-from seriatim.tools.supervisor.helpers import free_port
-from seriatim.tools.supervisor.node import UDP_INGRESS, SupervisedNode
+from seriatim.venue.supervisor.helpers import free_port
+from seriatim.venue.supervisor.node import UDP_INGRESS, SupervisedNode
 from tests.bus.bus_help import (
     SMALL_SEGMENTS,
     counters,

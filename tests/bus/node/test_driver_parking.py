@@ -13,10 +13,10 @@ import pytest
 from seriatim.aeron import Aeron
 from seriatim.client import Client
 from seriatim.tools.bench.usage import cpu_s
-from seriatim.tools.supervisor.driver import fresh_aeron_dir
-from seriatim.tools.supervisor.helpers import free_port
-from seriatim.tools.supervisor.node import UDP_INGRESS
-from seriatim.tools.supervisor.process import SupervisedProcess
+from seriatim.venue.supervisor.driver import fresh_aeron_dir
+from seriatim.venue.supervisor.helpers import free_port
+from seriatim.venue.supervisor.node import UDP_INGRESS
+from seriatim.venue.supervisor.process import SupervisedProcess
 from tests.bus.bus_help import counters, instrument, order, popen, small_node, suspended, wait_for
 
 PARKED_COUNTER_TYPE_ID = 5306

@@ -13,7 +13,7 @@ import pytest
 from seriatim.engine import CancelOrder, Command, CommandKind, Engine, NewOrder, ReduceOrder
 from seriatim.engine.reference import ReferenceEngine
 from seriatim.tools.flow import lobster
-from seriatim.tools.supervisor.helpers import free_port
+from seriatim.venue.supervisor.helpers import free_port
 
 ROOT = Path(__file__).resolve().parents[3]
 FILE = Path(os.environ.get("SERIATIM_DATA", ROOT.parent / "shared/data/aapl-2012-06-21-message-50.csv.gz"))

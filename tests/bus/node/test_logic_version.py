@@ -19,7 +19,7 @@ from seriatim.schemas.dynamic import bundled_ir
 from seriatim.tools.drill.coverage import packed_blocks
 from seriatim.tools.journal.inspect import journal_info
 from seriatim.tools.journal.state import journal_state
-from seriatim.tools.supervisor.node import UDP_INGRESS
+from seriatim.venue.supervisor.node import UDP_INGRESS
 from tests.bus.bus_help import flow, instrument, order, send_all, small_node
 
 

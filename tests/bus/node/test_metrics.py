@@ -5,7 +5,7 @@ from collections import Counter
 from seriatim.client import Client
 from seriatim.metrics.counters import Counts, counts
 from seriatim.schemas import CancelOrder
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import counters, order, wait_for
 
 

@@ -16,7 +16,7 @@ from seriatim.config import ClientConfig, NodeConfig
 from seriatim.errors import ConfigError
 from seriatim.journal import JournalReader, JournalWriter
 from seriatim.sequencer.node import Node
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, popen, small_config, small_node
 from tests.bus.command_line import assert_fails, run_subprocess
 from tests.command_line import SERIATIM, run_main

@@ -34,7 +34,7 @@ from seriatim.engine import (
 )
 from seriatim.journal import JournalReader
 from seriatim.recorder.replica import RecordingReplica
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import MID_TICKS, instrument, order, replayed, send_all, small_node, stamped, wait_for
 
 ORDERS_PER_FRAME = 256

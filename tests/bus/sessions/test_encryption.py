@@ -26,11 +26,11 @@ from seriatim.errors import ConfigError, Disconnected
 from seriatim.gateways.fix.client import FixClient
 from seriatim.recorder.follow import Follower, follow
 from seriatim.tools.keygen import write_tls_files
-from seriatim.tools.supervisor.cluster import SupervisedCluster
-from seriatim.tools.supervisor.helpers import free_port
-from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
-from seriatim.tools.venue.file import read_venue_file
-from seriatim.tools.venue.settings_files import create_keys, settings_files
+from seriatim.venue.file import read_venue_file
+from seriatim.venue.settings_files import create_keys, settings_files
+from seriatim.venue.supervisor.cluster import SupervisedCluster
+from seriatim.venue.supervisor.helpers import free_port
+from seriatim.venue.supervisor.services import GatewayProcess, RecorderProcess
 from tests.bus.bus_help import (
     counters,
     flow,

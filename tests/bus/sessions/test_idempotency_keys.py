@@ -13,7 +13,7 @@ from seriatim.client._outcome import read_outcome
 from seriatim.engine import EventKind, NewOrder, SetNumbers, Side, command_body
 from seriatim.schemas import RejectReason
 from seriatim.tools.journal.snapshot import write_snapshot
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import counters, instrument, replayed, small_node, wait_for
 
 KEY = "order 17 of the web page"

@@ -23,7 +23,7 @@ from seriatim.errors import ConfigError, LogonRefused
 from seriatim.schemas import AssignedKind, OptionalSide, RefusalReason, RejectReason, Roles
 from seriatim.sequencer.node import Node
 from seriatim.tools.journal.state import journal_state
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, instrument, order, small_config
 
 ACCOUNT, GROUP, IOC = AssignedKind.ACCOUNT, AssignedKind.SELF_TRADE_GROUP, TimeInForce.IMMEDIATE_OR_CANCEL

@@ -25,8 +25,8 @@ from seriatim.schemas import (
     SessionEnd,
     decode,
 )
-from seriatim.tools.supervisor.helpers import free_port, freeze
-from seriatim.tools.supervisor.node import UDP_INGRESS, SupervisedNode
+from seriatim.venue.supervisor.helpers import free_port, freeze
+from seriatim.venue.supervisor.node import UDP_INGRESS, SupervisedNode
 from tests.bus.bus_help import (
     SMALL_SEGMENTS,
     flow,

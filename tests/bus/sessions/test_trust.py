@@ -16,8 +16,8 @@ from seriatim.engine import EventKind
 from seriatim.errors import ConfigError, LogonRefused
 from seriatim.sequencer.node import Node
 from seriatim.sequencer.service.response_channel import response_channel_for
-from seriatim.tools.supervisor.helpers import free_port
-from seriatim.tools.supervisor.node import UDP_INGRESS, SupervisedNode
+from seriatim.venue.supervisor.helpers import free_port
+from seriatim.venue.supervisor.node import UDP_INGRESS, SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, counters, instrument, small_config, small_node, wait_for
 from tests.bus.raw_connection import RawConnection
 

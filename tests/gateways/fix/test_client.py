@@ -18,7 +18,7 @@ from seriatim.errors import Disconnected, FixLogonRefused, NoAnswer
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.fix.message import Message
 from seriatim.tools.main import cli
-from seriatim.tools.supervisor.helpers import free_port, freeze
+from seriatim.venue.supervisor.helpers import free_port, freeze
 from tests.bus.bus_help import wait_for
 from tests.gateways.deployment import LongTimeoutClient
 from tests.gateways.quickfix_help import acceptor, compile_loopback_library

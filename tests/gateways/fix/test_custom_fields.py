@@ -6,7 +6,7 @@ import pytest
 
 pytest.importorskip("quickfix")
 
-from seriatim.tools.supervisor.helpers import free_port
+from seriatim.venue.supervisor.helpers import free_port
 from tests.gateways.deployment import LongTimeoutClient, deployed, order
 from tests.gateways.firms import QuickFixJ, extract_dictionaries
 

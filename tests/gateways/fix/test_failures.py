@@ -10,8 +10,8 @@ import pytest
 
 from seriatim.errors import Disconnected
 from seriatim.gateways.fix.message import encode, format_value
-from seriatim.tools.supervisor.helpers import free_port
-from seriatim.tools.supervisor.services import GatewayProcess
+from seriatim.venue.supervisor.helpers import free_port
+from seriatim.venue.supervisor.services import GatewayProcess
 from tests.bus.bus_help import has_logged, popen, suspended, wait_for
 from tests.gateways.deployment import TIME, Deployment, LongTimeoutClient, order
 

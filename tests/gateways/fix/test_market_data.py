@@ -16,8 +16,8 @@ from seriatim.errors import Disconnected, FixLogonRefused
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.fix.message import Message
 from seriatim.schemas import DefineInstrument
-from seriatim.tools.supervisor.helpers import free_port
-from seriatim.tools.supervisor.services import PublisherProcess
+from seriatim.venue.supervisor.helpers import free_port
+from seriatim.venue.supervisor.services import PublisherProcess
 from tests.bus.bus_help import SMALL_SEGMENTS, wait_for
 from tests.gateways.deployment import (
     CENT,

@@ -12,7 +12,7 @@ from prometheus_client import CollectorRegistry
 from seriatim.errors import Disconnected
 from seriatim.metrics._activity import Activity
 from seriatim.tools.metrics import CounterCollector
-from seriatim.tools.supervisor.helpers import free_port
+from seriatim.venue.supervisor.helpers import free_port
 from tests.bus.bus_help import wait_for
 from tests.gateways.deployment import Deployment, LongTimeoutClient, deployed, log_on, order, self_signed
 

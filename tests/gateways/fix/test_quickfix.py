@@ -14,7 +14,7 @@ from tests.gateways.deployment import Deployment, LongTimeoutClient
 pytest.importorskip("quickfix")
 
 from seriatim.gateways.fix.message import Message
-from seriatim.tools.supervisor.services import GatewayProcess
+from seriatim.venue.supervisor.services import GatewayProcess
 from tests.bus.bus_help import wait_for
 from tests.gateways.deployment import log_on
 from tests.gateways.firms import Firm, QuickFix

@@ -14,7 +14,7 @@ from seriatim.auth.keys import write_key
 from seriatim.client import administer
 from seriatim.errors import Disconnected, FixLogonRefused, SeriatimError
 from seriatim.gateways.fix.client import FixClient
-from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
+from seriatim.venue.supervisor.services import GatewayProcess, RecorderProcess
 from tests.bus.bus_help import SMALL_SEGMENTS, has_logged, instrument, popen, wait_for
 from tests.gateways.deployment import BUY, SELL, Deployment, log_on, order, request, running_node
 from tests.gateways.fix_operator import fix_session

@@ -9,7 +9,7 @@ import pytest
 from seriatim.errors import ConfigError
 from seriatim.gateways.fix import FixConfig, FixGateway, Logon, NotAdmitted, native_gateway, read_config
 from seriatim.gateways.fix.admission import admission
-from seriatim.tools.supervisor.helpers import free_port
+from seriatim.venue.supervisor.helpers import free_port
 
 FULL_CONFIG = """
 comp-id = "HOUSE"

@@ -29,9 +29,9 @@ from seriatim.schemas import (
     SessionOpened,
     decode,
 )
-from seriatim.tools.supervisor.helpers import free_port, freeze
-from seriatim.tools.supervisor.node import SupervisedNode
-from seriatim.tools.supervisor.services import RecorderProcess
+from seriatim.venue.supervisor.helpers import free_port, freeze
+from seriatim.venue.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.services import RecorderProcess
 from tests.bus.bus_help import SMALL_SEGMENTS, instrument, order, suspended, wait_for
 from tests.gateways.raw_call import RawCall, commands, raw_call
 

@@ -19,9 +19,9 @@ from seriatim.config import ClientConfig, Fallback
 from seriatim.errors import ConfigError, Disconnected, LogonRefused, NoAnswer, NodeFailed
 from seriatim.gateways.grpc.connection import implies_logon, is_heartbeat
 from seriatim.schemas import Connect, Heartbeat, Leadership, Logoff, RefusalReason, SessionOpened
-from seriatim.tools.supervisor.helpers import free_port
-from seriatim.tools.supervisor.node import SupervisedNode
-from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
+from seriatim.venue.supervisor.helpers import free_port
+from seriatim.venue.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.services import GatewayProcess, RecorderProcess
 from tests.bus.bus_help import SMALL_SEGMENTS, instrument, order, wait_for
 from tests.gateways.deployment import self_signed
 from tests.tools.known_users import with_known_users

@@ -15,9 +15,9 @@ import pytest
 
 from seriatim.auth.keys import write_key
 from seriatim.client import Client
-from seriatim.tools.supervisor.driver import fresh_aeron_dir
-from seriatim.tools.supervisor.node import SupervisedNode
-from seriatim.tools.supervisor.process import SupervisedProcess
+from seriatim.venue.supervisor.driver import fresh_aeron_dir
+from seriatim.venue.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.process import SupervisedProcess
 from tests.bus.bus_help import SMALL_SEGMENTS, counters, instrument, numbers_by_session, stamped, wait_for
 from tests.gateways.deployment import self_signed
 from tests.gateways.networks import VENUE, Machines, machines

@@ -29,7 +29,7 @@ from seriatim.gateways.http.schema import Interval
 from seriatim.gateways.http.settings import HttpConfig
 from seriatim.marketdata import JournalBooks
 from seriatim.schemas import Side
-from seriatim.tools.supervisor.helpers import free_port
+from seriatim.venue.supervisor.helpers import free_port
 from tests.bus.bus_help import popen, wait_for
 from tests.gateways.deployment import self_signed
 from tests.gateways.http_venue import KEYS, HttpClient, http_venue

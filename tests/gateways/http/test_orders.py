@@ -16,9 +16,9 @@ from seriatim.config import ClientConfig
 from seriatim.errors import ConfigError
 from seriatim.gateways.http.server import serve
 from seriatim.gateways.http.settings import HttpConfig, read_config
-from seriatim.tools.supervisor.helpers import free_port
-from seriatim.tools.supervisor.node import SupervisedNode
-from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
+from seriatim.venue.supervisor.helpers import free_port
+from seriatim.venue.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.services import GatewayProcess, RecorderProcess
 from tests.bus.bus_help import has_logged, wait_for
 from tests.gateways.deployment import Deployment
 from tests.gateways.http_venue import KEYS, HttpClient, http_venue, write_http_config

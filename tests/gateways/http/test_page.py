@@ -16,7 +16,7 @@ from seriatim.engine import AmendInstrument, BustTrade, DelistInstrument, Instru
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.http.page import PAGE_DIR
 from seriatim.gateways.http.schema import Interval
-from seriatim.tools.supervisor.helpers import freeze
+from seriatim.venue.supervisor.helpers import freeze
 from tests.bus.bus_help import wait_for
 from tests.gateways.browser import CHROMIUM, Browser
 from tests.gateways.http_venue import KEYS, HttpClient, http_venue

@@ -6,7 +6,7 @@ import time
 import click
 
 from seriatim.tools.drill.options import seed_or_random
-from seriatim.tools.runtime.scratch import scratch_folder
+from seriatim.venue.runtime.scratch import scratch_folder
 from tests.gateways.model.choices import FEATURES
 from tests.gateways.model.history import Mismatch
 from tests.gateways.model.run import run

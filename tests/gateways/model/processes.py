@@ -13,9 +13,9 @@ from seriatim._common.limits import CLIENT_LIVENESS_NS
 from seriatim.engine import Instrument, SetPhase, TradingPhase
 from seriatim.marketdata import JournalBooks
 from seriatim.schemas import Side
-from seriatim.tools.supervisor.driver import supervised_driver
-from seriatim.tools.supervisor.node import SupervisedNode
-from seriatim.tools.supervisor.services import GatewayProcess, RecorderProcess
+from seriatim.venue.supervisor.driver import supervised_driver
+from seriatim.venue.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.services import GatewayProcess, RecorderProcess
 from tests.bus.bus_help import wait_for
 from tests.gateways.http_venue import write_http_config
 from tests.gateways.model.book import TICK_SIZES

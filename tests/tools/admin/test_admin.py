@@ -28,8 +28,8 @@ from seriatim.engine import (
 from seriatim.engine.reasons import reject_text
 from seriatim.errors import CommandRejected
 from seriatim.schemas import Decimal, DefineInstrument
-from seriatim.tools.supervisor.node import SupervisedNode
-from seriatim.tools.supervisor.services import RecorderProcess
+from seriatim.venue.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.services import RecorderProcess
 from tests.command_line import error_of, run_main
 from tests.tools.known_users import with_known_users
 from tests.tools.processes import wait_for

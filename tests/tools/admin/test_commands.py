@@ -39,7 +39,7 @@ from seriatim.tools.admin import execution
 from seriatim.tools.admin.param_types import next_time_ns
 from seriatim.tools.admin.result_text import describe_result
 from seriatim.tools.main import cli
-from seriatim.tools.runtime.signals import Terminated
+from seriatim.venue.runtime.signals import Terminated
 from tests.command_line import error_of
 
 SESSION, ACCOUNT = RiskScope.SESSION, RiskScope.ACCOUNT

@@ -10,8 +10,8 @@ from threading import Event
 import pytest
 
 from seriatim.auth.keys import write_key
-from seriatim.tools.runtime.reload import Reloader
-from seriatim.tools.runtime.signals import stop_signals
+from seriatim.venue.runtime.reload import Reloader
+from seriatim.venue.runtime.signals import stop_signals
 from tests.command_line import error_of, run_main
 
 

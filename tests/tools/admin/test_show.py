@@ -20,7 +20,7 @@ from seriatim.tools.admin.show import read_settings
 from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.tools.journal.state import replayed_journal
 from seriatim.tools.main import cli
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.tools.known_users import with_known_users
 from tests.tools.processes import wait_for
 from tests.tools.written_journal import Written

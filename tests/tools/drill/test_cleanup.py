@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from seriatim.tools.drill.power import image_directory
-from seriatim.tools.runtime.scratch import LOCK, scratch_folder
+from seriatim.venue.runtime.scratch import LOCK, scratch_folder
 from tests.command_line import SERIATIM, output_of
 from tests.tools.processes import children, driver_folders, is_alive, wait_for
 

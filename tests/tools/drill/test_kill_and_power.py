@@ -20,7 +20,7 @@ from seriatim.tools.drill.kill import KillDrillOptions, kill_drill, recovery_ms
 from seriatim.tools.drill.power import image_directory, power_drill, tracer_library
 from seriatim.tools.drill.trace import DURABLE_WHEN_DONE, RecordKind, TraceRecord, read_trace
 from seriatim.tools.output.labels import field_rows
-from seriatim.tools.runtime.scratch import LOCK
+from seriatim.venue.runtime.scratch import LOCK
 from tests.command_line import run_process
 
 ACCEPTED, OUTCOME = 40, 25

@@ -34,7 +34,7 @@ from seriatim.journal import Meta
 from seriatim.sequencer.replica import Replica
 from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.tools.journal.state import journal_state
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, instrument
 from tests.bus.faults.test_full_disk import on_a_small_disk
 from tests.command_line import output_of

@@ -36,7 +36,7 @@ from seriatim.tools.bench.percentiles import percentiles_us
 from seriatim.tools.options.param_types import Duration, Integer, NonEmptyPath, Number
 from seriatim.tools.options.shared import durability_option, nodes_option, option
 from seriatim.tools.output import progress, replacing
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.node import SupervisedNode
 
 COMMITS = 400
 REPORT_SUFFIXES = ".png", ".svg"

@@ -16,8 +16,8 @@ from seriatim.tools.bench.load import wait_prepared
 from seriatim.tools.bench.path.contenders import TIMEOUT_S, OwnVenue, PathSettings, measure_closed_loop
 from seriatim.tools.bench.path.open_loop import PathResult, measure_rates, rate_fields
 from seriatim.tools.output import progress
-from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
-from seriatim.tools.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
+from seriatim.venue.supervisor.node import SupervisedNode
 
 
 def measure_cluster(settings: PathSettings, folder: Path) -> PathResult:

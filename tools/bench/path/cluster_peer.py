@@ -16,7 +16,7 @@ from seriatim.tools.bench.path.open_loop import PathResult, RateResult, best_at_
 from seriatim.tools.bench.peers import PeerUnavailableError
 from seriatim.tools.bench.peers.cluster import AERON, build
 from seriatim.tools.bench.peers.replicated import IDLE_STRATEGIES, echo_cluster
-from seriatim.tools.runtime.scratch import scratch_folder
+from seriatim.venue.runtime.scratch import scratch_folder
 
 KILLS = 3
 BEFORE_KILL_S = 1.0

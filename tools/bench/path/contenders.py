@@ -21,11 +21,11 @@ from seriatim.tools.bench.load import INSTRUMENT, LOAD_ORDERS, LoadResult, load,
 from seriatim.tools.bench.peers.replicated import buffer_properties
 from seriatim.tools.bench.percentiles import percentiles_us
 from seriatim.tools.keygen import write_tls_files
-from seriatim.tools.runtime.scratch import scratch_folder
-from seriatim.tools.supervisor.cluster import SupervisedCluster
-from seriatim.tools.supervisor.driver import supervised_driver
-from seriatim.tools.supervisor.helpers import free_port
-from seriatim.tools.supervisor.node import UDP_INGRESS, SupervisedNode
+from seriatim.venue.runtime.scratch import scratch_folder
+from seriatim.venue.supervisor.cluster import SupervisedCluster
+from seriatim.venue.supervisor.driver import supervised_driver
+from seriatim.venue.supervisor.helpers import free_port
+from seriatim.venue.supervisor.node import UDP_INGRESS, SupervisedNode
 
 TIMEOUT_S = 30.0
 WARM_UP_S = 0.2

@@ -21,8 +21,8 @@ from seriatim.tools.bench.path.disk import PageWriter
 from seriatim.tools.bench.percentiles import percentiles_us
 from seriatim.tools.bench.usage import cpu_s
 from seriatim.tools.output import progress
-from seriatim.tools.supervisor.node import SupervisedNode
 from seriatim.tools.synthetic import MID_TICKS
+from seriatim.venue.supervisor.node import SupervisedNode
 
 WARM_UP = 20
 

@@ -9,8 +9,8 @@ from pathlib import Path
 
 from seriatim.schemas.sbe_tool import fetch_command, missing_tools
 from seriatim.tools.bench.peers import INSTALL_S, RUN_S, PeerUnavailableError, output
-from seriatim.tools.supervisor.driver import fresh_aeron_dir
-from seriatim.tools.supervisor.helpers import free_port
+from seriatim.venue.supervisor.driver import fresh_aeron_dir
+from seriatim.venue.supervisor.helpers import free_port
 
 AERON = "io.aeron:aeron-all:1.47.4"
 SOURCE = Path(__file__).with_name("ClusterEcho.java")

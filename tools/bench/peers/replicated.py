@@ -17,7 +17,7 @@ import numpy as np
 from seriatim.tools.bench.load import LoadResult
 from seriatim.tools.bench.peers import PeerUnavailableError
 from seriatim.tools.bench.peers.cluster import JAVA, SYNC_LEVELS, driver_folder, member_list
-from seriatim.tools.runtime.scratch import scratch_folder
+from seriatim.venue.runtime.scratch import scratch_folder
 
 IDLE_STRATEGIES = "backoff", "yield", "sleep"
 """The idle strategies to try; the best one depends on the number of cores."""

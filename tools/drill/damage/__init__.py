@@ -17,7 +17,7 @@ from seriatim.tools.drill.options import PREFIX, drill
 from seriatim.tools.options.param_types import Integer
 from seriatim.tools.options.shared import option
 from seriatim.tools.output import progress
-from seriatim.tools.runtime.scratch import scratch_folder
+from seriatim.venue.runtime.scratch import scratch_folder
 
 if TYPE_CHECKING:
     from seriatim.tools.drill.damage.checker import Result

@@ -11,7 +11,7 @@ from seriatim.errors import ConfigError
 from seriatim.tools.drill.failover.settings import FailoverSettings, Fault
 from seriatim.tools.drill.failover.site import NAMESPACES, Site
 from seriatim.tools.drill.network import CLIENTS, Link
-from seriatim.tools.supervisor.cluster import SupervisedMember
+from seriatim.venue.supervisor.cluster import SupervisedMember
 
 KILL_CYCLE = (
     *(Fault.LEADER_KILL, Fault.FOLLOWER_KILL, Fault.LEADER_KILL, Fault.MAJORITY_KILL),

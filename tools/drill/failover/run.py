@@ -16,8 +16,8 @@ from seriatim.tools.drill.failover.settings import FailoverSettings, Fault
 from seriatim.tools.drill.failover.site import Site
 from seriatim.tools.drill.network import CLIENTS
 from seriatim.tools.drill.traders import Traders
-from seriatim.tools.supervisor.driver import supervised_driver
 from seriatim.tools.synthetic import definition
+from seriatim.venue.supervisor.driver import supervised_driver
 
 BASELINE_S = 2.0
 """Time before the first fault."""

@@ -14,9 +14,9 @@ from seriatim.cluster.admin.operations import transfer
 from seriatim.errors import ConfigError, NodeFailed
 from seriatim.tools.drill.failover.settings import FailoverSettings
 from seriatim.tools.drill.network import CLIENTS, Impairment, Network
-from seriatim.tools.supervisor.cluster import SupervisedCluster, SupervisedMember
-from seriatim.tools.supervisor.helpers import freeze
-from seriatim.tools.supervisor.process import SupervisedProcess, start_together
+from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
+from seriatim.venue.supervisor.helpers import freeze
+from seriatim.venue.supervisor.process import SupervisedProcess, start_together
 
 SEGMENT_MIB = 2
 SNAPSHOT_EVERY = 20_000

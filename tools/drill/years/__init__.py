@@ -19,7 +19,7 @@ from seriatim.tools.drill.years.venue import DrillVenue
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
 from seriatim.tools.options.shared import option
 from seriatim.tools.output import progress
-from seriatim.tools.supervisor.driver import supervised_driver
+from seriatim.venue.supervisor.driver import supervised_driver
 
 SNAPSHOTS_PER_DAY = 4
 

@@ -15,10 +15,10 @@ from seriatim.schemas import DefineInstrument
 from seriatim.tools.drill.years.stores import DrillStore
 from seriatim.tools.drill.years.traders.base import TIMEOUT_S
 from seriatim.tools.drill.years.traders.http import HttpTrader
-from seriatim.tools.supervisor.helpers import free_port
-from seriatim.tools.supervisor.node import SupervisedNode
-from seriatim.tools.supervisor.process import SERIATIM, STOP_TIMEOUT_S, SupervisedProcess, start_together
-from seriatim.tools.supervisor.services import GatewayProcess, PublisherProcess
+from seriatim.venue.supervisor.helpers import free_port
+from seriatim.venue.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.process import SERIATIM, STOP_TIMEOUT_S, SupervisedProcess, start_together
+from seriatim.venue.supervisor.services import GatewayProcess, PublisherProcess
 
 HTTP_ACCOUNTS = 3, 4
 KEEP = "--keep", "0"

@@ -20,8 +20,8 @@ from seriatim.tools.drill.failover.executions import IDENTITY, JournalTrades, ex
 from seriatim.tools.drill.failover.settings import FailoverSettings
 from seriatim.tools.drill.failover.site import Site
 from seriatim.tools.drill.network import CLIENTS
-from seriatim.tools.supervisor.process import SupervisedProcess
 from seriatim.tools.synthetic import definition
+from seriatim.venue.supervisor.process import SupervisedProcess
 
 INSTRUMENT = 2
 ACCOUNTS = {"quickfix": 1, "http": 2}

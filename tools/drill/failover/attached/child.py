@@ -16,9 +16,9 @@ from pathlib import Path
 from typing import Any, NamedTuple, Protocol
 
 from seriatim.errors import NodeFailed
-from seriatim.tools.runtime.parent import die_with_parent
-from seriatim.tools.runtime.signals import stop_signals
-from seriatim.tools.supervisor.helpers import trader_process
+from seriatim.venue.runtime.parent import die_with_parent
+from seriatim.venue.runtime.signals import stop_signals
+from seriatim.venue.supervisor.helpers import trader_process
 
 SYMBOL = "ELM"
 """The instrument of the gateways' clients. It is separate, so that only native clients trade in the other book."""

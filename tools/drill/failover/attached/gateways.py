@@ -9,10 +9,10 @@ from seriatim.cluster.admin.addresses import LOOPBACK
 from seriatim.gateways.http.keys import hash_of
 from seriatim.tools.cluster.local import VENUE_TABLE
 from seriatim.tools.drill.failover.site import Site
-from seriatim.tools.supervisor.driver import fresh_aeron_dir
-from seriatim.tools.supervisor.helpers import free_port
-from seriatim.tools.supervisor.process import SupervisedProcess
-from seriatim.tools.supervisor.services import GatewayProcess
+from seriatim.venue.supervisor.driver import fresh_aeron_dir
+from seriatim.venue.supervisor.helpers import free_port
+from seriatim.venue.supervisor.process import SupervisedProcess
+from seriatim.venue.supervisor.services import GatewayProcess
 
 FIX_SETTINGS = """listen-beyond-loopback = true
 market-data = []

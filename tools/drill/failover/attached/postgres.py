@@ -2,8 +2,8 @@
 
 from seriatim.errors import ConfigError
 from seriatim.sinks.passwords import redact
-from seriatim.tools.supervisor.cluster import SupervisedCluster
-from seriatim.tools.supervisor.process import SupervisedProcess
+from seriatim.venue.supervisor.cluster import SupervisedCluster
+from seriatim.venue.supervisor.process import SupervisedProcess
 
 HAS_TABLES = "SELECT to_regclass('seriatim.trades') IS NOT NULL"
 

@@ -12,8 +12,8 @@ from seriatim._common.validation import check_keys, named_tables, read_toml
 from seriatim.errors import ConfigError
 from seriatim.tools.options.retention import retention_options
 from seriatim.tools.options.shared import nodes_option
-from seriatim.tools.venue.listing import Listing, read_listing
-from seriatim.tools.venue.options import arguments_of
+from seriatim.venue.listing import Listing, read_listing
+from seriatim.venue.options import arguments_of
 
 VENUE_FILE = "venue.toml"
 TOP_LEVEL = "nodes", "keep", "keep-days", "archive"

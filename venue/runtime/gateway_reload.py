@@ -7,9 +7,9 @@ from typing import TypeVar
 from seriatim.gateways.grpc.settings import GrpcConfig
 from seriatim.gateways.http.settings import HttpConfig
 from seriatim.gateways.settings import certificate_files, cluster_file_of
-from seriatim.tools.runtime.reload import Reloader
-from seriatim.tools.runtime.signals import stop_signals
-from seriatim.tools.runtime.systemd import notify_ready
+from seriatim.venue.runtime.reload import Reloader
+from seriatim.venue.runtime.signals import stop_signals
+from seriatim.venue.runtime.systemd import notify_ready
 
 C = TypeVar("C", HttpConfig, GrpcConfig)
 

@@ -14,9 +14,9 @@ from rich.text import Text
 from seriatim.metrics._activity import Activity
 from seriatim.tools.cluster.local import LeaderActivity
 from seriatim.tools.output.tables import console, plain_table, stderr_console
-from seriatim.tools.supervisor.cluster import SupervisedMember
-from seriatim.tools.supervisor.process import SupervisedProcess
 from seriatim.tools.top import rates
+from seriatim.venue.supervisor.cluster import SupervisedMember
+from seriatim.venue.supervisor.process import SupervisedProcess
 
 STOP_TIMEOUT_S = 30.0
 POLL_S = 0.5

@@ -6,8 +6,8 @@ from pathlib import Path
 
 from seriatim.errors import NoAnswer
 from seriatim.journal.storage.bounds import journal_start
-from seriatim.tools.supervisor.helpers import free_port
-from seriatim.tools.supervisor.process import SupervisedProcess
+from seriatim.venue.supervisor.helpers import free_port
+from seriatim.venue.supervisor.process import SupervisedProcess
 
 TRUNCATION_TIMEOUT_S = 90.0
 

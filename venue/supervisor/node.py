@@ -11,8 +11,8 @@ import seriatim
 from seriatim.auth.keys import read_key, write_key
 from seriatim.config import IPC, ClientConfig
 from seriatim.errors import ConfigError, NodeFailed
-from seriatim.tools.supervisor.driver import fresh_aeron_dir
-from seriatim.tools.supervisor.process import SERIATIM, SupervisedProcess
+from seriatim.venue.supervisor.driver import fresh_aeron_dir
+from seriatim.venue.supervisor.process import SERIATIM, SupervisedProcess
 
 UDP_INGRESS = "aeron:udp?endpoint=127.0.0.1:{port}"
 

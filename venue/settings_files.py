@@ -22,7 +22,7 @@ from seriatim.gateways.grpc import settings as grpc_settings
 from seriatim.gateways.http import settings as http_settings
 from seriatim.gateways.http.keys import Scope, hash_of, new_secret
 from seriatim.gateways.tls import LoadedTls
-from seriatim.tools.venue.file import VENUE_FILE, VenueFile
+from seriatim.venue.file import VENUE_FILE, VenueFile
 
 log = Log("seriatim.up")
 

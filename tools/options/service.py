@@ -13,8 +13,8 @@ from seriatim.tools.options.param_types import Integer, NonEmptyPath
 from seriatim.tools.options.shared import option
 from seriatim.tools.output import emit
 from seriatim.tools.output.logs import set_up_logs
-from seriatim.tools.runtime.log_file import logging_to
-from seriatim.tools.runtime.parent import continue_without_parent
+from seriatim.venue.runtime.log_file import logging_to
+from seriatim.venue.runtime.parent import continue_without_parent
 
 
 def service(state_title: str = "") -> Callable[[Callable[..., Any]], Callable[..., None]]:

@@ -14,7 +14,7 @@ from seriatim._transport.control import Commands, ControlServer
 from seriatim.auth.certificates import Expiry, first_expiry
 from seriatim.errors import ConfigError, SeriatimError
 from seriatim.metrics.counters import Counts
-from seriatim.tools.runtime.signals import on_hangup
+from seriatim.venue.runtime.signals import on_hangup
 
 log = Log("seriatim.reload")
 

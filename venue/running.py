@@ -15,12 +15,12 @@ from seriatim.gateways.settings import check_gateway_reload
 from seriatim.metrics.counters import counts, node_counts
 from seriatim.schemas import RejectReason
 from seriatim.tools.admin.shared_session import operator_client
-from seriatim.tools.supervisor.cluster import SupervisedCluster
-from seriatim.tools.venue.components import Component, stop_component
-from seriatim.tools.venue.file import PROCESSES, TOP_LEVEL, VENUE_FILE, VenueFile, read_venue_file
-from seriatim.tools.venue.listing import Listing, Step, plan_steps
-from seriatim.tools.venue.plan import sink_component
-from seriatim.tools.venue.settings_files import GATEWAYS, SettingsFiles, settings_files
+from seriatim.venue.components import Component, stop_component
+from seriatim.venue.file import PROCESSES, TOP_LEVEL, VENUE_FILE, VenueFile, read_venue_file
+from seriatim.venue.listing import Listing, Step, plan_steps
+from seriatim.venue.plan import sink_component
+from seriatim.venue.settings_files import GATEWAYS, SettingsFiles, settings_files
+from seriatim.venue.supervisor.cluster import SupervisedCluster
 
 log = Log("seriatim.up")
 

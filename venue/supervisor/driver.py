@@ -8,7 +8,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 
 from seriatim._common.limits import CLIENT_LIVENESS_NS
-from seriatim.tools.supervisor.process import SupervisedProcess
+from seriatim.venue.supervisor.process import SupervisedProcess
 
 STOP_TIMEOUT_S = 10.0
 LOSSY_FRAME_TYPES = 0xE

@@ -9,7 +9,7 @@ from pathlib import Path
 
 from seriatim._common.log import Log
 from seriatim.errors import ConfigError
-from seriatim.tools.runtime.signals import on_hangup
+from seriatim.venue.runtime.signals import on_hangup
 
 log = Log("seriatim.reload")
 
