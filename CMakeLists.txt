@@ -5,6 +5,13 @@ project(seriatim LANGUAGES C)
 find_package(Python 3.11 REQUIRED COMPONENTS Interpreter Development.SABIModule)
 find_program(CARGO cargo REQUIRED)
 
+# The profiles are those of Cargo.toml; pyproject.toml selects one.
+if (SERIATIM_PROFILE STREQUAL "quick")
+    set(CMAKE_C_FLAGS_RELEASE "-O1 -DNDEBUG")
+elseif (NOT SERIATIM_PROFILE STREQUAL "release")
+    message(FATAL_ERROR "SERIATIM_PROFILE is '${SERIATIM_PROFILE}'; set it to quick or release")
+endif ()
+
 # --- Aeron, from the crate that carries its sources; cargo checks the checksum -------------------------------------
 execute_process(
     COMMAND ${Python_EXECUTABLE} ${CMAKE_SOURCE_DIR}/native/aeron_source.py
@@ -32,10 +39,11 @@ set_source_files_properties(${AERON_SOURCE}/aeron-driver/src/main/c/aeron_ipc_pu
     PROPERTIES COMPILE_OPTIONS "-U_FORTIFY_SOURCE;-Dmemset=seriatim_clean_term")
 
 # --- The Rust cores -------------------------------------------------------------------------------------------------
-set(RUST_LIBRARY ${CMAKE_BINARY_DIR}/cargo/release/libseriatim_native.a)
+set(CARGO_TARGET ${CMAKE_SOURCE_DIR}/target) # Cargo's default, so that `cargo test` reuses what is compiled here
+set(RUST_LIBRARY ${CARGO_TARGET}/${SERIATIM_PROFILE}/libseriatim_native.a)
 add_custom_target(rust_cores
-    COMMAND ${CARGO} build --release --locked --package seriatim-native
-            --manifest-path ${CMAKE_SOURCE_DIR}/Cargo.toml --target-dir ${CMAKE_BINARY_DIR}/cargo
+    COMMAND ${CARGO} build --profile ${SERIATIM_PROFILE} --locked --package seriatim-native
+            --manifest-path ${CMAKE_SOURCE_DIR}/Cargo.toml --target-dir ${CARGO_TARGET}
     WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} BYPRODUCTS ${RUST_LIBRARY} USES_TERMINAL VERBATIM)
 
 # --- The extension --------------------------------------------------------------------------------------------------
@@ -53,6 +61,9 @@ target_link_libraries(_native PRIVATE ${RUST_LIBRARY} aeron_driver_static m)
 target_link_options(_native PRIVATE -Wl,--exclude-libs,ALL -Wl,--gc-sections)
 set_property(TARGET _native APPEND PROPERTY LINK_DEPENDS ${RUST_LIBRARY})
 install(TARGETS _native DESTINATION seriatim)
+
+file(CONFIGURE OUTPUT _build.py CONTENT "PROFILE = \"${SERIATIM_PROFILE}\"\n")
+install(FILES ${CMAKE_BINARY_DIR}/_build.py DESTINATION seriatim)
 
 # --- The library that `seriatim drill power` preloads into a node ----------------------------------------------------
 if (CMAKE_SYSTEM_NAME STREQUAL "Linux")

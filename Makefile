@@ -3,12 +3,15 @@ SHELL := bash
 PYTHON ?= python3
 SECONDS ?= 20
 NODES ?= 3
+# `quick` compiles in half the time. Measure only with PROFILE=release.
+PROFILE ?= quick
+export SERIATIM_PROFILE := $(PROFILE)
 BIN := .venv/bin
 PARTS := aeron cluster dataset engine gateways journal marketdata recorder schemas sequencer simulator sinks tools venue
 SOURCES := pyproject.toml constraints.txt CMakeLists.txt Cargo.toml Cargo.lock \
            $(shell find aeron client cluster dataset engine gateways journal marketdata native recorder schemas sequencer simulator tools/load -name '*.rs' -o -name '*.c' -o -name '*.h' -o -name 'Cargo.*' -o -name 'build_cffi.py')
 # An editable install records the path of each module, so it is repeated when one is added, moved or removed.
-MODULES := .venv/modules-$(firstword $(shell find src $(PARTS) -name '*.py' | LC_ALL=C sort | cksum))
+MODULES := .venv/modules-$(PROFILE)-$(firstword $(shell find src $(PARTS) -name '*.py' | LC_ALL=C sort | cksum))
 
 PIP := $(BIN)/python -m pip install --disable-pip-version-check --constraint constraints.txt
 requirements = $(BIN)/python -c 'import tomllib; print(*tomllib.load(open("pyproject.toml", "rb"))["project"]$(1), sep="\n")'

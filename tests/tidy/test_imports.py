@@ -6,7 +6,7 @@ from collections.abc import Iterator
 import pytest
 from repository import text, written
 
-BASE = {"_aliases", "_common", "_core", "_native"}
+BASE = {"_aliases", "_build", "_common", "_core", "_native"}
 """Every part may import these."""
 CLIENT = {"_transport", "aeron", "auth", "client", "config", "engine", "errors", "schemas"}
 SERVER = CLIENT | {"journal", "metrics", "sequencer"}

@@ -9,6 +9,7 @@ WHEEL = tomllib.loads(text("pyproject.toml"))["tool"]["scikit-build"]["wheel"]
 NEEDED_AT_RUN_TIME = {
     "seriatim/schemas/seriatim.sbeir": "decoders of any version are made of it",
     "seriatim/_native.pyi": "type checkers read it",
+    "seriatim/_build.pyi": "the same",
     "seriatim/py.typed": "the same",
     "seriatim/tools/bench/peers/driver.cpp": "`seriatim bench engine --peers` compiles it",
     "seriatim/tools/bench/peers/ClusterEcho.java": "`seriatim bench path --peer` runs it",

@@ -1,5 +1,7 @@
 //! The committed header is the one that cbindgen generates.
 
+#![cfg(test)]
+
 use std::{env, fs};
 
 const HEADER: &str = "include/seriatim.h";
@@ -10,6 +12,7 @@ const ENUMS: &str = "side ord_type time_in_force liquidity outcome_kind reject_r
 
 #[test]
 fn the_header_is_fresh() {
+    env::set_current_dir("..").unwrap();
     let enums = ENUMS.split(' ').map(|name| format!("../../schemas/rust/src/{name}.rs"));
     let builder = cbindgen::Builder::new().with_config(cbindgen::Config::from_file("cbindgen.toml").unwrap());
     let builder = SOURCES.map(String::from).into_iter().chain(enums).fold(builder, cbindgen::Builder::with_src);
@@ -19,5 +22,5 @@ fn the_header_is_fresh() {
         fs::write(HEADER, &generated).unwrap();
     }
     let is_fresh = fs::read(HEADER).unwrap() == generated;
-    assert!(is_fresh, "{HEADER} is stale; run `UPDATE_HEADER=1 cargo test -p seriatim-c`");
+    assert!(is_fresh, "{HEADER} is stale; run `UPDATE_HEADER=1 cargo test -p seriatim-c-header`");
 }
