@@ -7,12 +7,15 @@ from pathlib import Path
 
 import pytest
 
+from tests.waiting import TIMEOUT_S
+
 LIBRARY = next(Path("/usr").glob("lib*/**/faketime/libfaketimeMT.so.1"), None)
 needs_libfaketime = pytest.mark.skipif(LIBRARY is None, reason="libfaketime is not installed")
 
 PRELUDE = """
 import select, sys, time
 from pathlib import Path
+from tests.waiting import wait_for
 
 time.sleep = lambda seconds: select.select([], [], [], seconds)  # libfaketime gives time.sleep the wrong clock
 
@@ -20,12 +23,6 @@ def set_clock(seconds):
     draft = Path(sys.argv[1] + ".new")  # other threads read the offset at any time, and must not find it empty
     draft.write_text(f"{seconds:+}")
     draft.replace(sys.argv[1])
-
-def wait_for(condition, bound_s=20):
-    deadline = time.monotonic() + bound_s
-    while not condition():
-        assert time.monotonic() < deadline, "timed out"
-        time.sleep(0.001)
 """
 
 
@@ -43,7 +40,13 @@ def run(program: str, folder: Path) -> str:
     }
     command = [sys.executable, "-c", PRELUDE + program, str(offset), str(folder)]
     result = subprocess.run(
-        command, env={**os.environ, **environment}, capture_output=True, text=True, check=False, timeout=100
+        command,
+        cwd=Path(__file__).parents[1],
+        env={**os.environ, **environment},
+        capture_output=True,
+        text=True,
+        check=False,
+        timeout=TIMEOUT_S,
     )
     assert result.returncode == 0, result.stdout + result.stderr
     return result.stdout + result.stderr

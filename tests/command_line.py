@@ -10,13 +10,14 @@ from unittest.mock import patch
 
 from seriatim._common.log import Handler, Log, emit_to_structlog
 from seriatim.tools.main import main
+from tests.waiting import TIMEOUT_S
 
 SERIATIM = sys.executable, "-m", "seriatim"
 
 
 def run_process(*arguments: object, **options: Any) -> subprocess.CompletedProcess[str]:
     """Run the command in a child process. `options` go to `subprocess.run`."""
-    options = {"timeout": 90, "capture_output": True, "text": True, **options}
+    options = {"timeout": TIMEOUT_S, "capture_output": True, "text": True, **options}
     return subprocess.run([*SERIATIM, *map(str, arguments)], check=False, **options)
 
 

@@ -28,9 +28,9 @@ def class_path(folder: Path) -> str:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not (done_marker.exists() and all(map(os.path.exists, jar_list.read_text().split(":")))):
             command = ["mvn", "-q", "-B", "-f", pom, "dependency:build-classpath", f"-Dmdep.outputFile={jar_list}"]
-            maven = subprocess.run(command, capture_output=True, text=True, timeout=240, check=False)
+            maven = subprocess.run(command, capture_output=True, text=True, check=False)
             if maven.returncode:
                 pytest.skip(f"Maven cannot get the jars: {(maven.stdout + maven.stderr).strip()[:300]}")
-            subprocess.run(["javac", "-cp", jar_list.read_text(), "-d", out, *sources], check=True, timeout=240)
+            subprocess.run(["javac", "-cp", jar_list.read_text(), "-d", out, *sources], check=True)
             done_marker.touch()
         return f"{out}:{jar_list.read_text()}"

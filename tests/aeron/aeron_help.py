@@ -4,9 +4,10 @@ import os
 import subprocess
 import sys
 from collections.abc import Callable
+from pathlib import Path
 
 from seriatim.aeron import ExclusivePublication, OfferedMany, OfferResult, Publication, Subscription
-from tests.bus.bus_help import wait_for
+from tests.waiting import TIMEOUT_S, wait_for
 
 
 def can_offer(publication: Publication | ExclusivePublication) -> bool:
@@ -52,13 +53,14 @@ def receive(subscription: Subscription, count: int) -> list[bytes]:
     return received
 
 
-def run_program(source: str, bound_s: float = 30.0, **environment: str) -> subprocess.CompletedProcess[str]:
-    """Run Python source in a subprocess, with faulthandler and resource warnings; it must end within `bound_s`."""
+def run_program(source: str, **environment: str) -> subprocess.CompletedProcess[str]:
+    """Run Python source in a subprocess, with faulthandler and resource warnings."""
     return subprocess.run(
         [sys.executable, "-X", "faulthandler", "-W", "default::ResourceWarning", "-c", source],
         capture_output=True,
         text=True,
-        timeout=bound_s,
+        timeout=TIMEOUT_S,
         check=False,
+        cwd=Path(__file__).parents[2],
         env={**os.environ, **environment},
     )

@@ -7,7 +7,7 @@ import pytest
 from aeron_help import can_offer
 
 from seriatim.aeron import Aeron, MediaDriver, Publication, Subscription
-from tests.bus.bus_help import wait_for
+from tests.waiting import wait_for
 
 _streams = count(1001)
 

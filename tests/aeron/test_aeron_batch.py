@@ -2,9 +2,10 @@
 
 import numpy as np
 import pytest
-from aeron_help import offer_all, offer_until_sent, wait_for
+from aeron_help import offer_all, offer_until_sent
 
 from seriatim.aeron import ConfigurationError, ExclusivePublication, MessageBatch, MessageTooLongError, Subscription
+from tests.waiting import wait_for
 
 RECORD = np.dtype([("id", "<i8"), ("price", "<i8"), ("quantity", "<i8")])
 

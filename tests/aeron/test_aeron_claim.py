@@ -3,9 +3,10 @@
 from collections.abc import Iterator
 
 import pytest
-from aeron_help import can_offer, offer_until_sent, receive, wait_for
+from aeron_help import can_offer, offer_until_sent, receive
 
 from seriatim.aeron import Aeron, ClaimLostError, MediaDriver, Publication, Subscription
+from tests.waiting import wait_for
 
 IPC = "aeron:ipc"
 

@@ -2,9 +2,10 @@
 
 from pathlib import Path
 
-from aeron_help import offer_until_sent, wait_for
+from aeron_help import offer_until_sent
 
 from seriatim.aeron import Aeron, MediaDriver
+from tests.waiting import wait_for
 
 IPC = "aeron:ipc?term-length=512k|mtu=65504"
 MESSAGE = b"\xff" * 40_000

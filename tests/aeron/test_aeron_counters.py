@@ -3,7 +3,7 @@
 from pathlib import Path
 
 import pytest
-from aeron_help import run_program, wait_for
+from aeron_help import run_program
 
 from seriatim.aeron import (
     Aeron,
@@ -16,6 +16,7 @@ from seriatim.aeron import (
     RegistrationError,
     UnknownHostError,
 )
+from tests.waiting import wait_for
 
 
 def test_an_application_counter_is_seen_by_every_client(driver: MediaDriver, aeron: Aeron) -> None:

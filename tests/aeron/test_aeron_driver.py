@@ -19,6 +19,7 @@ from seriatim.aeron import (
     version,
 )
 from tests.idling import idling
+from tests.waiting import TIMEOUT_S
 
 
 @pytest.mark.parametrize("mode", [ThreadingMode.DEDICATED, ThreadingMode.SHARED_NETWORK, ThreadingMode.SHARED])
@@ -94,7 +95,7 @@ def test_an_idle_driver_and_client_park() -> None:
         assert process.stdout is not None
         process.stdout.readline()
         [idle] = idling([process.pid], lambda: time.sleep(2))
-        process.communicate(b"\n", timeout=30)
+        process.communicate(b"\n", timeout=TIMEOUT_S)
     assert process.returncode == 0
     assert idle.wake_ups_per_s < 1_100, idle  # typically 710
     assert idle.relative_cpu < 3, idle  # typically 1; about 30 if a thread spins

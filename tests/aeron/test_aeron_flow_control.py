@@ -4,10 +4,10 @@ import time
 from contextlib import ExitStack
 
 import pytest
-from aeron_help import wait_for
 
 from seriatim.aeron import Aeron, Channel, MediaDriver
 from seriatim.venue.supervisor.helpers import free_port
+from tests.waiting import wait_for
 
 TERM_BYTES = 1 << 16
 MESSAGE = bytes(1_000)

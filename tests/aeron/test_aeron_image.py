@@ -3,7 +3,7 @@
 from collections.abc import Callable
 
 import pytest
-from aeron_help import offer_all, offer_until_sent, receive, wait_for
+from aeron_help import offer_all, offer_until_sent, receive
 
 from seriatim.aeron import (
     Action,
@@ -18,6 +18,7 @@ from seriatim.aeron import (
     MediaDriver,
     MessageBatch,
 )
+from tests.waiting import wait_for
 
 IPC = "aeron:ipc"
 POLLS: list[Callable[[Image], int]] = [

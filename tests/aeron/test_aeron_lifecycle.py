@@ -6,12 +6,7 @@ from aeron_help import run_program
 PRELUDE = """
 import os, signal, subprocess, sys, threading, time
 from seriatim.aeron import *
-
-def wait_for(condition, bound_s=20):
-    deadline = time.monotonic() + bound_s
-    while not condition():
-        assert time.monotonic() < deadline, "timed out"
-        time.sleep(0.001)
+from tests.waiting import TIMEOUT_S, wait_for
 
 def raises(error, call):
     try:
@@ -68,9 +63,9 @@ USES = """
 """Program text that opens a stream and lists, in `uses`, one call of every kind on it."""
 
 
-def check(body: str, *, code: int = 0, bound_s: float = 30, stderr: str = "") -> str:
+def check(body: str, *, code: int = 0, stderr: str = "") -> str:
     """Run the body after the prelude, and return its output."""
-    result = run_program(PRELUDE + body, bound_s)
+    result = run_program(PRELUDE + body)
     assert result.returncode == code, result.stderr
     if stderr:
         assert stderr in result.stderr
@@ -236,7 +231,7 @@ with MediaDriver(ipc_term_length_bytes=65536) as driver:
         wait_for(lambda: min(rounds) > 5)
         aeron.close()
         for thread in threads:
-            thread.join(10)
+            thread.join(TIMEOUT_S)
             assert not thread.is_alive()
 """)
 

@@ -11,10 +11,11 @@ from pathlib import Path
 from subprocess import PIPE
 
 import pytest
-from aeron_help import run_program, wait_for
+from aeron_help import run_program
 
 from seriatim.aeron import Aeron, DriverActiveError, MediaDriver, is_driver_active
 from seriatim.venue.supervisor.helpers import freeze
+from tests.waiting import TIMEOUT_S, wait_for
 
 DRIVER_PROGRAM = (
     "import sys, time\nfrom seriatim.aeron import MediaDriver\nwith MediaDriver(sys.argv[1]): time.sleep(60)"
@@ -97,7 +98,7 @@ def test_driver_and_client_survive_a_paused_machine(tmp_path: Path, first: str) 
         for process in processes:
             process.send_signal(signal.SIGCONT)
             time.sleep(0.3)
-        output, _ = client.communicate("\n", timeout=30)
+        output, _ = client.communicate("\n", timeout=TIMEOUT_S)
         assert output == "lives\n"
 
 
@@ -122,7 +123,7 @@ except DriverActiveError:
 @pytest.mark.skipif(os.geteuid() != 0, reason="a PID namespace needs root")
 def test_a_driver_is_detected_as_active_from_another_pid_namespace(driver: MediaDriver) -> None:
     command = ["unshare", "--pid", "--fork", "--kill-child", sys.executable, "-c", IN_ANOTHER_PID_NAMESPACE, driver.dir]
-    result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=60)
+    result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=TIMEOUT_S)
     if "unshare failed" in result.stderr:
         pytest.skip(f"no namespace here: {result.stderr.strip()}")
     assert result.returncode == 0, result.stderr

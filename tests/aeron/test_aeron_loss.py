@@ -1,9 +1,10 @@
 """Long messages over an unreliable channel that loses datagrams."""
 
 import pytest
-from aeron_help import offer_until_sent, wait_for
+from aeron_help import offer_until_sent
 
 from seriatim.aeron import Aeron, Channel, FragmentAssembler, MediaDriver, MessageBatch
+from tests.waiting import wait_for
 
 MESSAGES = [bytes([number]) * 5_000 for number in range(250)]
 

@@ -2,7 +2,7 @@
 
 import numpy as np
 import pytest
-from aeron_help import can_offer, offer_all, offer_until_sent, receive, wait_for
+from aeron_help import can_offer, offer_all, offer_until_sent, receive
 
 from seriatim.aeron import (
     Aeron,
@@ -17,6 +17,7 @@ from seriatim.aeron import (
     Publication,
     Subscription,
 )
+from tests.waiting import wait_for
 
 IPC = "aeron:ipc"
 concurrent = pytest.mark.parametrize("publication", ["add_publication"], indirect=True)

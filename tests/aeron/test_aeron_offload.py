@@ -12,7 +12,7 @@ import pytest
 
 from seriatim.aeron import Aeron, Channel, MediaDriver
 from tests.aeron.aeron_help import offer_until_sent, receive
-from tests.bus.bus_help import wait_for
+from tests.waiting import wait_for
 
 BATCHING = {"sender_io_vector_capacity": 32, "max_messages_per_send": 32, "term_length_bytes": 1 << 20}
 GRO_OPTION, SEGMENT_OPTION = 104, 103  # Linux's UDP_GRO and UDP_SEGMENT
@@ -58,9 +58,7 @@ def transfer_in_namespace(mtu: int, sender_offloads: bool, receiver_offloads: bo
     code += f"print(json.dumps(t.transfer({sender_offloads}, {receiver_offloads})))"
     script = f'ip link set lo up mtu {mtu} || exit 77; exec "$@"'
     command = ["unshare", "-Urn", "sh", "-c", script, "sh", sys.executable, "-c", code]
-    result = subprocess.run(
-        command, capture_output=True, text=True, timeout=120, check=False, cwd=Path(__file__).parents[2]
-    )
+    result = subprocess.run(command, capture_output=True, text=True, check=False, cwd=Path(__file__).parents[2])
     if result.returncode == 77 or "unshare failed" in result.stderr:
         pytest.skip("needs a network namespace, and iproute2")
     assert result.returncode == 0, result.stderr

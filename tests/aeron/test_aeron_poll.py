@@ -5,7 +5,7 @@ from collections.abc import Callable
 
 import numpy as np
 import pytest
-from aeron_help import can_offer, offer_until_sent, receive, wait_for
+from aeron_help import can_offer, offer_until_sent, receive
 
 from seriatim.aeron import (
     Action,
@@ -20,6 +20,7 @@ from seriatim.aeron import (
     MessageBatch,
     Subscription,
 )
+from tests.waiting import TIMEOUT_S, wait_for
 
 IPC = "aeron:ipc"
 
@@ -198,15 +199,15 @@ def test_two_threads_cannot_poll_at_once(publication: ExclusivePublication, subs
 
     def hold(_view: memoryview, _header: Header) -> None:
         entered.set()
-        assert released.wait(10)
+        assert released.wait(TIMEOUT_S)
 
     thread = threading.Thread(target=lambda: subscription.poll(hold))
     thread.start()
-    assert entered.wait(10)
+    assert entered.wait(TIMEOUT_S)
     with pytest.raises(BusyError):
         subscription.poll(lambda *_: None)
     released.set()
-    thread.join(10)
+    thread.join(TIMEOUT_S)
     assert not thread.is_alive()
 
 

@@ -5,9 +5,10 @@ from typing import Any
 
 import numpy as np
 import pytest
-from aeron_help import can_offer, offer_all, offer_until_sent, wait_for
+from aeron_help import can_offer, offer_all, offer_until_sent
 
 from seriatim.aeron import Aeron, Channel, ClosedError, MessageBatch, NotOfferedError, Publication, Subscription
+from tests.waiting import wait_for
 
 VALUES = [1, -1, 2**63 - 1, -(2**63)]
 

@@ -4,10 +4,11 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
-from aeron_help import offer_until_sent, receive, run_program, wait_for
+from aeron_help import offer_until_sent, receive, run_program
 
 from seriatim.aeron import Aeron, AeronError, Channel, ImageEvent, MediaDriver
 from seriatim.venue.supervisor.helpers import free_port
+from tests.waiting import wait_for
 
 ANY_PORT = "127.0.0.1:0"
 

@@ -1,4 +1,4 @@
-"""Shared helpers for bus tests: bounded waits, instrument and order builders, node counters and journal readers."""
+"""Shared helpers for bus tests: instrument and order builders, node counters and journal readers."""
 
 import shutil
 import signal
@@ -6,10 +6,10 @@ import struct
 import subprocess
 import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any, NamedTuple, TypeVar
+from typing import Any, NamedTuple
 
 import numpy as np
 from click.testing import CliRunner
@@ -28,23 +28,12 @@ from seriatim.tools.main import cli
 from seriatim.venue.supervisor.helpers import freeze
 from seriatim.venue.supervisor.node import SupervisedNode
 from seriatim.venue.supervisor.process import SupervisedProcess
-
-T = TypeVar("T")
+from tests.waiting import TIMEOUT_S
 
 SMALL_SEGMENTS = ("--segment-mib", "2")
 MID_TICKS = 10_000
 COMMAND_HEADER = struct.Struct("<8xQ8xI12x")
 """Unpacks the number and session of a `Command`. The generated decoder is too slow for large journals."""
-
-
-def wait_for(condition: Callable[[], T | None], bound_s: float = 20.0) -> T:
-    """Poll `condition` and return its first truthy value; fail after `bound_s`. A long wait polls less often."""
-    start_s = time.monotonic()
-    while not (value := condition()):
-        waited_s = time.monotonic() - start_s
-        assert waited_s < bound_s, f"condition not met within {bound_s} s"
-        time.sleep(0.001 if waited_s < 1 else 0.005)
-    return value
 
 
 def has_logged(process: SupervisedProcess, *texts: str) -> bool:
@@ -141,17 +130,18 @@ def flow(seed: int, count: int, first_id: int = 1, instruments: int = 1) -> np.n
     return commands
 
 
-def send_all(client: Client, commands: np.ndarray, bound_s: float = 30.0) -> np.ndarray:
+def send_all(client: Client, commands: np.ndarray) -> np.ndarray:
     """Send all commands, wait for every response, and return the events received."""
     last = client.next_number + len(commands) - 1
-    deadline_s = time.monotonic() + bound_s
-    sent, batches = 0, []
+    sent, batches, answered, deadline_s = 0, [], -1, 0.0
     while client.answered < last:
         taken = client.send(commands[sent : sent + 4_096])
         sent += taken
         if not taken:
             client.wait(0.001)
         batches.append(client.poll())
+        if client.answered > answered:
+            answered, deadline_s = client.answered, time.monotonic() + TIMEOUT_S
         assert time.monotonic() < deadline_s, f"command {client.answered + 1} of {last} has no response"
     return np.concatenate(batches)
 

@@ -10,7 +10,7 @@ ESCAPE = "\x1b"
 
 def run_subprocess(*arguments: str | Path) -> subprocess.CompletedProcess[str]:
     """Run the command in a subprocess."""
-    return run_process(*arguments, timeout=60)
+    return run_process(*arguments)
 
 
 def assert_fails(result: subprocess.CompletedProcess[str], *fragments: str) -> None:

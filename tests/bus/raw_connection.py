@@ -13,7 +13,7 @@ from seriatim.auth.users import NAME_BYTES_MAX
 from seriatim.config import INGRESS_STREAM, IPC
 from seriatim.journal.format.block import crc32c
 from seriatim.schemas import Boolean, Challenge, Command, Connect, Event, Logon, Refused, SessionOpened, decode
-from tests.bus.bus_help import wait_for
+from tests.waiting import wait_for
 
 M = TypeVar("M")
 _streams = count(500_000)

@@ -23,8 +23,9 @@ from seriatim.tools.journal.state import journal_state
 from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.process import SupervisedProcess
-from tests.bus.bus_help import COMMAND_HEADER, SMALL_SEGMENTS, flow, instrument, order, popen, wait_for
+from tests.bus.bus_help import COMMAND_HEADER, SMALL_SEGMENTS, flow, instrument, order, popen
 from tests.command_line import output_of, run_main, run_process
+from tests.waiting import wait_for
 
 T = TypeVar("T")
 
@@ -61,9 +62,9 @@ def cluster_client(cluster: SupervisedCluster) -> Client:
     return client_of(cluster, cluster.leader(), members=members, reconnect_s=BOUND_S)
 
 
-def wait_queried(query: Callable[[], T | None], bound_s: float = BOUND_S) -> T:
+def wait_queried(query: Callable[[], T | None]) -> T:
     """Like `wait_for`, but polls less often: each query of the peer services costs several TLS handshakes."""
-    return wait_for(lambda: query() or time.sleep(QUERY_INTERVAL_S), bound_s)
+    return wait_for(lambda: query() or time.sleep(QUERY_INTERVAL_S))
 
 
 def followers(cluster: SupervisedCluster) -> list[SupervisedMember]:
@@ -75,7 +76,7 @@ def followers(cluster: SupervisedCluster) -> list[SupervisedMember]:
 def wait_executed(member: SupervisedMember, seq: int) -> None:
     """Wait until a member has executed `seq`."""
     try:
-        wait_for(lambda: member.counters().get("executed seq", 0) >= seq, BOUND_S)
+        wait_for(lambda: member.counters().get("executed seq", 0) >= seq)
     except AssertionError as error:
         error.add_note(f"member {member.id} has not reached seq {seq}: {member.counters() or 'it is not running'}")
         error.add_note("\n".join(member.log))
@@ -84,7 +85,7 @@ def wait_executed(member: SupervisedMember, seq: int) -> None:
 
 def wait_logged(member: SupervisedMember, text: str) -> str:
     """Wait for a log line that contains `text`, and return it."""
-    return wait_for(lambda: next((line for line in list(member.log) if text in line), None), BOUND_S)
+    return wait_for(lambda: next((line for line in list(member.log) if text in line), None))
 
 
 def wait_shown(cluster: SupervisedCluster, text: str) -> None:
@@ -138,7 +139,7 @@ def journal_events(cluster: SupervisedCluster, first_seq: int, last_seq: int) ->
                 batches.append(events.rows.copy())
             return follower.next_seq > last_seq
 
-        wait_for(has_all, BOUND_S)
+        wait_for(has_all)
     rows = np.concatenate(batches)
     return rows[rows["seq"] <= last_seq]
 

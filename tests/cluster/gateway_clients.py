@@ -22,7 +22,7 @@ from seriatim.client import Client
 from seriatim.engine import EventKind
 from seriatim.gateways.fix.client import FixClient
 from seriatim.schemas import Side, TimeInForce
-from tests.bus.bus_help import order, wait_for
+from tests.bus.bus_help import order
 from tests.cluster.cluster_help import BOUND_S
 from tests.cluster.gateway_venue import GatewayVenue, Site
 from tests.gateways.deployment import order as fix_order
@@ -30,6 +30,7 @@ from tests.gateways.firms import QuickFixThreaded
 from tests.gateways.fix.test_market_data import entries
 from tests.gateways.http_venue import KEYS, HttpClient
 from tests.gateways.market_venue import open_socket
+from tests.waiting import wait_for
 
 PAUSE_S = 0.02
 PRICE, PRICE_TICKS = "100", 10_000
@@ -77,7 +78,7 @@ class FixBuyer:
 
     def check(self, events: np.ndarray) -> None:
         ids, fills = journal_orders(events, self.sent)
-        wait_for(lambda: len(self.firm.reports()) >= len(ids) + len(fills), BOUND_S)
+        wait_for(lambda: len(self.firm.reports()) >= len(ids) + len(fills))
         reports = self.firm.reports()
         assert [(int(r[38]), int(r[37])) for r in reports if r[150] == "0"] == list(ids.items())
         assert [(int(r[37]), int(r[32])) for r in reports if r[150] != "0"] == fills
@@ -108,7 +109,7 @@ class HttpBuyer:
     def trade(self, stopped: Event) -> None:
         while not stopped.wait(PAUSE_S):
             self.sent.append(next(_quantities))
-            wait_for(lambda: self._place(self.sent[-1]), BOUND_S)
+            wait_for(lambda: self._place(self.sent[-1]))
 
     def _place(self, quantity: int) -> bool:
         client = HttpClient(self.port, timeout_s=self._timeout_s)
@@ -150,7 +151,7 @@ class HttpBuyer:
     def check(self, events: np.ndarray) -> None:
         ids, fills = journal_orders(events, self.sent)
         assert self.ids == ids
-        wait_for(lambda: len(self.fills) >= len(fills), BOUND_S)
+        wait_for(lambda: len(self.fills) >= len(fills))
         assert self.fills == fills
 
 
@@ -182,7 +183,7 @@ class WebSubscriber(ExitStack):
     def __init__(self, site: Site, symbol: str, after: int = 0) -> None:
         super().__init__()
         web = HttpClient(site.http.port)
-        wait_for(lambda: web.request("GET", f"/instruments/{symbol}/book").body.get("bids"), BOUND_S)
+        wait_for(lambda: web.request("GET", f"/instruments/{symbol}/book").body.get("bids"))
         self._socket = self.enter_context(open_socket(site.http_market_port, "/", "viewer"))
         self._socket.send(json.dumps({"subscribe": [symbol], "after": {symbol: after} if after else {}}))
         self.trades: list[int] = []
@@ -209,7 +210,7 @@ class Trading:
 
     def wait(self, condition: Callable[[], bool]) -> None:
         """Wait for a condition, re-raising the error of any client that fails."""
-        wait_for(lambda: any(run.done() and run.result() for run in self.runs) or condition(), BOUND_S)
+        wait_for(lambda: any(run.done() and run.result() for run in self.runs) or condition())
 
     def await_new_orders(self) -> None:
         """Wait until each buyer has an ack for an order sent after this call."""

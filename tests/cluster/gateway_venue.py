@@ -16,9 +16,10 @@ from seriatim.venue.supervisor.driver import fresh_aeron_dir
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.process import SupervisedProcess, start_together
 from seriatim.venue.supervisor.services import GatewayProcess
-from tests.bus.bus_help import instrument, wait_for
+from tests.bus.bus_help import instrument
 from tests.cluster.cluster_help import BOUND_S, journal_events, new_cluster
 from tests.gateways.http_venue import HttpClient, write_http_config
+from tests.waiting import wait_for
 
 VENUE = '[venue]\ncluster = "cluster/cluster.toml"\nkey-file = "cluster/operator.key"\n'
 
@@ -61,7 +62,7 @@ class GatewayVenue:
             start_together(process for process in processes if not process.is_running)
             self.cluster.leader()
         for site in self.sites:
-            wait_for(lambda site=site: HttpClient(site.http.port).request("GET", "/ready").status == 200, BOUND_S)
+            wait_for(lambda site=site: HttpClient(site.http.port).request("GET", "/ready").status == 200)
 
     def kill_machine(self, member: SupervisedMember) -> None:
         """Kill a member, the processes beside it and the first site, and clear their shared memory."""

@@ -42,9 +42,10 @@ from seriatim.sequencer.recovery.replay import remaining_blocks, replay
 from seriatim.sequencer.recovery.snapshot_store import restore_replica
 from seriatim.sequencer.replica import Replica
 from seriatim.venue.supervisor.helpers import freeze
-from tests.bus.bus_help import flow, instrument, send_all, wait_for
-from tests.cluster.cluster_help import BOUND_S, wait_queried
+from tests.bus.bus_help import flow, instrument, send_all
+from tests.cluster.cluster_help import wait_queried
 from tests.journal.member_wal import MemberWal
+from tests.waiting import TIMEOUT_S, wait_for
 
 KEY = b"operator"
 SEGMENT_BYTES = 2 << 20
@@ -95,7 +96,9 @@ class Members:
 
     def wait_served(self, last: int = 3) -> None:
         """Wait until the members from 2 to `last` respond."""
-        wait_queried(lambda: all(member["responds"] for member in cluster_status(self.cluster, 10)["members"][1:last]))
+        wait_queried(
+            lambda: all(member["responds"] for member in cluster_status(self.cluster, TIMEOUT_S)["members"][1:last])
+        )
 
     def catch_up(self) -> None:
         catch_up(lambda: self.cluster, 1, self.config(1), BLOCKS, self.stop)
@@ -138,8 +141,8 @@ def log(tmp_path_factory: pytest.TempPathFactory) -> list[bytes]:
 @pytest.fixture
 def members(tmp_path: Path, log: list[bytes], monkeypatch: pytest.MonkeyPatch) -> Iterator[Members]:
     monkeypatch.setattr(sources, "SNAPSHOT_DELAY_S", 0.0)  # most tests leave a member down
-    monkeypatch.setattr(sources, "STALL_S", BOUND_S)  # do not switch sources on a slow machine
-    monkeypatch.setattr(copier, "TIMEOUT_S", BOUND_S)
+    monkeypatch.setattr(sources, "STALL_S", TIMEOUT_S)  # do not switch sources on a slow machine
+    monkeypatch.setattr(copier, "TIMEOUT_S", TIMEOUT_S)
     with ExitStack() as stack:
         yield Members(tmp_path, log, stack)
 
@@ -242,7 +245,7 @@ def test_a_catch_up_waits_for_a_source_until_it_is_stopped(members: Members, eve
     wait_for(lambda: any("cannot copy from member 3" in event for event in events))
     assert thread.is_alive()
     members.stop.set()
-    thread.join(10)
+    thread.join(TIMEOUT_S)
     assert not thread.is_alive()
     open_writer(members.config(1)).close()
 
@@ -401,8 +404,8 @@ def test_a_failure_detector_does_not_abandon_its_handshake_with_a_slow_service(
         socket.create_server(cluster.member(2).address) as listener,
         failure_detector.FailureDetector(cluster, 1, lambda *_: None),
     ):
-        listener.settimeout(BOUND_S)
-        with wait_for(lambda: accept_hello(listener), BOUND_S) as connection:
+        listener.settimeout(TIMEOUT_S)
+        with wait_for(lambda: accept_hello(listener)) as connection:
             connection.settimeout(0.5)
             with pytest.raises(TimeoutError):
                 connection.recv(1)

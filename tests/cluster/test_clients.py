@@ -35,14 +35,15 @@ from seriatim.venue.supervisor.driver import supervised_driver
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.process import READY_TIMEOUT_S
 from seriatim.venue.supervisor.services import GatewayProcess, PublisherProcess, RecorderProcess
-from tests.bus.bus_help import has_logged, instrument, order, suspended, wait_for
+from tests.bus.bus_help import has_logged, instrument, order, suspended
 from tests.bus.raw_connection import RawConnection
-from tests.cluster.cluster_help import BOUND_S, followers, new_cluster, wait_executed
+from tests.cluster.cluster_help import followers, new_cluster, wait_executed
 from tests.cluster.traders import ClientTrader, FixTrader, HttpTrader, LinkTrader, Trader
 from tests.command_line import output_of
 from tests.gateways.deployment import order as fix_order
 from tests.gateways.http_venue import HttpClient, write_http_config
 from tests.recorder.recorder_help import take_until
+from tests.waiting import TIMEOUT_S, wait_for
 
 FAILOVER_BOUND_S = 20.0
 """Time limit for a failover; generous, to allow for a loaded machine."""
@@ -71,7 +72,7 @@ def running(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ClusterVenue]:
     with ExitStack() as stack:
         aeron_dir = stack.enter_context(supervised_driver(liveness_s=NODE_SILENCE_S))
         cluster = stack.enter_context(new_cluster(folder, recorder_ports=[free_port() for _ in range(3)]))
-        config = client_config(load_cluster(cluster.file), aeron_dir=aeron_dir, key=cluster.key, timeout_s=BOUND_S)
+        config = client_config(load_cluster(cluster.file), aeron_dir=aeron_dir, key=cluster.key, timeout_s=TIMEOUT_S)
         key = "--key-file", str(cluster.key_file)
         recorders = []
         for member, channel in zip(cluster.members, config.recorders, strict=True):
@@ -117,7 +118,7 @@ def test_every_order_is_accepted_once_although_the_leader_fails(venue: ClusterVe
 
         def await_new_orders() -> None:
             for run, (name, trader) in zip(runs, traders.items(), strict=True):
-                sent, deadline = len(trader.sent), time.monotonic() + BOUND_S
+                sent, deadline = len(trader.sent), time.monotonic() + TIMEOUT_S
                 while trader.accepted.total() <= sent:
                     assert not run.done(), run.result()
                     assert time.monotonic() < deadline, f"{name} has no response"
@@ -142,7 +143,7 @@ def test_every_order_is_accepted_once_although_the_leader_fails(venue: ClusterVe
         sent_once = Counter(trader.sent)
         assert (list(sent_once - trader.accepted), list(trader.accepted - sent_once)) == ([], []), name
     sent = {quantity for trader in traders.values() for quantity in trader.sent}
-    wait_for(lambda: sent <= venue.accepted(successor).keys(), BOUND_S)
+    wait_for(lambda: sent <= venue.accepted(successor).keys())
     recorded = venue.accepted(successor)
     assert [quantity for quantity in sent if recorded[quantity] != 1] == []
 
@@ -161,8 +162,8 @@ def test_an_idle_client_and_a_follower_reach_a_member_that_is_added_to_their_clu
     cluster, file = venue.cluster, tmp_path / "cluster.toml"
     text, added = cluster.file.read_text(), followers(cluster)[0]
     file.write_text(re.sub(rf"\[member\.{added.id}\](\n.+)+", "", text))
-    settings = {"aeron_dir": venue.config.aeron_dir, "key": cluster.key, "reconnect_s": BOUND_S}
-    config = venue_config(file, timeout_s=BOUND_S, **settings)
+    settings = {"aeron_dir": venue.config.aeron_dir, "key": cluster.key, "reconnect_s": TIMEOUT_S}
+    config = venue_config(file, timeout_s=TIMEOUT_S, **settings)
     with Client(config) as client, ExitStack() as stack:
         client.call(ConfigureSession(CancelOn.DISCONNECT))
         seq = int(client.call(order(1, price=1, quantity=10**6))["seq"][0])
@@ -172,10 +173,10 @@ def test_an_idle_client_and_a_follower_reach_a_member_that_is_added_to_their_clu
             if member is not added:
                 stack.enter_context(suspended(recorder))
         transfer(cluster.config, added.id)
-        wait_for(lambda: client._link.core.member == 2 and client._link.core.is_connected, BOUND_S)
+        wait_for(lambda: client._link.core.member == 2 and client._link.core.is_connected)
         last_seq = int(client.call(order(2, price=1, quantity=10**6))["seq"][0])
         assert (len(client.orders().orders), client.epoch) == (2, 1)
-        assert take_until(follower, last_seq, BOUND_S)["seq"].tolist() == list(range(seq, last_seq + 1))
+        assert take_until(follower, last_seq)["seq"].tolist() == list(range(seq, last_seq + 1))
         with Client(config) as late:
             assert len(late.config.members) == 3
 
@@ -210,7 +211,7 @@ def test_a_client_of_one_member_waits_for_it_to_lead_or_times_out_with_advice(ve
 
     venue.cluster.await_caught_up()  # the successor needs a member that an earlier test may have restarted
     follower, leader = followers(venue.cluster)[0], venue.cluster.leader()
-    wait_for(lambda: follower.counters().get("leader id") == leader.id, BOUND_S)
+    wait_for(lambda: follower.counters().get("leader id") == leader.id)
     started_at = time.monotonic()
     with pytest.raises(NoAnswer, match=rf"follows member {leader.id}\. Name all members: --cluster FILE"):
         Client(config_of(follower, 5.0)).connect()
@@ -221,7 +222,7 @@ def test_a_client_of_one_member_waits_for_it_to_lead_or_times_out_with_advice(ve
         logons = {member: pool.submit(client.connect) for member, client in clients.items()}
         leader.stop()
         successor = venue.cluster.leader()
-        logons[successor].result(BOUND_S)
+        logons[successor].result(TIMEOUT_S)
         clients[successor].close()
 
 
@@ -254,7 +255,7 @@ def test_a_client_asks_the_next_recorder_if_one_is_gone_or_lags(venue: ClusterVe
                 kinds.extend(kind for ready in link.ready() for kind in ready.poll()["kind"].tolist())
                 return len(kinds) >= 2
 
-            wait_for(has_read_two, BOUND_S)
+            wait_for(has_read_two)
             assert kinds == [EventKind.FILLED, EventKind.ACCEPTED]
         # Another list, for which this process has no preferred recorder yet.
         config = replace(config, recorders=(channel, f"{leaders_recorder}|alias=tables"))
@@ -270,9 +271,11 @@ def test_consumers_beside_a_paused_member_detect_that_its_journal_is_stale(venue
         RecorderProcess(member.journal, folder / "extra-paused", aeron_dir=config.aeron_dir, options=options),
         PublisherProcess(member.journal, folder / "public", config.aeron_dir, *key),
         Receiver(aeron_dir=config.aeron_dir) as receiver,
-        follow(1, "events", channel=channels, aeron_dir=config.aeron_dir, key=config.key, timeout_s=20) as follower,
+        follow(
+            1, "events", channel=channels, aeron_dir=config.aeron_dir, key=config.key, timeout_s=TIMEOUT_S
+        ) as follower,
     ):
-        receiver.wait_until_current(BOUND_S)
+        receiver.wait_until_current(TIMEOUT_S)
         member.pause()
         with Client(config) as seller, Client(config) as buyer:
             administer(seller, instrument(4))
@@ -292,20 +295,20 @@ def test_consumers_beside_a_paused_member_detect_that_its_journal_is_stale(venue
                 received.extend(events.rows[["seq", "index"]].tolist())
             return follower.next_seq > seq and not receiver.is_current
 
-        wait_for(have_noticed, BOUND_S)
+        wait_for(have_noticed)
         assert received == sorted(set(received))
         with Receiver(aeron_dir=config.aeron_dir) as newcomer, pytest.raises(NoAnswer):
             newcomer.wait_until_current(1.5)
         member.kill()  # its driver may not have outlasted the pause
         member.start()
-        receiver.wait_until_current(BOUND_S)
+        receiver.wait_until_current(TIMEOUT_S)
 
 
 def test_both_gateways_trade_after_a_failover_although_no_recorder_responds(venue: ClusterVenue):
     http = HttpClient(venue.http.port)
     for who, side, price in (("alice", "sell", "160"), ("bob", "buy", "1")):
-        wait_for(lambda who=who, side=side, price=price: http.order(side, 10**6, price, who=who).status == 201, BOUND_S)
-    with FixClient("127.0.0.1", venue.fix.port, sender="ALONE", target="SERIATIM", timeout_s=BOUND_S) as fix:
+        wait_for(lambda who=who, side=side, price=price: http.order(side, 10**6, price, who=who).status == 201)
+    with FixClient("127.0.0.1", venue.fix.port, sender="ALONE", target="SERIATIM", timeout_s=TIMEOUT_S) as fix:
         with ExitStack() as stack:
             for process in (venue.fix, venue.http):
                 process.log.clear()
@@ -316,8 +319,8 @@ def test_both_gateways_trade_after_a_failover_although_no_recorder_responds(venu
                 with Client(venue.config) as buyer:
                     buyer.call(order(1, price=16_000, quantity=10**6))
             fix.send("D", fix_order("alone", 1, 10**6, "1"))
-            assert fix.receive(BOUND_S)[150] == "0"
-            wait_for(lambda: has_logged(venue.http, "the venue is back"), BOUND_S)
+            assert fix.receive(TIMEOUT_S)[150] == "0"
+            wait_for(lambda: has_logged(venue.http, "the venue is back"))
             assert http.order("buy", 10**6, "1", who="bob").status == 201
         assert not has_logged(venue.fix, "the instruments cannot be asked for")
         assert not has_logged(venue.http, "a session is gone")
@@ -328,11 +331,11 @@ def test_all_recorders_have_the_same_events_and_agree_with_their_members_hash(ve
         seq = int(client.call(order(1, quantity=10**7))["seq"][0])
     for member in venue.cluster.members:
         wait_executed(member, seq)
-        wait_for(lambda member=member: 10**7 in venue.accepted(member), BOUND_S)
+        wait_for(lambda member=member: 10**7 in venue.accepted(member))
     first, *others = (venue.accepted(member) for member in venue.cluster.members)
     assert others == [first, first]
     for member in venue.cluster.members:
-        wait_for(lambda member=member: hashes_agreed(member), BOUND_S)
+        wait_for(lambda member=member: hashes_agreed(member))
 
 
 def hashes_agreed(member: SupervisedMember) -> int:
@@ -342,4 +345,4 @@ def hashes_agreed(member: SupervisedMember) -> int:
 def test_admin_finds_the_leader_and_resolves_a_symbol(venue: ClusterVenue):
     cluster = venue.cluster
     options = "--cluster", str(cluster.file), "--key-file", str(cluster.key_file), "--aeron-dir", venue.config.aeron_dir
-    assert json.loads(output_of("admin", "halt", "OAK", "--resume", *options, "--timeout", BOUND_S, "--json"))["done"]
+    assert json.loads(output_of("admin", "halt", "OAK", "--resume", *options, "--timeout", TIMEOUT_S, "--json"))["done"]

@@ -11,9 +11,10 @@ from seriatim.client import Client
 from seriatim.cluster.clients import client_config
 from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.venue.supervisor.driver import supervised_driver
-from tests.bus.bus_help import instrument, order, wait_for
+from tests.bus.bus_help import instrument, order
 from tests.bus.failing_disk import failing_disk
-from tests.cluster.cluster_help import BOUND_S, followers, new_cluster
+from tests.cluster.cluster_help import followers, new_cluster
+from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.serial
 
@@ -31,7 +32,7 @@ def running(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Venue]:
         environment = failing_disk(member.journal, member.journal.with_name("hang"))
         member.command[:0] = ["env", *map("=".join, environment.items())]
     with supervised_driver() as aeron_dir, cluster:
-        config = client_config(cluster.config, aeron_dir=aeron_dir, key=cluster.key, timeout_s=BOUND_S)
+        config = client_config(cluster.config, aeron_dir=aeron_dir, key=cluster.key, timeout_s=TIMEOUT_S)
         with Client(config) as client:
             client.call(instrument())
             yield cluster, client
@@ -40,7 +41,7 @@ def running(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Venue]:
 @pytest.fixture
 def venue(running: Venue) -> Venue:
     running[0].await_caught_up()
-    wait_for(lambda: len(set(terms(running[0]))) == 1, BOUND_S)  # this counter lags
+    wait_for(lambda: len(set(terms(running[0]))) == 1)  # this counter lags
     return running
 
 
@@ -93,5 +94,5 @@ def test_a_leader_whose_disk_hangs_keeps_committing_and_hands_over_once(venue: V
         while time.monotonic() < deadline:
             client.call(order(next(ORDER_IDS)))
         assert cluster.leader() is not leader
-    wait_for(lambda: min(terms(cluster)) > max(before), BOUND_S)
+    wait_for(lambda: min(terms(cluster)) > max(before))
     assert terms(cluster) == [term + 1 for term in before]

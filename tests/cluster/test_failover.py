@@ -37,10 +37,11 @@ from seriatim.journal.storage.sync_marker import is_in_sync
 from seriatim.schemas import RejectReason
 from seriatim.venue.supervisor.cluster import SupervisedCluster
 from seriatim.venue.supervisor.driver import supervised_driver
-from tests.bus.bus_help import instrument, order, popen, wait_for
-from tests.cluster.cluster_help import BOUND_S, new_cluster
+from tests.bus.bus_help import instrument, order, popen
+from tests.cluster.cluster_help import new_cluster
 from tests.cluster.traders import ClientTrader
 from tests.files import open_files
+from tests.waiting import TIMEOUT_S, wait_for
 
 ELECTION_TIMEOUT_S = 4.0
 """Long enough to distinguish an early election from an ordinary one on a loaded machine."""
@@ -67,7 +68,7 @@ def running(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Venue]:
     """A cluster without recorders, so that a client can get missed events only from the new leader."""
     folder, timeout_ms = tmp_path_factory.mktemp("failover"), round(1e3 * ELECTION_TIMEOUT_S)
     with supervised_driver() as aeron_dir, new_cluster(folder, election_timeout_ms=timeout_ms) as cluster:
-        config = client_config(cluster.config, aeron_dir=aeron_dir, key=cluster.key, timeout_s=BOUND_S)
+        config = client_config(cluster.config, aeron_dir=aeron_dir, key=cluster.key, timeout_s=TIMEOUT_S)
         with Client(config) as operator:
             operator.call(instrument())
         yield cluster, config
@@ -79,7 +80,7 @@ def venue(running: Venue) -> Venue:
     cluster, _ = running
     cluster.start()
     cluster.await_caught_up()
-    wait_for(lambda: all(watch_connections(popen(member).pid) >= 4 for member in cluster.members), BOUND_S)
+    wait_for(lambda: all(watch_connections(popen(member).pid) >= 4 for member in cluster.members))
     return running
 
 
@@ -134,15 +135,15 @@ def test_a_client_keeps_its_orders_and_a_subscriber_misses_no_copy(venue: Venue,
 
         run = pool.submit(trader.run, stopped, aborted)
         try:
-            wait_for(lambda: has_copies(100), BOUND_S)
+            wait_for(lambda: has_copies(100))
             getattr(cluster.leader(), fault)()
             sent = len(trader.sent)
-            wait_for(lambda: has_copies(sent + 100), BOUND_S)
+            wait_for(lambda: has_copies(sent + 100))
             stopped.set()
-            run.result(BOUND_S)
+            run.result(TIMEOUT_S)
         finally:
             aborted.set()
-        wait_for(lambda: has_copies(len(trader.sent)), BOUND_S)
+        wait_for(lambda: has_copies(len(trader.sent)))
         assert copies == trader.sent == list(trader.accepted.elements())
         for maker in makers:
             assert maker.call(order(2))["kind"].tolist() == [EventKind.ACCEPTED]
@@ -161,7 +162,7 @@ def test_the_orders_of_a_client_that_died_with_the_leader_are_cancelled(venue: V
         doomed.send_signal(signal.SIGSTOP)
         cluster.leader().kill()
         doomed.kill()
-        assert subscriber.wait(BOUND_S)
+        assert subscriber.wait(TIMEOUT_S)
         events: np.ndarray = subscriber.poll()
         assert events[["kind", "reason"]].tolist() == [(EventKind.CANCELLED, CancelReason.DISCONNECTED)]
 
@@ -174,13 +175,13 @@ def test_a_leader_that_resumes_is_not_in_sync_while_it_lacks_blocks(venue: Venue
     with Client(config) as client:
         for number in range(1, 200):
             seq = int(client.call(order(number))["seq"][0])
-    wait_for(lambda: not is_in_sync(leader.journal), BOUND_S)
+    wait_for(lambda: not is_in_sync(leader.journal))
     for member in others:
         member.pause()
     try:
         leader.resume()
         deadline = time.monotonic() + ELECTION_TIMEOUT_S
-        wait_for(lambda: is_in_sync(leader.journal) or time.monotonic() > deadline, BOUND_S)
+        wait_for(lambda: is_in_sync(leader.journal) or time.monotonic() > deadline)
         assert not is_in_sync(leader.journal) or journal_end(leader.journal) >= seq
     finally:
         for member in others:
@@ -208,10 +209,9 @@ def test_a_calendar_still_closes_its_instrument_after_a_failover(venue: Venue):
         for command in (*Calendar("short", "UTC", weekdays).commands(), AssignCalendar(9, "short")):
             administer(client, command)
         cluster.leader().kill()
-        wait_for(lambda: datetime.now(UTC) > closes, BOUND_S)
+        wait_for(lambda: datetime.now(UTC) > closes)
         wait_for(
             lambda: (
                 client.call(NewOrder(client.next_number, 9, Side.BUY, 1, 1))["reason"][0] == RejectReason.WRONG_PHASE
-            ),
-            BOUND_S,
+            )
         )

@@ -21,15 +21,15 @@ from seriatim.recorder.follow import follow, follow_async
 from seriatim.venue.supervisor.cluster import SupervisedCluster
 from seriatim.venue.supervisor.driver import supervised_driver
 from seriatim.venue.supervisor.process import SupervisedProcess, start_together
-from tests.bus.bus_help import flow, has_logged, instrument, order, send_all, suspended, wait_for
+from tests.bus.bus_help import flow, has_logged, instrument, order, send_all, suspended
 from tests.cluster.cluster_help import new_cluster
 from tests.command_line import output_of
 from tests.recorder.recorder_help import record_once, replayed_events
 from tests.sinks.postgres_server import PostgresServer
 from tests.sinks.redis_server import RedisServer
 from tests.sinks.store_readers import ParquetReader, PostgresReader, RedisReader, StoreReader, expected_contents
+from tests.waiting import TIMEOUT_S, wait_for
 
-BOUND_S = 120.0
 POLL_S = 0.02
 
 
@@ -51,7 +51,12 @@ class Venue:
             stack.callback(service.close)
         start_together(services)
         self.options = "--cluster", str(self.cluster.file), "--key-file", str(self.cluster.key_file)
-        settings = {"aeron_dir": self.aeron_dir, "key": self.cluster.key, "timeout_s": BOUND_S, "reconnect_s": BOUND_S}
+        settings = {
+            "aeron_dir": self.aeron_dir,
+            "key": self.cluster.key,
+            "timeout_s": TIMEOUT_S,
+            "reconnect_s": TIMEOUT_S,
+        }
         self.follow_settings = {"channel": recorders_of(self.cluster.file), **settings}
         self.client_config = client_config(self.cluster.config, **settings)
 
@@ -115,7 +120,7 @@ class Consumers:
 
     def wait(self, condition: Callable[[], object]) -> None:
         """Wait for a condition, re-raising the error of any consumer that fails."""
-        wait_for(lambda: [run.result() for run in self._runs if run.done()] or condition(), BOUND_S)
+        wait_for(lambda: [run.result() for run in self._runs if run.done()] or condition())
 
     def have_reached(self, seq: int) -> bool:
         return all(rows and rows[-1]["seq"][-1] >= seq for rows in self.rows.values())
@@ -126,7 +131,7 @@ class Consumers:
 
     def _receive(self) -> None:
         with Receiver(cluster=self._venue.cluster.file, aeron_dir=self._venue.aeron_dir) as receiver:
-            receiver.wait_until_current(BOUND_S)
+            receiver.wait_until_current(TIMEOUT_S)
             while not self._stopped.wait(POLL_S):
                 self._add("receiver", receiver.poll())
                 self.live_publishers = receiver.live_publishers
@@ -142,7 +147,7 @@ class Consumers:
             AsyncReceiver(cluster=self._venue.cluster.file, aeron_dir=self._venue.aeron_dir) as receiver,
             follow_async(1, "order", **self._venue.follow_settings) as follower,
         ):
-            await receiver.wait_until_current(BOUND_S)
+            await receiver.wait_until_current(TIMEOUT_S)
             self._is_async_current = True
             while not self._stopped.is_set():
                 self._add("async receiver", await receiver.poll())
@@ -197,7 +202,7 @@ def test_every_consumer_gets_each_event_once_while_machines_fail_in_turn(tmp_pat
 
         def trade(batches: int) -> int:
             for _ in range(batches):
-                send_all(client, flow(client.next_number, 100, client.next_number), BOUND_S)
+                send_all(client, flow(client.next_number, 100, client.next_number))
             return int(client.call(order(client.next_number, price=1))["seq"][0])
 
         for fault in (venue.cut_off, venue.dead, venue.paused):
@@ -213,7 +218,7 @@ def test_every_consumer_gets_each_event_once_while_machines_fail_in_turn(tmp_pat
         assert json.loads(book)["seq"] >= seq  # an election adds a frame
         assert [sink.exit_reason() for sink in sinks if not sink.is_running] == []
         journal = venue.cluster.members[0].journal
-        wait_for(lambda: replayed_events(journal)["seq"][-1] == seq, BOUND_S)
+        wait_for(lambda: replayed_events(journal)["seq"][-1] == seq)
         check_rows(consumers.rows, journal, seq)
         record_once(journal, tmp_path / "oracle", "--snapshot-every", "0")
         expected = expected_contents(tmp_path / "oracle")

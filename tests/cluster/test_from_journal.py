@@ -24,10 +24,11 @@ from seriatim.sequencer.recovery.overrides import authenticated_skips, seal
 from seriatim.tools.journal.state import journal_state
 from seriatim.venue.supervisor.cluster import SupervisedCluster
 from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, order, send_all, stamped
-from tests.cluster.cluster_help import BOUND_S, WAL_BYTES, cluster_client, wait_executed, wait_queried
+from tests.cluster.cluster_help import WAL_BYTES, cluster_client, wait_executed, wait_queried
 from tests.command_line import error_of, output_of
 from tests.golden import test_golden as golden
 from tests.recorder.recorder_help import record_once
+from tests.waiting import TIMEOUT_S
 
 ROOT = Path(__file__).parents[2]
 
@@ -52,7 +53,7 @@ def wait_all_vote(cluster: SupervisedCluster) -> None:
 
     def all_vote() -> bool:
         cluster.check_running()
-        status = cluster_status(cluster.config, BOUND_S)
+        status = cluster_status(cluster.config, TIMEOUT_S)
         return all(each.get("voters") == ids for each in (status, *status["members"]))
 
     wait_queried(all_vote)
@@ -61,7 +62,7 @@ def wait_all_vote(cluster: SupervisedCluster) -> None:
 def crash_at_each_step(command: str, folder: Path, every: int) -> int:
     """Run `conversion_crashes` on `command`, and return the number of crash points tested."""
     arguments = [sys.executable, "-m", "tests.cluster.conversion_crashes", command, folder, f"--every={every}"]
-    done = subprocess.run(arguments, cwd=ROOT, capture_output=True, text=True, check=False, timeout=240)
+    done = subprocess.run(arguments, cwd=ROOT, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
     return int(done.stdout.split()[0])
 

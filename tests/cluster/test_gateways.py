@@ -25,9 +25,9 @@ from seriatim.schemas import Side
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.process import start_together
 from seriatim.venue.supervisor.services import GatewayProcess
-from tests.bus.bus_help import has_logged, instrument, suspended, wait_for
+from tests.bus.bus_help import has_logged, instrument, suspended
 from tests.bus.bus_help import order as bus_order
-from tests.cluster.cluster_help import BOUND_S, followers
+from tests.cluster.cluster_help import followers
 from tests.cluster.gateway_clients import (
     FixBuyer,
     FixSubscriber,
@@ -42,6 +42,7 @@ from tests.cluster.traders import ClientTrader
 from tests.gateways.deployment import order
 from tests.gateways.http_venue import HttpClient
 from tests.gateways.market_venue import open_socket
+from tests.waiting import TIMEOUT_S, wait_for
 
 FIX_CLIENTS = """
 [client.STAYS]
@@ -87,7 +88,7 @@ def buyers(venue: GatewayVenue, folder: Path, sender: str, timeout_s: int = 30) 
 
 
 def fix_client(site: Site, sender: str) -> FixClient:
-    return FixClient("127.0.0.1", site.fix.port, sender=sender, target="SERIATIM", timeout_s=BOUND_S)
+    return FixClient("127.0.0.1", site.fix.port, sender=sender, target="SERIATIM", timeout_s=TIMEOUT_S)
 
 
 @contextmanager
@@ -96,7 +97,7 @@ def drop_copy(venue: GatewayVenue, folder: Path, sender: str, buyer: FixBuyer) -
     with FixBuyer(folder, [site.fix.port for site in venue.sites], f"COPY-{sender}").firm as copy:
         yield
         expected = [report[17] for report in buyer.firm.reports()]
-        wait_for(lambda: len(copy.reports()) >= len(expected), BOUND_S)
+        wait_for(lambda: len(copy.reports()) >= len(expected))
     assert ([report[17] for report in copy.reports()], copy.rejects()) == (expected, [])
 
 
@@ -139,7 +140,7 @@ def test_logons_and_orders_for_a_new_instrument_wait_for_the_next_leader(venue: 
             venue.cluster.leader().kill()
             for process in venue.recorders.values():
                 outage.enter_context(suspended(process))
-            wait_for(lambda: all(has_logged(p, "the venue is gone") for p in (site.fix, site.http)), BOUND_S)
+            wait_for(lambda: all(has_logged(p, "the venue is gone") for p in (site.fix, site.http)))
             early.send("D", order("new symbol", 1, 1, "1", "OAK2"))
             logon, duplicate = pool.submit(late.log_on), pool.submit(fix_client(site, "TWICE").log_on)
             requests = [
@@ -147,12 +148,12 @@ def test_logons_and_orders_for_a_new_instrument_wait_for_the_next_leader(venue: 
                 pool.submit(web.request, "GET", "/orders"),
                 pool.submit(web.request, "GET", "/ready"),
             ]
-            wait_for(lambda: sum("no venue yet" in line for line in list(site.fix.log)) >= 3, BOUND_S)
+            wait_for(lambda: sum("no venue yet" in line for line in list(site.fix.log)) >= 3)
         assert [request.result().status for request in requests] == [201, 200, 200]
         logon.result()
         late.log_out()
         assert isinstance(duplicate.exception(), Disconnected)
-        assert early.receive(BOUND_S)[150] == "0"
+        assert early.receive(TIMEOUT_S)[150] == "0"
 
 
 @pytest.mark.serial
@@ -162,7 +163,7 @@ def test_a_new_instrument_is_traded_whichever_recorder_hangs(venue: GatewayVenue
             administer(operator, instrument(number))
             with suspended(recorder):
                 fix.send("D", order(str(number), 1, 1, "1", f"OAK{number}"))
-                report = fix.receive(BOUND_S)
+                report = fix.receive(TIMEOUT_S)
             assert report[150] == "0", report
 
 
@@ -202,10 +203,10 @@ def test_a_client_without_udp_trades_over_grpc_while_the_leader_fails(venue: Gat
             first_seq, run = sell_all(seller), pool.submit(trader.run, stopped, aborted)
             with failed_leader(venue, "pause"):
                 sent = len(trader.sent)
-                wait_for(lambda: run.done() or trader.accepted.total() > sent, BOUND_S)
+                wait_for(lambda: run.done() or trader.accepted.total() > sent)
                 assert len(trader.client.orders().orders) > 0
             stopped.set()
-            run.result(BOUND_S)
+            run.result(TIMEOUT_S)
             events = venue.journal_events(first_seq + 1, sell_all(seller))
     assert trader.accepted == Counter(trader.sent) == Counter(journal_orders(events, trader.sent)[0].keys())
 
@@ -226,14 +227,14 @@ def test_gateways_reach_a_member_that_is_added_to_their_cluster_file(venue: Gate
         fix, web = stack.enter_context(fix_client(site, "LATE")), HttpClient(site.http.port)
         subscribers = [stack.enter_context(kind(site, "OAK4")) for kind in (FixSubscriber, WebSubscriber)]
         file.write_text(text)
-        wait_for(lambda: all(has_logged(p, "cluster file read again") for p in (site.fix, site.http)), BOUND_S)
+        wait_for(lambda: all(has_logged(p, "cluster file read again") for p in (site.fix, site.http)))
         transfer(venue.cluster.config, added.id)
         for member in venue.cluster.members:
             if member is not added:
                 stack.enter_context(suspended(venue.recorders[member.id]))
                 stack.enter_context(suspended(venue.publishers[member.id]))
         fix.send("D", order("added", 2, 1, "100", "OAK4"))
-        assert fix.receive(BOUND_S)[150] == "0"
+        assert fix.receive(TIMEOUT_S)[150] == "0"
         assert web.order("sell", 2, "100", who="bob", instrument="OAK4").body["filled"] == "2"
         for subscriber in subscribers:
             subscriber.read_until(2)
@@ -245,7 +246,7 @@ def test_paused_gateways_disturb_no_client_when_they_resume(venue: GatewayVenue,
     with trading(venue, *buyers(venue, tmp_path, "PAUSED", timeout_s=2)) as state:
         with suspended(first.fix), suspended(first.http):
             state.await_new_orders()
-        wait_for(lambda: has_logged(first.fix, "client is gone", "PAUSED"), BOUND_S)
+        wait_for(lambda: has_logged(first.fix, "client is gone", "PAUSED"))
 
 
 def test_an_abandoned_request_does_not_take_the_session_back(venue: GatewayVenue):
@@ -257,11 +258,11 @@ def test_an_abandoned_request_does_not_take_the_session_back(venue: GatewayVenue
                 HttpClient(first.http.port, timeout_s=0.2).order("buy", 1, "1", **request)
             assert web.order("buy", 1, "1", **request).status == 201
             stream = stack.enter_context(open_socket(second.http.port, "/stream", "bob"))
-            stream.recv(BOUND_S)
+            stream.recv(TIMEOUT_S)
         # Logons are serialized, so a logon for the stale request would precede this request's logon.
         assert HttpClient(first.http.port).request("GET", "/orders", who="viewer").status == 200
         assert web.request("DELETE", "/orders", who="bob").body == {"orders": 1}
-        assert json.loads(stream.recv(BOUND_S))["orders"][0]["status"] == "cancelled"
+        assert json.loads(stream.recv(TIMEOUT_S))["orders"][0]["status"] == "cancelled"
 
 
 @pytest.mark.proof
@@ -271,12 +272,12 @@ def test_partitioned_gateways_disconnect_their_clients(venue: GatewayVenue, tmp_
     assert first.order("buy", 1, "1", who="bob").status == 201
     fix, http = buyers(venue, tmp_path, "CUT")
     with trading(venue, fix, http) as state, open_socket(first.port, "/stream", "bob") as stream:
-        stream.recv(BOUND_S)
+        stream.recv(TIMEOUT_S)
         with suspended(venue.sites[0].driver):
             lost = first.order("buy", 2, "1", who="bob")
             state.await_new_orders()
             with pytest.raises(ConnectionClosed, match="1013"):
-                stream.recv(BOUND_S)
+                stream.recv(TIMEOUT_S)
             assert [first.request("GET", path, who="bob").status for path in ("/ready", "/orders")] == [503, 503]
             with pytest.raises(Disconnected):
                 fix_client(venue.sites[0], "LATE").log_on()

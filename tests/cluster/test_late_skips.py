@@ -29,9 +29,9 @@ from seriatim.sequencer.recovery.overrides import seal
 from seriatim.sequencer.recovery.replay import remaining_blocks, replay
 from seriatim.sequencer.recovery.snapshot_store import restore_replica
 from seriatim.sequencer.replica import Replica, Skip, State
-from tests.bus.bus_help import wait_for
 from tests.cluster.test_catch_up import BLOCKS, KEY, Members, log, members
 from tests.cluster.test_publisher_state import config, name_publishers, publish, store_truncated
+from tests.waiting import wait_for
 
 __all__ = ["log", "members", "name_publishers"]  # fixtures
 
@@ -61,7 +61,7 @@ def state_with_skip(members: Members, index: int = BLOCKS) -> State:
 
 
 def advance(step: Step, index: int = BLOCKS) -> State:
-    return wait_for(lambda: state if (state := step()).index == index else None, 60)
+    return wait_for(lambda: state if (state := step()).index == index else None)
 
 
 def do_work(builder: LogBuilder) -> State:

@@ -22,9 +22,8 @@ from seriatim.sequencer.node.resources import NodeResources
 from seriatim.sequencer.replica import State
 from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.venue.supervisor.process import start_together
-from tests.bus.bus_help import order, wait_for
+from tests.bus.bus_help import order
 from tests.cluster.cluster_help import (
-    BOUND_S,
     STABLE_TIMEOUT_MS,
     catch_up_with_a_full_disk,
     check_journals_agree,
@@ -36,6 +35,7 @@ from tests.cluster.cluster_help import (
     wait_logged,
 )
 from tests.command_line import error_of, run_main
+from tests.waiting import TIMEOUT_S, wait_for
 
 
 def test_acknowledged_orders_survive_a_killed_leader_and_a_crash_of_all_members(cluster: SupervisedCluster):
@@ -92,7 +92,7 @@ def test_a_second_stop_waits_for_the_agent_if_the_first_was_interrupted(
         main = threading.main_thread().ident or 0
         wait_for(lambda: sys._current_frames()[main].f_code.co_name in ("wait", "_wait_for_tstate_lock", "join"))
         signal.pthread_kill(main, signal.SIGINT)
-        interrupted.wait(BOUND_S)
+        interrupted.wait(TIMEOUT_S)
         return final_state(run)
 
     monkeypatch.setattr(MemberRun, "state", interrupt_the_stop)
@@ -124,7 +124,7 @@ def test_five_members_continue_without_two_but_acknowledge_nothing_without_three
             live_orders = leader.counters()["live orders"]
             followers(cluster)[0].kill()
             client.submit(order(20_000, price=1))
-            wait_for(lambda: not leader.counters()["is leader"], BOUND_S)
+            wait_for(lambda: not leader.counters()["is leader"])
             assert leader.counters()["last index"] > leader.counters()["commit index"]
             assert leader.counters()["live orders"] == live_orders
         cluster.start()
@@ -177,7 +177,7 @@ def test_a_member_that_was_rolled_back_stops_and_harms_nothing(stable_cluster: S
     (tmp_path / "old").rename(member.journal)
     member.spawn()
     assert member.process is not None
-    assert member.process.wait(BOUND_S) == 1
+    assert member.process.wait(TIMEOUT_S) == 1
     assert "it was wiped or restored from a copy" in member.exit_reason()
     assert trade(cluster, 10_000) > 0
     cluster.leader().kill()
@@ -212,7 +212,7 @@ def test_a_wiped_member_is_refused_by_a_restarted_peer_and_harms_nothing(tmp_pat
         first.start()
         wiped.spawn()
         assert wiped.process is not None
-        assert wiped.process.wait(BOUND_S) == 1
+        assert wiped.process.wait(TIMEOUT_S) == 1
         assert "member 1 has seen this member before" in wiped.exit_reason()
         third.start()
         assert trade(cluster, 10_000) > seq

@@ -30,9 +30,8 @@ from seriatim.journal.storage.claims import readers
 from seriatim.tools.journal.state import journal_state
 from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.venue.supervisor.driver import supervised_driver
-from tests.bus.bus_help import SMALL_SEGMENTS, instrument, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS, instrument
 from tests.cluster.cluster_help import (
-    BOUND_S,
     check_journals_agree,
     followers,
     new_cluster,
@@ -44,16 +43,17 @@ from tests.cluster.cluster_help import (
 )
 from tests.cluster.traders import ClientTrader
 from tests.command_line import run_main
+from tests.waiting import TIMEOUT_S, wait_for
 
 
 def operate(cluster: SupervisedCluster, command: str, *arguments: object) -> dict[str, Any]:
-    done = run_main("cluster", command, cluster.file, *arguments, "--timeout", BOUND_S, "--json")
+    done = run_main("cluster", command, cluster.file, *arguments, "--timeout", TIMEOUT_S, "--json")
     assert done.returncode == 0, done.stderr + cluster.log_tails()
     return json.loads(done.stdout)
 
 
 def refusal(
-    cluster: SupervisedCluster, command: str, *arguments: object, file: Path | None = None, timeout_s: float = BOUND_S
+    cluster: SupervisedCluster, command: str, *arguments: object, file: Path | None = None, timeout_s: float = TIMEOUT_S
 ) -> str:
     """Return the error of a refused command. A temporary refusal takes the whole timeout."""
     before = cluster.file.read_text()
@@ -64,11 +64,11 @@ def refusal(
         message = " ".join(done.stderr.split())
         return None if "no leader was found" in message else message
 
-    return wait_for(attempt, BOUND_S)
+    return wait_for(attempt)
 
 
 def status(cluster: SupervisedCluster) -> dict[str, Any]:
-    return cluster_status(load_cluster(cluster.file), BOUND_S)
+    return cluster_status(load_cluster(cluster.file), TIMEOUT_S)
 
 
 def start_member(cluster: SupervisedCluster, member_id: int) -> SupervisedMember:
@@ -77,7 +77,7 @@ def start_member(cluster: SupervisedCluster, member_id: int) -> SupervisedMember
     member = SupervisedMember(cluster.file, load_cluster(cluster.file).member(member_id), options)
     cluster.members.append(member)
     member.start()
-    wait_for(lambda: member.counters().get("is voter"), BOUND_S)
+    wait_for(lambda: member.counters().get("is voter"))
     return member
 
 
@@ -91,7 +91,7 @@ def discard(cluster: SupervisedCluster, member: SupervisedMember) -> None:
 def under_load(cluster: SupervisedCluster) -> Iterator[None]:
     """Keep orders in flight. Then assert that each was accepted once and is live, and that the journals agree."""
     with supervised_driver(liveness_s=NODE_SILENCE_S) as aeron_dir, ThreadPoolExecutor(1) as pool:
-        settings = {"aeron_dir": aeron_dir, "key": cluster.key, "timeout_s": BOUND_S, "reconnect_s": BOUND_S}
+        settings = {"aeron_dir": aeron_dir, "key": cluster.key, "timeout_s": TIMEOUT_S, "reconnect_s": TIMEOUT_S}
         config = client_config(cluster.config, **settings)
         with Client(config) as operator:
             administer(operator, instrument())
@@ -100,9 +100,9 @@ def under_load(cluster: SupervisedCluster) -> Iterator[None]:
         try:
             yield
             sent = len(trader.sent)
-            wait_for(lambda: trader.accepted.total() > sent or run.done(), BOUND_S)
+            wait_for(lambda: trader.accepted.total() > sent or run.done())
             stopped.set()
-            run.result(BOUND_S)
+            run.result(TIMEOUT_S)
         finally:
             aborted.set()
     assert trader.accepted == Counter(trader.sent)
@@ -125,9 +125,7 @@ def test_members_are_replaced_added_and_removed_while_a_client_trades(cluster: S
         fourth = start_member(cluster, 4)
         assert operate(cluster, "transfer", "--to", 4)["leader"] == 4
         for member in (first, second):
-            wait_for(
-                lambda it=member: f"member-{lost.id}" not in [claim.name for claim in readers(it.journal)], BOUND_S
-            )
+            wait_for(lambda it=member: f"member-{lost.id}" not in [claim.name for claim in readers(it.journal)])
 
         first.kill()  # from here on, nothing is committed without member 4
         wait_queried(lambda: is_disconnected(cluster, first.id))
@@ -169,7 +167,7 @@ def test_an_interrupted_addition_is_completed_and_a_mistaken_one_changes_nothing
 
     with monkeypatch.context() as patched, pytest.raises(KeyboardInterrupt):  # noqa: PT012
         patched.setattr(membership, "replace_file", interrupt)
-        membership.add(cluster.file, AddressPlan(), cluster.file.with_name("ca.key"), timeout_s=BOUND_S)
+        membership.add(cluster.file, AddressPlan(), cluster.file.with_name("ca.key"), timeout_s=TIMEOUT_S)
     wait_shown(cluster, "Member 4 is not in this cluster file")
     wait_logged(cluster.leader(), "the cluster file lacks members")
     assert operate(cluster, "add")["id"] == 4
@@ -179,11 +177,11 @@ def test_an_interrupted_addition_is_completed_and_a_mistaken_one_changes_nothing
     with editing(cluster.file):
         assert "another command" in refusal(cluster, "remove", 2)
     with pytest.raises(OperationRefused, match="another command has added a member 4"):
-        LeaderClient(cluster.config, BOUND_S).execute("add", 4, lambda _: True)
+        LeaderClient(cluster.config, TIMEOUT_S).execute("add", 4, lambda _: True)
 
     shutil.copy(outdated, cluster.file)  # the running members keep the address of member 4
     for member in cluster.members[:3]:
-        wait_for(lambda it=member: '"members": [1, 2, 3]' in " ".join(list(it.log)), BOUND_S)
+        wait_for(lambda it=member: '"members": [1, 2, 3]' in " ".join(list(it.log)))
     wait_executed(cluster.members[3], seq := trade(cluster, 10_000))
     check_journals_agree(cluster, seq)
 
@@ -192,7 +190,7 @@ def test_a_command_whose_request_or_response_is_lost_reports_only_what_it_knows(
     cluster: SupervisedCluster, monkeypatch: pytest.MonkeyPatch
 ):
     ca_key, text = cluster.file.with_name("ca.key"), cluster.file.read_text()
-    rival, operate_directly = LeaderClient(cluster.config, BOUND_S), Source.operate
+    rival, operate_directly = LeaderClient(cluster.config, TIMEOUT_S), Source.operate
 
     def add_through_rival(member_id: int) -> None:
         monkeypatch.undo()
@@ -204,7 +202,7 @@ def test_a_command_whose_request_or_response_is_lost_reports_only_what_it_knows(
 
     monkeypatch.setattr(operations, "Source", fail_to_connect)
     with pytest.raises(OperationRefused, match="another command has added a member 4"):
-        membership.add(cluster.file, AddressPlan(), ca_key, timeout_s=BOUND_S)
+        membership.add(cluster.file, AddressPlan(), ca_key, timeout_s=TIMEOUT_S)
     assert (cluster.file.read_text(), cluster.file.with_name("member-4").exists()) == (text, False)
     rival.execute("remove", 4, lambda it: not it["learners"])
 
@@ -217,7 +215,7 @@ def test_a_command_whose_request_or_response_is_lost_reports_only_what_it_knows(
     discard(cluster, lost)
     monkeypatch.setattr(Source, "operate", lose_the_race)
     with pytest.raises(OperationIncomplete, match=f"member {lost.id} was removed, but .* has added a member 5"):
-        membership.replace(cluster.file, lost.id, None, ca_key, timeout_s=BOUND_S)
+        membership.replace(cluster.file, lost.id, None, ca_key, timeout_s=TIMEOUT_S)
     rival.execute("remove", 5, lambda it: not it["learners"])
 
     def lose_the_response(_: Source, __: str, member_id: int) -> None:
@@ -226,7 +224,7 @@ def test_a_command_whose_request_or_response_is_lost_reports_only_what_it_knows(
 
     monkeypatch.setattr(Source, "operate", lose_the_response)
     with pytest.raises(NoAnswer, match="response was lost"):
-        membership.add(cluster.file, AddressPlan(), ca_key, timeout_s=BOUND_S)
+        membership.add(cluster.file, AddressPlan(), ca_key, timeout_s=TIMEOUT_S)
     assert cluster.file.read_text() == text
     assert operate(cluster, "replace", lost.id)["id"] == 6
 
@@ -257,7 +255,7 @@ def test_the_logic_version_is_raised_once_all_members_have_been_restarted(tmp_pa
             for count, member in enumerate(cluster.members):
                 if count == 2:
                     assert "member 3 supports only logic version 6" in wait_for(
-                        lambda: "member 3" in (text := refusal(cluster, "upgrade")) and text, BOUND_S
+                        lambda: "member 3" in (text := refusal(cluster, "upgrade")) and text
                     )
                     operate(cluster, "transfer", "--to", 1)
                     assert status(cluster)["logic_version"] == 6

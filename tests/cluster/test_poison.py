@@ -10,9 +10,8 @@ from seriatim.errors import OutcomeUnknown
 from seriatim.recorder.event_log import EventLog
 from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.venue.supervisor.process import start_together
-from tests.bus.bus_help import order, popen, wait_for
+from tests.bus.bus_help import order, popen
 from tests.cluster.cluster_help import (
-    BOUND_S,
     STABLE_TIMEOUT_MS,
     client_of,
     followers,
@@ -24,13 +23,14 @@ from tests.cluster.cluster_help import (
 )
 from tests.command_line import error_of
 from tests.recorder.recorder_help import RecorderProcess
+from tests.waiting import TIMEOUT_S, wait_for
 
 POISON_ID = 999_999
 
 
 def skip(cluster: SupervisedCluster, member: SupervisedMember) -> None:
     """Wait until the member has exited, and run the command that its error names."""
-    popen(member).wait(BOUND_S)
+    popen(member).wait(TIMEOUT_S)
     advice = re.search(r"seriatim journal skip (\d+)", member.exit_reason())
     assert advice, member.log_tail()
     done = seriatim("journal", "skip", advice[1], member.journal, "--key-file", cluster.key_file)
@@ -57,12 +57,12 @@ def test_each_member_that_stops_can_skip_the_command_and_an_absent_one_copies_th
         seq = trade(cluster, 20_000)
         options = "--key-file", str(cluster.key_file)
         with RecorderProcess(absent.journal, tmp_path / "events", str(tmp_path / "no-driver"), *options) as recorder:
-            recorder.wait_for("caught up", BOUND_S)
+            recorder.wait_for("caught up")
             absent.start()
             wait_logged(absent, "blocks copied")
             wait_executed(absent, seq)
             with EventLog(recorder.log) as events:
-                wait_for(lambda: events.next_seq > seq or recorder.process.poll(), BOUND_S)
+                wait_for(lambda: events.next_seq > seq or recorder.process.poll())
             assert recorder.stop()["seq"] >= seq
 
 

@@ -16,8 +16,9 @@ from seriatim.recorder import Recorder
 from seriatim.recorder.follow import follow
 from seriatim.schemas import SCHEMA
 from seriatim.schemas.dynamic import bundled_ir
-from tests.bus.bus_help import flow, instrument, order, send_all, wait_for
+from tests.bus.bus_help import flow, instrument, order, send_all
 from tests.cluster.cluster_help import cluster_client, followers, new_cluster, wait_executed
+from tests.waiting import wait_for
 
 
 @pytest.fixture(scope="module")

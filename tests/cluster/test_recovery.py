@@ -29,9 +29,8 @@ from seriatim.journal.storage.wal import logged_blocks
 from seriatim.sequencer.node import Node
 from seriatim.tools.journal.state import journal_state
 from seriatim.venue.supervisor.cluster import SupervisedCluster
-from tests.bus.bus_help import COMMAND_HEADER, SMALL_SEGMENTS, instrument, order, wait_for
+from tests.bus.bus_help import COMMAND_HEADER, SMALL_SEGMENTS, instrument, order
 from tests.cluster.cluster_help import (
-    BOUND_S,
     STABLE_TIMEOUT_MS,
     WAL_BYTES,
     client_of,
@@ -45,8 +44,9 @@ from tests.cluster.cluster_help import (
 )
 from tests.cluster.test_from_journal import crash_at_each_step, wait_all_vote
 from tests.command_line import error_of, output_of, run_main
+from tests.waiting import TIMEOUT_S, wait_for
 
-LONG_TIMEOUT = "--timeout", BOUND_S
+LONG_TIMEOUT = "--timeout", TIMEOUT_S
 """Options that keep a slow-starting survivor from being counted as lost on a loaded machine."""
 
 
@@ -77,7 +77,7 @@ def original(tmp_path_factory: pytest.TempPathFactory) -> LostCluster:
     cluster = new_cluster(tmp_path_factory.mktemp("lost"), election_timeout_ms=STABLE_TIMEOUT_MS)
     with standby_process(cluster) as standby, cluster:
         seq = trade(cluster, 1, 200)
-        wait_for(lambda: journal_end(cluster.file.parent / "standby-101/journal") >= seq, BOUND_S)
+        wait_for(lambda: journal_end(cluster.file.parent / "standby-101/journal") >= seq)
         standby.stop()
         leader, others = cluster.leader(), followers(cluster)
         with suppress(OutcomeUnknown), client_of(cluster, leader, reconnect_s=0) as client:
@@ -90,7 +90,7 @@ def original(tmp_path_factory: pytest.TempPathFactory) -> LostCluster:
             end = whole_log_end(leader.journal)
             client.submit(order(1_001))
             client.poll()
-            wait_for(lambda: has_order(leader.journal, end.index), BOUND_S)
+            wait_for(lambda: has_order(leader.journal, end.index))
             cluster.close()
     return LostCluster(cluster.file, leader.id, others[0].id, int(event["order_id"]) + 1)
 
@@ -109,7 +109,7 @@ def lost_cluster(original: LostCluster, tmp_path: Path) -> LostCluster:
 
 def recover(lost_cluster: LostCluster, survivor: int, **options: bool) -> dict:
     return recover_cluster(
-        lost_cluster.file, AddressPlan(), survivor_id=survivor, wal_bytes=WAL_BYTES, timeout_s=BOUND_S, **options
+        lost_cluster.file, AddressPlan(), survivor_id=survivor, wal_bytes=WAL_BYTES, timeout_s=TIMEOUT_S, **options
     )
 
 
@@ -139,7 +139,7 @@ def test_a_recovery_keeps_the_uncommitted_end_opens_halted_and_shuts_the_old_mem
             event = client.call(order(2))[0]
         assert event["kind"] == EventKind.ACCEPTED
         assert event["order_id"] > lost_cluster.last_order_id + 1_000_000
-        assert cluster_status(new.config, BOUND_S)["term"] > cluster_status(old.config, BOUND_S)["term"] + 1_000
+        assert cluster_status(new.config, TIMEOUT_S)["term"] > cluster_status(old.config, TIMEOUT_S)["term"] + 1_000
         assert {state["generation"] for state in old.stop().values()} == {1}
     assert replayed_instruments(journal, new.key)[0].generation > 1
 
@@ -233,7 +233,7 @@ def test_an_auction_that_was_to_end_during_the_outage_does_not_trade(tmp_path: P
     journals = ((tmp_path / f"journal-{seconds}", seconds * 10**9) for seconds in (1, 5, 25))
     journal, end_ns = next((path, end) for path, left_ns in journals if (end := stop_in_an_auction(path, left_ns)))
     backup(journal, copy := tmp_path / "copy")
-    wait_for(lambda: time.time_ns() > end_ns, BOUND_S)
+    wait_for(lambda: time.time_ns() > end_ns)
     open_generation(copy, b"", tmp_path / "aeron", halt=True)
     assert journal_state(copy)["live_orders"] == 2
 

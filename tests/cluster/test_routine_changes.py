@@ -30,12 +30,13 @@ from seriatim.schemas import Side
 from seriatim.venue.supervisor.driver import supervised_driver
 from seriatim.venue.supervisor.process import start_together
 from seriatim.venue.supervisor.services import GatewayProcess
-from tests.bus.bus_help import instrument, order, popen, wait_for
-from tests.cluster.cluster_help import BOUND_S, check_journals_agree, journal_events, logons, new_cluster
+from tests.bus.bus_help import instrument, order, popen
+from tests.cluster.cluster_help import check_journals_agree, journal_events, logons, new_cluster
 from tests.cluster.gateway_venue import VENUE
 from tests.cluster.traders import ClientTrader, FixTrader, HttpTrader, Trader
 from tests.command_line import output_of, run_main
 from tests.gateways.http_venue import KEYS, HttpClient, write_http_config
+from tests.waiting import TIMEOUT_S, wait_for
 
 PAUSE_S = 0.05
 TLS = '[tls]\ncertificate = "server.pem"\nkey = "server.key"\nauthorities = "firms.pem"\n'
@@ -87,26 +88,26 @@ class Venue:
         self.http, self.fix = gateways
         self.tls = tls()
         self.tls.load_verify_locations("renewed.pem")
-        self.web = HttpClient(self.http.port, tls=self.tls, timeout_s=BOUND_S)
-        wait_for(lambda: self.web.request("GET", "/ready").status == 200, BOUND_S)
+        self.web = HttpClient(self.http.port, tls=self.tls, timeout_s=TIMEOUT_S)
+        wait_for(lambda: self.web.request("GET", "/ready").status == 200)
 
     def admin(self, line: str, *options: object) -> None:
         output_of("admin", *line.split(), "--cluster", self.cluster.file, *options)
 
     def operate(self, line: str) -> None:
         """Run an `admin` command that goes through the log."""
-        self.admin(line, "--key-file", self.cluster.key_file, "--aeron-dir", self.driver, "--timeout", BOUND_S)
+        self.admin(line, "--key-file", self.cluster.key_file, "--aeron-dir", self.driver, "--timeout", TIMEOUT_S)
 
     def config(self, user: str, key_file: str) -> ClientConfig:
-        settings = {"aeron_dir": self.driver, "recorder": self.channel, "timeout_s": BOUND_S}
+        settings = {"aeron_dir": self.driver, "recorder": self.channel, "timeout_s": TIMEOUT_S}
         return client_config(self.cluster.config, user=user, key_file=key_file, **settings)
 
     @contextmanager
     def stream(self, key: str, firm: str = "firm") -> Iterator[ClientConnection]:
         url, headers = f"wss://127.0.0.1:{self.http.port}/stream", {"Authorization": f"Bearer {key}"}
-        options = {"proxy": None, "open_timeout": BOUND_S, "ping_interval": None, "max_queue": None}
+        options = {"proxy": None, "open_timeout": TIMEOUT_S, "ping_interval": None, "max_queue": None}
         with connect(url, ssl=tls(firm), additional_headers=headers, **options) as stream:
-            stream.recv(BOUND_S)
+            stream.recv(TIMEOUT_S)
             yield stream
 
     def wait_tradable(self, symbol: str, price: str, quantity: int = 10, *, expected: bool = True) -> None:
@@ -114,11 +115,11 @@ class Venue:
             status = self.web.order("sell", quantity, price, who="bob", instrument=symbol).status
             return status == 201 if expected else 400 <= status < 500
 
-        wait_for(is_as_expected, BOUND_S)
+        wait_for(is_as_expected)
 
 
 def wait_written(file: str, text: str) -> None:
-    wait_for(lambda: Path(file).exists() and text in Path(file).read_text(), BOUND_S)
+    wait_for(lambda: Path(file).exists() and text in Path(file).read_text())
 
 
 @contextmanager
@@ -126,7 +127,7 @@ def expect_logon_revoked(venue: Venue, user: str, key_file: str) -> Iterator[Non
     with Client(venue.config(user, key_file)) as client:
         yield
         with pytest.raises(LogonRefused):
-            wait_for(lambda: client.poll() is None, BOUND_S)  # polls until it raises
+            wait_for(lambda: client.poll() is None)  # polls until it raises
 
 
 @contextmanager
@@ -134,16 +135,16 @@ def expect_stream_revoked(venue: Venue, key: str, firm: str = "firm") -> Iterato
     with venue.stream(key, firm) as stream:
         yield
         with pytest.raises(ConnectionClosed):
-            stream.recv(BOUND_S)
+            stream.recv(TIMEOUT_S)
 
 
 @contextmanager
 def expect_fix_revoked(venue: Venue, sender: str, password: str = "", firm: str = "firm") -> Iterator[None]:
-    options = {"password": password, "tls": tls(firm), "timeout_s": BOUND_S, "heartbeat_s": 600}
+    options = {"password": password, "tls": tls(firm), "timeout_s": TIMEOUT_S, "heartbeat_s": 600}
     with FixClient("127.0.0.1", venue.fix.port, sender=sender, target="SERIATIM", **options) as client:
         yield
         with pytest.raises(Disconnected):
-            client.receive(BOUND_S)
+            client.receive(TIMEOUT_S)
         with pytest.raises(Disconnected):
             client.log_on()
 
@@ -248,8 +249,7 @@ def trade_during_changes(venue: Venue, traders: list[Trader]) -> None:
             """Wait until each trader receives another ack, re-raising any trader's error."""
             counts = [(trader.accepted, len(trader.accepted)) for trader in traders]
             wait_for(
-                lambda: any(run.done() and run.result() for run in runs) or all(len(acks) > n for acks, n in counts),
-                BOUND_S,
+                lambda: any(run.done() and run.result() for run in runs) or all(len(acks) > n for acks, n in counts)
             )
 
         for change in CHANGES:
@@ -258,7 +258,7 @@ def trade_during_changes(venue: Venue, traders: list[Trader]) -> None:
         await_acks()
         stopped.set()
         for run in runs:
-            run.result(BOUND_S)
+            run.result(TIMEOUT_S)
 
 
 @pytest.mark.timeout(900)
@@ -273,7 +273,7 @@ def test_no_change_disconnects_another_client_or_loses_an_order(tmp_path: Path, 
         traders = [bus, fix, HttpTrader(venue.http.port, venue.tls)]
         with venue.stream(KEYS["alice"]) as stream:
             trade_during_changes(venue, traders)
-            assert stream.ping().wait(BOUND_S)
+            assert stream.ping().wait(TIMEOUT_S)
         with Client(config) as client:
             last_seq = int(client.call(order(1, Side.SELL, 10**6))["seq"][0])
         events = journal_events(venue.cluster, 1, last_seq)

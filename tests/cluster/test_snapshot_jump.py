@@ -11,9 +11,9 @@ from seriatim.recorder import Recorder
 from seriatim.recorder.builder.log_builder import LogBuilder
 from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.event_log.layout import segments
-from tests.bus.bus_help import wait_for
 from tests.cluster.test_catch_up import BLOCKS, KEY, Members, log, members
 from tests.cluster.test_publisher_state import config, name_publishers, publish, state_from_the_start
+from tests.waiting import wait_for
 
 __all__ = ["log", "members", "name_publishers"]  # fixtures
 
@@ -47,7 +47,7 @@ def run_until_history_truncated(members: Members, builder: LogBuilder) -> None:
             builder.snapshots.take(builder._replica)
         catch_up_from_snapshot(members)
         with pytest.raises(HistoryTruncated, match=f"Start the {builder.service_name} again"):
-            wait_for(builder.do_work, 60)
+            wait_for(builder.do_work)
 
 
 @pytest.mark.parametrize("stored", [0, 10])

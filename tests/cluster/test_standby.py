@@ -15,7 +15,6 @@ from seriatim.cluster.admin.init import init_cluster
 from seriatim.cluster.admin.standby import add_standby
 from seriatim.cluster.catch_up import sources
 from seriatim.cluster.config import load_cluster
-from seriatim.cluster.peer_service import peer_claims
 from seriatim.cluster.peer_service.service import PeerService
 from seriatim.cluster.peer_service.source import Source
 from seriatim.cluster.standby.run import Standby
@@ -31,26 +30,19 @@ from seriatim.recorder.follow import follow
 from seriatim.sequencer.recovery.overrides import seal
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.process import SupervisedProcess
-from tests.bus.bus_help import has_logged, wait_for
-from tests.cluster.cluster_help import (
-    BOUND_S,
-    header_hashes,
-    new_cluster,
-    standby_process,
-    trade,
-    wait_queried,
-    wait_shown,
-)
+from tests.bus.bus_help import has_logged
+from tests.cluster.cluster_help import header_hashes, new_cluster, standby_process, trade, wait_queried, wait_shown
 from tests.cluster.test_catch_up import BLOCKS, KEY, Members, log  # noqa: F401 - a fixture
 from tests.cluster.test_late_skips import advance, put_skip, running_recorder, state_with_skip
 from tests.command_line import error_of
+from tests.waiting import TIMEOUT_S, wait_for
 
 FOLLOWER = {"role": "follower", "state": "running", "term": 2, "leader": 1, "peers": [], "logic_version": 7}
 FOLLOWER |= {"voters": [1, 2, 3], "learners": [], "last_id": 3, "membership_version": [0, 0]}
 
 
 def standby_status(file: Path) -> dict[str, Any]:
-    return cluster_status(load_cluster(file), BOUND_S)["standbys"][0]
+    return cluster_status(load_cluster(file), TIMEOUT_S)["standbys"][0]
 
 
 def test_a_standby_and_its_recorder_follow_through_failures_and_report_the_lag(tmp_path: Path):
@@ -63,7 +55,7 @@ def test_a_standby_and_its_recorder_follow_through_failures_and_report_the_lag(t
 
     def trade_and_wait(first_id: int) -> int:
         seq = trade(cluster, first_id, 500)
-        wait_for(lambda: journal_end(journal) >= seq, BOUND_S)
+        wait_for(lambda: journal_end(journal) >= seq)
         return seq
 
     with (
@@ -72,7 +64,7 @@ def test_a_standby_and_its_recorder_follow_through_failures_and_report_the_lag(t
         cluster,
     ):
         trade_and_wait(1)
-        wait_for(lambda: has_logged(recorder, "the member is in sync"), BOUND_S)
+        wait_for(lambda: has_logged(recorder, "the member is in sync"))
         wait_shown(cluster, "Standby 101 is copying from member")
         cluster.members[wait_queried(lambda: standby_status(cluster.file)["source"]) - 1].kill()
         trade_and_wait(2_000)
@@ -82,16 +74,16 @@ def test_a_standby_and_its_recorder_follow_through_failures_and_report_the_lag(t
         trade(cluster, 3_000, 500)
         standby.start()
         seq = trade_and_wait(4_000)
-        wait_for(lambda: metrics().get("seq", 0) >= seq and metrics()["behind ns"] < 5e9, BOUND_S)
+        wait_for(lambda: metrics().get("seq", 0) >= seq and metrics()["behind ns"] < 5e9)
 
         cluster.close()
         wait_shown(cluster, "Standby 101 cannot reach any member")
-        wait_for(lambda: metrics()["members reached"] == 0 and metrics()["behind ns"] > 2e9, BOUND_S)
-        wait_for(lambda: not is_in_sync(journal), BOUND_S)
+        wait_for(lambda: metrics()["members reached"] == 0 and metrics()["behind ns"] > 2e9)
+        wait_for(lambda: not is_in_sync(journal))
         cluster.start()
         seq = trade_and_wait(5_000)
         with follow(seq, "events", log=tmp_path / "log") as events:
-            assert wait_for(events.poll, BOUND_S).rows["seq"][0] == seq
+            assert wait_for(events.poll).rows["seq"][0] == seq
         assert standby.stop()["seq"] >= seq
         cluster.stop()
     copied = header_hashes(journal)
@@ -102,7 +94,7 @@ def test_a_standby_and_its_recorder_follow_through_failures_and_report_the_lag(t
 def members(tmp_path: Path, log: list[bytes], monkeypatch: pytest.MonkeyPatch) -> Iterator[Members]:  # noqa: F811
     """The journals of three members and of standby 101. `own` is the standby's journal."""
     monkeypatch.setattr(sources, "SNAPSHOT_DELAY_S", 0.0)
-    monkeypatch.setattr(sources, "STALL_S", BOUND_S)  # do not switch sources on a slow machine
+    monkeypatch.setattr(sources, "STALL_S", TIMEOUT_S)  # do not switch sources on a slow machine
     with ExitStack() as stack:
         members = Members(tmp_path, log, stack)
         members.own = add_standby(members.file, f"127.0.0.1:{free_port()}", tmp_path / "ca.key").journal
@@ -148,10 +140,10 @@ def test_a_standby_leaves_a_member_that_responds_but_is_cut_off(members: Members
 
 def test_a_standby_shows_its_source_before_it_has_caught_up(members: Members, monkeypatch: pytest.MonkeyPatch):
     shown, blocks = threading.Event(), Source.blocks
-    monkeypatch.setattr(Source, "blocks", lambda source, first: shown.wait(BOUND_S) and blocks(source, first))
+    monkeypatch.setattr(Source, "blocks", lambda source, first: shown.wait() and blocks(source, first))
     with running_standby(members, start_source(members, 3, BLOCKS)):
         try:
-            wait_queried(lambda: standby_status(members.file).get("source") == 3, BOUND_S / 2)
+            wait_queried(lambda: standby_status(members.file).get("source") == 3)
         finally:
             shown.set()
 
@@ -180,7 +172,7 @@ def test_a_running_recorder_applies_the_skip_that_its_standby_copies(members: Me
         wait_copied(members)
         if is_block_first:
             put_skip(members, 2)
-            wait_for(meta.skips, BOUND_S)
+            wait_for(meta.skips)
         assert advance(step) == state_with_skip(members)
 
 
@@ -192,14 +184,14 @@ def test_a_standby_claims_its_next_blocks_on_every_member_and_repairs_its_own(me
         return [(claim.claimed.index, claim.is_alive) for claim in found if claim.name == "standby-101"]
 
     with running_standby(members, *services):
-        wait_for(lambda: claims() == [(BLOCKS, True)] * 2, BOUND_S)
+        wait_for(lambda: claims() == [(BLOCKS, True)] * 2)
 
     def are_unlocked() -> bool:
         for service, status in services:
             service.set_status(FOLLOWER | status)
         return claims() == [(BLOCKS, False)] * 2
 
-    wait_for(are_unlocked, BOUND_S + peer_claims.STANDBY_SILENCE_S)
+    wait_for(are_unlocked)
     segment_path(members.own, 1).unlink()
     with running_standby(members, *services):
         wait_copied(members)
@@ -213,7 +205,7 @@ def test_a_standby_follows_a_changed_cluster_file_and_ignores_a_broken_one(membe
     with running_standby(members, *services):
         wait_copied(members, 20)
         members.file.write_text("[standby")
-        wait_queried(lambda: cluster_status(members.cluster, BOUND_S)["standbys"][0]["lag_commands"] > 0)
+        wait_queried(lambda: cluster_status(members.cluster, TIMEOUT_S)["standbys"][0]["lag_commands"] > 0)
         members.file.write_text(text)
         wait_copied(members)
     members.assert_recovers()

@@ -14,9 +14,7 @@ from seriatim.sequencer.replica import Replica
 from seriatim.tools.journal.state import journal_state
 from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.venue.supervisor.helpers import free_port
-from tests.bus.bus_help import wait_for
 from tests.cluster.cluster_help import (
-    BOUND_S,
     catch_up_with_a_full_disk,
     check_journals_agree,
     followers,
@@ -27,18 +25,19 @@ from tests.cluster.cluster_help import (
     wait_shown,
 )
 from tests.command_line import error_of, run_main
+from tests.waiting import TIMEOUT_S, wait_for
 
 
 def test_status_shows_roles_and_lags_and_exits_with_3_without_a_leader(stable_cluster: SupervisedCluster):
     cluster = stable_cluster
-    wait_queried(lambda: all(member.get("leader") for member in cluster_status(cluster.config, BOUND_S)["members"]))
+    wait_queried(lambda: all(member.get("leader") for member in cluster_status(cluster.config, TIMEOUT_S)["members"]))
     leader, (paused, follower) = cluster.leader(), followers(cluster)
     paused.pause()
     seq = trade(cluster, 1)
 
     def current_status() -> CompletedProcess[str] | None:
         """The command's result, once the running members have reported the orders and the paused one is overdue."""
-        done = run_main("cluster", "status", cluster.file, "--json", "--timeout", BOUND_S)
+        done = run_main("cluster", "status", cluster.file, "--json", "--timeout", TIMEOUT_S)
         states = {
             each["id"]: (each.get("state"), each.get("seq", 0) >= seq) for each in json.loads(done.stdout)["members"]
         }
@@ -55,14 +54,11 @@ def test_status_shows_roles_and_lags_and_exits_with_3_without_a_leader(stable_cl
     assert (members[leader.id]["role"], members[follower.id]["role"]) == ("leader", "follower")
     assert members[follower.id]["seq"] >= seq
     assert members[follower.id]["lag_commands"] < 2_000 < members[paused.id]["lag_commands"]
-    wait_for(lambda: claim_of(follower) > claim_of(paused), BOUND_S)
-    wait_for(
-        lambda: f"member-{paused.id}" not in {claim.name for claim in readers(leader.journal) if claim.is_alive},
-        BOUND_S,
-    )
+    wait_for(lambda: claim_of(follower) > claim_of(paused))
+    wait_for(lambda: f"member-{paused.id}" not in {claim.name for claim in readers(leader.journal) if claim.is_alive})
 
     leader.kill()
-    done = run_main("cluster", "status", cluster.file, "--timeout", BOUND_S)
+    done = run_main("cluster", "status", cluster.file, "--timeout", TIMEOUT_S)
     assert done.returncode == 3
     for text in (f"Member {leader.id} at 127.0.0.1", "is not responding", "is paused or hung", "There is no leader"):
         assert text in done.stdout

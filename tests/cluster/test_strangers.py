@@ -11,8 +11,8 @@ from seriatim.cluster.certificates import generate
 from seriatim.cluster.config import load_cluster
 from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.venue.supervisor.helpers import free_port
-from tests.bus.bus_help import wait_for
-from tests.cluster.cluster_help import BOUND_S, STABLE_TIMEOUT_MS, new_cluster, trade, wait_logged
+from tests.cluster.cluster_help import STABLE_TIMEOUT_MS, new_cluster, trade, wait_logged
+from tests.waiting import TIMEOUT_S, wait_for
 
 STREAMS = (106, 107)
 """The Aeron stream ids on which a member receives from its peers."""
@@ -41,7 +41,7 @@ def send_garbage(cluster: SupervisedCluster, member: SupervisedMember) -> None:
         for stream in STREAMS:
             publication = aeron.add_publication(f"aeron:udp?endpoint={target.peer}|term-length=64k", stream)
             for length in (1, 47, 48, 49, 5_000):
-                wait_for(lambda: publication.offer(os.urandom(length)) > 0, BOUND_S)  # noqa: B023
+                wait_for(lambda: publication.offer(os.urandom(length)) > 0)  # noqa: B023
         wait_logged(member, "not the peer protocol")
 
 
@@ -74,6 +74,6 @@ def test_strangers_are_refused_with_a_log_line_and_disturb_nothing(tmp_path: Pat
         wait_logged(first, "claims to be member 3: invalid peer certificate")
         wait_logged(forger, "cannot connect to member 1")
         assert trade(ours, 10_000) > seq
-        assert all(member.wait_ready(BOUND_S) for member in (first, second, other_cluster, clone, forger))
+        assert all(member.wait_ready(TIMEOUT_S) for member in (first, second, other_cluster, clone, forger))
         assert first.counters()["term"] == second.counters()["term"] == term
         assert [stranger.counters()["last index"] for stranger in (other_cluster, clone, forger)] == [0, 0, 0]

@@ -3,9 +3,9 @@
 from pathlib import Path
 
 from seriatim import open_journal
-from tests.bus.bus_help import wait_for
 from tests.gateways.deployment import BUY, SELL, TIME, order, request
 from tests.gateways.http_venue import KEYS, http_venue
+from tests.waiting import TIMEOUT_S, wait_for
 
 COLUMNS = "kind", "order_id", "client_order_id", "orig_client_order_id", "request_id", "symbol", "reason"
 
@@ -20,7 +20,7 @@ def test_the_tables_have_every_request_of_a_live_venue_under_its_clients_id(tmp_
         request(fix, "G", {**order("a-3", BUY, 10, "50.255"), 41: "a-1"})
         request(fix, "G", {**order("a-4", BUY, 10, "50.30"), 41: "a-1"})
         placed = web.order("sell", 11, "50.30", client_order_id="注文").body
-        assert fix.receive(60)[39] == "2"
+        assert fix.receive(TIMEOUT_S)[39] == "2"
         request(fix, "F", {**cancel, 11: "a-5", 41: "a-4"})
         web.request("PATCH", f"/orders/{placed['id']}", {"price": "51"})
         web.request("DELETE", f"/orders/{placed['id']}")

@@ -5,7 +5,6 @@ import json
 import os
 import signal
 import subprocess
-import time
 import zipfile
 from decimal import Decimal
 from functools import partial
@@ -44,6 +43,7 @@ from tests.dataset.exchange_model import (
     random_day,
 )
 from tests.dataset.imported import AAPL, DATA, Imported, import_file, needs_data, refusal, save
+from tests.waiting import wait_for
 
 
 def as_databento_csv(day: Day, *, pretty: bool) -> bytes:
@@ -278,10 +278,10 @@ def test_an_interrupt_leaves_nothing_and_a_second_import_is_refused_meanwhile(tm
 def test_a_killed_import_leaves_no_journal_and_can_be_repeated(tmp_path: Path, long_file: Path):
     huge_file = save(tmp_path, gzip.compress(b"1,3,1,5,100,1\n" * 100_000) * 1_000)
     with subprocess.Popen([*SERIATIM, "journal", "import", huge_file, tmp_path / "journal"]) as process:
-        deadline = time.monotonic() + 60
-        while not (tmp_path / ".journal.importing/meta.lmdb").exists() and time.monotonic() < deadline:
-            time.sleep(0.01)
-        process.kill()
+        try:
+            wait_for((tmp_path / ".journal.importing/meta.lmdb").exists)
+        finally:
+            process.kill()
     assert (process.returncode, (tmp_path / "journal").exists()) == (-signal.SIGKILL, False)
     assert import_file(long_file, tmp_path / "journal")["live_orders"] == 1
     assert not (tmp_path / ".journal.importing").exists()

@@ -49,12 +49,12 @@ from seriatim.tools.journal.state import journal_state
 from seriatim.tools.options.market_source import past_books
 from seriatim.tools.output import progress
 from seriatim.venue.supervisor.node import SupervisedNode
-from tests.bus.bus_help import wait_for
 from tests.command_line import error_of, output_of
 from tests.dataset import timed_journals as timed
 from tests.dataset.timed_journals import ELM, OAK, START_NS, USERS, ns, write
 from tests.golden.reference_replica import ReferenceReplica
 from tests.golden.test_golden import KEY, NAMES, unpacked
+from tests.waiting import TIMEOUT_S, wait_for
 
 ENTRIES = timed.random_entries(1, 400)
 SEGMENT_ENDS = 100, 200, 300, 400
@@ -526,7 +526,7 @@ def test_the_empty_blocks_of_a_cluster_are_skipped(tmp_path: Path):
 
 def test_a_journal_whose_node_was_killed_ends_with_the_last_acknowledged_command(tmp_path: Path):
     with SupervisedNode(tmp_path / "journal", options=("--segment-mib", "2")) as venue:
-        with Client(venue.client_config(timeout_s=60)) as client:
+        with Client(venue.client_config(timeout_s=TIMEOUT_S)) as client:
             administer(client, OAK)
             for number in range(1, 21):
                 client.call(NewOrder(number, OAK.id, Side.BUY, 1, number))
@@ -538,7 +538,7 @@ def test_a_journal_whose_node_was_killed_ends_with_the_last_acknowledged_command
 
 @pytest.mark.parametrize("command", ["book", "trades"])
 def test_ctrl_c_stops_a_command_that_has_not_caught_up(command: str, folder: Path, monkeypatch: pytest.MonkeyPatch):
-    poll, deadline = JournalBooks.poll, time.monotonic() + 60
+    poll, deadline = JournalBooks.poll, time.monotonic() + TIMEOUT_S
 
     def poll_behind_a_busy_node(market: JournalBooks) -> object:
         assert time.monotonic() < deadline, "the signal is ignored"

@@ -3,7 +3,6 @@
 import json
 import signal
 import subprocess
-import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from decimal import Decimal
@@ -28,6 +27,7 @@ from tests.dataset.exchange_model import OPEN_NS, as_itch, itch_add, random_day
 from tests.dataset.imported import import_file, save
 from tests.dataset.written_venue import WrittenVenue, write_random_venue
 from tests.recorder.recorder_help import remove_segments
+from tests.waiting import TIMEOUT_S, wait_for
 
 HEADER = "time,symbol,id,action,side,price,quantity\n"
 
@@ -62,7 +62,7 @@ def up_to_date_journal(node: SupervisedNode) -> Path:
 
     A node publishes each block before it writes the next, so a new logon acts as a barrier.
     """
-    with Client(node.client_config(timeout_s=60)):
+    with Client(node.client_config(timeout_s=TIMEOUT_S)):
         return node.journal
 
 
@@ -93,10 +93,7 @@ def books(journal: Path) -> dict[str, list]:
 
 
 def wait_for_levels(node: SupervisedNode, symbol: str, levels: list) -> None:
-    deadline = time.monotonic() + 60
-    while books(node.journal).get(symbol, [])[:2] != levels:
-        assert time.monotonic() < deadline
-        time.sleep(0.05)
+    wait_for(lambda: books(node.journal).get(symbol, [])[:2] == levels)
 
 
 def trades(journal: Path, first_seq: int, id_field: str) -> list[tuple[int, ...]]:
@@ -167,7 +164,7 @@ def test_ctrl_c_cancels_the_orders_and_a_second_player_needs_its_own_session(nod
             assert "another program is using the session 'fir'" in error_of(*command[len(SERIATIM) :])
         finally:
             process.send_signal(signal.SIGINT)
-        result = json.loads(process.communicate(timeout=60)[0])
+        result = json.loads(process.communicate(timeout=TIMEOUT_S)[0])
     assert (process.returncode, result["live_orders"]) == (130, 0)
     assert books(up_to_date_journal(node))["FIR"][:2] == [[], []]
 

@@ -37,6 +37,7 @@ from tests.golden.test_golden import HERE as GOLDEN
 from tests.golden.test_golden import KEY as GOLDEN_KEY
 from tests.golden.test_golden import NAMES, unpacked
 from tests.journal.journal_chain import fill
+from tests.waiting import TIMEOUT_S
 
 RFC_8032_KEY = SigningKey(
     bytes.fromhex(
@@ -83,7 +84,7 @@ def truncate(folder: Path) -> None:
 
 
 def openssl(*arguments: object) -> subprocess.CompletedProcess[bytes]:
-    return subprocess.run(["openssl", *map(str, arguments)], capture_output=True, check=False, timeout=60)
+    return subprocess.run(["openssl", *map(str, arguments)], capture_output=True, check=False, timeout=TIMEOUT_S)
 
 
 def change_an_order(folder: Path, index: int) -> None:
@@ -308,12 +309,12 @@ def test_the_golden_seal_is_reproduced_and_holds_without_the_operators_key(tmp_p
 def test_openssl_checks_the_signature_as_the_manual_says():
     page = (Path(__file__).parents[2] / "docs/internals/seal-format.md").read_text()
     script = page.partition("```bash\n")[2].partition("```")[0].replace("monday.seal", str(SEAL))
-    completed = subprocess.run(["sh", "-ec", script], capture_output=True, text=True, check=False, timeout=60)
+    completed = subprocess.run(["sh", "-ec", script], capture_output=True, text=True, check=False, timeout=TIMEOUT_S)
     assert (completed.returncode, completed.stdout) == (0, "Signature Verified Successfully\n")
     fingerprint = hashlib.sha256(openssl("pkey", "-in", PRIVATE, "-pubout", "-outform", "DER").stdout).hexdigest()
     assert f"\nkey {fingerprint}\n" in SEAL.read_text()
     SEAL.write_text(SEAL.read_text().replace("blocks 1 120", "blocks 1 121"))
-    assert subprocess.run(["sh", "-ec", script], capture_output=True, check=False, timeout=60).returncode == 1
+    assert subprocess.run(["sh", "-ec", script], capture_output=True, check=False, timeout=TIMEOUT_S).returncode == 1
 
 
 @needs_openssl

@@ -24,6 +24,7 @@ from seriatim.journal import JournalDamaged
 from seriatim.journal.format.layout import scan, segment_path
 from tests.dataset.written_venue import INSTRUMENTS, WrittenVenue
 from tests.files import open_files
+from tests.waiting import TIMEOUT_S
 
 TRADES, MARKER = 6_000, b"oid=the last order"
 
@@ -159,7 +160,7 @@ def test_a_program_exits_with_scans_unfinished(folder: Path):
         print(len(duckdb.sql("SELECT seq FROM events LIMIT 1").fetchall()), len(next(reader)) == len(next(batches)))
     """
     result = subprocess.run(
-        [sys.executable, "-c", program, folder], capture_output=True, text=True, timeout=120, check=False
+        [sys.executable, "-c", program, folder], capture_output=True, text=True, timeout=TIMEOUT_S, check=False
     )
     assert (result.returncode, result.stdout, result.stderr) == (0, "1 True\n", "")
 
@@ -167,6 +168,6 @@ def test_a_program_exits_with_scans_unfinished(folder: Path):
 def test_without_pyarrow_the_error_names_the_extra(folder: Path):
     program = "import sys, seriatim; sys.modules['pyarrow'] = None; seriatim.open_journal(sys.argv[1]).trades"
     result = subprocess.run(
-        [sys.executable, "-c", program, folder], capture_output=True, text=True, timeout=120, check=False
+        [sys.executable, "-c", program, folder], capture_output=True, text=True, timeout=TIMEOUT_S, check=False
     )
     assert "ConfigError: a journal's tables need pyarrow: pip install 'seriatim[query]'" in result.stderr

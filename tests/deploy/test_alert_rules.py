@@ -10,6 +10,8 @@ from typing import Any
 
 import pytest
 
+from tests.waiting import TIMEOUT_S
+
 DEPLOY = Path(__file__).parents[2] / "deploy"
 ALERTS = DEPLOY / "prometheus/alerts.yml"
 FAULT_S, END_S, DAY_S = 660, 1_740, 86_400
@@ -152,9 +154,9 @@ def test_no_alert_fires_before_a_fault_and_only_its_own_after_it(scrape_s: int, 
     file = tmp_path / "test.yml"
     rules = {"rule_files": [str(ALERTS)], "evaluation_interval": f"{evaluation_s}s"}
     file.write_text(json.dumps({**rules, "tests": [test]}))
-    subprocess.run(["promtool", "test", "rules", file], check=True, timeout=110)
+    subprocess.run(["promtool", "test", "rules", file], check=True)
 
 
 @needs_promtool
 def test_prometheus_accepts_the_configurations():
-    subprocess.run(["promtool", "check", "config", *DEPLOY.glob("*/prometheus.yml")], check=True, timeout=60)
+    subprocess.run(["promtool", "check", "config", *DEPLOY.glob("*/prometheus.yml")], check=True, timeout=TIMEOUT_S)

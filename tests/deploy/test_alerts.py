@@ -18,11 +18,12 @@ from seriatim.gateways.fix.client import FixClient
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.process import SupervisedProcess, start_together
 from seriatim.venue.supervisor.services import GatewayProcess
-from tests.bus.bus_help import order, wait_for
+from tests.bus.bus_help import order
 from tests.cluster.cluster_help import new_cluster, standby_process
 from tests.gateways.deployment import order as fix_order
 from tests.gateways.http_venue import http_venue
 from tests.sinks.postgres_server import PostgresServer
+from tests.waiting import TIMEOUT_S, wait_for
 
 DEPLOY = Path(__file__).parents[2] / "deploy"
 ALERTS, DASHBOARD = DEPLOY / "prometheus/alerts.yml", DEPLOY / "grafana/seriatim.json"
@@ -85,7 +86,7 @@ def members(tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[str]]:
 
 
 def get(address: str, path: str) -> str:
-    with urllib.request.urlopen(f"http://{address}{path}", timeout=10) as response:
+    with urllib.request.urlopen(f"http://{address}{path}", timeout=TIMEOUT_S) as response:
         return response.read().decode()
 
 
@@ -126,8 +127,8 @@ def test_every_dashboard_query_returns_data(
     options = [f"--web.listen-address={address}", "--storage.tsdb.path=data", "--config.file=prometheus.yml"]
     with subprocess.Popen([PROMETHEUS, *options], cwd=tmp_path, stderr=subprocess.DEVNULL) as server:
         try:
-            wait_for(lambda: is_ready(address), 60)
-            wait_for(all_have_data, 60)
+            wait_for(lambda: is_ready(address))
+            wait_for(all_have_data)
         finally:
             server.terminate()
 

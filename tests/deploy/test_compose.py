@@ -19,10 +19,10 @@ import yaml
 from seriatim.config import memory_folder
 from seriatim.gateways.fix.client import FixClient
 from seriatim.venue.supervisor.process import SupervisedProcess, start_together
-from tests.bus.bus_help import wait_for
 from tests.command_line import run_process
 from tests.gateways.deployment import order as fix_order
 from tests.root.page_reader import parse
+from tests.waiting import TIMEOUT_S, wait_for
 
 DEPLOY = Path(__file__).parents[2] / "deploy"
 FILE = DEPLOY / "compose.yaml"
@@ -60,7 +60,7 @@ def test_every_mounted_file_exists():
 @pytest.mark.parametrize("file", [FILE, CLUSTER_FILE])
 def test_docker_compose_accepts_the_file(file: Path):
     assert COMPOSE is not None
-    subprocess.run([COMPOSE, "--file", file, "config", "--quiet"], check=True, timeout=60)
+    subprocess.run([COMPOSE, "--file", file, "config", "--quiet"], check=True, timeout=TIMEOUT_S)
 
 
 def on_this_machine(text: str) -> str:
@@ -72,7 +72,7 @@ def on_this_machine(text: str) -> str:
 def http(port: int, path: str, key: str = "", body: object = None) -> Any:
     """The body of a successful response, or None."""
     headers = {"Authorization": f"Bearer {key}"} | ({"Idempotency-Key": "one"} if body else {})
-    with suppress(OSError), closing(HTTPConnection(HOST, port, timeout=60)) as connection:
+    with suppress(OSError), closing(HTTPConnection(HOST, port, timeout=TIMEOUT_S)) as connection:
         connection.request("POST" if body else "GET", path, body and json.dumps(body), headers)
         if (response := connection.getresponse()).status < 300:
             return json.loads(response.read())
@@ -87,7 +87,7 @@ def test_the_compose_cluster_keeps_trading_after_the_leader_is_killed(tmp_path: 
     environment = {"AERON_DIR": f"compose{os.getpid()}-gateways", "PATH": path}
     options = {"cwd": tmp_path, "env": os.environ | environment}
     create = ["sh", "-c", on_this_machine((DEPLOY / "cluster/create.sh").read_text())]
-    key, second_key = (subprocess.check_output(create, text=True, timeout=300, **options).split()[-1] for _ in range(2))
+    key, second_key = (subprocess.check_output(create, text=True, **options).split()[-1] for _ in range(2))
     assert key == second_key
     commands = {
         name: shlex.split(on_this_machine(service["command"]))
@@ -108,18 +108,18 @@ def test_the_compose_cluster_keeps_trading_after_the_leader_is_killed(tmp_path: 
         start_together([containers["driver"]])
         start_together(container for container in containers.values() if not container.is_running)
         for _ in range(2):  # must be idempotent: every `docker compose up` runs it
-            defined = run_process(*define, "--timeout", 60, **options)
+            defined = run_process(*define, "--timeout", TIMEOUT_S, **options)
             assert defined.returncode == 0, defined.stderr
         targets = yaml.safe_load((DEPLOY / "cluster/prometheus.yml").read_text())["scrape_configs"][0]
         for target in targets["static_configs"][0]["targets"][:3]:
-            wait_for(lambda: http(int(target.partition(":")[2]), "/ready"), 60)  # noqa: B023 - called at once
+            wait_for(lambda: http(int(target.partition(":")[2]), "/ready"))  # noqa: B023 - called at once
 
         buy = {"instrument": "OAK", "side": "buy", "quantity": "3", "price": "50.25"}
-        wait_for(lambda: http(8080, "/orders", key, buy), 60)
-        with FixClient(HOST, 9878, sender="DESK", target="SERIATIM", timeout_s=60) as desk:
-            leader = wait_for(lambda: (http(8080, "/cluster", key) or {}).get("leader"), 60)
+        wait_for(lambda: http(8080, "/orders", key, buy))
+        with FixClient(HOST, 9878, sender="DESK", target="SERIATIM", timeout_s=TIMEOUT_S) as desk:
+            leader = wait_for(lambda: (http(8080, "/cluster", key) or {}).get("leader"))
             for name in ("member", "recorder", "marketdata"):
                 containers[f"{name}-{leader}"].kill()
             desk.send("D", fix_order("1", 2, 1, "50.25"))
-            assert [desk.receive(60)[39] for _ in range(2)] == ["0", "2"]
-        wait_for(lambda: http(8080, "/instruments/OAK/trades", key), 60)
+            assert [desk.receive(TIMEOUT_S)[39] for _ in range(2)] == ["0", "2"]
+        wait_for(lambda: http(8080, "/instruments/OAK/trades", key))

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from tests.root.page_reader import pages, parse
+from tests.waiting import TIMEOUT_S
 
 UNITS = Path(__file__).parents[2] / "deploy/systemd"
 NAMES = sorted(path.name.replace("@.", "@postgres.") for path in UNITS.glob("*.service"))
@@ -32,7 +33,7 @@ def root(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 def analyze(*arguments: object) -> str:
     result = subprocess.run(
-        ["systemd-analyze", *map(str, arguments)], capture_output=True, text=True, check=False, timeout=60
+        ["systemd-analyze", *map(str, arguments)], capture_output=True, text=True, check=False, timeout=TIMEOUT_S
     )
     assert result.returncode == 0, result.stdout + result.stderr
     return result.stderr

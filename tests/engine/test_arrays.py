@@ -26,6 +26,7 @@ from seriatim.engine import (
 )
 from tests.engine.orders import BUY, ME, OTHER, SELL, limit
 from tests.engine.test_differential_plain import random_flow
+from tests.waiting import TIMEOUT_S
 
 
 def new_engine() -> Engine:
@@ -171,7 +172,7 @@ def test_threads_that_share_an_engine_are_serialised():
     for thread in threads:
         thread.start()
     for thread in threads:
-        thread.join(60)
+        thread.join(TIMEOUT_S)
     assert engine.live_orders == 2_000
 
 

@@ -9,6 +9,7 @@ from threading import Barrier
 import pytest
 
 from seriatim.engine import CancelOrder, Engine, command_body
+from tests.waiting import TIMEOUT_S
 
 CALLS = 3_000
 
@@ -29,7 +30,7 @@ def test_each_thread_gets_the_events_of_its_own_session():
     start = Barrier(2)
 
     def count_foreign_events(session: int) -> int:
-        start.wait(10)
+        start.wait(TIMEOUT_S)
         responses = [engine.execute_bytes(session, body) for _ in range(CALLS)]
         return sum([getattr(event, "session", None) for event in events] != [session] for events in responses)
 
@@ -73,7 +74,7 @@ while time.monotonic() < end_s:
 
 def test_a_child_forked_while_threads_use_an_engine_gets_a_consistent_copy():
     result = subprocess.run(
-        [sys.executable, "-c", FORKING_PROGRAM], capture_output=True, text=True, timeout=60, check=False
+        [sys.executable, "-c", FORKING_PROGRAM], capture_output=True, text=True, timeout=TIMEOUT_S, check=False
     )
     assert result.returncode == 0, result.stderr
 
@@ -96,6 +97,6 @@ started.wait(30)
 
 def test_a_program_exits_cleanly_while_daemon_threads_are_in_native_calls():
     result = subprocess.run(
-        [sys.executable, "-c", EXITING_PROGRAM], capture_output=True, text=True, timeout=60, check=False
+        [sys.executable, "-c", EXITING_PROGRAM], capture_output=True, text=True, timeout=TIMEOUT_S, check=False
     )
     assert (result.returncode, result.stderr) == (0, "")

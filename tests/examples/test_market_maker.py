@@ -8,8 +8,8 @@ from pathlib import Path
 
 from seriatim.engine import NewOrder, Side
 from seriatim.marketdata import Receiver
-from tests.bus.bus_help import wait_for
 from tests.marketdata.market_help import market
+from tests.waiting import TIMEOUT_S, wait_for
 
 PROGRAM = Path(__file__).parents[2] / "examples" / "market_maker.py"
 
@@ -24,7 +24,7 @@ def test_it_quotes_requotes_and_leaves_no_order(tmp_path: Path, aeron_dir: str):
             receiver.poll()
             return [receiver.levels(1, side)[["price", "quantity"]].tolist() for side in (Side.BUY, Side.SELL)]
 
-        wait_for(lambda: book() == [bids, asks], 60)
+        wait_for(lambda: book() == [bids, asks])
 
     with market(tmp_path, aeron_dir) as venue, Receiver(aeron_dir=aeron_dir) as receiver:
         environment = {**os.environ, "AERON_DIR": aeron_dir}
@@ -41,7 +41,7 @@ def test_it_quotes_requotes_and_leaves_no_order(tmp_path: Path, aeron_dir: str):
             venue.client.call(NewOrder(3, 1, Side.BUY, 1, 10_008))
             wait_for_book([(10_004, 10)], [(10_014, 10)])
             maker.send_signal(signal.SIGINT)
-            assert (maker.communicate(timeout=60)[0], maker.returncode) == ("", 0)
+            assert (maker.communicate(timeout=TIMEOUT_S)[0], maker.returncode) == ("", 0)
             wait_for_book([], [])
         finally:
             maker.kill()

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from tests.examples.queue_backtest import LOTS, Backtest, backtest
+from tests.waiting import TIMEOUT_S
 
 ROOT = Path(__file__).resolve().parents[2]
 FILE = Path(os.environ.get("SERIATIM_DATA", ROOT.parent / "shared/data/aapl-2012-06-21-message-50.csv.gz"))
@@ -52,7 +53,7 @@ def test_the_same_hour_gives_the_same_outcome(hour):
 
 def test_without_a_file_it_prints_its_usage():
     command = [sys.executable, "-m", "tests.examples.queue_backtest"]
-    result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False, timeout=60)
+    result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False, timeout=TIMEOUT_S)
     assert result.returncode == 1
     assert result.stderr.startswith("usage: ")
     assert len(result.stderr.splitlines()) == 1

@@ -25,6 +25,7 @@ from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import instrument, order, small_node, suspended
 from tests.examples.c_library import INCLUDE, ROOT, CClient, Failure, Library, build
 from tests.recorder.recorder_help import RecorderProcess
+from tests.waiting import TIMEOUT_S
 
 pytestmark = [
     pytest.mark.timeout(2_400),  # the build may wait for test_cargo.py's build
@@ -88,7 +89,7 @@ def test_the_example_trades(language: str, artifacts: tuple[Path, Path], node: S
         strict = "-std=c11", "-Wall", "-Wextra", "-Wpedantic", "-Werror"
         subprocess.run(["cc", *strict, ROOT / "examples/trade.c", f"-I{INCLUDE}", *link], check=True)
     environment = {**os.environ, "AERON_DIR": node.aeron_dir}
-    run = partial(subprocess.run, env=environment, capture_output=True, text=True, timeout=60)
+    run = partial(subprocess.run, env=environment, capture_output=True, text=True, timeout=TIMEOUT_S)
     result = run([program, node.key_file])
     assert (result.returncode, result.stderr) == (0, "")
     expected = r"buyer: trade ([1-9]\d*), 4 at 100\nseller: trade \1, 4 at 100\nseller: cancelled 6\n"
@@ -196,7 +197,7 @@ def test_events_that_do_not_fit_a_call_are_kept_in_order(connect: Connect):
 def test_close_delivers_every_command(connect: Connect, node: SupervisedNode):
     with connect(name="closing") as client:
         assert len(client.send(orders(30_000))) == 30_000  # more than the stream to the node holds
-    with Client(node.client_config(timeout_s=60), name="closing") as later:
+    with Client(node.client_config(timeout_s=TIMEOUT_S), name="closing") as later:
         assert later.next_number == 30_001
 
 
@@ -233,7 +234,7 @@ def test_threads_share_a_client_and_close_ends_their_waits(connect: Connect):
         assert not client.get("wait", "bool", SECOND_NS // 100)
         client.run("close")
         with pytest.raises(Failure, match="CLOSED"):
-            waiting.result(60)
+            waiting.result(TIMEOUT_S)
 
 
 @pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")

@@ -10,6 +10,7 @@ import pytest
 
 from seriatim.engine import EventKind
 from seriatim.schemas import CancelOrder, Decimal, DefineInstrument, NewOrder, OrdType, Side, TimeInForce
+from tests.waiting import TIMEOUT_S
 
 INSTRUMENT = 7
 ONE = Decimal(mantissa=1, exponent=0)
@@ -78,7 +79,7 @@ def test_a_quoter_has_two_orders_in_the_book_under_any_fault(simulated_venue):
 
 
 def test_a_quoter_continues_after_its_node_was_killed(node_process):
-    with node_process.client(timeout_s=30.0) as client:
+    with node_process.client(timeout_s=TIMEOUT_S) as client:
         client.call(TERMS)
         quoter = Quoter(client)
         quoter.quote(100)
@@ -93,7 +94,7 @@ def test_a_quoter_continues_after_its_node_was_killed(node_process):
 
 
 def test_a_quoter_continues_after_a_full_disk_is_freed(node_process):
-    with node_process.client(timeout_s=30.0) as client:
+    with node_process.client(timeout_s=TIMEOUT_S) as client:
         client.call(TERMS)
         quoter = Quoter(client)
         node_process.fill_disk()

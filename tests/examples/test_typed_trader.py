@@ -12,6 +12,7 @@ import pytest
 from seriatim import ClientConfig, Node, NodeConfig
 from tests.examples import typed_trader
 from tests.tidy.repository import ROOT, text, tracked
+from tests.waiting import TIMEOUT_S
 
 MISTAKES = {
     "a float as a price": ("price=ticks", "price=100.25"),
@@ -29,7 +30,7 @@ MISTAKES = {
 
 def test_it_trades_in_decimal_prices(tmp_path: Path, aeron_dir: str, capsys: pytest.CaptureFixture[str]):
     with Node(NodeConfig(journal=tmp_path / "journal", aeron_dir=aeron_dir, own_driver=False, segment_bytes=2 << 20)):
-        typed_trader.trade(ClientConfig(aeron_dir=aeron_dir, timeout_s=60))
+        typed_trader.trade(ClientConfig(aeron_dir=aeron_dir, timeout_s=TIMEOUT_S))
     printed = capsys.readouterr().out.splitlines()
     expected = ["accepted 2", "trade 1 at 100.25", "[1] 2", "[(2005, 0)]", "cancelled 10"]
     assert [line for line in printed if line in expected] == expected
@@ -56,7 +57,7 @@ def project(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 def check(project: Path, *command: str) -> str:
     arguments = [sys.executable, "-m", *command, "correct.py", "mistaken.py"]
-    result = subprocess.run(arguments, cwd=project, capture_output=True, text=True, check=False, timeout=280)
+    result = subprocess.run(arguments, cwd=project, capture_output=True, text=True, check=False)
     assert result.returncode == 1, result.stdout + result.stderr
     return result.stdout
 

@@ -13,6 +13,8 @@ from typing import Any, Self
 
 from websockets.sync.client import connect
 
+from tests.waiting import TIMEOUT_S
+
 CHROMIUM = which("chromium")
 OPTIONS = (
     *("--headless=new", "--no-sandbox", "--disable-gpu", "--hide-scrollbars", "--no-first-run", "--no-startup-window"),
@@ -20,7 +22,6 @@ OPTIONS = (
     *("--disable-background-networking", "--disable-component-update", "--disable-sync", "--no-proxy-server"),
     "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",  # blocks requests to other hosts
 )
-TIMEOUT_S = 30.0
 
 
 class Browser:

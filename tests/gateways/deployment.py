@@ -21,7 +21,7 @@ from seriatim.tools.main import cli
 from seriatim.tools.testing import NodeProcess, node_process
 from seriatim.tools.testing.node_process import OPTIONS
 from seriatim.venue.supervisor.services import GatewayProcess, PublisherProcess, RecorderProcess
-from tests.bus.bus_help import wait_for
+from tests.waiting import wait_for
 
 CENT, ONE = Decimal(mantissa=1, exponent=-2), Decimal(mantissa=1, exponent=0)
 BUY, SELL = 1, 2

@@ -20,8 +20,8 @@ import quickfix as fix
 
 from seriatim.gateways.fix.message import Fields, Message, pairs, pop_message
 from tests import java_programs
-from tests.bus.bus_help import wait_for
 from tests.gateways.quickfix_help import VERSIONS, settings
+from tests.waiting import wait_for
 
 BOUND_S = 30.0
 SPECS = os.environ.get("SERIATIM_FIX_SPECS", "")
@@ -78,7 +78,7 @@ class Firm(ABC):
 
     def __enter__(self) -> Self:
         self.start()
-        wait_for(lambda: self.is_logged_on, BOUND_S)
+        wait_for(lambda: self.is_logged_on)
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -86,7 +86,7 @@ class Firm(ABC):
 
     def wait(self, wanted: Callable[[Message], bool]) -> Message:
         """Wait for the first inbound message that satisfies `wanted`."""
-        return wait_for(lambda: next(filter(wanted, list(self.inbound)), None), BOUND_S)
+        return wait_for(lambda: next(filter(wanted, list(self.inbound)), None))
 
     def reports(self, cl_ord_id: str = "") -> list[Message]:
         """Return the execution reports received, optionally only those with this ClOrdID (11)."""

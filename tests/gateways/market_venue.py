@@ -13,9 +13,9 @@ from websockets.sync.client import ClientConnection, connect
 from seriatim.marketdata import JournalBooks
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.services import PublisherProcess
-from tests.bus.bus_help import wait_for
 from tests.gateways.deployment import Deployment
 from tests.gateways.http_venue import KEYS, HttpClient, Response, http_venue
+from tests.waiting import wait_for
 
 
 @contextmanager
@@ -82,7 +82,7 @@ class MarketVenue:
             response = self.web.request("GET", f"/instruments/{path}", who=who)
             return None if response.status == 503 and response.body["error"] == "no_market_data" else response
 
-        return wait_for(response_if_current, 60)
+        return wait_for(response_if_current)
 
     def wait_until_published(self) -> None:
         """Wait until the gateway has the market data of every acknowledged command."""
@@ -90,7 +90,7 @@ class MarketVenue:
             while not journal.has_caught_up:
                 journal.poll()
         last = journal.books.feed_state.next_number - 1
-        wait_for(lambda: self.query("OAK/statistics").body["number"] >= last, 60)
+        wait_for(lambda: self.query("OAK/statistics").body["number"] >= last)
 
     def socket(self, who: str = "viewer") -> AbstractContextManager[ClientConnection]:
         """Open a WebSocket with a client's key, without subscribing."""
@@ -113,5 +113,5 @@ def market(folder: Path, extra: str = "") -> Iterator[MarketVenue]:
         deployment.publisher() as publisher,
     ):
         venue = MarketVenue(deployment, web, publisher, port)
-        wait_for(lambda: venue.query("OAK/bars").status == 200, 60)  # from now on the gateway sees every trade
+        wait_for(lambda: venue.query("OAK/bars").status == 200)  # from now on the gateway sees every trade
         yield venue

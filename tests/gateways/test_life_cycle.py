@@ -11,9 +11,9 @@ from click.testing import CliRunner
 from seriatim.gateways.fix.client import FixClient
 from seriatim.tools import admin as admin_commands
 from seriatim.venue.supervisor.helpers import free_port
-from tests.bus.bus_help import wait_for
 from tests.gateways.deployment import SELL, order, request
 from tests.gateways.market_venue import MarketVenue, market
+from tests.waiting import TIMEOUT_S, wait_for
 
 TRADES_REQUEST = [(262, "trades"), (263, 1), (264, 0), (265, 1), (267, 1), (269, 2), (146, 1), (55, "OAK")]
 IDS = map(str, count())
@@ -27,17 +27,17 @@ def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[MarketVenue]:
 
 def admin(venue: MarketVenue, line: str) -> str:
     """Run `seriatim admin instrument`, and return its output or error."""
-    arguments = ["instrument", *line.split(), "--aeron-dir", venue.deployment.aeron_dir, "--timeout", "60"]
+    arguments = ["instrument", *line.split(), "--aeron-dir", venue.deployment.aeron_dir, "--timeout", str(TIMEOUT_S)]
     result = CliRunner().invoke(admin_commands.command, arguments)
     return result.output + str(result.exception or "")
 
 
 def trade(venue: MarketVenue, desk: FixClient, symbol: str, quantity: int, price: str) -> None:
     """Offer 100 over FIX and buy `quantity` over HTTP, retrying until each gateway knows the instrument's terms."""
-    wait_for(lambda: request(desk, "D", order(next(IDS), SELL, 100, price, symbol))[39] == "0", 60)
+    wait_for(lambda: request(desk, "D", order(next(IDS), SELL, 100, price, symbol))[39] == "0")
     body = {"instrument": symbol, "side": "buy", "quantity": quantity, "price": price}
-    wait_for(lambda: venue.web.request("POST", "/orders", body).status == 201, 60)
-    fill = desk.receive(60)
+    wait_for(lambda: venue.web.request("POST", "/orders", body).status == 201)
+    fill = desk.receive(TIMEOUT_S)
     assert (fill[55], Decimal(fill[31]), int(fill[32])) == (symbol, Decimal(price), quantity)
 
 
@@ -45,38 +45,38 @@ def test_clients_trade_through_a_new_tick_size_a_rename_and_a_delisting(venue: M
     port = free_port()
     with (
         venue.deployment.another_gateway("--market-data", f"127.0.0.1:{port}") as fix,
-        fix.client(timeout_s=60) as desk,
-        FixClient("127.0.0.1", port, sender="FEED", target="SERIATIM", timeout_s=60) as feed,
+        fix.client(timeout_s=TIMEOUT_S) as desk,
+        FixClient("127.0.0.1", port, sender="FEED", target="SERIATIM", timeout_s=TIMEOUT_S) as feed,
         venue.subscriber(subscribe=["OAK"]) as web,
     ):
-        web.receive(60)
-        wait_for(lambda: request(feed, "V", TRADES_REQUEST).kind == "W", 60)
+        web.receive(TIMEOUT_S)
+        wait_for(lambda: request(feed, "V", TRADES_REQUEST).kind == "W")
         trade(venue, desk, "OAK", 3, "10.01")
         assert "is OAK: tick size 0.005" in admin(venue, "amend OAK --tick-size 0.005 --lot-size 10")
-        cancel = desk.receive(60)
+        cancel = desk.receive(TIMEOUT_S)
         assert (cancel[39], cancel[44], "tick size" in cancel[58]) == ("4", "10.01", True)
         trade(venue, desk, "OAK", 20, "10.005")
         assert "cancelled" not in admin(venue, "amend OAK --tick-size 0.005")
 
         expected, oak = [("10.01", "3"), ("10.005", "20")], web.known["OAK"]
-        wait_for(lambda: web.receive(60) and oak.asks == {"10.005": "80"}, 60)
+        wait_for(lambda: web.receive(TIMEOUT_S) and oak.asks == {"10.005": "80"})
         assert [(each["price"], each["quantity"]) for each in oak.trades] == expected
-        updates = [wait_for(lambda: (it := feed.receive(60)).kind == "X" and it, 60) for _ in expected]
+        updates = [wait_for(lambda: (it := feed.receive(TIMEOUT_S)).kind == "X" and it) for _ in expected]
         assert [(each[270], each[271]) for each in updates] == expected
 
         admin(venue, "rename OAK OAKS")
-        assert desk.receive(60)[55] == "OAK"
-        wait_for(lambda: web.receive(60) and (oak.phase, oak.asks) == ("closed", {}), 60)
+        assert desk.receive(TIMEOUT_S)[55] == "OAK"
+        wait_for(lambda: web.receive(TIMEOUT_S) and (oak.phase, oak.asks) == ("closed", {}))
         trade(venue, desk, "OAKS", 10, "10.015")
         positions = venue.web.request("GET", "/positions").body
         assert [(each["instrument"], each["quantity"]) for each in positions] == [("OAKS", "33")]
         assert "renamed to 'OAKS'" in admin(venue, "phase OAK closed")
 
         assert "is delisted" in admin(venue, "delist OAKS --yes")
-        assert "delisted" in desk.receive(60)[58]
+        assert "delisted" in desk.receive(TIMEOUT_S)[58]
         assert request(desk, "D", order("late", SELL, 10, "10", "OAKS"))[103] == "1"
-        wait_for(lambda: "OAK" not in str(venue.web.request("GET", "/instruments").body), 60)
-        wait_for(lambda: venue.web.request("GET", "/instruments/OAKS/book").status == 404, 60)
+        wait_for(lambda: "OAK" not in str(venue.web.request("GET", "/instruments").body))
+        wait_for(lambda: venue.web.request("GET", "/instruments/OAKS/book").status == 404)
 
 
 def test_an_import_is_idempotent_and_commands_accept_its_symbols(venue: MarketVenue, tmp_path: Path):

@@ -13,8 +13,8 @@ from seriatim.journal.maintenance.backup import backup
 from seriatim.tools.testing import NodeProcess
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.services import PublisherProcess
-from tests.bus.bus_help import wait_for
 from tests.gateways.market_venue import market
+from tests.waiting import TIMEOUT_S, wait_for
 
 TRADES_REQUEST = [(262, "trades"), (263, 1), (264, 0), (265, 1), (267, 1), (269, 2), (146, 1), (55, "OAK")]
 
@@ -35,36 +35,36 @@ def test_subscribers_are_notified_and_get_the_restored_history(tmp_path: Path):
             return {"high": max(bar["high"] for bar in bars), "close": bars[-1]["close"]} if bars else {}
 
         def fix_subscriber(sender: str) -> FixClient:
-            return FixClient("127.0.0.1", port, sender=sender, target="SERIATIM", timeout_s=60)
+            return FixClient("127.0.0.1", port, sender=sender, target="SERIATIM", timeout_s=TIMEOUT_S)
 
         trade(venue.deployment.node, 5_000)
         backup(venue.deployment.node.journal, tmp_path / "restored" / "journal")
         trade(venue.deployment.node, 9_000)
-        wait_for(lambda: high_and_close().get("high") == "90.00", 60)
+        wait_for(lambda: high_and_close().get("high") == "90.00")
         with NodeProcess(tmp_path / "restored") as restored:
             aeron_dir = venue.deployment.aeron_dir
             publisher = PublisherProcess(restored.journal, venue.publisher.log_folder, aeron_dir)
             with venue.subscriber() as web, fix_subscriber("BEFORE") as fix:
                 before = web.receive()
                 fix.send("V", TRADES_REQUEST)
-                assert fix.receive(60).kind == "W"
+                assert fix.receive(TIMEOUT_S).kind == "W"
                 venue.publisher.stop()
                 with publisher:
                     with pytest.raises(ConnectionClosed, match="1013"):
-                        wait_for(lambda: not web.receive(60), 60)
+                        wait_for(lambda: not web.receive(TIMEOUT_S))
                     with pytest.raises(Disconnected, match="restored"):
-                        wait_for(lambda: not fix.receive(60), 60)
+                        wait_for(lambda: not fix.receive(TIMEOUT_S))
                     with venue.subscriber() as new_web, fix_subscriber("AFTER") as new_fix:
-                        after = new_web.receive(60)
+                        after = new_web.receive(TIMEOUT_S)
                         assert after["feed"] != before["feed"]
                         assert (after["number"] > before["number"], after["statistics"]["high"]) == (True, "50.00")
                         new_fix.send("V", TRADES_REQUEST)
-                        assert new_fix.receive(60).kind == "W"
+                        assert new_fix.receive(TIMEOUT_S).kind == "W"
                         trade(restored, 5_100)
-                        trade_id = wait_for(lambda: new_web.receive(60).get("trades"), 60)[0]["trade_id"]
+                        trade_id = wait_for(lambda: new_web.receive(TIMEOUT_S).get("trades"))[0]["trade_id"]
                         assert trade_id > 2**40
-                        assert wait_for(lambda: new_fix.receive(60).get(278), 60) == str(trade_id)
-                    wait_for(lambda: high_and_close() == {"high": "51.00", "close": "51.00"}, 60)
+                        assert wait_for(lambda: new_fix.receive(TIMEOUT_S).get(278)) == str(trade_id)
+                    wait_for(lambda: high_and_close() == {"high": "51.00", "close": "51.00"})
                     with restored.client() as operator:
                         administer(operator, BustTrade(trade_id))
-                    wait_for(lambda: high_and_close() == {"high": "50.00", "close": "50.00"}, 60)
+                    wait_for(lambda: high_and_close() == {"high": "50.00", "close": "50.00"})

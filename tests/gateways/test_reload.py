@@ -29,12 +29,12 @@ from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.node import SupervisedNode
 from seriatim.venue.supervisor.process import start_together
 from seriatim.venue.supervisor.services import GatewayProcess, RecorderProcess
-from tests.bus.bus_help import SMALL_SEGMENTS, has_logged, instrument, popen, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS, has_logged, instrument, popen
 from tests.command_line import output_of, run_main
+from tests.waiting import TIMEOUT_S, wait_for
 
 pytest.importorskip("grpc")
 
-BOUND_S = 60
 NEW_KEY = "-newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes"
 LEAF = "-addext basicConstraints=critical,CA:FALSE"
 AUTHORITIES = "authority", "self_signed", "self_signed_leaf"
@@ -113,7 +113,7 @@ class Venue:
         context.maximum_version = ssl.TLSVersion.TLSv1_2  # in TLS 1.3 the refusal comes after the handshake
         context.set_alpn_protocols(["h2", "http/1.1"])
         for name, port in self.ports.items():
-            plain = socket.create_connection(("127.0.0.1", port), BOUND_S)
+            plain = socket.create_connection(("127.0.0.1", port), TIMEOUT_S)
             with (
                 suppress(ssl.SSLError, ConnectionError),
                 context.wrap_socket(plain, server_hostname="127.0.0.1") as tls,
@@ -124,13 +124,13 @@ class Venue:
     def websockets(self, stack: ExitStack, firm: str, key: str = "srt_alice") -> list[ClientConnection]:
         options = {"ssl": self.context(firm), "additional_headers": {"Authorization": f"Bearer {key}"}}
         urls = f"wss://127.0.0.1:{self.ports['http']}/stream", f"wss://127.0.0.1:{self.ports['http market']}/"
-        orders, market = (stack.enter_context(connect(url, open_timeout=BOUND_S, **options)) for url in urls)
-        orders.recv(BOUND_S)
+        orders, market = (stack.enter_context(connect(url, open_timeout=TIMEOUT_S, **options)) for url in urls)
+        orders.recv(TIMEOUT_S)
         return [orders, market]
 
     def client(self, user: str = "", firm: str = "") -> Client:
         """A client over IPC, or over gRPC with the firm's certificate."""
-        settings = {"user": user, "key_file": self.folder / f"{user or 'operator'}.key", "timeout_s": BOUND_S}
+        settings = {"user": user, "key_file": self.folder / f"{user or 'operator'}.key", "timeout_s": TIMEOUT_S}
         if firm:
             files = (self.folder / name for name in ("authority.pem", f"{firm}.pem", f"{firm}.key"))
             settings["fallback"] = Fallback(f"127.0.0.1:{self.ports['grpc']}", *files)
@@ -173,11 +173,11 @@ def can_trade(client: Client) -> bool:
 def assert_closed(websockets: list[ClientConnection], match: str | None = None) -> None:
     for websocket in websockets:
         with pytest.raises(ConnectionClosed, match=match):
-            websocket.recv(BOUND_S)
+            websocket.recv(TIMEOUT_S)
 
 
 def assert_open(websockets: list[ClientConnection]) -> None:
-    assert all(websocket.ping().wait(BOUND_S) for websocket in websockets)
+    assert all(websocket.ping().wait(TIMEOUT_S) for websocket in websockets)
 
 
 @pytest.mark.parametrize("firm", ACCEPTED + REFUSED)
@@ -187,7 +187,7 @@ def test_a_certificate_is_accepted_on_all_ports_or_on_none(venue: Venue, firm: s
 
 def test_a_native_port_sends_close_notify_and_no_session_ticket(venue: Venue):
     """A ticket can make a client with a reader thread lose its first request."""
-    plain = socket.create_connection(("127.0.0.1", venue.ports["http market"]), BOUND_S)
+    plain = socket.create_connection(("127.0.0.1", venue.ports["http market"]), TIMEOUT_S)
     context = venue.context("version_1")
     with context.wrap_socket(plain, server_hostname="127.0.0.1", suppress_ragged_eofs=False) as tls:
         tls.sendall(b"GET / HTTP/1.1\r\nHost: venue\r\n\r\n")
@@ -214,7 +214,7 @@ def test_a_renewal_applies_to_all_ports_once_it_is_complete_and_its_expiry_is_re
         end_ns = (
             ssl.cert_time_to_seconds(venue.websockets(stack, "chained")[0].socket.getpeercert()["notAfter"]) * 10**9
         )
-    wait_for(lambda: all(end_ns in venue.metric(kind, "certificate expiry ns") for kind in venue.gateways), BOUND_S)
+    wait_for(lambda: all(end_ns in venue.metric(kind, "certificate expiry ns") for kind in venue.gateways))
     wait_for(lambda: all(has_logged(each, "expires soon", '"subject": "server"') for each in venue.gateways.values()))
     assert not has_logged(venue.gateways["http"], "expires soon", "firms.pem")
 
@@ -225,11 +225,11 @@ def test_a_removed_authority_closes_only_its_connections(venue: Venue):
         stack.callback(join, venue.folder, "firms", *AUTHORITIES)
         revoked, kept = (venue.websockets(stack, firm) for firm in ("self_signed", "chained"))
         _, relayed = (stack.enter_context(venue.client(firm=firm)) for firm in ("self_signed", "chained"))
-        wait_for(lambda: venue.metric("grpc", "connections") == [2], BOUND_S)
+        wait_for(lambda: venue.metric("grpc", "connections") == [2])
         join(venue.folder, "firms", "authority")
         venue.admin("reload")
         assert_closed(revoked)
-        wait_for(lambda: venue.metric("grpc", "connections") == [1], BOUND_S)
+        wait_for(lambda: venue.metric("grpc", "connections") == [1])
         assert venue.shown_certificates("self_signed") == {}
         assert_open(kept)
         assert can_trade(relayed)
@@ -241,7 +241,7 @@ def test_revoking_an_api_key_closes_its_websockets_and_fails_its_request_in_flig
         venue.admin("api-key", "add", name, venue.folder / name, "--user", "firm")
     old, new = (read_key(venue.folder / name).decode() for name in ("old", "new"))
     body = json.dumps({"instrument": "OAK", "side": "buy", "quantity": 1, "price": "0.01"}).encode()
-    connection = HTTPSConnection("127.0.0.1", venue.ports["http"], context=venue.context("chained"), timeout=BOUND_S)
+    connection = HTTPSConnection("127.0.0.1", venue.ports["http"], context=venue.context("chained"), timeout=TIMEOUT_S)
     with ExitStack() as stack, closing(connection):
         revoked, kept = (venue.websockets(stack, "chained", key) for key in (old, new))
         headers = {"Authorization": f"Bearer {old}", "Content-Length": str(len(body)), "Expect": "100-continue"}
@@ -259,7 +259,7 @@ def test_a_rotation_ends_a_logon_over_grpc(venue: Venue):
     with venue.client("remote", "chained") as client:
         venue.admin("user", "rotate", "remote", venue.folder / "remote-2.key")
         with pytest.raises(LogonRefused, match="key"):
-            wait_for(lambda: client.poll() is None, BOUND_S)  # polls until it raises
+            wait_for(lambda: client.poll() is None)  # polls until it raises
 
 
 def test_sighup_refuses_a_bad_file_and_then_revokes_a_role_of_a_logged_on_user(venue: Venue):
@@ -269,7 +269,7 @@ def test_sighup_refuses_a_bad_file_and_then_revokes_a_role_of_a_logged_on_user(v
         for content, is_refused in ((text + "[unfinished", True), (text, False)):
             file.write_text(content)
             popen(venue.node).send_signal(signal.SIGHUP)
-            wait_for(lambda flag=is_refused: venue.metric("node", "last reload refused") == [flag], BOUND_S)
+            wait_for(lambda flag=is_refused: venue.metric("node", "last reload refused") == [flag])
             assert can_trade(client) == is_refused
     wait_for(lambda: has_logged(venue.node, "reload refused", "users.toml is not valid TOML"))
 

@@ -23,10 +23,11 @@ from seriatim.schemas import RefusalReason
 from seriatim.tools.testing import NodeProcess
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.services import GatewayProcess, RecorderProcess
-from tests.bus.bus_help import SMALL_SEGMENTS, has_logged, instrument, run_command, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS, has_logged, instrument, run_command
 from tests.gateways.deployment import log_on, order
 from tests.gateways.http.test_trade_socket import PLACE, call, live_prices, trading
 from tests.gateways.http_venue import KEYS, HttpClient
+from tests.waiting import TIMEOUT_S, wait_for
 
 ROLES = {
     "gateway": '["gateway", "trade", "administer"]',
@@ -57,7 +58,9 @@ class Exchange:
         return HttpClient(self.http_gateway.port)
 
     def client(self, user: str = "", **settings: Any) -> Client:
-        return self.node.client(user=user, key_file=self.folder / f"{user or 'venue'}.key", timeout_s=30.0, **settings)
+        return self.node.client(
+            user=user, key_file=self.folder / f"{user or 'venue'}.key", timeout_s=TIMEOUT_S, **settings
+        )
 
     def fix(self, sender: str, desk: str = "") -> FixClient:
         settings = {"version": "FIXT.1.1", "header": {50: desk} if desk else {}, "logon": {1137: "9"}}
@@ -86,7 +89,7 @@ class Exchange:
         self.node.venue.command += options
         self.http_gateway.log.clear()
         self.node.start()
-        wait_for(lambda: has_logged(self.http_gateway, "the venue is back"), 60)
+        wait_for(lambda: has_logged(self.http_gateway, "the venue is back"))
 
 
 def list_users(folder: Path, *names: str) -> None:
@@ -157,7 +160,7 @@ def test_an_http_key_administers_with_the_role(exchange: Exchange, who: str):
     ):
         response = web.request("POST", f"/admin/{action}", target, who=who)
         assert response.status == 200, response.body
-        wait_for(lambda trader=trader, status=status: web.order("buy", 1, "1.00", who=trader).status == status, 60)
+        wait_for(lambda trader=trader, status=status: web.order("buy", 1, "1.00", who=trader).status == status)
 
 
 def test_a_revoked_key_loses_its_order_entry_websocket_and_its_protected_orders(exchange: Exchange):
@@ -171,10 +174,10 @@ def test_a_revoked_key_loses_its_order_entry_websocket_and_its_protected_orders(
         assert call(revoked, PLACE)["status"] == 201
         reload(original.replace(key("firm", "viewer", "firm"), ""), 401)
         with pytest.raises(ConnectionClosed, match=r"1008.*wrong_key"):
-            revoked.recv(60)
+            revoked.recv(TIMEOUT_S)
         assert call(kept, PLACE)["status"] == 201
     reload(original, 200)
-    wait_for(lambda: not live_prices(exchange.web, "viewer"), 60)
+    wait_for(lambda: not live_prices(exchange.web, "viewer"))
 
 
 @pytest.mark.parametrize("grace_s", [0, 1])
@@ -187,17 +190,17 @@ def test_a_user_that_may_no_longer_trade_loses_its_protected_orders(exchange: Ex
             assert call(client, PLACE)["status"] == 201
             file.write_text(users.replace(ROLES["firm"], ROLES["supervisor"]))
             exchange.reload()
-        wait_for(lambda: not live_prices(exchange.web, "viewer"), 60)
+        wait_for(lambda: not live_prices(exchange.web, "viewer"))
         with pytest.raises(ConnectionClosed, match="not_allowed"), trading(exchange.web, 1, "viewer"):
             pass
     with trading(exchange.web, 0, "viewer") as client:
         call(client, PLACE)
-    wait_for(lambda: not live_prices(exchange.web, "viewer"), 60)
+    wait_for(lambda: not live_prices(exchange.web, "viewer"))
 
 
 def fix_status(client: FixClient, fields: dict[int, object]) -> str:
     client.send("D", fields)
-    return client.receive(30)[39]
+    return client.receive(TIMEOUT_S)[39]
 
 
 def test_a_kill_cancels_on_every_route_and_holds_for_a_new_desk_until_it_is_released(exchange: Exchange):
@@ -206,7 +209,7 @@ def test_a_kill_cancels_on_every_route_and_holds_for_a_new_desk_until_it_is_rele
         assert fix_status(fix, order("rests", 1, 1, "1.00")) == "0"
         resting = exchange.web.order("buy", 1, "1.00", who="viewer").body["id"]
         assert "user firm is killed" in exchange.admin("user", "kill", "firm")
-        assert fix.receive(30)[39] == "4"
+        assert fix.receive(TIMEOUT_S)[39] == "4"
         wait_for(lambda: exchange.web.request("GET", f"/orders/{resting}", who="viewer").body["status"] == "cancelled")
         wait_for(lambda: len(direct.orders().orders) == 0)
     with exchange.fix("FIRM", "NEW") as desk:
@@ -236,7 +239,7 @@ def test_disabling_ends_and_refuses_logons_on_every_route_and_leaves_others_alon
                 client.call(NewOrder(1, 1, Side.BUY, 1, 100))
             assert refused.value.reason == RefusalReason.USER_DISABLED
         with pytest.raises(Disconnected):
-            fix.receive(30)
+            fix.receive(TIMEOUT_S)
         with pytest.raises(FollowRefused, match="disabled"):
             wait_for(lambda: follower.poll() and None)  # polls until it raises
     with pytest.raises(FollowRefused):
@@ -274,13 +277,13 @@ def test_fix_firms_without_a_user_are_separate_tenants_and_the_desks_of_one_firm
     with exchange.fix("ANN") as ann, exchange.fix("BOB") as bob, exchange.fix("ANN", "B") as second_desk:
         assert fix_status(ann, order("rests", 2, 5, "100.00") | prevention) == "0"
         fix_status(bob, order("trades", 1, 1, "100.00") | prevention)
-        assert ann.receive(30)[39] == "1"
+        assert ann.receive(TIMEOUT_S)[39] == "1"
         fix_status(second_desk, order("prevented", 1, 1, "100.00") | prevention)
-        assert ann.receive(30)[39] == "4"
+        assert ann.receive(TIMEOUT_S)[39] == "4"
         sessions = json.loads(exchange.admin("show", "--json"))["sessions"]
         first = next(row["id"] for row in sessions if row["tenant"] == "FIX ANN->SERIATIM")
         exchange.admin("user", "kill", "--of-session", str(first))
-        assert second_desk.receive(30)[39] == "4"
+        assert second_desk.receive(TIMEOUT_S)[39] == "4"
 
 
 def test_removed_users_are_always_refused_and_unlisted_users_only_if_configured(tmp_path: Path):

@@ -26,6 +26,7 @@ from seriatim.venue.supervisor.node import SupervisedNode
 from tests.engine.differential import sections_of
 from tests.golden.reference_replica import ReferenceReplica
 from tests.recorder.recorder_help import record_once
+from tests.waiting import TIMEOUT_S
 
 HERE = Path(__file__).parent
 KEY = b"golden"
@@ -240,7 +241,7 @@ def test_a_recorder_and_a_follower_produce_the_same_events(name: str, journal: P
     with EventLog(log) as events, seriatim.follow(1, "events", journal=journal, key=KEY) as follower:
         recorded = np.concatenate([batch.rows.copy() for batch in events.range(1, last_seq + 1)])
         received = []
-        deadline_s = time.monotonic() + 60
+        deadline_s = time.monotonic() + TIMEOUT_S
         while sum(map(len, received)) < len(recorded) and time.monotonic() < deadline_s:
             if (batch := follower.poll()) is not None:
                 received.append(batch.rows.copy())
@@ -256,7 +257,7 @@ def test_a_current_node_continues_the_journal(name: str, journal: Path, tmp_path
     options = ("--segment-mib", "2", "--key-file", str(tmp_path / "venue.key"))
     with (
         SupervisedNode(journal, options=options) as venue,
-        Client(venue.client_config(key=KEY, timeout_s=30.0)) as client,
+        Client(venue.client_config(key=KEY, timeout_s=TIMEOUT_S)) as client,
     ):
         client.call(NewOrder(1, 1, Side.BUY, 10, 100, post_only=True))  # post-only needs logic version 3
         stopped = venue.stop()

@@ -14,7 +14,7 @@ import pytest
 from seriatim.aeron import Aeron, ExclusivePublication, FragmentAssembler, MediaDriver, Subscription
 from seriatim.venue.supervisor.helpers import free_port
 from tests import java_programs
-from tests.bus.bus_help import wait_for
+from tests.waiting import TIMEOUT_S, wait_for
 
 HERE = Path(__file__).parent
 OPENS = [
@@ -23,7 +23,6 @@ OPENS = [
 _random = np.random.default_rng(7)
 MESSAGES = [b"a", b"hello" * 10, *(_random.bytes(length) for length in (1376, 1377, 50_000))]
 MESSAGES += [index.to_bytes(8, "little") for index in range(500)]
-TIMEOUT_S = 40.0
 
 
 @pytest.fixture(scope="session")
@@ -64,7 +63,7 @@ def exchange(publication: ExclusivePublication, subscription: Subscription) -> N
         subscription.poll(assembler, len(MESSAGES))
         return len(received) == len(MESSAGES)
 
-    wait_for(step, TIMEOUT_S)
+    wait_for(step)
     assert received == MESSAGES
 
 

@@ -19,6 +19,7 @@ from seriatim.journal import JournalFailed, JournalFull, verify
 from seriatim.journal.storage.segment import Segment
 from seriatim.recorder.builder.log_builder import RecordPosition
 from seriatim.recorder.event_log import NO_EVENTS, EventLog, EventLogWriter, encode_record
+from tests.waiting import TIMEOUT_S
 
 UNAVAILABLE = 77
 """The exit status if the file system cannot be set up. The test is then skipped."""
@@ -31,7 +32,7 @@ MAPPING_READER = (
 
 
 def run(*arguments: object) -> None:
-    subprocess.run([str(argument) for argument in arguments], check=True, timeout=60)
+    subprocess.run([str(argument) for argument in arguments], check=True, timeout=TIMEOUT_S)
 
 
 def reboot() -> None:
@@ -58,7 +59,7 @@ def checkpoint() -> None:
             sync(segment)
 
     with wal_writer(JOURNAL, spares=1) as writer:
-        assert writer.wait_prepared(1, 60)
+        assert writer.wait_prepared(1, TIMEOUT_S)
         fill(writer, 5)
         run("sync", "-f", DISK)
         Segment.sync = fail_once
@@ -87,7 +88,7 @@ def no_space() -> None:
             put_values(*arguments)
 
     with wal_writer(JOURNAL, spares=1) as writer:
-        assert writer.wait_prepared(1, 60)
+        assert writer.wait_prepared(1, TIMEOUT_S)
         run("sync", "-f", DISK)
         fill(writer, 2, **LARGE)
         with patch.object(Segment, "put_values", put_on_failing_disk), pytest.raises(JournalFull):

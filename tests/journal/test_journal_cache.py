@@ -10,6 +10,7 @@ import pytest
 from seriatim.journal.format.layout import segment_path
 from seriatim.journal.system.page_cache import CacheHandover
 from tests.journal.journal_chain import fill, open_writer
+from tests.waiting import TIMEOUT_S
 
 MIB = 1 << 20
 
@@ -59,7 +60,7 @@ def test_a_closed_segment_leaves_the_cache_as_the_next_one_grows(cached_file: Pa
 @pytest.mark.parametrize(("spares", "is_evicted"), [(0, True), (2, False)])
 def test_memory_is_handed_over_only_to_a_segment_that_is_not_preallocated(folder: Path, spares: int, is_evicted: bool):
     with open_writer(folder, segment_bytes=4 * MIB, spares=spares) as writer:
-        writer.wait_prepared(spares, 20.0)
+        writer.wait_prepared(spares, TIMEOUT_S)
         fill(writer, 10, messages=500, message_bytes=1000)
         assert writer.counters.segments == 2
         assert writer.counters.unprepared == (0 if spares else 2)

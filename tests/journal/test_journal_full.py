@@ -143,7 +143,7 @@ assert verify(folder).is_intact
 
 def run(disk: Path, scenario: str, *wrapper: str) -> None:
     command = [*wrapper, sys.executable, "-c", IN_SMALL_FILE_SYSTEM + scenario, str(disk), str(HELPERS)]
-    result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=100)
+    result = subprocess.run(command, capture_output=True, text=True, check=False)
     assert result.returncode == 0, result.stderr
 
 

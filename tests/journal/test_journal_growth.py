@@ -7,6 +7,7 @@ import pytest
 from seriatim.journal import SEGMENT_BYTES, BlockTooLarge, JournalWriter, verify
 from seriatim.journal.format.layout import scan, segment_path
 from tests.journal.journal_chain import chain, fill, indices, open_writer
+from tests.waiting import TIMEOUT_S
 
 MIB = 1 << 20
 LARGEST = 64 * MIB
@@ -26,7 +27,7 @@ def sizes_mib(folder: Path) -> list[int]:
 
 def test_a_new_journal_takes_little_disk_space(folder: Path):
     with open_writer(folder, segment_bytes=SEGMENT_BYTES, spares=2) as writer:
-        assert writer.wait_prepared(2, 30)
+        assert writer.wait_prepared(2, TIMEOUT_S)
         grow(writer, 2 * MIB)
         assert sum(path.stat().st_blocks * 512 for path in folder.iterdir()) < 32 * MIB
 
@@ -34,9 +35,9 @@ def test_a_new_journal_takes_little_disk_space(folder: Path):
 def test_segments_and_spares_grow_with_the_log_up_to_the_maximum(folder: Path):
     with open_writer(folder, segment_bytes=LARGEST, spares=2) as writer:
         grow(writer, LARGEST)
-        assert writer.wait_prepared(2, 60)  # or a small spare that is finished late could become the last segment
+        assert writer.wait_prepared(2, TIMEOUT_S)  # or a small, late spare could become the last segment
         grow(writer, 3 * LARGEST)
-        assert writer.wait_prepared(2, 30)
+        assert writer.wait_prepared(2, TIMEOUT_S)
         sizes, total_mib = sizes_mib(folder), 0
         for size in sizes:
             assert 8 <= size <= max(8, total_mib)
@@ -54,7 +55,7 @@ def test_a_restart_sizes_segments_by_the_existing_log(folder: Path):
         assert sizes_mib(folder)[-1] == 32
     with open_writer(folder, segment_bytes=2 * MIB, spares=1) as writer:
         assert sizes_mib(folder)[-1] == 2
-        assert writer.wait_prepared(1, 30)
+        assert writer.wait_prepared(1, TIMEOUT_S)
         assert [path.stat().st_size for path in scan(folder).spares] == [2 * MIB]
 
 

@@ -8,6 +8,7 @@ import pytest
 
 from seriatim.journal import SEGMENT_BYTES, JournalFull, JournalMoved
 from tests.journal.journal_chain import chain, indices, open_writer
+from tests.waiting import TIMEOUT_S
 
 
 def test_a_new_journal_that_does_not_fit_is_refused_before_anything_is_created(tmp_path: Path):
@@ -40,7 +41,7 @@ def test_undo_removes_a_new_journal_and_keeps_a_used_one(tmp_path: Path):
 def test_a_writer_reports_a_moved_journal_until_it_is_moved_back(tmp_path: Path):
     folder, elsewhere = tmp_path / "journal", tmp_path / "elsewhere"
     with open_writer(folder) as writer:
-        assert writer.wait_prepared(1, 30)  # so that no file is created during the move
+        assert writer.wait_prepared(1, TIMEOUT_S)  # so that no file is created during the move
         writer.check_location()
         folder.rename(elsewhere)
         with pytest.raises(JournalMoved, match=f"{folder} was moved to {elsewhere}"):
@@ -59,7 +60,7 @@ def test_a_writer_reports_a_moved_journal_until_it_is_moved_back(tmp_path: Path)
 def test_closing_a_moved_writer_does_not_touch_a_new_journal_at_the_old_path(tmp_path: Path):
     folder, elsewhere = tmp_path / "journal", tmp_path / "elsewhere"
     with open_writer(folder) as moved:
-        assert moved.wait_prepared(1, 30)  # or it would create its spare in the new journal
+        assert moved.wait_prepared(1, TIMEOUT_S)  # or it would create its spare in the new journal
         moved.append(1, next(chain(1)).data)
         folder.rename(elsewhere)
         with open_writer(folder):

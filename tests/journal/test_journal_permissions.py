@@ -12,6 +12,7 @@ from seriatim.recorder.event_log import EventLogWriter
 from seriatim.sequencer.recovery.snapshot_file import save_snapshot
 from seriatim.sequencer.replica import Replica
 from tests.journal.journal_chain import open_writer, write_blocks
+from tests.waiting import TIMEOUT_S
 
 
 @pytest.fixture(autouse=True)
@@ -33,7 +34,7 @@ def mode(path: Path) -> int:
 
 def test_new_files_are_private(folder: Path):
     with open_writer(folder) as writer:
-        assert writer.wait_prepared(1, 10)
+        assert writer.wait_prepared(1, TIMEOUT_S)
         suffixes = {path.suffix for path in folder.iterdir()}
         assert suffixes == {".lmdb", ".lmdb-lock", ".lock", ""}  # segments, spares, meta, writer lock
         assert (mode(folder), modes(folder)) == (0o700, {0o600})

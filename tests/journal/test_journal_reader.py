@@ -13,6 +13,7 @@ from seriatim.journal import HistoryTruncated, JournalClosed, JournalDamaged, Jo
 from seriatim.journal.format.layout import lock_path, segment_path
 from seriatim.journal.storage.environment import open_environment
 from tests.journal.journal_chain import chain, fill, open_writer, write_blocks
+from tests.waiting import TIMEOUT_S
 
 
 def delete_segment(folder: Path, first_index: int) -> None:
@@ -24,7 +25,7 @@ def test_a_reader_in_the_same_process_follows_the_writer_across_segments(folder:
     with open_writer(folder) as writer, JournalReader(folder) as reader:
         assert reader.step() is None
         for block in chain(60, messages=300):
-            assert writer.wait_prepared(1, 30)  # mtimes are coarse, so a new spare could mask a segment roll
+            assert writer.wait_prepared(1, TIMEOUT_S)  # mtimes are coarse, so a new spare could mask a segment roll
             writer.append(block.index, block.data)
             read = reader.step()
             assert read is not None
@@ -203,7 +204,7 @@ def test_processes_that_read_while_the_writer_is_under_load_miss_and_repeat_noth
             assert reader.stdout.readline() == "ready\n"
         for number in range(blocks):
             fill(writer, 1, messages=1 + number % 97)
-        counts = [reader.communicate(timeout=60)[0] for reader in readers]
+        counts = [reader.communicate(timeout=TIMEOUT_S)[0] for reader in readers]
     assert counts == [f"{blocks}\n"] * 2
     assert writer.counters.segments > 3
 
@@ -220,7 +221,7 @@ def test_a_journal_on_a_read_only_file_system_can_be_read_and_not_written(folder
     )
     mount = 'mount --bind "$1" "$1" && mount -o remount,bind,ro "$1" && exec "$2" -c "$3" "$1"'
     command = ["unshare", "-m", "sh", "-c", mount, "sh", str(folder), sys.executable, code]
-    output = subprocess.run(command, capture_output=True, text=True, check=True, timeout=60).stdout
+    output = subprocess.run(command, capture_output=True, text=True, check=True, timeout=TIMEOUT_S).stdout
     assert output.startswith("[1, 2, 3, 4, 5] True\n")
     assert f"cannot write to {folder}" in output
 
@@ -235,7 +236,7 @@ def test_readers_that_were_killed_do_not_use_up_the_reader_slots(folder: Path):
     with open_writer(folder) as writer:
         writer.append(1, next(chain(1)).data)
         for _ in range(4):
-            subprocess.run([sys.executable, "-c", code, str(folder)], check=True, timeout=60)
+            subprocess.run([sys.executable, "-c", code, str(folder)], check=True, timeout=TIMEOUT_S)
         assert taken_slots(folder) <= 2
 
 

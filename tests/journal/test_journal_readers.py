@@ -17,6 +17,7 @@ from seriatim.journal.storage.lock import WriterLock
 from seriatim.journal.storage.preallocation import discard
 from seriatim.journal.system import network_fs
 from tests.journal.journal_chain import chain, fill, indices, open_writer, write_blocks
+from tests.waiting import TIMEOUT_S
 
 needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="becoming another user needs root")
 
@@ -82,13 +83,13 @@ def background_process(code: str, *arguments: object, prefix: tuple[str, ...] = 
         try:
             yield first_line
         finally:
-            process.communicate("\n", timeout=60)
+            process.communicate("\n", timeout=TIMEOUT_S)
 
 
 def read_as(*tasks: tuple[Path, int], prefix: tuple[str, ...] = ()) -> list[str]:
     """Read each directory as another user in the given group (as root for 0), and return one line for each."""
     command = [*prefix, sys.executable, "-c", READ, *(str(item) for task in tasks for item in task)]
-    return subprocess.run(command, capture_output=True, text=True, check=True, timeout=60).stdout.splitlines()
+    return subprocess.run(command, capture_output=True, text=True, check=True, timeout=TIMEOUT_S).stdout.splitlines()
 
 
 def test_three_hundred_readers_can_each_hold_a_block(folder: Path):
@@ -153,7 +154,7 @@ def test_a_reader_without_lock_file_access_can_read_only_a_closed_journal(traver
     closed, live = traversable / "closed", traversable / "written"
     for folder in (closed, live):
         write_blocks(folder, 2)
-        subprocess.run(["chmod", "-R", "u=rwX,go=rX", str(folder)], check=True, timeout=60)
+        subprocess.run(["chmod", "-R", "u=rwX,go=rX", str(folder)], check=True, timeout=TIMEOUT_S)
     with open_writer(live):
         output = read_as((closed, OTHER_GROUP), (live, OTHER_GROUP))
     assert output[0] == "1 2"

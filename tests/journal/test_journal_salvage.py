@@ -18,6 +18,7 @@ from tests.command_line import SERIATIM, error_of
 from tests.files import file_contents, flip
 from tests.journal.journal_chain import chain, crash_copy, fill, indices, open_writer, wal_writer, write_blocks
 from tests.journal.member_wal import MemberWal
+from tests.waiting import TIMEOUT_S
 
 PAGE_BYTES = os.sysconf("SC_PAGE_SIZE")
 PAGE_SIZE_OFFSET, ENTRIES_OFFSET, TRANSACTION_OFFSET = 40, 120, 144
@@ -244,7 +245,7 @@ def test_a_salvage_without_meta_says_what_to_do(folder: Path):
 def test_a_backup_uses_the_lmdb_0_9_page_format_regardless_of_the_py_lmdb_default(folder: Path):
     write_blocks(folder, 3, spares=0)
     command = [*SERIATIM, "journal", "backup", folder, copy := folder.with_name("copy")]
-    subprocess.run(command, env=os.environ | {"LMDB_DEFAULT_LIB_VERSION": "1"}, check=True, timeout=120)
+    subprocess.run(command, env=os.environ | {"LMDB_DEFAULT_LIB_VERSION": "1"}, check=True, timeout=TIMEOUT_S)
     assert indices(copy) == [1, 2, 3]
 
 

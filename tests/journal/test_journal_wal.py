@@ -17,7 +17,6 @@ from seriatim.journal.storage.bounds import journal_end
 from seriatim.journal.storage.segment import Segment
 from seriatim.journal.storage.wal import PAGE_BYTES
 from seriatim.tools.journal.inspect import journal_info
-from tests.bus.bus_help import wait_for
 from tests.files import open_files
 from tests.journal.journal_chain import (
     LARGE,
@@ -31,6 +30,7 @@ from tests.journal.journal_chain import (
     wal_writer,
     write_blocks,
 )
+from tests.waiting import wait_for
 
 
 @contextmanager

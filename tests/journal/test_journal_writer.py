@@ -23,6 +23,7 @@ from seriatim.journal import (
 )
 from seriatim.journal.format.layout import scan
 from tests.journal.journal_chain import SEGMENT_BYTES, chain, fill, indices, open_writer, read_all, write_blocks
+from tests.waiting import TIMEOUT_S
 
 
 def test_a_block_that_does_not_continue_the_log_is_refused_and_changes_nothing(folder: Path):
@@ -66,7 +67,7 @@ def test_a_second_writer_is_refused_with_the_holders_pid(folder: Path):
             "except j.JournalLocked as error: print(error)"
         )
         output = subprocess.run(
-            [sys.executable, "-c", code, str(folder)], capture_output=True, text=True, check=True, timeout=60
+            [sys.executable, "-c", code, str(folder)], capture_output=True, text=True, check=True, timeout=TIMEOUT_S
         )
     assert f"process {os.getpid()} is writing to" in output.stdout
     write_blocks(folder, 1)
@@ -111,7 +112,7 @@ def test_a_forked_child_cannot_append_and_does_not_keep_the_writer_lock(folder: 
         assert process.stdout.readline() == b"closed\n"
         assert len(write_blocks(folder, 1)) == 1
         process.stdin.close()
-        assert process.wait(30) == 0
+        assert process.wait(TIMEOUT_S) == 0
 
 
 def test_a_directory_with_other_files_is_not_mistaken_for_a_journal(folder: Path):
@@ -178,7 +179,7 @@ def test_another_format_version_is_refused(folder: Path):
 
 def test_segments_are_preallocated_and_spares_survive_a_restart(folder: Path):
     with open_writer(folder, spares=2) as writer:
-        assert writer.wait_prepared(2, 30)
+        assert writer.wait_prepared(2, TIMEOUT_S)
         assert writer.counters.unprepared == 0
     spares = scan(folder).spares
     assert [spare.stat().st_size for spare in spares] == [SEGMENT_BYTES] * 2
@@ -187,7 +188,7 @@ def test_segments_are_preallocated_and_spares_survive_a_restart(folder: Path):
         (segment,) = folder.glob("0*.lmdb")
         assert segment.stat().st_ino in inodes
     with open_writer(folder, spares=1, segment_bytes=2 * SEGMENT_BYTES) as writer:
-        assert writer.wait_prepared(1, 30)
+        assert writer.wait_prepared(1, TIMEOUT_S)
         assert {spare.stat().st_size for spare in scan(folder).spares} == {2 * SEGMENT_BYTES}
 
 

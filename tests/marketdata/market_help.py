@@ -17,7 +17,8 @@ from seriatim.marketdata.settings import MARKET_STREAM, SNAPSHOT_STREAM
 from seriatim.tools.drill.book_checker import digest_of_books, digest_of_engine
 from seriatim.venue.supervisor.node import SupervisedNode
 from seriatim.venue.supervisor.services import PublisherProcess
-from tests.bus.bus_help import SMALL_SEGMENTS, counters, flow, instrument, send_all, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS, counters, flow, instrument, send_all
+from tests.waiting import wait_for
 
 INSTRUMENT = 1
 UNKNOWN_ORDER_ID = 1 << 62
@@ -46,23 +47,23 @@ class PublishingVenue:
         engine_commands["session"] = self.client.session
         self.engine.apply_array(engine_commands)
 
-    def next_number(self, bound_s: float = 20.0) -> int:
+    def next_number(self) -> int:
         """Wait until all acknowledged commands are published, and return the number of the next public message."""
         # The node's counters may lag behind its responses. A rejected command has a seq but no public message.
         seq = int(self.client.call(CancelOrder(UNKNOWN_ORDER_ID))["seq"][-1])
-        wait_for(lambda: publisher_counters(self.venue.aeron_dir).get("public seq", 0) >= seq, bound_s)
+        wait_for(lambda: publisher_counters(self.venue.aeron_dir).get("public seq", 0) >= seq)
         return publisher_counters(self.venue.aeron_dir)["public number"] + 1
 
-    def check(self, receiver: Receiver, bound_s: float = 20.0) -> None:
+    def check(self, receiver: Receiver) -> None:
         """Wait until the receiver has caught up, and check that its book matches the engine's."""
-        number = self.next_number(bound_s)
+        number = self.next_number()
 
         def has_caught_up() -> bool:
             receiver.poll()
             return receiver.is_current and receiver.feed_state.next_number == number
 
         try:
-            wait_for(has_caught_up, bound_s)
+            wait_for(has_caught_up)
         except AssertionError as error:
             error.add_note(
                 f"wanted {number}, silent: {receiver.is_silent}, asked {receiver.requests_sent}, {receiver.feed_state}"
@@ -88,7 +89,7 @@ def wait_for_old_streams(aeron_dir: str) -> None:
             # A label: pub-lmt: registration session stream channel
             return not any(limit.label.split()[3] in streams for limit in file.counters.find(PUBLISHER_LIMIT_TYPE_ID))
 
-    wait_for(are_released, 30.0)
+    wait_for(are_released)
 
 
 @contextmanager

@@ -21,10 +21,8 @@ from seriatim.journal import JournalClosed
 from seriatim.marketdata import AsyncReceiver, Receiver, UpdateKind
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.services import RecorderProcess
-from tests.bus.bus_help import wait_for
 from tests.marketdata.market_help import UNKNOWN_ORDER_ID, PublishingVenue, assert_same, market
-
-BOUND_S = 60.0
+from tests.waiting import TIMEOUT_S, wait_for
 
 
 @pytest.fixture(scope="module")
@@ -49,7 +47,7 @@ def trade_in_bursts(venue: PublishingVenue) -> None:
 async def collect_with_cancellations(iterator: AsyncIterator[Any], is_done: Callable[[list[Any]], bool]) -> list[Any]:
     """Collect items while waits time out, or are cancelled, at random moments."""
     items, rng = [], random.Random(1)
-    async with asyncio.timeout(BOUND_S):
+    async with asyncio.timeout(TIMEOUT_S):
         while not is_done(items):
             with suppress(TimeoutError):
                 async with asyncio.timeout(rng.choice([0, 1e-4, 2e-3])):
@@ -74,7 +72,7 @@ async def check_receives_everything(receiver: AsyncReceiver, venue: PublishingVe
         trade()
         return venue.next_number()
 
-    await receiver.wait_until_current(BOUND_S)
+    await receiver.wait_until_current(TIMEOUT_S)
     first, end = receiver.feed_state.next_number, asyncio.create_task(asyncio.to_thread(trade_to_the_end))
     batches = await collect_with_cancellations(
         receiver, lambda _: end.done() and receiver.feed_state.next_number == end.result()
@@ -122,8 +120,8 @@ def test_a_receiver_reports_a_lost_driver_and_reconnects_off_the_loop(tmp_path: 
         patch.setattr(Aeron, name, watched)
 
     async def main() -> None:
-        async with asyncio.timeout(2 * BOUND_S), AsyncReceiver(aeron_dir=venue.venue.aeron_dir) as receiver:
-            await receiver.wait_until_current(BOUND_S)
+        async with asyncio.timeout(2 * TIMEOUT_S), AsyncReceiver(aeron_dir=venue.venue.aeron_dir) as receiver:
+            await receiver.wait_until_current(TIMEOUT_S)
             venue.venue.kill()  # and its embedded driver
             assert len(await anext(receiver)) == 0
             assert not receiver.is_current
@@ -159,7 +157,7 @@ def test_closing_ends_the_iteration_of_other_tasks(open_feed: Callable[..., Any]
         async with open_feed() as feed:
             tasks = [asyncio.create_task(drain(feed)) for _ in range(2)]
             assert not (await asyncio.wait(tasks, timeout=0.05))[0]
-        await asyncio.wait_for(asyncio.gather(*tasks), BOUND_S)
+        await asyncio.wait_for(asyncio.gather(*tasks), TIMEOUT_S)
         await feed.close()
 
     asyncio.run(main())
@@ -217,11 +215,11 @@ def test_waiting_for_a_silent_feed_times_out_with_the_reason(venue: PublishingVe
 
 def poll_when_readable(feed: Any, is_done: Callable[[], bool]) -> None:
     def step() -> bool:
-        assert select.select([feed], [], [], BOUND_S)[0]
+        assert select.select([feed], [], [], TIMEOUT_S)[0]
         feed.poll()
         return is_done()
 
-    wait_for(step, BOUND_S)
+    wait_for(step)
 
 
 def test_a_select_loop_reads_both_feeds_and_sleeps_while_they_are_idle(venue: PublishingVenue):

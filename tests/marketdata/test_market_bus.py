@@ -23,7 +23,7 @@ from seriatim.schemas import MarketRequest, MarketRequestKind, Side, TradingPhas
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.node import SupervisedNode
 from seriatim.venue.supervisor.services import PublisherProcess
-from tests.bus.bus_help import SMALL_SEGMENTS, instrument, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS, instrument
 from tests.marketdata.market_help import (
     Listener,
     PublishingVenue,
@@ -32,6 +32,7 @@ from tests.marketdata.market_help import (
     publisher_counters,
     wait_for_old_streams,
 )
+from tests.waiting import TIMEOUT_S, wait_for
 
 
 def routes(port: int) -> dict[str, tuple[tuple[str, ...], str, str]]:
@@ -78,7 +79,7 @@ def test_a_late_joiner_has_the_book_at_once_and_misses_nothing_after(tmp_path: P
         venue.trade(3_000)
         venue.next_number()
         with Receiver(aeron_dir=aeron_dir) as receiver:
-            receiver.wait_until_current(20.0)
+            receiver.wait_until_current(TIMEOUT_S)
             venue.check(receiver)
             assert receiver.feed_state.counts["snapshots"] == 1
             venue.trade(1_000, seed=2)
@@ -168,8 +169,8 @@ def test_a_slow_consumer_delays_no_other_receiver_and_recovers(tmp_path: Path, a
         slow.wait_until_current()
         fast.wait_until_current()
         trade_until(venue, fast, 160_000)  # a term buffer holds half of that
-        venue.check(fast, 60.0)
-        venue.check(slow, 60.0)
+        venue.check(fast)
+        venue.check(slow)
 
 
 def test_the_first_snapshot_cycle_runs_even_if_the_interval_exceeds_the_uptime():

@@ -12,8 +12,8 @@ from seriatim.marketdata import Publisher, PublisherConfig, Receiver
 from seriatim.marketdata.line import SILENCE_S
 from seriatim.recorder.builder import log_builder
 from seriatim.recorder.event_log import EventLogWriter
-from tests.bus.bus_help import wait_for
 from tests.recorder.recorder_help import make_journal
+from tests.waiting import wait_for
 
 
 @pytest.fixture(scope="module")

@@ -14,8 +14,8 @@ from seriatim.marketdata import Receiver
 from seriatim.schemas import Side
 from seriatim.tools.drill.book_checker import digest_of_engine
 from seriatim.venue.supervisor.helpers import freeze
-from tests.bus.bus_help import wait_for
 from tests.marketdata.market_help import INSTRUMENT, Listener, market
+from tests.waiting import TIMEOUT_S, wait_for
 
 HEARTBEAT_TYPE_ID = 11
 """Type id of the counter with which Aeron's driver tracks a client's liveness."""
@@ -63,7 +63,7 @@ def test_a_suspended_receiver_resumes_after_its_driver_has_timed_it_out(tmp_path
             wait_for(lambda: client_count(aeron_dir) < before)
             number = venue.next_number()
             process.send_signal(signal.SIGCONT)
-            output, _ = process.communicate(f"{number}\n", timeout=30)
+            output, _ = process.communicate(f"{number}\n", timeout=TIMEOUT_S)
         finally:
             process.kill()
     assert "receiver found the media driver again" in output

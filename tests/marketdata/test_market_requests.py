@@ -9,8 +9,8 @@ import pytest
 
 from seriatim.marketdata import Receiver, recovery
 from seriatim.marketdata.line import Line
-from tests.bus.bus_help import wait_for
 from tests.marketdata.market_help import market, publisher_counters
+from tests.waiting import TIMEOUT_S, wait_for
 
 NO_SNAPSHOT_CYCLE = ("--snapshot-interval", "3600")
 REQUESTERS_MAX = 64
@@ -48,7 +48,7 @@ def test_idle_requesters_are_evicted_for_new_ones(tmp_path: Path, aeron_dir: str
         venue.next_number()  # waits until the trades are published
         for _ in range(REQUESTERS_MAX + 3):
             receiver = stack.enter_context(Receiver(aeron_dir=aeron_dir))
-            receiver.wait_until_current(20.0)
+            receiver.wait_until_current(TIMEOUT_S)
         assert publisher_counters(aeron_dir)["requesters"] <= REQUESTERS_MAX
 
 
@@ -66,8 +66,8 @@ def test_snapshots_in_flight_are_not_requested_again(tmp_path: Path, aeron_dir: 
     rate_limit = ("--requester-mib-per-s", "1")
     with market(tmp_path, aeron_dir, *NO_SNAPSHOT_CYCLE, *rate_limit) as venue:
         venue.trade(150_000)  # the snapshot takes over three seconds at this rate
-        venue.next_number(60.0)
+        venue.next_number()
         with Receiver(aeron_dir=aeron_dir) as receiver:
-            venue.check(receiver, 60.0)
+            venue.check(receiver)
             assert receiver.feed_state.orders * 62 > 3 << 20
             assert receiver.requests_sent == 1

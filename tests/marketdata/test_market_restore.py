@@ -20,9 +20,10 @@ from seriatim.marketdata.settings import PROTOCOL_VERSION
 from seriatim.recorder.event_log.layout import segments
 from seriatim.schemas import MarketRequest, MarketRequestEnd, MarketRequestKind, Side, decode
 from seriatim.tools.drill.book_checker import digest_of_books
-from tests.bus.bus_help import flow, instrument, order, run_command, send_all, small_config, wait_for
+from tests.bus.bus_help import flow, instrument, order, run_command, send_all, small_config
 from tests.marketdata.market_help import wait_for_old_streams
 from tests.recorder.recorder_help import remove_segments, short_segments
+from tests.waiting import TIMEOUT_S, wait_for
 
 NEW_FEED_MIN = 10**15
 """Message numbers are below this in the original feed, and above it in a new feed."""
@@ -30,7 +31,7 @@ NEW_FEED_MIN = 10**15
 
 def trade(journal: Path, aeron_dir: str, commands: int = 200) -> None:
     """Start a node, which begins a segment, and trade."""
-    config = ClientConfig(aeron_dir=aeron_dir, timeout_s=60)
+    config = ClientConfig(aeron_dir=aeron_dir, timeout_s=TIMEOUT_S)
     with Node(small_config(journal, aeron_dir)), Client(config) as client:
         client.call(instrument())
         send_all(client, flow(1, commands))
@@ -78,7 +79,7 @@ def publish_once(journal: Path, **settings: Any) -> tuple[int, int]:
     """Catch up, check the books of the publisher's snapshots, and return its feed id and its next number."""
     with publisher_of(journal, **settings) as publisher:
         publisher.catch_up()
-        wait_for(lambda: (publisher.do_work(), not settings.get("snapshot_every") or publisher.snapshots.taken)[1], 60)
+        wait_for(lambda: (publisher.do_work(), not settings.get("snapshot_every") or publisher.snapshots.taken)[1])
         market, books = publisher._market, Books()
         for packets in (market.heartbeat(), market.snapshot(0)):
             books.take(packets.data, packets.offsets, packets.lengths)
@@ -199,17 +200,17 @@ def test_a_receiver_learns_of_a_restore_although_the_public_log_is_lost(
     wait_for_old_streams(aeron_dir)
     with Receiver(aeron_dir=aeron_dir) as receiver:
         with publishing(journal, aeron_dir):
-            receiver.wait_until_current(60)
+            receiver.wait_until_current(TIMEOUT_S)
         applied, number = receiver.feed_state.counts["applied"], receiver.feed_state.next_number
         shutil.rmtree(journal.with_name("public"))
         replace_journal(days / source, journal)
         trade(journal, aeron_dir, commands)
         with publishing(journal, aeron_dir) as publisher:
             with pytest.raises(FeedChanged, match="restored"):
-                wait_for(lambda: len(receiver.poll()), 60)
+                wait_for(lambda: len(receiver.poll()))
             assert (receiver.is_current, receiver.feed_state.counts["applied"]) == (False, applied)
             assert (publisher.next_number > NEW_FEED_MIN) == (source == "backup")
             assert (publisher.next_number == number) == ((source, commands) == ("copy", 200))
             with Receiver(aeron_dir=aeron_dir) as fresh:
-                wait_for(lambda: (fresh.poll(), fresh.is_current)[1], 60)
+                wait_for(lambda: (fresh.poll(), fresh.is_current)[1])
                 assert digest_of_books(fresh.books, 1) == digest_of(journal)

@@ -13,6 +13,7 @@ from seriatim.marketdata import PublisherConfig, Receiver
 from seriatim.marketdata.outbox import is_multicast, publisher_channel
 from seriatim.marketdata.settings import ReceiverChannels
 from seriatim.tools.main import cli
+from tests.waiting import TIMEOUT_S
 
 BEYOND_LOOPBACK = ("aeron:udp?endpoint=224.20.30.41:9303|interface=127.0.0.1", "aeron:udp?endpoint=192.0.2.1:9303")
 
@@ -133,5 +134,5 @@ with Receiver(aeron_dir=sys.argv[1]) as receiver:
 
 def test_a_forked_child_cannot_use_its_parents_receiver(aeron_dir: str):
     command = [sys.executable, "-c", FORK_SCRIPT, aeron_dir]
-    result = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+    result = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
     assert (result.returncode, result.stdout) == (0, ""), result.stderr

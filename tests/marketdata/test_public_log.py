@@ -13,10 +13,10 @@ from seriatim.marketdata import Books, MarketReplica, PublicLog
 from seriatim.marketdata.publisher import Publisher
 from seriatim.marketdata.settings import PublisherConfig
 from seriatim.recorder.event_log import EventLog
-from tests.bus.bus_help import wait_for
 from tests.command_line import output_of
 from tests.files import file_contents
 from tests.recorder.recorder_help import make_journal, record_once
+from tests.waiting import wait_for
 
 
 @pytest.fixture(scope="module")

@@ -31,11 +31,9 @@ from seriatim.marketdata.recovery import GIVE_UP_S
 from seriatim.marketdata.settings import feed_of
 from seriatim.schemas import Side
 from seriatim.venue.supervisor.helpers import free_port
-from tests.bus.bus_help import wait_for
 from tests.command_line import run_main
 from tests.recorder.recorder_help import make_journal
-
-BOUND_S = 60.0
+from tests.waiting import TIMEOUT_S, wait_for
 
 
 @pytest.fixture(scope="module")
@@ -78,7 +76,7 @@ def run_until(condition: Callable[[], object], receiver: Receiver, *publishers: 
         numbers.extend(receiver.poll()["number"].tolist())
         return condition()
 
-    wait_for(do_work, BOUND_S)
+    wait_for(do_work)
     return numbers
 
 
@@ -109,7 +107,7 @@ def test_a_gap_is_filled_by_the_other_publisher_if_one_fails(
         # A gap is skipped at once if the only publisher seen so far refuses it.
         with patch.object(recovery.GapRecovery, "poll"):
             run_until(lambda: receiver.live_publishers == 2, receiver, *publishers)
-        with patch.object(recovery, "GIVE_UP_S", BOUND_S):
+        with patch.object(recovery, "GIVE_UP_S", TIMEOUT_S):
             numbers = run_until(lambda: receiver.is_current, receiver, *publishers)
         assert numbers == list(range(first_missing, good.next_number))
         assert receiver.feed_state.counts["skipped"] == 0
@@ -167,7 +165,7 @@ def test_a_publisher_of_another_feed_is_ignored_until_it_is_the_only_one(publish
     with Receiver(publishers=channels_of(publishers), aeron_dir=aeron_dir) as receiver:
         run_until(lambda: receiver.live_publishers, receiver, own)
         # A pause of this thread silences both publishers, and the other's packet may be the first to arrive after it.
-        with patch.object(streams, "SILENCE_S", BOUND_S), patch.object(line, "SILENCE_S", BOUND_S):
+        with patch.object(streams, "SILENCE_S", TIMEOUT_S), patch.object(line, "SILENCE_S", TIMEOUT_S):
             run_until(lambda: receiver.is_current and receiver.feed_state.counts["foreign"] > 2, receiver, own, other)
             assert (receiver.feed_state.next_number, receiver.live_publishers) == (own.next_number, 1)
         with pytest.raises(FeedChanged):

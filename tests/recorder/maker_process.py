@@ -9,11 +9,12 @@ import sys
 from seriatim.client import Client
 from seriatim.config import ClientConfig
 from seriatim.engine import EventKind
+from tests.waiting import TIMEOUT_S
 
 
 def main(aeron_dir: str, session: str, last_event: str, recorder: str) -> None:
     """Run until killed."""
-    config = ClientConfig(aeron_dir=aeron_dir, timeout_s=30.0, recorder=recorder)
+    config = ClientConfig(aeron_dir=aeron_dir, timeout_s=TIMEOUT_S, recorder=recorder)
     with Client(config, session=int(session), last_event=int(last_event)) as client:
         print(json.dumps({"last_event": client.last_event.number}), flush=True)
         for batch in client.events(timeout_s=600.0):

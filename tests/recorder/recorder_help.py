@@ -28,18 +28,10 @@ from seriatim.recorder.replica import RecordingReplica
 from seriatim.sequencer.node import Node
 from seriatim.tools.drill.orders import noise
 from seriatim.venue.supervisor.node import SupervisedNode
-from tests.bus.bus_help import (
-    SMALL_SEGMENTS,
-    counters,
-    external_driver,
-    flow,
-    instrument,
-    send_all,
-    small_config,
-    wait_for,
-)
+from tests.bus.bus_help import SMALL_SEGMENTS, counters, external_driver, flow, instrument, send_all, small_config
 from tests.command_line import SERIATIM, output_of, run_main
 from tests.files import flip_all
+from tests.waiting import wait_for
 
 COMMANDS_PER_BLOCK = 1_000
 """Upper bound for journals made here: small blocks yield many records and segments."""
@@ -75,9 +67,9 @@ class RecorderProcess:
         """The log lines whose event contains this text."""
         return [line for line in self.log_lines if event in line["event"]]
 
-    def wait_for(self, event: str, bound_s: float = 20.0) -> dict[str, Any]:
+    def wait_for(self, event: str) -> dict[str, Any]:
         """Wait for a log line whose event contains this text."""
-        return wait_for(lambda: self.logged(event), bound_s)[0]
+        return wait_for(lambda: self.logged(event))[0]
 
     def stop(self) -> dict[str, Any]:
         """Stop the recorder cleanly, and return its printed result."""
@@ -225,7 +217,7 @@ def replayed_events(journal: Path) -> np.ndarray:
         return np.concatenate([replica.record(block.data).events.rows.copy() for block in reader])
 
 
-def take_until(follow: Follower, seq: int, bound_s: float = 30.0, *, earlier: Iterable[np.ndarray] = ()) -> np.ndarray:
+def take_until(follow: Follower, seq: int, *, earlier: Iterable[np.ndarray] = ()) -> np.ndarray:
     """All rows that a follower returns up to `seq`, after the `earlier` batches that it has already returned."""
     rows = list(earlier)
 
@@ -235,7 +227,7 @@ def take_until(follow: Follower, seq: int, bound_s: float = 30.0, *, earlier: It
             rows.append(batch.rows)
         return follow.next_seq > seq
 
-    wait_for(reached, bound_s)
+    wait_for(reached)
     all_rows = np.concatenate(rows)
     return all_rows[all_rows["seq"] <= seq]
 

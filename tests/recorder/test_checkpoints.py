@@ -37,10 +37,11 @@ from seriatim.schemas import CancelOrder, Challenge, Roles, Side, decode
 from seriatim.sequencer.replica import Replica
 from seriatim.tools.journal.restore import restore
 from seriatim.tools.journal.snapshot import write_snapshot
-from tests.bus.bus_help import MID_TICKS, flow, instrument, order, send_all, wait_for
+from tests.bus.bus_help import MID_TICKS, flow, instrument, order, send_all
 from tests.files import flip_all
 from tests.recorder.checkpoint_model import Checkpoint, replayed
 from tests.recorder.recorder_help import recording, remove_segments, running, short_segments
+from tests.waiting import TIMEOUT_S, wait_for
 
 ANNA, BERT, FIRM, UNNAMED, BUSY = range(1, 6)
 NAMES = {ANNA: "anna", BERT: "bert", FIRM: "firm", UNNAMED: "", BUSY: "busy"}
@@ -118,7 +119,7 @@ def folder(history: Path, tmp_path: Path) -> Path:
 
 
 def config_of(aeron_dir: str, **settings: object) -> ClientConfig:
-    return replace(ClientConfig(aeron_dir=aeron_dir, timeout_s=60.0, reconnect_s=60.0, recorder=IPC), **settings)
+    return replace(ClientConfig(aeron_dir=aeron_dir, timeout_s=TIMEOUT_S, reconnect_s=60.0, recorder=IPC), **settings)
 
 
 def stored(log_folder: Path, session: int) -> dict[int, bytes]:
@@ -168,7 +169,7 @@ def query_checkpoint(
     config: ClientConfig, session: int, event: int, pool: RecorderConnectionPool | None = None
 ) -> Response:
     with closing(CheckpointQuery(config, session, event, lines=pool)) as query:
-        return wait_for(query.poll, 60)
+        return wait_for(query.poll)
 
 
 def test_every_stored_checkpoint_equals_a_replay_from_the_first_event(history: Path):

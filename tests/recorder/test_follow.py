@@ -19,6 +19,7 @@ from seriatim.schemas import NewOrder, OpenEpoch
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, external_driver, flow, instrument, order, send_all, stamped
 from tests.recorder.recorder_help import RecorderProcess, remove_segments, replayed_events, running, take_until
+from tests.waiting import TIMEOUT_S
 
 SOURCES: dict[str, dict[str, str]] = {
     "order": {"content": "order", "journal": "journal"},
@@ -39,7 +40,7 @@ def test_followers_see_no_gaps_or_duplicates_under_load_and_crashes(tmp_path: Pa
     journal, log = tmp_path / "journal", tmp_path / "log"
     with external_driver() as aeron_dir:
         venue = SupervisedNode(journal, aeron_dir=aeron_dir, options=SMALL_SEGMENTS)
-        with venue, Client(venue.client_config(timeout_s=20.0)) as client:
+        with venue, Client(venue.client_config(timeout_s=TIMEOUT_S)) as client:
             client.call(instrument())
             with RecorderProcess(journal, log, aeron_dir) as recorder:
                 recorder.wait_for("recorder started")

@@ -13,8 +13,8 @@ from seriatim.aeron import Aeron, ExclusivePublication, Subscription
 from seriatim.auth._follow_proof import NO_CLUSTER, PROTOCOL_VERSION, proof_of
 from seriatim.config import FOLLOW_STREAM, IPC
 from seriatim.schemas import Challenge, Connect, FollowContent, FollowRequest, decode
-from tests.bus.bus_help import wait_for
 from tests.recorder.recorder_help import RecorderProcess, caught_up, take_until
+from tests.waiting import wait_for
 
 _streams = count(777_002)
 """Each peer gets its own response stream, because responses to an earlier peer may arrive late."""

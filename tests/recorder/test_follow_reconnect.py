@@ -14,7 +14,6 @@ from seriatim.journal.storage.bounds import journal_end
 from seriatim.recorder.event_log.layout import segments
 from seriatim.recorder.follow import Follower
 from seriatim.schemas import FollowEnd
-from tests.bus.bus_help import wait_for
 from tests.recorder.recorder_help import (
     RecorderProcess,
     caught_up,
@@ -23,6 +22,7 @@ from tests.recorder.recorder_help import (
     replayed_events,
     take_until,
 )
+from tests.waiting import wait_for
 
 TIMEOUT_S = 5.0
 """A call that blocked on the recorder would take at least this long."""
@@ -38,7 +38,7 @@ def poll_until_lost(follow: Follower, durations_s: list[float]) -> None:
         finally:
             durations_s.append(time.monotonic() - started_at)
 
-    wait_for(poll, 30)  # `poll` returns None, so only an exception ends the wait
+    wait_for(poll)  # `poll` returns None, so only an exception ends the wait
 
 
 @pytest.mark.serial

@@ -23,8 +23,9 @@ from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.event_log.position import check_position
 from seriatim.recorder.follow import Follower, LogPosition
 from seriatim.schemas import FollowEnd
-from tests.bus.bus_help import counters, external_driver, instrument, order, wait_for
+from tests.bus.bus_help import counters, external_driver, instrument, order
 from tests.recorder.recorder_help import recording, remove_segments, running, take_until
+from tests.waiting import TIMEOUT_S, wait_for
 
 LOCAL: dict[str, dict[str, str]] = {
     "commands": {"content": "order", "journal": "journal"},
@@ -43,7 +44,10 @@ def driver() -> Iterator[str]:
 
 def trade(folder: Path, driver: str, first_id: int, count: int) -> None:
     """Run a node for one epoch, with `count` orders."""
-    with running(folder, driver, is_recorded=False), Client(ClientConfig(aeron_dir=driver, timeout_s=30.0)) as client:
+    with (
+        running(folder, driver, is_recorded=False),
+        Client(ClientConfig(aeron_dir=driver, timeout_s=TIMEOUT_S)) as client,
+    ):
         client.call(instrument())
         for cl_ord_id in range(first_id, first_id + count):
             client.call(order(cl_ord_id))

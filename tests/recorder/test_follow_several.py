@@ -16,8 +16,8 @@ from seriatim.journal.storage.bounds import journal_end
 from seriatim.recorder import Recorder
 from seriatim.recorder.follow import follow, remote
 from seriatim.venue.supervisor.helpers import free_port
-from tests.bus.bus_help import wait_for
 from tests.recorder.recorder_help import recording, remove_segments, replayed_events, take_until
+from tests.waiting import TIMEOUT_S, wait_for
 
 KEY = b"k" * 32
 
@@ -46,9 +46,9 @@ def test_a_follower_leaves_a_recorder_whose_log_has_stalled(
     with (
         recording(stuck),
         recording(healthy),
-        follow(1, "events", channel=channels, aeron_dir=aeron_dir, key=KEY, timeout_s=60) as follower,
+        follow(1, "events", channel=channels, aeron_dir=aeron_dir, key=KEY, timeout_s=TIMEOUT_S) as follower,
     ):
-        assert np.array_equal(take_until(follower, journal_end(journal), 60), replayed_events(journal))
+        assert np.array_equal(take_until(follower, journal_end(journal)), replayed_events(journal))
 
 
 def test_a_rarely_polled_follower_still_fails_over_to_the_next_recorder(
@@ -63,7 +63,7 @@ def test_a_rarely_polled_follower_still_fails_over_to_the_next_recorder(
             follower = stack.enter_context(follow(channel=[*first.serve, *second.serve], **settings))
         clock = SimpleNamespace(now_s=time.monotonic(), monotonic=lambda: clock.now_s)
         monkeypatch.setattr(remote, "time", clock)
-        wait_for(lambda: follower.poll() is None and follower._source.is_reconnecting, 60)
+        wait_for(lambda: follower.poll() is None and follower._source.is_reconnecting)
         pauses_s = itertools.count(0.05, 0.01)  # a busy machine needs more real time for each step
 
         def has_reconnected() -> bool:
@@ -72,7 +72,7 @@ def test_a_rarely_polled_follower_still_fails_over_to_the_next_recorder(
             follower.poll()
             return not follower._source.is_reconnecting
 
-        wait_for(has_reconnected, 60)
+        wait_for(has_reconnected)
 
 
 def test_a_position_is_gone_only_if_no_recorder_has_it(venue_folder: Path, aeron_dir: str):
@@ -89,4 +89,4 @@ def test_a_position_is_gone_only_if_no_recorder_has_it(venue_folder: Path, aeron
             wait_for(follower.poll)
         with follow(channel=[*late.serve, *whole.serve], **settings) as follower:
             end_seq = journal_end(journal)
-            assert take_until(follower, end_seq, 60)["seq"].tolist() == list(range(1, end_seq + 1))
+            assert take_until(follower, end_seq)["seq"].tolist() == list(range(1, end_seq + 1))

@@ -13,8 +13,8 @@ from seriatim.journal import Block, JournalWriter
 from seriatim.journal.format.block import crc32c
 from seriatim.schemas import SCHEMA, Command, Durability, Message, OpenEpoch, OpenSession, Roles
 from seriatim.schemas.dynamic import bundled_ir
-from tests.bus.bus_help import wait_for
 from tests.recorder.recorder_help import RecorderProcess, take_until
+from tests.waiting import wait_for
 
 
 def append(writer: JournalWriter, message: Message) -> None:

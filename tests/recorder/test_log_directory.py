@@ -20,10 +20,10 @@ from seriatim.recorder import Recorder
 from seriatim.recorder.event_log import EventLog, EventLogWriter
 from seriatim.recorder.event_log.layout import segments
 from seriatim.recorder.event_log.quarantine import set_aside
-from tests.bus.bus_help import wait_for
 from tests.command_line import run_main
 from tests.files import file_contents
 from tests.recorder.recorder_help import RecorderProcess, logged, record_once, replayed_events
+from tests.waiting import wait_for
 
 
 def startup_error(journal: Path, log: Path) -> str:

@@ -103,7 +103,7 @@ with EventLog(log) as reader:
 
 RECORDER = """
 import json, subprocess, threading, time
-from tests.bus.bus_help import wait_for
+from tests.waiting import wait_for
 from tests.recorder.recorder_help import RecorderProcess, replayed_events
 
 fill_up()

@@ -14,8 +14,9 @@ from seriatim.recorder.event_log import EventLog
 from seriatim.schemas import Side
 from seriatim.tools.main import cli
 from seriatim.venue.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, instrument, order, replayed, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS, instrument, order, replayed
 from tests.recorder.recorder_help import record_once, replayed_events
+from tests.waiting import wait_for
 
 
 def schedule_halt(operator: Client) -> None:

@@ -33,8 +33,9 @@ from seriatim.sequencer.replica import Replica
 from seriatim.sequencer.settings import venue_settings
 from seriatim.venue.supervisor.helpers import free_port, freeze
 from seriatim.venue.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, counters, flow, instrument, order, send_all, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS, counters, flow, instrument, order, send_all
 from tests.recorder.recorder_help import RecorderProcess, record_once, recording, running
+from tests.waiting import TIMEOUT_S, wait_for
 
 ORDERS = 60
 """Number of resting orders, of one lot each."""
@@ -103,7 +104,7 @@ def test_a_client_gets_each_event_once_across_a_pause_a_node_restart_and_a_kill(
         if is_recorded:
             log, driver = tmp_path / "log", venue.aeron_dir
             stack.enter_context(RecorderProcess(venue.journal, log, driver)).wait_for("found the media driver")
-        taker = stack.enter_context(Client(venue.client_config(timeout_s=30.0)))
+        taker = stack.enter_context(Client(venue.client_config(timeout_s=TIMEOUT_S)))
         maker = stack.enter_context(Maker(venue.aeron_dir, session, last_event, IPC if is_recorded else ""))
 
         def trade(count: int) -> None:
@@ -339,7 +340,7 @@ def test_a_client_learns_the_number_of_its_first_rolled_back_event(tmp_path: Pat
     journal, log = tmp_path / "journal", tmp_path / "log"
     with (
         SupervisedNode(journal, options=SMALL_SEGMENTS) as venue,
-        Client(venue.client_config(timeout_s=30.0)) as client,
+        Client(venue.client_config(timeout_s=TIMEOUT_S)) as client,
     ):
         client.call(instrument())
         for cl_ord_id in range(1, 5):
@@ -425,7 +426,7 @@ def test_many_sessions_of_a_link_catch_up(venue: SupervisedNode, tmp_path: Path,
 
 def test_a_client_tries_the_next_recorder_if_the_first_has_truncated_its_events(tmp_path: Path, aeron_dir: str):
     channels = tuple(f"aeron:udp?endpoint=127.0.0.1:{free_port()}" for _ in range(2))
-    config = ClientConfig(aeron_dir=aeron_dir, key=b"venue", recorders=channels, timeout_s=30.0)
+    config = ClientConfig(aeron_dir=aeron_dir, key=b"venue", recorders=channels, timeout_s=TIMEOUT_S)
     shared: dict[str, Any] = {"journal": tmp_path / "journal", "aeron_dir": aeron_dir, "key": config.key}
     with running(tmp_path, aeron_dir, is_recorded=False, key=config.key), ExitStack() as stack:
         with Client(config) as maker, Client(config) as other:

@@ -13,8 +13,9 @@ from seriatim.journal import JournalReader
 from seriatim.recorder.event_log import EventLog
 from seriatim.sequencer.node import COUNTER_TYPE_ID
 from seriatim.venue.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, replayed, send_all, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, replayed, send_all
 from tests.recorder.recorder_help import RecorderProcess, logged, recorder_counters, replayed_events
+from tests.waiting import TIMEOUT_S, wait_for
 
 KILLS = 6
 
@@ -53,7 +54,7 @@ def test_the_hashes_of_node_and_recorder_are_compared_under_load_and_across_rest
         recorder.wait_for("found the media driver")
         for start in range(3):
             before = recorder_counters(aeron_dir)["recorder hashes agreed"]
-            with Client(venue.client_config(timeout_s=20.0)) as client:
+            with Client(venue.client_config(timeout_s=TIMEOUT_S)) as client:
                 client.call(instrument())
                 for iteration in range(5):
                     send_all(client, flow(iteration, 4_000, first_id=1 + 4_000 * iteration))

@@ -19,7 +19,7 @@ from seriatim.journal.storage.bounds import first_after_epoch, journal_end, jour
 from seriatim.recorder.event_log import SequencedEvent
 from seriatim.schemas import Connect, FollowContent, FollowEnd, FollowRequest
 from seriatim.venue.supervisor.helpers import free_port
-from tests.bus.bus_help import external_driver, wait_for
+from tests.bus.bus_help import external_driver
 from tests.recorder.recorder_help import (
     RecorderProcess,
     caught_up,
@@ -29,6 +29,7 @@ from tests.recorder.recorder_help import (
     replayed_events,
     take_until,
 )
+from tests.waiting import wait_for
 
 KEY = b"between us"
 
@@ -188,7 +189,7 @@ def test_a_slow_consumer_blocks_no_other_follower_and_resumes_later(tmp_path: Pa
         ):
             wait_for(lambda: slow.poll() is not None)
             first, contended_s = timed(lambda: take_until(fast, end))
-            eviction = recorder.wait_for("a follower was cut", bound_s=40)
+            eviction = recorder.wait_for("a follower was cut")
             assert 1 < eviction["next_seq"] < end
             with seriatim.follow(1, "events", channel=IPC, aeron_dir=aeron_dir) as uncontended:
                 all_events, alone_s = timed(lambda: take_until(uncontended, end))

@@ -15,6 +15,7 @@ from seriatim.recorder.replica import RecordingReplica
 from seriatim.sequencer.replica import Replica
 from tests.bus.bus_help import instrument
 from tests.recorder.recorder_help import replayed_events, running
+from tests.waiting import TIMEOUT_S
 
 
 def test_a_closed_replica_raises():
@@ -96,7 +97,9 @@ for call in (lambda: replica.state, lambda: read_wal(SlowPath("journal"), 1, 1, 
 
 
 def run_program(program: str) -> None:
-    result = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=60, check=False)
+    result = subprocess.run(
+        [sys.executable, "-c", program], capture_output=True, text=True, timeout=TIMEOUT_S, check=False
+    )
     assert result.returncode == 0, result.stderr
 
 

@@ -46,7 +46,7 @@ from seriatim.tools.output.tables import console
 from seriatim.tools.top import view
 from seriatim.venue.plan import plan_components
 from seriatim.venue.settings_files import api_key
-from tests.bus.bus_help import replayed, wait_for
+from tests.bus.bus_help import replayed
 from tests.bus.faults.test_full_disk import on_a_small_disk
 from tests.files import open_files
 from tests.recorder.recorder_help import (
@@ -61,6 +61,7 @@ from tests.recorder.recorder_help import (
     take_until,
 )
 from tests.sinks.sink_thread import sink_thread
+from tests.waiting import TIMEOUT_S, wait_for
 
 log = Log("seriatim.test")
 
@@ -206,9 +207,9 @@ def test_a_sink_closes_removed_segments_while_its_store_is_down(venue_folder: Pa
         return ParquetStore(tables, journal)
 
     with sink_thread(folder, open_once) as sink:
-        wait_for(lambda: (sink.metric("seq") or 0) >= first_seqs[-1], 60)
+        wait_for(lambda: (sink.metric("seq") or 0) >= first_seqs[-1])
         tables.rename(venue_folder / "away")
-        wait_for(lambda: sink.logged("nothing can be written"), 60)
+        wait_for(lambda: sink.logged("nothing can be written"))
         for first in first_seqs[:-2]:
             segment_path(folder, first).unlink()
         wait_for(lambda: not open_removed_segments(folder))
@@ -228,7 +229,7 @@ def test_a_recorder_closes_the_segments_that_it_removes(venue_folder: Path, aero
     first_seqs, folder = record(venue_folder), venue_folder / "small"
     config = RecorderConfig(**settings(venue_folder, keep_bytes=0, aeron_dir=aeron_dir))
     with LogClaim(folder, "ledger") as claim, recording(config):
-        with follow(1, "events", channel=IPC, aeron_dir=aeron_dir, timeout_s=30.0) as follower:
+        with follow(1, "events", channel=IPC, aeron_dir=aeron_dir, timeout_s=TIMEOUT_S) as follower:
             take_until(follower, first_seqs[-1])
         wait_for(lambda: recorder_counters(aeron_dir)["followers"] == 0)
         claim.advance(first_seqs[-1])

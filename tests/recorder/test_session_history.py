@@ -30,9 +30,10 @@ from seriatim.recorder.truncation.truncate import truncate
 from seriatim.schemas import Boolean, FollowEnd, Roles, SetNumbers, Side
 from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.venue.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, order, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, order
 from tests.files import flip_all
 from tests.recorder.recorder_help import RecorderProcess, node_without_ticks, record_once, running
+from tests.waiting import wait_for
 
 COMMAND_HEADER = struct.Struct("<QII")
 """The header of a command body: its seq, its length, and padding."""

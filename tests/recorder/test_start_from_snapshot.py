@@ -12,7 +12,7 @@ from seriatim.recorder.event_log import EventLog
 from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.tools.journal.state import journal_state
 from seriatim.venue.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, send_all, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, send_all
 from tests.files import flip
 from tests.recorder.recorder_help import (
     RecorderProcess,
@@ -23,6 +23,7 @@ from tests.recorder.recorder_help import (
     run_journal,
     started,
 )
+from tests.waiting import wait_for
 
 STATE_KEYS = ("seq", "outcome_hash", "state_hash")
 
@@ -79,7 +80,7 @@ def test_a_recorder_takes_snapshots_and_starts_from_them(tmp_path: Path, aeron_d
             for count in (1, 2, 3):
                 send_all(client, flow(first_id, 2_000, first_id=first_id))
                 first_id += 2_000
-                wait_for(lambda count=count: len(scan(journal).snapshots) >= count, 120)
+                wait_for(lambda count=count: len(scan(journal).snapshots) >= count)
             recorder.kill()
             recorder.start()
             assert recorder.wait_for("recorder started")["seq"] >= 1_000

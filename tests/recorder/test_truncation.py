@@ -24,7 +24,7 @@ from seriatim.recorder.truncation.truncate import truncate
 from seriatim.tools.journal import command as journal_commands
 from seriatim.tools.journal.state import journal_state
 from seriatim.venue.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, has_logged, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS, has_logged
 from tests.command_line import error_of, output_of, run_main
 from tests.files import flip
 from tests.recorder.recorder_help import (
@@ -36,6 +36,7 @@ from tests.recorder.recorder_help import (
     started,
     take_until,
 )
+from tests.waiting import wait_for
 
 STATE_KEYS = ("seq", "outcome_hash", "state_hash")
 log = Log("seriatim.test")

@@ -15,7 +15,8 @@ from seriatim.journal.storage.bounds import journal_end, journal_start
 from seriatim.schemas import OutcomeKind
 from seriatim.tools.drill.years.traders.base import BARRIER, TIMEOUT_S
 from seriatim.tools.drill.years.traders.python import new_order
-from tests.bus.bus_help import stamped, wait_for
+from tests.bus.bus_help import stamped
+from tests.waiting import wait_for
 
 ACCOUNT = 7
 INTERVAL_S = 0.01
@@ -77,7 +78,7 @@ class OrderFlow:
 
     def check(self, journal: Path) -> None:
         """The journal must have each acknowledged order at its seq, and no order twice."""
-        wait_for(lambda: journal_end(journal) >= max(self.acks).seq, TIMEOUT_S)
+        wait_for(lambda: journal_end(journal) >= max(self.acks).seq)
         first_seq, sessions = journal_start(journal), {ack.session for ack in self.acks}
         logged = [Ack(*command[:3]) for command in stamped(journal) if command.session in sessions and command.number]
         assert {ack for ack in self.acks if ack.seq >= first_seq} - set(logged) == set()
@@ -85,7 +86,7 @@ class OrderFlow:
 
     def _await_ack(self) -> None:
         count = len(self.acks)
-        wait_for(lambda: len(self.acks) > count or (self._sending.done() and self._sending.result()), TIMEOUT_S)
+        wait_for(lambda: len(self.acks) > count or (self._sending.done() and self._sending.result()))
 
     def _send(self, client: Client) -> None:
         """Send orders and record their acks. A resent order may get an OUTCOME, plus its events if a recorder runs."""

@@ -1,7 +1,7 @@
 """The commands and the output in docs/operations/administration.md are current."""
 
 import re
-import time
+from contextlib import suppress
 from pathlib import Path
 
 import click
@@ -11,6 +11,7 @@ from click.testing import CliRunner
 from seriatim.tools.admin import command
 from seriatim.tools.main import cli
 from seriatim.venue.supervisor.node import SupervisedNode
+from tests.waiting import wait_for
 
 PAGE = (Path(__file__).parents[2] / "docs/operations/administration.md").read_text()
 COMMAND_LINES = re.findall(r"^\| `seriatim admin (.*?)` \|", PAGE, re.MULTILINE)
@@ -27,9 +28,8 @@ def test_admin_show_prints_the_output_on_the_page(tmp_path: Path):
             return table_lines(run_command(f"seriatim admin show {venue.journal}", venue))
 
         # Wait until the node has noticed that the commands' client has disconnected.
-        deadline_s = time.monotonic() + 60
-        while current_table() != table_lines(output) and time.monotonic() < deadline_s:
-            time.sleep(0.1)
+        with suppress(AssertionError):  # the comparison below shows the difference
+            wait_for(lambda: current_table() == table_lines(output))
         assert current_table() == table_lines(output)
 
 

@@ -18,6 +18,7 @@ from seriatim.aeron import Channel
 from seriatim.gateways.fix.message import Message
 from seriatim.recorder import event_log
 from seriatim.recorder.follow import Follower
+from tests.waiting import TIMEOUT_S
 
 
 def test_a_former_path_is_the_current_module():
@@ -71,7 +72,9 @@ def test_is_loopback_of_the_first_release_is_still_offered():
 
 def test_every_form_of_import_works_as_the_first_import():
     program = "import seriatim.users; from seriatim import counts; from seriatim.trust import read_key\n"
-    subprocess.run([sys.executable, "-c", program + "seriatim.users.User, counts.Counts"], check=True, timeout=60)
+    subprocess.run(
+        [sys.executable, "-c", program + "seriatim.users.User, counts.Counts"], check=True, timeout=TIMEOUT_S
+    )
 
 
 def test_a_pickle_that_names_a_former_path_loads():
@@ -117,7 +120,7 @@ from seriatim.journal import verify
 from seriatim.journal.event_log import examine
 assert callable(verify) and callable(examine)
 """
-    subprocess.run([sys.executable, "-c", program], check=True, timeout=60)
+    subprocess.run([sys.executable, "-c", program], check=True, timeout=TIMEOUT_S)
 
 
 def test_an_unknown_module_is_still_not_found():
@@ -144,7 +147,7 @@ def load(_):
 with ThreadPoolExecutor(8) as pool:
     list(pool.map(load, range(8)))
 """
-    subprocess.run([sys.executable, "-c", program], check=True, timeout=60)
+    subprocess.run([sys.executable, "-c", program], check=True, timeout=TIMEOUT_S)
 
 
 def test_a_former_submodule_is_an_attribute_of_its_package():
@@ -152,7 +155,7 @@ def test_a_former_submodule_is_an_attribute_of_its_package():
 import seriatim.journal, seriatim.sequencer
 seriatim.users.User, seriatim.journal.segment.Segment, seriatim.journal.event_log.Told, seriatim.sequencer.follow.Follow
 """
-    subprocess.run([sys.executable, "-c", program], check=True, timeout=60)
+    subprocess.run([sys.executable, "-c", program], check=True, timeout=TIMEOUT_S)
 
 
 @pytest.mark.parametrize("name", ["seriatim.simulator:SimulatedClient", "seriatim.journal.event_log:encode_record"])

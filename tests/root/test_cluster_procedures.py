@@ -28,8 +28,9 @@ from seriatim.tools.drill.years.traders.base import TIMEOUT_S
 from seriatim.tools.drill.years.venue import DrillVenue
 from seriatim.venue.supervisor.driver import fresh_aeron_dir
 from seriatim.venue.supervisor.process import SupervisedProcess, start_together
-from tests.bus.bus_help import has_logged, wait_for
+from tests.bus.bus_help import has_logged
 from tests.command_line import output_of, run_main, run_process
+from tests.waiting import wait_for
 
 NETWORK = "10.0.0.", "127.0.31."
 IDS = 1, 2, 3
@@ -103,7 +104,7 @@ def settled_status(venue: ClusterVenue) -> dict[str, Any]:
         is_settled = all(member.get("state") == "running" and member["seq"] >= seq for member in members)
         return found if found["leader"] and is_settled else None
 
-    return wait_for(settled, TIMEOUT_S)
+    return wait_for(settled)
 
 
 def create(operator: Operator) -> ClusterVenue:
@@ -154,7 +155,7 @@ def repair_a_segment(operator: Operator, venue: ClusterVenue) -> None:
         machine.member.stop()
         segment_path(machine.journal, scan(machine.journal).segments[0]).rename("damaged-segment")
         machine.member.start()
-        wait_for(lambda: has_logged(machine.member, "journal repaired"), TIMEOUT_S)
+        wait_for(lambda: has_logged(machine.member, "journal repaired"))
         venue.start()
         settled_status(venue)
 
@@ -175,7 +176,7 @@ def skip_a_poison_command(operator: Operator, venue: ClusterVenue) -> None:
                     machine.member.start()
             return all(member.get("seq", 0) >= seq for member in status()["members"])
 
-        wait_for(is_skipped_everywhere, 3 * TIMEOUT_S)
+        wait_for(is_skipped_everywhere)
         for machine in venue.machines.values():  # these may have crashed on the command, or be about to
             machine.recorder.kill(), machine.publisher.kill()
         venue.start()
@@ -193,7 +194,7 @@ def lose_a_member(operator: Operator, venue: ClusterVenue) -> None:
             """Return whether each claim of member 3 is live. A live claim would reappear after its release."""
             return [claim.is_alive for journal in journals for claim in readers(journal) if claim.name == "member-3"]
 
-        wait_for(lambda: claims() == [False, False], TIMEOUT_S)
+        wait_for(lambda: claims() == [False, False])
         for journal in journals:
             operator.type(release, replacing=("member-2/journal", journal))
         assert claims() == []
@@ -231,7 +232,7 @@ def start_new_member(operator: Operator, venue: ClusterVenue, member: int) -> No
     distribute_the_file(venue)
     venue.machines[member] = Machine(operator, member, Path())
     venue.start()
-    wait_for(lambda: member in status()["voters"], TIMEOUT_S)
+    wait_for(lambda: member in status()["voters"])
     settled_status(venue)
 
 

@@ -3,6 +3,8 @@
 import subprocess
 import sys
 
+from tests.waiting import TIMEOUT_S
+
 AS_ANOTHER_USER = """
 import os
 from pathlib import Path
@@ -30,7 +32,7 @@ with MediaDriver(counters_buffer_bytes=1 << 20) as driver:
 
 def test_an_inaccessible_driver_is_reported_as_a_permission_error():
     result = subprocess.run(
-        [sys.executable, "-c", AS_ANOTHER_USER], capture_output=True, text=True, check=True, timeout=60
+        [sys.executable, "-c", AS_ANOTHER_USER], capture_output=True, text=True, check=True, timeout=TIMEOUT_S
     )
     lines = result.stdout.splitlines()
     assert len(lines) == 3

@@ -22,6 +22,7 @@ from seriatim.journal.storage.tail import TailDamaged
 from seriatim.journal.storage.wal import WalDamaged
 from seriatim.sequencer.node.lifecycle import NodeLifecycle
 from tests.tidy.repository import syntax_tree, written
+from tests.waiting import TIMEOUT_S
 
 CONTROL_FLOW = {"Rejection", "Stopped", "Terminated", "_Stopped"}
 """Exceptions that report no error, and that `except SeriatimError` must not intercept."""
@@ -99,7 +100,7 @@ def time_out() -> None:
 
 def test_the_error_of_a_pool_worker_reaches_its_parent():
     with multiprocessing.get_context("spawn").Pool(1) as pool, pytest.raises(OutcomeUnknown) as raised:
-        pool.apply_async(time_out).get(timeout=120)
+        pool.apply_async(time_out).get(timeout=TIMEOUT_S)
     assert (raised.value.session, raised.value.first, raised.value.last) == (3, 7, 9)
 
 

@@ -29,6 +29,7 @@ from seriatim.venue.supervisor.driver import supervised_driver
 from seriatim.venue.supervisor.process import STOP_TIMEOUT_S
 from tests.bus.bus_help import popen
 from tests.command_line import error_of, output_of
+from tests.waiting import TIMEOUT_S
 
 OLD_LOGIC = ["--logic-version", "6"]
 
@@ -167,7 +168,7 @@ def require_keys(operator: Operator) -> None:
         operator.type("seriatim recorder my-journal my-log --key-file venue.key --users users.toml")
         with supervised_driver() as other_machine:
             config = ClientConfig(
-                aeron_dir=other_machine, ingress=ingress, user="desk", key_file="desk.key", timeout_s=60
+                aeron_dir=other_machine, ingress=ingress, user="desk", key_file="desk.key", timeout_s=TIMEOUT_S
             )
             with Client(config) as client:
                 client.call(NewOrder(1, 1, Side.SELL, 1, 20_000, account=7))

@@ -17,6 +17,7 @@ from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.follow import follow, follow_async
 from seriatim.sequencer.node import Node
 from seriatim.sequencer.replica import Replica
+from tests.waiting import TIMEOUT_S
 
 PUBLIC = {
     "AsyncClient": AsyncClient,
@@ -66,5 +67,7 @@ def test_each_name_can_be_imported_first(name: str):
 
 
 def run(program: str) -> str:
-    result = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True, timeout=60)
+    result = subprocess.run(
+        [sys.executable, "-c", program], capture_output=True, text=True, check=True, timeout=TIMEOUT_S
+    )
     return result.stdout.strip()

@@ -28,8 +28,8 @@ from seriatim.tools.drill.years.traders.base import TIMEOUT_S
 from seriatim.tools.drill.years.venue import DrillVenue
 from seriatim.venue.supervisor.driver import fresh_aeron_dir, supervised_driver
 from seriatim.venue.supervisor.process import SupervisedProcess, start_together
-from tests.bus.bus_help import wait_for
 from tests.command_line import output_of, run_main
+from tests.waiting import wait_for
 
 HOME, FILE = Path(), Path("cluster.toml")
 SHARED_FILES = "cluster.toml", "ca.pem", "operator.key"
@@ -121,7 +121,7 @@ def start_learners(venue: GrowingVenue, folder: Path) -> None:
     members = load_cluster(folder / FILE).members
     for stage in ("driver", "node"):
         start_together(machine.processes[stage] for machine in venue.others)
-    wait_for(lambda: status(folder)["voters"] == [member.id for member in members], TIMEOUT_S)
+    wait_for(lambda: status(folder)["voters"] == [member.id for member in members])
     start_together(machine.processes[name] for machine in venue.others for name in ("recorder", "marketdata"))
 
 
@@ -170,12 +170,10 @@ def add_a_standby(operator: Operator, venue: GrowingVenue) -> Machine:
 
 def await_standby(operator: Operator, venue: GrowingVenue, machine: Machine) -> None:
     seq = journal_end(venue.journal)
-    wait_for(lambda: journal_end(machine.folder / "standby-101/journal") >= seq, TIMEOUT_S)
+    wait_for(lambda: journal_end(machine.folder / "standby-101/journal") >= seq)
     (show,) = operator.read("disaster-recovery", "Watch a standby")
     with chdir(machine.folder):
-        wait_for(
-            lambda: "Standby 101 is copying from member" in run_main(*local(operator.follow(show))).stdout, TIMEOUT_S
-        )
+        wait_for(lambda: "Standby 101 is copying from member" in run_main(*local(operator.follow(show))).stdout)
 
 
 def recover(operator: Operator, venue: GrowingVenue, survivor: Machine, hosts: str = "") -> int:
@@ -203,7 +201,7 @@ def lose_the_majority(operator: Operator, venue: GrowingVenue) -> None:
     with operator.under_load():
         stop_clients(operator)
         seq = max(member.get("seq", 0) for member in status(HOME)["members"])
-        wait_for(lambda: journal_end(venue.journal) >= seq, TIMEOUT_S)
+        wait_for(lambda: journal_end(venue.journal) >= seq)
         for machine in venue.others:
             machine.lose()
         venue.stop()

@@ -26,11 +26,12 @@ from seriatim.gateways.http.keys import hash_of
 from seriatim.venue.supervisor.driver import supervised_driver
 from seriatim.venue.supervisor.process import start_together
 from seriatim.venue.supervisor.services import GatewayProcess
-from tests.bus.bus_help import instrument, popen, wait_for
-from tests.cluster.cluster_help import BOUND_S, followers, logons, new_cluster
+from tests.bus.bus_help import instrument, popen
+from tests.cluster.cluster_help import followers, logons, new_cluster
 from tests.command_line import output_of, run_main
 from tests.gateways.deployment import order
 from tests.gateways.http_venue import KEYS, HttpClient
+from tests.waiting import TIMEOUT_S, wait_for
 
 
 class Venue:
@@ -63,7 +64,7 @@ class Venue:
             stack.callback(gateway.close)
         start_together(gateways)
         self.http_gateway, self.fix_gateway = gateways
-        self.web = HttpClient(self.http_gateway.port, timeout_s=BOUND_S)
+        self.web = HttpClient(self.http_gateway.port, timeout_s=TIMEOUT_S)
 
     @staticmethod
     def _files(machine: int) -> list[str]:
@@ -81,7 +82,7 @@ class Venue:
             self.admin(line.removeprefix("seriatim admin"))
 
     def config(self, user: str, key_file: Path | str) -> ClientConfig:
-        settings = {"aeron_dir": self.driver, "recorder": self.channel, "timeout_s": BOUND_S}
+        settings = {"aeron_dir": self.driver, "recorder": self.channel, "timeout_s": TIMEOUT_S}
         return client_config(self.cluster.config, user=user, key_file=key_file, **settings)
 
     def can_trade(self, user: str, key_file: Path | str, account: int = 0) -> bool:
@@ -93,11 +94,11 @@ class Venue:
         """Connect a client and a follower with this key, and check that both are refused after the block."""
         target = {"aeron_dir": self.driver, "channel": self.channel, "user": user, "key_file": key_file}
         with Client(self.config(user, key_file)) as client, seriatim.follow(1, "events", **target) as follower:
-            wait_for(follower.poll, BOUND_S)
+            wait_for(follower.poll)
             yield client
             for connection, error in ((client, LogonRefused), (follower, FollowRefused)):
                 with pytest.raises(error):
-                    wait_for(lambda connection=connection: (connection.poll(), False)[1], BOUND_S)
+                    wait_for(lambda connection=connection: (connection.poll(), False)[1])
 
     def fix(self, sender: str, password_file: str | None = None) -> FixClient:
         password = read_key(password_file).decode() if password_file else ""
@@ -107,13 +108,13 @@ class Venue:
             sender=sender,
             target="SERIATIM",
             password=password,
-            timeout_s=BOUND_S,
+            timeout_s=TIMEOUT_S,
             heartbeat_s=600,
         )
 
 
 def wait_logged(text: str) -> None:
-    wait_for(lambda: Path("recorder.log").exists() and text in Path("recorder.log").read_text(), BOUND_S)
+    wait_for(lambda: Path("recorder.log").exists() and text in Path("recorder.log").read_text())
 
 
 def bearer(key_file: str) -> dict[str, str]:
@@ -148,10 +149,10 @@ def change_api_keys(venue: Venue) -> None:
     for key_file, change in (("bot.key", "rotate"), ("bot-2.key", "remove")):
         assert venue.web.request("GET", path, headers=bearer(key_file)).status == 200
         with connect(f"ws://127.0.0.1:{venue.web.port}/stream", additional_headers=bearer(key_file)) as stream:
-            stream.recv(BOUND_S)
+            stream.recv(TIMEOUT_S)
             venue.follow("API keys", change)
             with pytest.raises(ConnectionClosed, match="1008"):
-                stream.recv(BOUND_S)
+                stream.recv(TIMEOUT_S)
         assert venue.web.request("GET", path, headers=bearer(key_file)).status == 401
 
 
@@ -161,7 +162,7 @@ def change_fix_clients(venue: Venue) -> None:
         with venue.fix("ACME", password_file) as client:
             venue.follow("FIX clients", change)
             with pytest.raises(Disconnected):
-                client.receive(BOUND_S)
+                client.receive(TIMEOUT_S)
         with pytest.raises(Disconnected):
             venue.fix("ACME", password_file).log_on()
 
@@ -196,7 +197,7 @@ def add_user_while_a_member_is_down(venue: Venue) -> None:
     assert (result.returncode, failed) == (1, [absent.id])
     assert f"not applied by member {absent.id};" in result.stderr
     absent.start()
-    wait_for(lambda: all(member["responds"] for member in cluster_status(venue.cluster.config)["members"]), BOUND_S)
+    wait_for(lambda: all(member["responds"] for member in cluster_status(venue.cluster.config)["members"]))
     venue.admin("user add late late.key")
     venue.cluster.await_caught_up()
     output_of("cluster", "transfer", venue.cluster.file, "--to", absent.id)
@@ -218,7 +219,7 @@ def test_each_change_is_made_on_three_members_and_disturbs_nobody_else(tmp_path:
         for change in changes:
             change(venue)
             fix.send("D", order(change.__name__, 1, 1, "0.01"))
-            assert fix.receive(BOUND_S)[39] == "0"
+            assert fix.receive(TIMEOUT_S)[39] == "0"
             assert venue.web.order("buy", 1, "0.01").status == 201
         flow.finish()
         flow.check(venue.cluster.members[0].journal)

@@ -5,6 +5,7 @@ import sys
 from pathlib import Path
 
 from seriatim.venue.supervisor.node import SupervisedNode
+from tests.waiting import TIMEOUT_S
 
 HEAVY = {"asyncio", "numpy", "pygments", "rich", "seriatim.client", "seriatim.engine", "structlog"}
 
@@ -23,7 +24,7 @@ def test_the_node_and_journal_tools_import_no_heavy_modules(tmp_path: Path):
 
     def loaded_by(*arguments: str | Path) -> set[str]:
         command = [sys.executable, "-c", RECORD_MODULES, modules_file, *arguments]
-        subprocess.run(command, capture_output=True, check=True, timeout=60)
+        subprocess.run(command, capture_output=True, check=True, timeout=TIMEOUT_S)
         return set(modules_file.read_text().split())
 
     options = ("--segment-mib", "2")

@@ -14,7 +14,7 @@ import pytest
 
 from seriatim.errors import ConfigError, NodeFailed
 from seriatim.tools.testing import ClusterProcesses
-from tests.bus.bus_help import wait_for
+from tests.waiting import wait_for
 
 BOUND_S = 200
 HEAD = """
@@ -98,7 +98,7 @@ def test_failure(cluster):
     logs = output.split("seriatim cluster logs")[1]
     assert re.search(r"(?s)member 4 +info: node started.*the test +kills member 1.*fills the disk of member 5", logs)
     assert [path.exists() for paths in reported_paths(tmp_path) for path in paths] == [False] * 12
-    wait_for(lambda: not processes_in(tmp_path), BOUND_S)  # a killed member's peer service exits on its own
+    wait_for(lambda: not processes_in(tmp_path))  # a killed member's peer service exits on its own
 
 
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGKILL], ids=lambda number: number.name)
@@ -111,12 +111,12 @@ def test_it(cluster):
     time.sleep(1_000)
 """
     with user_pytest(tmp_path, source) as process:
-        ((folder, *drivers),) = wait_for(lambda: reported_paths(tmp_path), BOUND_S)
+        ((folder, *drivers),) = wait_for(lambda: reported_paths(tmp_path))
         assert len(processes_in(tmp_path)) >= 7
         assert all(driver.exists() for driver in drivers)
         process.send_signal(number)
         process.wait(BOUND_S)
-    wait_for(lambda: not processes_in(tmp_path), BOUND_S)
+    wait_for(lambda: not processes_in(tmp_path))
     assert not any(driver.exists() for driver in drivers)
     assert number == signal.SIGKILL or not folder.exists()
 

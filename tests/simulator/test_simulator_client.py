@@ -31,6 +31,7 @@ from seriatim.schemas import (
     TimeInForce,
 )
 from seriatim.simulator import SimulatedClient, SimulatedVenue
+from tests.waiting import TIMEOUT_S
 
 ONE = Decimal(mantissa=1, exponent=0)
 TERMS = DefineInstrument(instrument=9, symbol="SIM", tick_size=ONE, lot_size=ONE)
@@ -214,7 +215,9 @@ for seed in range(200):
             continue
         raise SystemExit("a venue that has ended was used")
 """
-    result = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=60, check=False)
+    result = subprocess.run(
+        [sys.executable, "-c", program], capture_output=True, text=True, timeout=TIMEOUT_S, check=False
+    )
     assert (result.returncode, result.stderr) == (0, "")
 
 
@@ -277,7 +280,7 @@ def test_without_a_recorder_missed_events_are_counted():
         client = venue.client(**restart)
         with pytest.raises(NoRecorder):
             client.orders()
-        assert client.wait(20.0)
+        assert client.wait(TIMEOUT_S)
         missed = [(EventKind.EVENTS_MISSED, 3, MissedReason.NO_RECORDER)]
         assert client.poll()[["kind", "quantity", "reason"]].tolist() == missed
         venue.start_recorder()

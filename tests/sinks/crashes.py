@@ -28,7 +28,7 @@ from seriatim.tools.drill.options import seed_or_random
 from seriatim.tools.options.param_types import Integer
 from seriatim.venue.runtime.scratch import scratch_folder
 from seriatim.venue.supervisor.process import SupervisedProcess
-from tests.bus.bus_help import instrument, wait_for
+from tests.bus.bus_help import instrument
 from tests.gateways.deployment import Deployment
 from tests.gateways.faulty_link import ALL_UDP
 from tests.gateways.http_venue import HttpClient
@@ -45,6 +45,7 @@ from tests.sinks.store_readers import (
     expected_contents,
     write,
 )
+from tests.waiting import wait_for
 
 TRADERS = "alice", "bob"
 ORDERS_PER_BATCH = 50
@@ -174,7 +175,7 @@ def run_crash_test(folder: Path, seed: int, seconds: float) -> dict[str, Any]:
             trader.finish()
         _await_log(deployment, log)
         expected = expected_contents(log)
-        wait_for(lambda: 2 * len(expected.trades) <= sum(map(Trader.read_executions, traders)), FINISH_S)
+        wait_for(lambda: 2 * len(expected.trades) <= sum(map(Trader.read_executions, traders)))
         for sink, store in zip(sinks.values(), stores, strict=True):
             sink.kill()
             write(log, store)
@@ -227,7 +228,7 @@ def _await_log(deployment: Deployment, log: Path) -> None:
     """Wait until the recorder has caught up."""
     with deployment.node.client() as client, EventLog(log) as events:
         last_seq = int(administer(client, instrument())["seq"][0])
-        wait_for(lambda: events.next_seq > last_seq, FINISH_S)
+        wait_for(lambda: events.next_seq > last_seq)
 
 
 @click.command()

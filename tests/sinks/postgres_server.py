@@ -16,7 +16,7 @@ import psycopg
 import pytest
 
 from seriatim.venue.supervisor.helpers import free_port
-from tests.bus.bus_help import wait_for
+from tests.waiting import TIMEOUT_S, wait_for
 
 BIN = next(iter(sorted(glob("/usr/lib/postgresql/*/bin"), reverse=True)), None)
 PGBOUNCER = shutil.which("pgbouncer", path=f"{os.environ['PATH']}:/usr/sbin")
@@ -74,7 +74,7 @@ class PostgresServer:
         options = ["-D", str(self.folder / "data"), "-p", str(self.port), "-k", str(self.folder), "-h", self._host]
         options += ["-c", "wal_level=logical"]
         devnull = subprocess.DEVNULL
-        deadline = time.monotonic() + 30
+        deadline = time.monotonic() + TIMEOUT_S
         self.process = None
         while True:
             if self.process is None or self.process.poll() is not None:
@@ -97,7 +97,7 @@ class PostgresServer:
     def __exit__(self, *_: object) -> None:
         assert self.process is not None
         self.process.send_signal(signal.SIGQUIT)
-        self.process.wait(30)
+        self.process.wait(TIMEOUT_S)
         self._scratch.cleanup()
 
     @contextmanager

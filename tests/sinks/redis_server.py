@@ -11,7 +11,7 @@ import pytest
 from redis import Redis
 
 from seriatim.venue.supervisor.helpers import free_port
-from tests.bus.bus_help import wait_for
+from tests.waiting import wait_for
 
 PROGRAM = shutil.which("redis-server")
 
@@ -40,7 +40,7 @@ class RedisServer:
         assert PROGRAM is not None
         location_options = ("--bind", self._host, "--port", str(self.port), "--dir", str(self.folder))
         self.process = subprocess.Popen([PROGRAM, *location_options, *self._options], stdout=subprocess.DEVNULL)
-        wait_for(self._is_ready, 30)
+        wait_for(self._is_ready)
 
     def _is_ready(self) -> bool:
         with socket.socket() as probe:

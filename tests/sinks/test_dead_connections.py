@@ -12,13 +12,14 @@ from seriatim.sinks.postgres_connection import SET_TIMEOUTS
 from seriatim.sinks.store import Checkpoint
 from seriatim.tools.testing import NodeProcess
 from seriatim.venue.supervisor.services import RecorderProcess
-from tests.bus.bus_help import instrument, order, wait_for
+from tests.bus.bus_help import instrument, order
 from tests.gateways.faulty_link import Fault
 from tests.gateways.networks import DESK, Machines, inside, machines
 from tests.sinks.crashes import SinkProcess
 from tests.sinks.postgres_server import PostgresServer
 from tests.sinks.redis_server import RedisServer
 from tests.sinks.store_readers import PostgresReader, RedisReader, StoreReader
+from tests.waiting import wait_for
 
 DETECTION_S = 60.0
 """The time allowed for detecting a dead connection. With Linux's TCP defaults it would take 15 minutes or more."""
@@ -65,7 +66,7 @@ def check_reconnects(folder: Path, network: Machines, store: StoreReader, port: 
             wait_for(lambda: len(store.contents().orders) == 1)
             network.cable.inject(port(), CUT)
             client.call(order(2))
-            wait_for(lambda: len(store.contents().orders) == 2, DETECTION_S)
+            wait_for(lambda: len(store.contents().orders) == 2)
 
 
 def test_a_sink_detects_a_dead_postgres_connection(tmp_path: Path, network: Machines, postgres: PostgresServer):

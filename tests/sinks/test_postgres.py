@@ -13,9 +13,9 @@ from seriatim.recorder.event_log import NO_EVENTS, Events
 from seriatim.sinks.postgres import PostgresStore
 from seriatim.sinks.postgres_schema import MIGRATIONS
 from seriatim.sinks.store import Checkpoint, StoreBusy, StoreUnavailable, Superseded
-from tests.bus.bus_help import wait_for
 from tests.sinks.postgres_server import PostgresServer
 from tests.sinks.store_readers import write_batch
+from tests.waiting import wait_for
 
 LOCK_WAIT_QUERY = "SELECT true FROM pg_stat_activity WHERE wait_event_type = 'Lock'"
 

@@ -17,13 +17,13 @@ from seriatim.sinks.postgres_schema import MIGRATIONS
 from seriatim.sinks.source import journal_id_of
 from seriatim.sinks.store import StoreBusy, StoreUnavailable
 from seriatim.venue.supervisor.helpers import free_port
-from tests.bus.bus_help import popen, wait_for
+from tests.bus.bus_help import popen
 from tests.sinks.crashes import SinkProcess
 from tests.sinks.postgres_server import PostgresServer
 from tests.sinks.sink_thread import SinkThread, sink_thread
 from tests.sinks.store_readers import Contents, PostgresReader, events_of, expected_contents, write, write_batch
+from tests.waiting import TIMEOUT_S, wait_for
 
-BOUND_S = 60.0
 LOCK_WAITS = "SELECT pid FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND datname = current_database()"
 SLOW_LARGE_BATCHES = """
     CREATE FUNCTION delay() RETURNS trigger LANGUAGE plpgsql AS $$
@@ -44,7 +44,7 @@ def create_tables(log: Path, store: PostgresReader) -> None:
 
 def await_end(log: Path, sink: SinkThread) -> None:
     with EventLog(log) as events:
-        wait_for(lambda: sink.metric("seq") == events.next_seq - 1 and sink.metric("connected"), BOUND_S)
+        wait_for(lambda: sink.metric("seq") == events.next_seq - 1 and sink.metric("connected"))
 
 
 def test_behind_pgbouncer_the_sink_writes_and_refills(
@@ -60,7 +60,7 @@ def test_behind_pgbouncer_the_sink_writes_and_refills(
             assert not sink.logged("nothing can be written")
             events = sink.metric("events") or 0
             postgres.execute("ALTER SCHEMA seriatim RENAME TO lost", store.name)
-            wait_for(lambda: sink.metric("events") == 2 * events, BOUND_S)
+            wait_for(lambda: sink.metric("events") == 2 * events)
     assert store.contents() == expected
 
 
@@ -72,9 +72,9 @@ def test_commits_that_a_failover_loses_on_a_quiet_venue_are_written_again(
     with sink_thread(log, partial(PostgresStore, store.address)) as sink:
         await_end(log, sink)
         postgres.execute("DROP DATABASE failing (FORCE)")
-        wait_for(lambda: sink.metric("connected") == 0, BOUND_S)
+        wait_for(lambda: sink.metric("connected") == 0)
         postgres.execute("ALTER DATABASE standby RENAME TO failing")
-        wait_for(lambda: sink.metric("connected") and store.contents() == expected, BOUND_S)
+        wait_for(lambda: sink.metric("connected") and store.contents() == expected)
 
 
 def test_the_store_location_does_not_depend_on_which_host_responds(postgres: PostgresServer):
@@ -128,15 +128,15 @@ def test_a_database_that_refuses_every_batch_does_not_count_as_connected(
     with psycopg.connect(store.address) as holder:
         holder.execute("LOCK seriatim.orders")
         with sink_thread(log, partial(PostgresStore, store.address)) as sink:
-            ((backend,),) = wait_for(lambda: postgres.fetch_all(LOCK_WAITS, store.name), BOUND_S)
-            wait_for(lambda: reported[-1:] == [1], BOUND_S)
+            ((backend,),) = wait_for(lambda: postgres.fetch_all(LOCK_WAITS, store.name))
+            wait_for(lambda: reported[-1:] == [1])
             postgres.execute(f"SELECT pg_cancel_backend({backend})")
-            wait_for(lambda: sink.logged("sink started") == 2, BOUND_S)
+            wait_for(lambda: sink.logged("sink started") == 2)
             reported.clear()
-            wait_for(lambda: len(reported) > 1, BOUND_S)
+            wait_for(lambda: len(reported) > 1)
             assert reported[-1] == 0
             holder.rollback()
-            wait_for(lambda: reported[-1] == 1, BOUND_S)
+            wait_for(lambda: reported[-1] == 1)
 
 
 def test_a_migration_may_exceed_the_transaction_timeout(postgres: PostgresServer, monkeypatch: pytest.MonkeyPatch):
@@ -151,9 +151,9 @@ def test_the_sink_waits_for_a_read_only_database(log: Path, postgres: PostgresSe
     store = PostgresReader(postgres, "read_only")
     postgres.execute("ALTER DATABASE read_only SET default_transaction_read_only = on")
     with sink_thread(log, partial(PostgresStore, store.address)) as sink:
-        wait_for(lambda: sink.logged("read-only transaction") and sink.metric("connected") == 0, BOUND_S)
+        wait_for(lambda: sink.logged("read-only transaction") and sink.metric("connected") == 0)
         postgres.execute("ALTER DATABASE read_only ALLOW_CONNECTIONS false")
-        wait_for(lambda: sink.logged("not currently accepting connections"), BOUND_S)
+        wait_for(lambda: sink.logged("not currently accepting connections"))
         postgres.execute("ALTER DATABASE read_only RESET default_transaction_read_only")
         postgres.execute("ALTER DATABASE read_only ALLOW_CONNECTIONS true")
         await_end(log, sink)
@@ -193,7 +193,7 @@ def test_all_tables_can_be_replicated_logically(
     subscribe = f"CREATE SUBSCRIPTION venue CONNECTION '{store.address}' PUBLICATION venue"
     postgres.execute(f"{subscribe} WITH (create_slot = false, copy_data = false)", replica.name)
     write(log, store)
-    wait_for(lambda: replica.contents() == expected, BOUND_S)
+    wait_for(lambda: replica.contents() == expected)
     postgres.execute("DROP SUBSCRIPTION venue", replica.name)
 
 
@@ -223,8 +223,8 @@ def test_a_sink_that_waits_on_a_lock_stops_on_sigterm(log: Path, postgres: Postg
         holder.execute(f"LOCK seriatim.{table}".encode())
         try:
             sink.spawn()
-            wait_for(lambda: postgres.fetch_all(LOCK_WAITS, store.name), BOUND_S)
-            assert sink.terminate(BOUND_S)
+            wait_for(lambda: postgres.fetch_all(LOCK_WAITS, store.name))
+            assert sink.terminate(TIMEOUT_S)
             assert popen(sink).returncode == 0, sink.log_tail()
         finally:
             sink.close()
@@ -237,6 +237,6 @@ def test_a_sink_that_waits_on_a_lock_stays_in_the_metrics(log: Path, postgres: P
     with psycopg.connect(store.address) as holder:
         holder.execute("LOCK seriatim.orders")
         with sink_thread(log, partial(PostgresStore, store.address)) as sink:
-            wait_for(lambda: postgres.fetch_all(LOCK_WAITS, store.name), BOUND_S)
-            wait_for(lambda: sink.metric("seq") == 0, BOUND_S)
-        wait_for(lambda: not postgres.fetch_all(LOCK_WAITS, store.name), BOUND_S)  # the statement was cancelled
+            wait_for(lambda: postgres.fetch_all(LOCK_WAITS, store.name))
+            wait_for(lambda: sink.metric("seq") == 0)
+        wait_for(lambda: not postgres.fetch_all(LOCK_WAITS, store.name))  # the statement was cancelled

@@ -21,15 +21,14 @@ from seriatim.sinks.redis import RedisStore, _set_fields
 from seriatim.sinks.redis_script import execute_as_script
 from seriatim.sinks.store import BatchRefused, StoreBusy, StoreUnavailable
 from seriatim.venue.supervisor.helpers import free_port
-from tests.bus.bus_help import wait_for
 from tests.sinks.redis_server import RedisServer
 from tests.sinks.sink_thread import sink_thread
 from tests.sinks.store_readers import RedisReader, events_of, expected_contents, write, write_batch
 from tests.sinks.test_parquet import split_batches
 from tests.sinks.test_redis import open_store
+from tests.waiting import wait_for
 
 TRADES = "{seriatim}:trades"
-BOUND_S = 120
 
 
 @pytest.fixture
@@ -109,7 +108,7 @@ def test_a_script_takes_more_fields_than_lua_can_unpack(server: RedisServer):
 def test_a_starting_sink_waits_for_a_server_that_refuses_writes(log: Path, server: RedisServer):
     server.client().config_set("min-replicas-to-write", 1)
     with sink_thread(log, partial(RedisStore, server.address)) as sink:
-        wait_for(lambda: sink.logged("NOREPLICAS") and sink.metric("connected") == 0, BOUND_S)
+        wait_for(lambda: sink.logged("NOREPLICAS") and sink.metric("connected") == 0)
 
 
 def test_an_error_does_not_reveal_a_password_from_the_environment(log: Path, monkeypatch: pytest.MonkeyPatch):
@@ -223,9 +222,9 @@ def test_a_sink_follows_the_failover_of_a_cluster(log: Path):
 
         old.execute_command("CLUSTER ADDSLOTSRANGE", 0, 16_383)
         old.execute_command("CLUSTER MEET", "127.0.0.1", replica.port, bus_port)
-        wait_for(lambda: is_up() and old.execute_command("CLUSTER INFO")["cluster_state"] == "ok", BOUND_S)
+        wait_for(lambda: is_up() and old.execute_command("CLUSTER INFO")["cluster_state"] == "ok")
         new.execute_command("CLUSTER REPLICATE", old.execute_command("CLUSTER MYID"))
-        wait_for(lambda: new.info("replication").get("master_link_status") == "up", BOUND_S)
+        wait_for(lambda: new.info("replication").get("master_link_status") == "up")
         open_store(replica.address).close()  # redirected to the primary
         with RedisStore(primary.address, "a journal", nodes=nodes) as store:
             write_batch(store, next(split_batches(events, 2)))
@@ -233,7 +232,7 @@ def test_a_sink_follows_the_failover_of_a_cluster(log: Path):
             with pytest.raises(StoreUnavailable):
                 store.check()
         new.execute_command("CLUSTER FAILOVER", "TAKEOVER")
-        wait_for(is_up, BOUND_S)
+        wait_for(is_up)
         with RedisStore(primary.address, "a journal", nodes=nodes) as store:
             write_batch(store, next(split_batches(events, 1, store.checkpoint)))
         assert RedisReader(replica, 0).contents() == expected_contents(log)

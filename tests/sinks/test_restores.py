@@ -24,7 +24,7 @@ from seriatim.sinks.proof import EPOCHS_MAX, Mark, Proof
 from seriatim.sinks.runner import run_sink
 from seriatim.sinks.source import journal_id_of
 from seriatim.sinks.store import START, Checkpoint
-from tests.bus.bus_help import external_driver, wait_for
+from tests.bus.bus_help import external_driver
 from tests.recorder.recorder_help import recording
 from tests.sinks.histories import Histories
 from tests.sinks.postgres_server import PostgresServer
@@ -40,9 +40,9 @@ from tests.sinks.store_readers import (
     write,
     write_batch,
 )
+from tests.waiting import wait_for
 
 STORES = "postgres", "redis", "parquet"
-BOUND_S = 60.0
 DATABASE_NUMBERS = count(1)
 TABLES = "instruments", "orders", "trades", "busts", "positions WHERE lots <> 0"
 
@@ -128,9 +128,9 @@ def test_a_running_sink_notices_a_restore(histories: Histories, database: Postgr
     log = shutil.copytree(histories.log("lost"), tmp_path / "log")
     expected = expected_contents(histories.log(name))
     with sink_thread(log, partial(PostgresStore, database.address), take_back=True) as sink:
-        wait_for(lambda: sink.metric("events"), BOUND_S)
+        wait_for(lambda: sink.metric("events"))
         record(histories.folder / name, log)
-        wait_for(lambda: sink.logged("taking them back") and database.contents() == expected, BOUND_S)
+        wait_for(lambda: sink.logged("taking them back") and database.contents() == expected)
 
 
 def test_a_store_without_a_proof_continues_and_notices_a_restore(histories: Histories, postgres: PostgresServer):
@@ -219,7 +219,7 @@ def test_a_sink_pauses_although_the_log_grew_while_it_wrote(histories: Histories
             calls.append("check")
 
     with sink_thread(log, partial(BusyVenueStore, tmp_path / "tables")) as sink:
-        wait_for(lambda: sink.metric("events") and len(calls) > 1, BOUND_S)
+        wait_for(lambda: sink.metric("events") and len(calls) > 1)
     assert calls[:2] == ["write", "check"]
 
 

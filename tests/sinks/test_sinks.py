@@ -15,7 +15,7 @@ from seriatim.recorder.event_log import EventLog
 from seriatim.tools.testing import NodeProcess
 from seriatim.venue.supervisor.process import SupervisedProcess
 from seriatim.venue.supervisor.services import RecorderProcess
-from tests.bus.bus_help import flow, instrument, order, send_all, wait_for
+from tests.bus.bus_help import flow, instrument, order, send_all
 from tests.sinks.crashes import run_crash_test
 from tests.sinks.postgres_server import PostgresServer
 from tests.sinks.redis_server import RedisServer
@@ -28,6 +28,7 @@ from tests.sinks.store_readers import (
     quantity_in_book,
     write,
 )
+from tests.waiting import wait_for
 
 DATABASE_NUMBERS = count(1)
 

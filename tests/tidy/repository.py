@@ -5,6 +5,8 @@ import subprocess
 from functools import cache
 from pathlib import Path
 
+from tests.waiting import TIMEOUT_S
+
 ROOT = Path(__file__).parents[2]
 GENERATED = ("schemas/messages.py", "schemas/reason_texts.py", "schemas/rust/src/")
 LOCKS = ("Cargo.lock", "gateways/fix/fuzz/Cargo.lock", "native/aeron-source/Cargo.lock", "constraints.txt")
@@ -14,7 +16,7 @@ LOCKS = ("Cargo.lock", "gateways/fix/fuzz/Cargo.lock", "native/aeron-source/Carg
 def tracked() -> tuple[str, ...]:
     """Every file under version control, and those that are new and not ignored."""
     command = ["git", "ls-files", "--cached", "--others", "--exclude-standard"]
-    listed = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True, timeout=60).stdout
+    listed = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=True, timeout=TIMEOUT_S).stdout
     return tuple(sorted(name for name in listed.splitlines() if (ROOT / name).is_file()))
 
 

@@ -1,16 +1,6 @@
-"""Helpers for tests that stop processes: bounded waits and checks for leftovers."""
+"""Helpers for tests that stop processes: checks for leftovers."""
 
-import time
-from collections.abc import Callable
 from pathlib import Path
-
-
-def wait_for(condition: Callable[[], object], bound_s: float = 60.0) -> None:
-    """Wait until `condition()` is true; fail after `bound_s`."""
-    deadline_s = time.monotonic() + bound_s
-    while not condition():
-        assert time.monotonic() < deadline_s, f"timed out after {bound_s} s"
-        time.sleep(0.01)
 
 
 def children(pid: int) -> list[int]:

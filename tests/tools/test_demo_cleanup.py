@@ -13,7 +13,8 @@ import pytest
 
 from seriatim.venue.runtime.scratch import LOCK, scratch_folder
 from tests.command_line import SERIATIM
-from tests.tools.processes import children, driver_folders, wait_for
+from tests.tools.processes import children, driver_folders
+from tests.waiting import wait_for
 
 MUTE_NODE = """
 import os, sys

@@ -9,8 +9,9 @@ from seriatim.client import Client
 from seriatim.config import IPC, ClientConfig
 from seriatim.tools.demo.stats import STATS
 from seriatim.tools.demo.trader import Trader
-from tests.bus.bus_help import instrument, wait_for
+from tests.bus.bus_help import instrument
 from tests.recorder.recorder_help import running
+from tests.waiting import wait_for
 
 
 def test_a_trader_remembers_only_its_live_orders(tmp_path: Path, aeron_dir: str):

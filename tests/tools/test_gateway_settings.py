@@ -16,6 +16,7 @@ from seriatim.venue.settings_files import api_key
 from tests.command_line import SERIATIM
 from tests.gateways.http_venue import HttpClient
 from tests.tools.test_up import free_ports
+from tests.waiting import TIMEOUT_S
 
 
 def test_up_listens_on_the_addresses_in_the_settings_files(tmp_path: Path):
@@ -39,7 +40,7 @@ def test_up_listens_on_the_addresses_in_the_settings_files(tmp_path: Path):
                     pass
         finally:
             process.send_signal(signal.SIGINT)
-            process.wait(60)
+            process.wait(TIMEOUT_S)
 
 
 def test_an_option_of_up_overrides_a_file_with_a_warning(tmp_path: Path, capsys: pytest.CaptureFixture[str]):

@@ -12,6 +12,7 @@ from seriatim.tools.main import cli
 from tests.command_line import SERIATIM
 from tests.marketdata.market_help import market
 from tests.tools.written_journal import Written
+from tests.waiting import TIMEOUT_S
 
 
 def run(*arguments: str | Path, code: int = 0) -> str:
@@ -80,7 +81,7 @@ def test_live_trades_can_be_followed_from_the_journal_or_the_publisher(tmp_path:
             for process in processes:
                 assert next_line(process).endswith("void")
                 process.send_signal(signal.SIGINT)
-                assert process.wait(30) == 0
+                assert process.wait(TIMEOUT_S) == 0
         finally:
             for process in processes:
                 process.kill()

@@ -11,14 +11,15 @@ from seriatim.venue.supervisor.driver import supervised_driver
 from seriatim.venue.supervisor.helpers import free_port, freeze
 from seriatim.venue.supervisor.process import SupervisedProcess
 from seriatim.venue.supervisor.services import RecorderProcess
-from tests.bus.bus_help import instrument, order, small_node, wait_for
+from tests.bus.bus_help import instrument, order, small_node
+from tests.waiting import TIMEOUT_S, wait_for
 
 
 def test_metrics_follow_the_venue_and_show_when_the_node_is_down(tmp_path: Path):
     port = free_port()
 
     def scrape() -> dict[str, float]:
-        with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=10) as response:
+        with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=TIMEOUT_S) as response:
             families = text_string_to_metric_families(response.read().decode())
             return {sample.name: sample.value for family in families for sample in family.samples}
 

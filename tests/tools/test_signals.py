@@ -5,6 +5,8 @@ import pty
 import subprocess
 import sys
 
+from tests.waiting import TIMEOUT_S
+
 PROGRAM = """
 import os, signal
 from seriatim.venue.runtime.signals import stop_signals
@@ -72,4 +74,4 @@ with stop_signals() as stopped:
 
 
 def test_a_signal_that_comes_while_the_event_is_locked_ends_the_wait():
-    subprocess.run([sys.executable, "-c", SIGNAL_UNDER_LOCK_PROGRAM], check=True, timeout=30)
+    subprocess.run([sys.executable, "-c", SIGNAL_UNDER_LOCK_PROGRAM], check=True, timeout=TIMEOUT_S)

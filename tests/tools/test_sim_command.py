@@ -15,7 +15,7 @@ from seriatim.tools.main import cli
 from seriatim.tools.sim import faults_of
 from tests.command_line import SERIATIM, error_of, output_of, run_process
 from tests.idling import Usage
-from tests.tools.processes import wait_for
+from tests.waiting import TIMEOUT_S, wait_for
 
 
 def sim(*arguments: object) -> dict[str, Any]:
@@ -79,7 +79,7 @@ def test_a_signal_ends_a_long_simulation(number: signal.Signals, extra: list[str
         try:
             wait_for(lambda: Usage.by(process.pid).processor_ns > 2.5 * short_run_ns)  # longer than all imports
             process.send_signal(number)
-            output, errors = process.communicate(timeout=10)
+            output, errors = process.communicate(timeout=TIMEOUT_S)
             assert (output, errors.strip()) == (b"", b"")
             assert process.returncode == 128 + number
         finally:

@@ -11,8 +11,8 @@ from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from tests.command_line import SERIATIM
+from tests.waiting import TIMEOUT_S
 
-TIMEOUT_S = 60.0
 STYLE = re.compile(r"\x1b\[[\d;]*m")
 SHOW_CURSOR = "\x1b[?25h"
 """Escape sequence that shows the cursor again, which marks the end of a progress bar."""

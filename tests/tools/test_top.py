@@ -12,9 +12,10 @@ from seriatim.metrics._activity import Activity
 from seriatim.metrics.counters import Count, counts, percentile_ns
 from seriatim.tools.metrics import readiness
 from seriatim.venue.supervisor.services import RecorderProcess
-from tests.bus.bus_help import instrument, order, small_node, wait_for
-from tests.cluster.cluster_help import BOUND_S, followers, new_cluster
+from tests.bus.bus_help import instrument, order, small_node
+from tests.cluster.cluster_help import followers, new_cluster
 from tests.command_line import SERIATIM, output_of
+from tests.waiting import TIMEOUT_S, wait_for
 
 
 def top_json(aeron_dir: str) -> dict[str, Any]:
@@ -23,7 +24,9 @@ def top_json(aeron_dir: str) -> dict[str, Any]:
 
 def top(aeron_dir: str) -> str:
     command = [*SERIATIM, "top", "--once", "--aeron-dir", aeron_dir]
-    return subprocess.run(command, capture_output=True, text=True, check=True, timeout=60, env={"COLUMNS": "80"}).stdout
+    return subprocess.run(
+        command, capture_output=True, text=True, check=True, timeout=TIMEOUT_S, env={"COLUMNS": "80"}
+    ).stdout
 
 
 def test_rates_latencies_and_positions_follow_the_venue(tmp_path: Path):
@@ -67,13 +70,13 @@ def test_top_and_readiness_show_a_members_role(tmp_path: Path):
     with new_cluster(tmp_path, election_timeout_ms=5_000, stall_timeout_ms=30_000) as cluster:
         leader, (follower, other) = cluster.leader(), followers(cluster)
         assert f"member {leader.id}: leader, term " in top(leader.aeron_dir)
-        wait_for(lambda: readiness(follower.aeron_dir)[0], BOUND_S)
+        wait_for(lambda: readiness(follower.aeron_dir)[0])
         member = Activity(follower.aeron_dir).sample()["member"]
         assert (member["id"], member["role"], member["leader"]) == (follower.id, "follower", leader.id)
         wait_for(lambda: 0 < abs(follower.counters()["wall clock ahead ns"]) < 1e9)  # a late message adds its delay
         leader.kill()
         other.kill()
-        wait_for(lambda: "knows no leader" in readiness(follower.aeron_dir)[1], BOUND_S)
+        wait_for(lambda: "knows no leader" in readiness(follower.aeron_dir)[1])
         assert Activity(follower.aeron_dir).sample()["member"]["role"] == "no leader"
 
 

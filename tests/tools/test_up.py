@@ -28,11 +28,11 @@ from seriatim.venue.plan import plan_components
 from seriatim.venue.settings_files import api_key
 from seriatim.venue.supervisor.cluster import SupervisedCluster
 from seriatim.venue.supervisor.process import SupervisedProcess
-from tests.bus.bus_help import wait_for
 from tests.command_line import SERIATIM
 from tests.gateways.deployment import self_signed
 from tests.gateways.http_venue import KEYS, HttpClient
 from tests.recorder.recorder_help import make_journal
+from tests.waiting import wait_for
 
 
 @contextmanager
@@ -107,24 +107,22 @@ def test_a_cluster_trades_restarts_its_killed_leader_and_continues_in_the_next_r
 
         def order(side: str, quantity: int) -> None:
             key = {"Idempotency-Key": side}
-            wait_for(lambda: web.order(side, quantity, "50.25", who="first", headers=key).status == 201, 90)
+            wait_for(lambda: web.order(side, quantity, "50.25", who="first", headers=key).status == 201)
 
         order("buy", 3)
-        leader = wait_for(lambda: (member := activity.sample()["member"])["role"] == "leader" and member, 90)
+        leader = wait_for(lambda: (member := activity.sample()["member"])["role"] == "leader" and member)
         pids = Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text().split()
         [pid] = [pid for pid in pids if f"--member\0{leader['id']}\0" in Path(f"/proc/{pid}/cmdline").read_text()]
         os.kill(int(pid), signal.SIGKILL)
         order("sell", 1)
-        wait_for(lambda: web.request("GET", "/instruments/OAK/statistics", who="first").body.get("volume") == "1", 90)
-        wait_for(lambda: (activity.sample()["member"] or leader)["term"] > leader["term"], 90)
-        wait_for(lambda: node_counts(cluster.members[leader["id"] - 1].aeron_dir).get("term", 0) > leader["term"], 90)
+        wait_for(lambda: web.request("GET", "/instruments/OAK/statistics", who="first").body.get("volume") == "1")
+        wait_for(lambda: (activity.sample()["member"] or leader)["term"] > leader["term"])
+        wait_for(lambda: node_counts(cluster.members[leader["id"] - 1].aeron_dir).get("term", 0) > leader["term"])
     assert not any(Path(member.aeron_dir).exists() for member in cluster.members)
     with pytest.raises(ConfigError, match="was created with --nodes 3"):
         open_cluster(folder, 1)
     with up(folder, aeron_dir, ports):
-        orders = wait_for(
-            lambda: (response := web.request("GET", "/orders", who="first")).status == 200 and response, 90
-        )
+        orders = wait_for(lambda: (response := web.request("GET", "/orders", who="first")).status == 200 and response)
         assert orders.body[0]["filled"] == "1"
 
 
@@ -143,7 +141,7 @@ def test_ctrl_c_ends_a_venue_whose_node_does_not_come_back(tmp_path: Path):
         KEYS["first"] = printed_info["key"]
         (folder / "journal" / "meta.lmdb").rename(folder / "meta.lmdb")
         os.kill(children(process.pid)["node"], signal.SIGKILL)
-        wait_for(lambda: HttpClient(ports[0]).order("buy", 1, "50.25", who="first").status == 503, 60)
+        wait_for(lambda: HttpClient(ports[0]).order("buy", 1, "50.25", who="first").status == 503)
         process.send_signal(signal.SIGINT)
         assert process.wait(STOP_TIMEOUT_S - 5) == 0
 

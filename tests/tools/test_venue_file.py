@@ -23,11 +23,11 @@ from seriatim.gateways.http.keys import hash_of, new_secret
 from seriatim.venue.file import VenueFile, read_venue_file
 from seriatim.venue.listing import InstrumentEntry, Listing, plan_steps
 from seriatim.venue.settings_files import SettingsFiles, create_keys, settings_files
-from tests.bus.bus_help import wait_for
 from tests.command_line import output_of
 from tests.gateways.http_venue import KEYS, HttpClient
 from tests.root.page_reader import blocks, pages
 from tests.tools.test_up import free_ports, up
+from tests.waiting import wait_for
 
 EXAMPLE = next(blocks(pages()["operations/venue-file"].read_text())).text
 HOLIDAYS = "holidays = [2030-12-25, 2030-12-26]"
@@ -172,10 +172,10 @@ def test_a_running_venue_applies_routine_changes_and_refuses_a_bad_file_as_a_who
         file.write_text(changed)
         (folder / "http.key").unlink()
         process.send_signal(signal.SIGHUP)
-        wait_for((folder / "out").exists, BOUND_S)  # sinks start last
+        wait_for((folder / "out").exists)  # sinks start last
         assert [web.request("GET", "/orders", who=who).status for who in ("first", "added")] == [401, 200]
         amended = Instrument(3, "OAK", Decimal("0.05"), Decimal(1))
-        wait_for(lambda: fetch_instruments(config("carol"))["OAK"] == amended, BOUND_S)
+        wait_for(lambda: fetch_instruments(config("carol"))["OAK"] == amended)
         with pytest.raises(LogonRefused):
             Client(config("bob")).connect()
         with FixClient("127.0.0.1", ports[1], sender="NEW", target="SERIATIM", timeout_s=BOUND_S) as added:

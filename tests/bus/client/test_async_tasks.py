@@ -11,7 +11,8 @@ from seriatim.client import AsyncClient, Client
 from seriatim.client._waiters import Waiters
 from seriatim.errors import Disconnected, LogLost
 from seriatim.venue.supervisor.node import SupervisedNode
-from tests.bus.bus_help import flow, instrument, order, small_node, suspended, wait_for
+from tests.bus.bus_help import flow, instrument, order, small_node, suspended
+from tests.waiting import TIMEOUT_S, wait_for
 
 
 @pytest.fixture
@@ -29,8 +30,8 @@ def test_waiter_checks_are_coalesced_when_many_tasks_end_together(
     monkeypatch.setattr(Waiters, "wake_finished", lambda waiters: checks.append(1) or wake_finished(waiters))
 
     async def run() -> None:
-        async with AsyncClient(node.client_config(timeout_s=60.0)) as client:
-            tasks = [asyncio.ensure_future(client.wait(600.0)) for _ in range(500)]
+        async with AsyncClient(node.client_config(timeout_s=TIMEOUT_S)) as client:
+            tasks = [asyncio.ensure_future(client.wait(10 * TIMEOUT_S)) for _ in range(500)]
             await asyncio.sleep(0)
             checks.clear()
             for task in tasks:
@@ -43,7 +44,7 @@ def test_waiter_checks_are_coalesced_when_many_tasks_end_together(
 
 def test_a_reader_does_not_end_because_another_has_taken_the_events(node: SupervisedNode):
     async def run() -> None:
-        async with AsyncClient(node.client_config(timeout_s=60.0)) as client:
+        async with AsyncClient(node.client_config(timeout_s=TIMEOUT_S)) as client:
             readers = [asyncio.ensure_future(anext(client.events(), None)) for _ in range(2)]
             await asyncio.sleep(0)
             await client.submit(order(1))
@@ -56,7 +57,7 @@ def test_a_reader_does_not_end_because_another_has_taken_the_events(node: Superv
 
 def test_commands_that_wait_for_a_reconnect_are_not_overtaken(node: SupervisedNode):
     async def run() -> None:
-        async with AsyncClient(node.client_config(timeout_s=60.0, reconnect_s=600.0)) as client:
+        async with AsyncClient(node.client_config(timeout_s=TIMEOUT_S, reconnect_s=600.0)) as client:
             node.stop()
             wait_for(lambda: not client._link.core.is_connected)
             waiting = client.submit(order(1)), client.send(flow(1, 2, 10)), client.submit(order(2))
@@ -75,8 +76,8 @@ def test_all_waiting_tasks_learn_of_an_outage_together(node: SupervisedNode):
         async with AsyncClient(node.client_config(reconnect_s=0.3)) as client:
             node.stop()
             wait_for(lambda: not client._link.core.is_connected)
-            waiting = [work for _ in range(200) for work in (client.call(order(1)), client.wait(600.0))]
-            errors = await asyncio.wait_for(asyncio.gather(*waiting, return_exceptions=True), 20)
+            waiting = [work for _ in range(200) for work in (client.call(order(1)), client.wait(10 * TIMEOUT_S))]
+            errors = await asyncio.wait_for(asyncio.gather(*waiting, return_exceptions=True), TIMEOUT_S)
             assert {type(error) for error in errors} == {Disconnected}
 
     asyncio.run(run())
@@ -84,7 +85,7 @@ def test_all_waiting_tasks_learn_of_an_outage_together(node: SupervisedNode):
 
 def test_all_tasks_learn_of_a_lost_log_and_the_client_connects_again(node: SupervisedNode, tmp_path: Path):
     async def run() -> None:
-        async with AsyncClient(node.client_config(timeout_s=60.0, reconnect_s=600.0, recorder="")) as client:
+        async with AsyncClient(node.client_config(timeout_s=TIMEOUT_S, reconnect_s=600.0, recorder="")) as client:
             node.stop()
             backup = shutil.copytree(node.journal, tmp_path / "backup")
             node.start()
@@ -97,7 +98,7 @@ def test_all_tasks_learn_of_a_lost_log_and_the_client_connects_again(node: Super
             await asyncio.sleep(0)
             node.start()
             errors = await calls
-            await asyncio.wait_for(client.connect(), 20)
+            await asyncio.wait_for(client.connect(), TIMEOUT_S)
             assert (await client.call(order(2)))["number"].tolist() == [1]
             assert [type(error) for error in errors] == [LogLost, LogLost]
 

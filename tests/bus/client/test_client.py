@@ -13,8 +13,9 @@ from seriatim.engine import COMMAND, EVENT, EventKind
 from seriatim.errors import ConfigError, Disconnected, LogonRefused, NoAnswer
 from seriatim.schemas import CancelOrder, DefineInstrument, RejectReason, Side
 from seriatim.venue.supervisor.node import SupervisedNode
-from tests.bus.bus_help import flow, instrument, order, send_all, wait_for
+from tests.bus.bus_help import flow, instrument, order, send_all
 from tests.bus.either_client import BlockingAdapter, client, client_class, venue  # noqa: F401
+from tests.waiting import TIMEOUT_S, wait_for
 
 UNKNOWN_SESSION = 900_000
 OTHER_PROCESS = """
@@ -109,7 +110,7 @@ def test_both_parties_to_a_trade_receive_their_fills_in_separate_processes(venue
         assert events["kind"].tolist() == [EventKind.ACCEPTED, EventKind.FILLED]
         # The maker's fill: its order 1, 3 of 7 lots, and no command number, because another command caused it.
         assert other.stdout.readline().split() == ["1", "3", "4", "0"]
-        assert other.wait(20) == 0
+        assert other.wait(TIMEOUT_S) == 0
 
 
 def test_an_order_of_another_session_cannot_be_cancelled(venue: SupervisedNode, client: Client):
@@ -149,7 +150,7 @@ def test_events_received_before_a_takeover_come_before_its_error(venue: Supervis
         with Client(venue.client_config(), session=first.session):
             assert first.poll()["kind"].tolist() == [EventKind.ACCEPTED, EventKind.FILLED]
             with pytest.raises(Disconnected, match="logged on elsewhere"):
-                first.wait(30.0)
+                first.wait(TIMEOUT_S)
 
 
 def test_other_events_received_during_a_call_are_kept_for_the_next_poll(venue: SupervisedNode, client: Client):

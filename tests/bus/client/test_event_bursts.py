@@ -15,7 +15,8 @@ from seriatim.schemas import MissedReason, OrdType, Side, TimeInForce
 from seriatim.sequencer.node import Node
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.services import GatewayProcess
-from tests.bus.bus_help import counters, instrument, order, send_all, small_config, wait_for
+from tests.bus.bus_help import counters, instrument, order, send_all, small_config
+from tests.waiting import TIMEOUT_S, wait_for
 
 ORDERS = 60_000
 """The fills of this many orders take 6 MB, more than Aeron's buffer plus the total backlog of all clients."""
@@ -49,7 +50,7 @@ def poll_fills(client: Client, count: int) -> np.ndarray:
     while remaining > 0:
         kinds = batches[-1]["kind"]
         remaining -= count if (kinds == EventKind.EVENTS_MISSED).any() else int((kinds == EventKind.FILLED).sum())
-        batches.append(next(client.events(timeout_s=10.0)) if remaining > 0 else client.poll())
+        batches.append(next(client.events(timeout_s=TIMEOUT_S)) if remaining > 0 else client.poll())
     return np.concatenate(batches)
 
 

@@ -14,7 +14,8 @@ import pytest
 from seriatim.client import Link, LinkSession
 from seriatim.errors import Disconnected, NoAnswer, OutcomeUnknown
 from seriatim.venue.supervisor.node import SupervisedNode
-from tests.bus.bus_help import instrument, order, small_node, suspended, wait_for
+from tests.bus.bus_help import instrument, order, small_node, suspended
+from tests.waiting import TIMEOUT_S, wait_for
 
 NON_BLOCKING_S = 0.2
 """Time limit for a non-blocking call: too short to wait for a node, but long enough for a busy machine."""
@@ -43,7 +44,7 @@ def test_a_loop_that_only_watches_the_descriptor_receives_every_response(venue: 
         for index in range(200):
             session.submit(order(index + 1, price=1))
             drain()
-            numbers.append(await asyncio.wait_for(responses.get(), 10))
+            numbers.append(await asyncio.wait_for(responses.get(), TIMEOUT_S))
             if index % 50 == 0:
                 await asyncio.sleep(0.05)  # lets the waker back off
         return numbers
@@ -82,7 +83,7 @@ def test_no_call_blocks_while_the_node_is_down_and_all_sessions_reconnect(journa
 
 
 def test_a_call_ends_when_its_node_is_lost(journal: Path, aeron_dir: str):
-    with small_node(journal, aeron_dir) as venue, Link(venue.client_config(timeout_s=30.0), waits=False) as link:
+    with small_node(journal, aeron_dir) as venue, Link(venue.client_config(timeout_s=TIMEOUT_S), waits=False) as link:
         [session] = open_sessions(link, 1)
         with suspended(venue):  # until the link times out the silent node
             with pytest.raises(OutcomeUnknown, match=r"commands 1 to 1 .* does not wait"):
@@ -92,7 +93,7 @@ def test_a_call_ends_when_its_node_is_lost(journal: Path, aeron_dir: str):
                     call()
         venue.kill()
         venue.start()
-        assert link.come_back(patience_s=30) == []
+        assert link.come_back(patience_s=TIMEOUT_S) == []
         assert len(session.wait_all()) > 0
 
 

@@ -20,6 +20,7 @@ from seriatim.errors import Disconnected, UsedAfterFork
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import instrument, send_all, small_node
 from tests.recorder.recorder_help import RecorderProcess
+from tests.waiting import TIMEOUT_S
 
 INTERRUPTIONS = 3_000
 INSTRUMENTS = count(1)
@@ -37,7 +38,7 @@ def node(tmp_path_factory: pytest.TempPathFactory, aeron_dir: str) -> Iterator[S
 
 @pytest.fixture
 def config(node: SupervisedNode) -> ClientConfig:
-    return node.client_config(recorder=IPC, timeout_s=60.0)
+    return node.client_config(recorder=IPC, timeout_s=TIMEOUT_S)
 
 
 @pytest.fixture
@@ -198,7 +199,7 @@ def test_iteration_gives_typed_events_beside_calls_and_ends_at_close(config: Cli
             with pytest.raises(TimeoutError):  # a task that is always answered at once can still be cancelled
                 await asyncio.wait_for(keep_calling(client), 0.05)
             await client.wait_all()
-        return await asyncio.wait_for(iteration, 60)
+        return await asyncio.wait_for(iteration, TIMEOUT_S)
 
     async def keep_calling(client: AsyncClient) -> None:
         while True:

@@ -20,7 +20,8 @@ from seriatim.engine import (
 from seriatim.errors import ConfigError, Disconnected, LogonRefused, SessionEnded
 from seriatim.schemas import Logoff, OrdType, RefusalReason, Side, TimeInForce
 from seriatim.venue.supervisor.node import SupervisedNode
-from tests.bus.bus_help import counters, flow, instrument, order, send_all, small_node, wait_for
+from tests.bus.bus_help import counters, flow, instrument, order, send_all, small_node
+from tests.waiting import wait_for
 
 SESSION_COUNT = 300
 
@@ -159,7 +160,7 @@ def test_only_the_slow_session_is_cut_off_and_it_learns_how_many_events_it_misse
         slow, other = link.session(), link.session()
         other.call(instrument())
         slow.call(order(1, price=70, quantity=count))
-        received = send_all(other, sells, bound_s=180)
+        received = send_all(other, sells)
         assert (received["kind"] == EventKind.FILLED).sum() == count
         fills, missed = 0, 0
 
@@ -170,7 +171,7 @@ def test_only_the_slow_session_is_cut_off_and_it_learns_how_many_events_it_misse
             missed += int(events["quantity"][events["kind"] == EventKind.EVENTS_MISSED].sum())
             return fills + missed == count
 
-        wait_for(all_accounted_for, bound_s=60)
+        wait_for(all_accounted_for)
         assert missed > 0
         assert slow.call(order(2, price=1))["number"].tolist() == [2]
         assert link.connections == 1

@@ -10,8 +10,9 @@ from seriatim.engine import EventKind
 from seriatim.errors import SessionEnded
 from seriatim.schemas import Logoff, SessionClosed, SessionEnd
 from seriatim.venue.supervisor.node import SupervisedNode
-from tests.bus.bus_help import flow, order, wait_for
+from tests.bus.bus_help import flow, order
 from tests.bus.either_client import client, client_class, venue  # noqa: F401
+from tests.waiting import wait_for
 
 CLIENT_CALLS: list[Callable[[Client], Any]] = [
     lambda client: client.poll(),

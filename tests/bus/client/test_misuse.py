@@ -14,6 +14,7 @@ from seriatim.engine import EventKind
 from seriatim.errors import ConfigError
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import order
+from tests.waiting import TIMEOUT_S
 
 FORKING_PROGRAM = """
 import os, sys
@@ -39,7 +40,7 @@ with Client(ClientConfig(aeron_dir=sys.argv[1])) as client:
 
 def test_a_forked_child_cannot_use_or_damage_its_parents_client(venue: SupervisedNode):
     command = [sys.executable, "-c", FORKING_PROGRAM, venue.aeron_dir]
-    result = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False, cwd=os.getcwd())
+    result = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT_S, check=False, cwd=os.getcwd())
     assert result.returncode == 0, result.stderr
 
 

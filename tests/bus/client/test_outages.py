@@ -13,8 +13,9 @@ from seriatim.engine import EventKind
 from seriatim.errors import Disconnected, OutcomeUnknown, SessionEnded
 from seriatim.schemas import Logoff
 from seriatim.venue.supervisor.node import SupervisedNode
-from tests.bus.bus_help import counters, flow, instrument, order, small_node, stamped, suspended, wait_for
+from tests.bus.bus_help import counters, flow, instrument, order, small_node, stamped, suspended
 from tests.bus.either_client import client_class  # noqa: F401
+from tests.waiting import TIMEOUT_S, wait_for
 
 
 @pytest.fixture
@@ -46,7 +47,7 @@ def test_an_outage_is_reported_after_reconnect_s_and_the_next_call_tries_again(n
     with Client(node.client_config(reconnect_s=0.3)) as client:
         node.stop()
         with pytest.raises(Disconnected, match=r"session 1 could not reconnect within 0\.3 s"):
-            client.wait(60.0)
+            client.wait(TIMEOUT_S)
         node.start()
 
         def is_served() -> bool:
@@ -59,7 +60,7 @@ def test_an_outage_is_reported_after_reconnect_s_and_the_next_call_tries_again(n
 
 
 def test_queued_commands_are_sent_in_the_background_and_close_flushes_the_rest(node: SupervisedNode):
-    with Client(node.client_config(timeout_s=60.0)) as client:
+    with Client(node.client_config(timeout_s=TIMEOUT_S)) as client:
         client.call(instrument())
         assert client.send(flow(1, 30_000)) == 30_000
         wait_for(lambda: counters(node.aeron_dir)["commands"] == 30_001)
@@ -71,7 +72,7 @@ def test_queued_commands_are_sent_in_the_background_and_close_flushes_the_rest(n
 
 
 def test_the_commands_of_a_client_that_is_dropped_without_close_are_delivered(node: SupervisedNode):
-    client = Client(node.client_config(timeout_s=60.0))
+    client = Client(node.client_config(timeout_s=TIMEOUT_S))
     client.connect()
     client.call(instrument())
     with suspended(node):

@@ -14,6 +14,7 @@ from seriatim.journal.storage.lock import is_marked_running
 from seriatim.marketdata import Publisher
 from seriatim.venue.supervisor.services import RecorderProcess
 from tests.bus.bus_help import small_node
+from tests.waiting import TIMEOUT_S
 
 NEVER_STOPS_NODE = """
 import os, sys
@@ -35,7 +36,7 @@ if sys.argv[2] == "fork" and not os.fork():
 def test_a_script_that_does_not_stop_its_node_exits_and_stops_it_cleanly(journal: Path, ends: str):
     environment = {**os.environ, "AERON_DIR": f"/dev/shm/seriatim-script-{os.getpid()}"}
     command = [sys.executable, "-c", NEVER_STOPS_NODE, str(journal), ends]
-    result = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=60, check=False)
+    result = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
     assert (result.returncode, result.stderr) == (0, "")
     assert result.stdout.count("node stopped") == 1
     assert not is_marked_running(journal)
@@ -102,7 +103,7 @@ if sys.argv[2] == "failed reconnect":
 def test_a_session_does_not_touch_streams_that_are_already_freed(journal: Path, case: str):
     environment = {**os.environ, "AERON_DIR": f"/dev/shm/seriatim-script-{os.getpid()}", "PYTHONMALLOC": "malloc"}
     command = [sys.executable, "-c", CLOSES_AFTER_ITS_STREAMS, str(journal), case]
-    result = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=60, check=False)
+    result = subprocess.run(command, env=environment, capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
     assert result.returncode == 0, result.stderr
     assert "closed" in result.stdout.splitlines()
 
@@ -134,5 +135,5 @@ def test_a_program_exits_cleanly_while_a_daemon_thread_is_in_a_native_call(journ
     ):
         for case in ("link", "fix gateway"):
             command = [sys.executable, "-c", EXITS_DURING_A_NATIVE_CALL, aeron_dir, case]
-            result = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+            result = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
             assert (result.returncode, "panicked" in result.stderr) == (0, False), (case, result.stderr)

@@ -13,6 +13,7 @@ from seriatim.journal import JournalDamaged, JournalReader
 from seriatim.journal.format.layout import scan, segment_path
 from tests.bus.bus_help import flow, instrument, order, popen, send_all, small_node, stamped
 from tests.bus.failing_disk import failing_disk
+from tests.waiting import TIMEOUT_S
 
 
 @pytest.mark.parametrize("number", [errno.EIO, errno.EROFS], ids=["input/output error", "read-only file system"])
@@ -20,14 +21,14 @@ def test_a_disk_failure_stops_the_node_and_keeps_acknowledged_commands(journal: 
     trigger = journal.with_name("fail")
     environment = failing_disk(journal, trigger)
     with small_node(journal, aeron_dir, environment=environment) as venue:
-        with Client(venue.client_config(timeout_s=20.0)) as client:
+        with Client(venue.client_config(timeout_s=TIMEOUT_S)) as client:
             client.call(instrument())
             send_all(client, flow(1, 2_000))
             answered = client.answered
             trigger.with_suffix(".new").write_text(str(number))
             trigger.with_suffix(".new").rename(trigger)
             client.submit(order(1_000_000))
-            assert popen(venue).wait(20) == 1
+            assert popen(venue).wait(TIMEOUT_S) == 1
             assert "failed" in venue.last_log_line()
             assert "Check the disk, then restart: the journal is verified at startup" in venue.last_log_line()
             assert [command.number for command in stamped(journal)][:answered] == list(range(1, answered + 1))
@@ -47,7 +48,7 @@ def written_journal(tmp_path_factory: pytest.TempPathFactory, aeron_dir: str) ->
     journal = tmp_path_factory.mktemp("written") / "journal"
     for start in range(3):
         with small_node(journal, aeron_dir) as venue:
-            with Client(venue.client_config(timeout_s=20.0)) as client:
+            with Client(venue.client_config(timeout_s=TIMEOUT_S)) as client:
                 client.call(instrument())
                 send_all(client, flow(start, 200))
             venue.stop()

@@ -28,8 +28,8 @@ from tests.bus.bus_help import (
     send_all,
     small_node,
     stamped,
-    wait_for,
 )
+from tests.waiting import TIMEOUT_S, wait_for
 
 KILLS = 5
 BATCH = 200
@@ -64,7 +64,7 @@ class Trader:
             self.received.append(self.client.poll())
             return self.client.answered == self.client.next_number - 1
 
-        wait_for(answered, bound_s=60)
+        wait_for(answered)
 
     def responses(self) -> np.ndarray:
         """Return the last event of each of the session's own commands, in arrival order."""
@@ -146,7 +146,7 @@ def test_every_command_has_one_outcome_however_often_the_node_is_killed(journal:
 
 
 def test_a_response_sent_before_a_crash_is_sent_again_after_it(journal: Path, aeron_dir: str):
-    with small_node(journal, aeron_dir) as venue, Client(venue.client_config(timeout_s=10.0)) as client:
+    with small_node(journal, aeron_dir) as venue, Client(venue.client_config(timeout_s=TIMEOUT_S)) as client:
         client.call(instrument())
         client.submit(order(1))
         client.submit(order(1))
@@ -163,7 +163,7 @@ def test_a_client_detects_a_dead_node_by_its_silence_when_aeron_does_not(journal
     with (
         external_driver(**LONG_TIMEOUTS) as driver,
         small_node(journal, driver) as venue,
-        Client(venue.client_config(timeout_s=10.0)) as client,
+        Client(venue.client_config(timeout_s=TIMEOUT_S)) as client,
     ):
         client.call(instrument())
         venue.kill()
@@ -208,7 +208,7 @@ def test_a_node_that_rereads_an_old_connections_stream_does_not_stall_the_client
 def test_a_relaxed_node_reports_commands_lost_in_a_crash_and_continues(journal: Path, aeron_dir: str):
     """`relaxed` responds before persisting. Commands lost in a crash are reported, and the session continues."""
     with small_node(journal, aeron_dir, durability="relaxed") as venue:
-        with Client(venue.client_config(timeout_s=10.0)) as client:
+        with Client(venue.client_config(timeout_s=TIMEOUT_S)) as client:
             session = client.session
             client.call(instrument())
             wait_for(lambda: len(stamped(journal)) == 1)
@@ -249,7 +249,7 @@ def test_a_session_unknown_to_the_new_node_is_refused_at_once(tmp_path: Path):
     with (
         external_driver() as driver,
         small_node(tmp_path / "one", driver) as first,
-        Client(first.client_config(timeout_s=10.0)) as client,
+        Client(first.client_config(timeout_s=TIMEOUT_S)) as client,
     ):
         client.call(instrument())
         first.kill()

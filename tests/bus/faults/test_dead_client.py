@@ -12,7 +12,8 @@ import pytest
 from seriatim.client import Client
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.node import UDP_INGRESS
-from tests.bus.bus_help import counters, external_driver, instrument, small_node, wait_for
+from tests.bus.bus_help import counters, external_driver, instrument, small_node
+from tests.waiting import TIMEOUT_S, wait_for
 
 DYING_PROGRAM = """
 import mmap, os, signal, struct, sys
@@ -48,11 +49,11 @@ def test_a_client_that_dies_during_a_claim_is_disconnected_and_its_orders_are_ca
             client.call(instrument())
         ingress = udp if over == "udp" else venue.ingress
         result = subprocess.run(
-            [sys.executable, "-c", DYING_PROGRAM, driver, ingress, venue.key.decode()], timeout=60, check=False
+            [sys.executable, "-c", DYING_PROGRAM, driver, ingress, venue.key.decode()], timeout=TIMEOUT_S, check=False
         )
         assert result.returncode == -9
         wait_for(lambda: counters(driver)["live orders"] == 1)
-        wait_for(lambda: counters(driver)["connections"] == 0, bound_s=45)
+        wait_for(lambda: counters(driver)["connections"] == 0)
         wait_for(lambda: counters(driver)["live orders"] == 0)
         with Client(venue.client_config()) as client:
             assert client.session == 3

@@ -14,6 +14,7 @@ from seriatim.errors import Disconnected, NoAnswer, OutcomeUnknown
 from seriatim.venue.supervisor.helpers import freeze
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import instrument, order, popen, small_node
+from tests.waiting import TIMEOUT_S
 
 
 @pytest.fixture
@@ -42,7 +43,7 @@ def test_a_client_reconnects_after_kills_and_a_pause_and_gives_up_in_time(dispos
         os.kill(popen(disposable_node).pid, signal.SIGCONT)  # the node exits: its driver has timed out
         disposable_node.kill()
         disposable_node.start()
-        assert client.outcome(3, timeout_s=30).number == 3
+        assert client.outcome(3, timeout_s=TIMEOUT_S).number == 3
         assert client.call(order(3))["kind"].tolist() == [EventKind.ACCEPTED]
     with Client(disposable_node.client_config(reconnect_s=5.0)) as client:
         client.call(order(1))

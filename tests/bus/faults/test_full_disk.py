@@ -20,8 +20,8 @@ from tests.bus.bus_help import (
     popen,
     replayed,
     stamped,
-    wait_for,
 )
+from tests.waiting import wait_for
 
 ROOT = Path(__file__).resolve().parents[3]
 
@@ -32,7 +32,8 @@ from seriatim.client import Client
 from seriatim.engine import EventKind
 from seriatim.errors import LogonRefused, NoAnswer
 from seriatim.venue.supervisor.node import SupervisedNode
-from tests.bus.bus_help import flow, has_logged, instrument, numbers_by_session, order, replayed, stamped, wait_for
+from tests.bus.bus_help import flow, has_logged, instrument, numbers_by_session, order, replayed, stamped
+from tests.waiting import wait_for
 
 folder = Path(sys.argv[1])
 journal, filler = folder / "journal", folder / "filler"
@@ -184,7 +185,7 @@ def on_a_small_disk(directory: Path, *arguments: str, size_mib: int = 16) -> sub
     mount = f'mount -t tmpfs -o size={size_mib}m tmpfs "$1" && shift && exec "$@"'
     command = ["unshare", "-m", "sh", "-c", mount, "sh", str(directory), sys.executable, *arguments]
     environment = {**os.environ, "PYTHONPATH": str(ROOT)}
-    result = subprocess.run(command, capture_output=True, text=True, check=False, timeout=200, env=environment)
+    result = subprocess.run(command, capture_output=True, text=True, check=False, env=environment)
     if "unshare failed" in result.stderr or "mount:" in result.stderr:
         pytest.skip(f"mounting is not permitted here: {result.stderr.strip()}")
     return result
@@ -194,7 +195,8 @@ ORPHANED_NODE = """
 import os, sys
 from pathlib import Path
 from seriatim.venue.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS
+from tests.waiting import wait_for
 folder = Path(sys.argv[1])
 venue = SupervisedNode(folder / "journal", options=SMALL_SEGMENTS)
 venue.start()

@@ -17,7 +17,8 @@ from pathlib import Path
 from seriatim.client import Client
 from seriatim.errors import Disconnected
 from seriatim.venue.supervisor.node import SupervisedNode
-from tests.bus.bus_help import flow, instrument, send_all, wait_for
+from tests.bus.bus_help import flow, instrument, send_all
+from tests.waiting import wait_for
 
 memory = Path(sys.argv[1])
 venue = SupervisedNode(memory.parent / "journal", durability="relaxed", options=("--segment-mib", "2"))

@@ -25,8 +25,9 @@ from seriatim.schemas import (
     SessionOpened,
 )
 from seriatim.venue.supervisor.node import SupervisedNode
-from tests.bus.bus_help import counters, order, wait_for
+from tests.bus.bus_help import counters, order
 from tests.bus.raw_connection import RawConnection, frame, raw_connections
+from tests.waiting import wait_for
 
 SEED = 5301
 

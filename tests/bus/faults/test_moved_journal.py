@@ -12,7 +12,8 @@ from seriatim.client import Client
 from seriatim.engine import EventKind
 from seriatim.errors import LogonRefused
 from seriatim.venue.supervisor.node import SupervisedNode
-from tests.bus.bus_help import instrument, order, replayed, small_node, wait_for
+from tests.bus.bus_help import instrument, order, replayed, small_node
+from tests.waiting import wait_for
 
 NOTICED_WITHIN_S = 1.0
 

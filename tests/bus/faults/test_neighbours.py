@@ -21,6 +21,7 @@ from seriatim.tools.bench.neighbours import (
 )
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import counters, external_driver, small_node
+from tests.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.serial
 
@@ -46,7 +47,7 @@ def shared_node(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Supervised
 
 @pytest.mark.parametrize("kind", NEIGHBOURS, ids=lambda kind: kind.runs)
 def test_every_order_gets_a_timely_response_beside_a_noisy_neighbour(kind: Neighbour, shared_node: SupervisedNode):
-    with Client(shared_node.client_config(timeout_s=30.0)) as client:
+    with Client(shared_node.client_config(timeout_s=TIMEOUT_S)) as client:
         with started(kind, shared_node.aeron_dir) as process:
             result = load(client, 1, LOAD_S, trading())
             assert process.poll() is None or kind.then is not None or kind.runs == "connecting"
@@ -59,7 +60,7 @@ def test_every_order_gets_a_timely_response_beside_a_noisy_neighbour(kind: Neigh
 
 def test_two_flooding_clients_do_not_starve_a_third(shared_node: SupervisedNode):
     flood = next(kind for kind in NEIGHBOURS if kind.runs == "flooding")
-    with Client(shared_node.client_config(timeout_s=30.0)) as client:
+    with Client(shared_node.client_config(timeout_s=TIMEOUT_S)) as client:
         with started(flood, shared_node.aeron_dir), started(flood, shared_node.aeron_dir):
             before = counters(shared_node.aeron_dir)["commands"]
             result = load(client, 1, LOAD_S, trading())

@@ -15,8 +15,9 @@ from seriatim.aeron import MediaDriver
 from seriatim.client import Client
 from seriatim.config import ClientConfig, NodeConfig
 from seriatim.sequencer.node import Node, conductor
-from tests.bus.bus_help import SMALL_SEGMENTS, instrument, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS, instrument
 from tests.command_line import SERIATIM
+from tests.waiting import TIMEOUT_S, wait_for
 
 FORKING_PROGRAM = """
 import os, sys
@@ -60,10 +61,10 @@ def node_without_stderr_reader(journal: Path, aeron_dir: str, *options: str) -> 
 def test_a_node_without_a_stderr_reader_serves_and_stops_cleanly(journal: Path, tmp_path: Path, options: tuple):
     aeron_dir = str(tmp_path / "driver")
     with node_without_stderr_reader(journal, aeron_dir, *options) as node:
-        with Client(ClientConfig(aeron_dir=aeron_dir, timeout_s=30)) as client:
+        with Client(ClientConfig(aeron_dir=aeron_dir, timeout_s=TIMEOUT_S)) as client:
             assert len(client.call(instrument())) == 1
         node.send_signal(signal.SIGINT)
-        output, _ = node.communicate(timeout=20)
+        output, _ = node.communicate(timeout=TIMEOUT_S)
         assert node.returncode == 0
         assert b"state_hash" in output or b"state hash" in output
 
@@ -94,7 +95,7 @@ def test_a_node_that_fails_after_starting_its_threads_releases_everything(
 
 def test_a_forked_child_that_exits_the_with_block_does_not_stop_the_node(journal: Path, tmp_path: Path):
     command = [sys.executable, "-c", FORKING_PROGRAM, str(journal), str(tmp_path / "driver")]
-    result = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+    result = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
     assert result.returncode == 0, result.stderr
     assert int(result.stdout.split()[-1]) >= 1
 
@@ -121,4 +122,4 @@ def test_a_demo_that_is_killed_while_its_node_starts_leaves_no_node(signal_numbe
         if moment == "journal begun":
             wait_for(directory.exists)
         demo.send_signal(signal_number)
-    wait_for(lambda: not node_pids(), bound_s=40)
+    wait_for(lambda: not node_pids())

@@ -25,6 +25,7 @@ from seriatim.tools.journal.inspect import journal_info
 from seriatim.tools.journal.state import journal_state
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, instrument, numbers_by_session, order, popen, stamped, suspended
+from tests.waiting import TIMEOUT_S
 
 POISON_ID = 4_711
 FAULT_ENVIRONMENT = {"SERIATIM_PLANT_PANIC": str(POISON_ID)}
@@ -48,7 +49,7 @@ def venue(journal: Path, key_file: Path, aeron_dir: str) -> Iterator[SupervisedN
 
 
 def config(venue: SupervisedNode) -> ClientConfig:
-    return venue.client_config(key=KEY, timeout_s=20.0)
+    return venue.client_config(key=KEY, timeout_s=TIMEOUT_S)
 
 
 def crash_on_poison(venue: SupervisedNode, client: Client) -> int:
@@ -58,7 +59,7 @@ def crash_on_poison(venue: SupervisedNode, client: Client) -> int:
     with suspended(venue):  # otherwise it may exit before the last order is sent
         poison_number = client.submit(order(POISON_ID))
         client.submit(order(2))
-    assert popen(venue).wait(20) == 1
+    assert popen(venue).wait(TIMEOUT_S) == 1
     venue.last_log_line()  # waits until the log has been read to its end
     failure = next(line for line in venue.log if "node failed" in line)
     [seq] = (command.seq for command in stamped(venue.journal) if command.number == poison_number)
@@ -73,7 +74,7 @@ def journal_command(*arguments: object) -> subprocess.CompletedProcess[str]:
     """Run `seriatim journal …` with the injected fault."""
     command = [sys.executable, "-m", "seriatim", "journal", *map(str, arguments)]
     environment = {**os.environ, **FAULT_ENVIRONMENT}
-    return subprocess.run(command, env=environment, capture_output=True, text=True, timeout=60, check=False)
+    return subprocess.run(command, env=environment, capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
 
 
 def put_skip(journal: Path, seq: int, override: bytes) -> None:

@@ -25,11 +25,12 @@ from seriatim.tools.journal.restore import restore
 from tests.bus.bus_help import instrument, order, replayed, run_command, small_config
 from tests.command_line import run_main
 from tests.golden.reference_replica import ReferenceReplica
+from tests.waiting import TIMEOUT_S
 
 
 @pytest.fixture
 def config(aeron_dir: str) -> ClientConfig:
-    return ClientConfig(aeron_dir=aeron_dir, timeout_s=60, reconnect_s=60)
+    return ClientConfig(aeron_dir=aeron_dir, timeout_s=TIMEOUT_S, reconnect_s=60)
 
 
 @pytest.fixture

@@ -29,11 +29,11 @@ from tests.bus.bus_help import (
     send_all,
     small_config,
     small_node,
-    wait_for,
 )
 from tests.bus.command_line import ESCAPE, assert_fails, run_subprocess
 from tests.command_line import SERIATIM, run_main
 from tests.idling import idling
+from tests.waiting import TIMEOUT_S, wait_for
 
 
 def every_command(group: click.Group, path: tuple[str, ...] = ()) -> list[tuple[str, ...]]:
@@ -122,7 +122,7 @@ def test_a_signal_stops_a_node_cleanly_and_prints_its_state(number: signal.Signa
         children = Path(f"/proc/{popen(venue).pid}/task/{popen(venue).pid}/children")
         pids = [int(pid) for pid in children.read_text().split()] if children.exists() else []
         popen(venue).send_signal(number)
-        assert popen(venue).wait(20) == 0
+        assert popen(venue).wait(TIMEOUT_S) == 0
         assert popen(venue).stdout is not None
         state = json.loads(popen(venue).stdout.read())
         assert state["seq"] >= 3
@@ -145,7 +145,7 @@ def test_a_standalone_driver_serves_a_node_and_stops_on_a_signal(tmp_path: Path,
         with small_node(journal, directory) as venue, Client(venue.client_config()) as client:
             assert client.call(instrument())["kind"].tolist() == [EventKind.INSTRUMENT_DEFINED]
         driver.send_signal(signal.SIGTERM)
-        assert driver.wait(20) == 0
+        assert driver.wait(TIMEOUT_S) == 0
     assert not Path(directory).exists()
 
 
@@ -321,7 +321,7 @@ def test_a_node_exits_when_its_parent_dies_during_startup(journal: Path, tmp_pat
         pid = parent.stdout.readline().strip()
         wait_for(journal.exists)  # starting, but not ready yet
         parent.kill()
-    wait_for(lambda: not Path(f"/proc/{pid}").exists(), bound_s=40)
+    wait_for(lambda: not Path(f"/proc/{pid}").exists())
 
 
 def test_a_directory_that_is_not_a_driver_directory_is_never_deleted(tmp_path: Path, journal: Path):
@@ -353,7 +353,7 @@ def test_the_watchdog_leaves_the_report_of_a_lost_driver_to_the_agent(tmp_path: 
     with ExitStack() as stack:
         with external_driver() as directory:
             resources = NodeResources(stack, small_config(tmp_path, directory), bytes(16))
-        assert isinstance(wait_for(resources.aeron.take_errors, 30)[0], DriverTimeoutError)
+        assert isinstance(wait_for(resources.aeron.take_errors)[0], DriverTimeoutError)
         resources._publish_free_bytes()
 
 
@@ -366,7 +366,7 @@ def test_a_node_whose_driver_is_killed_exits_and_logs_the_cause(journal: Path, t
         venue.start()
         try:
             driver.kill()
-            assert popen(venue).wait(30) == 1
+            assert popen(venue).wait(TIMEOUT_S) == 1
             assert "driver is gone" in venue.last_log_line()
         finally:
             venue.close()

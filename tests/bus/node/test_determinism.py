@@ -25,8 +25,8 @@ from tests.bus.bus_help import (
     send_all,
     small_node,
     stamped,
-    wait_for,
 )
+from tests.waiting import wait_for
 
 COMMANDS = flow(seed=7, count=20_000, instruments=2)
 

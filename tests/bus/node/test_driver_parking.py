@@ -17,7 +17,8 @@ from seriatim.venue.supervisor.driver import fresh_aeron_dir
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.node import UDP_INGRESS
 from seriatim.venue.supervisor.process import SupervisedProcess
-from tests.bus.bus_help import counters, instrument, order, popen, small_node, suspended, wait_for
+from tests.bus.bus_help import counters, instrument, order, popen, small_node, suspended
+from tests.waiting import TIMEOUT_S, wait_for
 
 PARKED_COUNTER_TYPE_ID = 5306
 
@@ -53,7 +54,7 @@ def test_a_udp_client_wakes_its_parked_driver(standalone: tuple[SupervisedProces
 
     with (
         small_node(journal, ingress=UDP_INGRESS.format(port=free_port())) as node,
-        Client(node.client_config(aeron_dir=folder, timeout_s=30)) as client,
+        Client(node.client_config(aeron_dir=folder, timeout_s=TIMEOUT_S)) as client,
         open(os.open(f"{folder}/sender-wakeup", os.O_RDONLY | os.O_NONBLOCK), "rb") as fifo,
     ):
         client.call(instrument())
@@ -74,7 +75,7 @@ def test_a_driver_finishes_sending_to_a_killed_receiver_and_notices_its_loss(
             peer.kill()
         with suspended(driver):  # so that the driver finds all messages in one batch
             assert all(publication.offer(bytes(size)) > 0 for size in sizes)
-        wait_for(lambda: not publication.is_connected, 30)
+        wait_for(lambda: not publication.is_connected)
 
 
 def test_absent_receivers_do_not_keep_a_driver_awake(standalone: tuple[SupervisedProcess, str]):

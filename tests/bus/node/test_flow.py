@@ -14,6 +14,7 @@ from seriatim.engine import CancelOrder, Command, CommandKind, Engine, NewOrder,
 from seriatim.engine.reference import ReferenceEngine
 from seriatim.tools.flow import lobster
 from seriatim.venue.supervisor.helpers import free_port
+from tests.waiting import TIMEOUT_S
 
 ROOT = Path(__file__).resolve().parents[3]
 FILE = Path(os.environ.get("SERIATIM_DATA", ROOT.parent / "shared/data/aapl-2012-06-21-message-50.csv.gz"))
@@ -59,7 +60,7 @@ def test_the_hour_has_the_same_outcome_on_every_channel_and_in_every_durability(
     flow, outcome_hash = expected
     command = [sys.executable, "-m", "seriatim", "flow", "lobster", str(FILE), "--json", "--channel", channel]
     command += ["--durability", durability, "--udp-port", str(free_port())]
-    process = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+    process = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
     assert process.returncode == 0, process.stderr
     result: dict[str, Any] = json.loads(process.stdout)
     assert result["executions"] == 4_067

@@ -13,7 +13,8 @@ from seriatim.errors import ConfigError, IngressTaken
 from seriatim.sequencer.node import Node
 from seriatim.sequencer.service.channel_lock import address, has_fixed_address
 from seriatim.venue.supervisor.helpers import free_port
-from tests.bus.bus_help import instrument, order, small_config, small_node, wait_for
+from tests.bus.bus_help import instrument, order, small_config, small_node
+from tests.waiting import wait_for
 
 KEY = b"a key for channels that are not IPC"
 

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.bus.bus_help import wait_for
+from tests.waiting import TIMEOUT_S, wait_for
 
 SLOW_IMPORT = """
 import pathlib, time
@@ -38,7 +38,7 @@ def test_an_interrupt_while_a_command_is_imported_is_silent(command: str, slow: 
         try:
             wait_for((tmp_path / f"{slow}.begun").exists)
             process.send_signal(signal.SIGINT)
-            assert process.communicate(timeout=20) == (b"", b"")
+            assert process.communicate(timeout=TIMEOUT_S) == (b"", b"")
             assert process.returncode == 130
         finally:
             process.kill()

@@ -21,6 +21,7 @@ from seriatim.tools.journal.inspect import journal_info
 from seriatim.tools.journal.state import journal_state
 from seriatim.venue.supervisor.node import UDP_INGRESS
 from tests.bus.bus_help import flow, instrument, order, send_all, small_node
+from tests.waiting import TIMEOUT_S
 
 
 def probe_logic(journal: Path, aeron_dir: str, *options: str) -> tuple[dict[str, object], list[int]]:
@@ -29,7 +30,7 @@ def probe_logic(journal: Path, aeron_dir: str, *options: str) -> tuple[dict[str,
     Return the node's final state, and the response's kind and reason.
     """
     with small_node(journal, aeron_dir, *options) as venue:
-        with Client(venue.client_config(timeout_s=20.0)) as client:
+        with Client(venue.client_config(timeout_s=TIMEOUT_S)) as client:
             client.call(instrument())
             response = client.call(order(0))
         return venue.stop(), [int(response["kind"][0]), int(response["reason"][0])]
@@ -101,7 +102,7 @@ def raised_formats(journal: Path, aeron_dir: str, *options: str) -> list[tuple[i
     """Make a node write large blocks, and return the (from, to) format upgrades that it logged."""
     with small_node(journal, aeron_dir, *options) as venue:
         lines = [json.loads(line) for line in venue.log if "journal format raised" in line]
-        with Client(venue.client_config(timeout_s=20.0)) as client:
+        with Client(venue.client_config(timeout_s=TIMEOUT_S)) as client:
             client.call(instrument())
             send_all(client, flow(1, 2_000))
         venue.stop()

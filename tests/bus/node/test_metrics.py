@@ -6,7 +6,8 @@ from seriatim.client import Client
 from seriatim.metrics.counters import Counts, counts
 from seriatim.schemas import CancelOrder
 from seriatim.venue.supervisor.node import SupervisedNode
-from tests.bus.bus_help import counters, order, wait_for
+from tests.bus.bus_help import counters, order
+from tests.waiting import wait_for
 
 
 def counts_by_label(venue: SupervisedNode, name: str, label: str) -> Counter[str]:

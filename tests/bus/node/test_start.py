@@ -20,6 +20,7 @@ from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, popen, small_config, small_node
 from tests.bus.command_line import assert_fails, run_subprocess
 from tests.command_line import SERIATIM, run_main
+from tests.waiting import TIMEOUT_S
 
 
 def test_a_refused_start_leaves_no_journal(journal: Path, tmp_path: Path, aeron_dir: str):
@@ -152,7 +153,7 @@ def test_a_node_without_memory_for_its_order_capacity_reports_it_and_exits(
         venue.stop()
     command = [*SERIATIM, "node", str(journal), "--aeron-dir", str(tmp_path / "driver"), *SMALL_SEGMENTS]
     command = ["prlimit", f"--as={limit}", *command, "--room-orders", "4194304"]
-    refused = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
+    refused = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
     assert_fails(refused, "cannot allocate 4194304 live orders", "--room-orders")
     assert not (tmp_path / "driver").exists()
     with small_node(journal) as venue:

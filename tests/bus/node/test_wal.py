@@ -20,7 +20,8 @@ from seriatim.journal.storage.wal import PAGE_BYTES
 from seriatim.journal.writer import WALS_PER_SEGMENT
 from seriatim.sequencer.node import Node
 from seriatim.sequencer.node.conductor import open_writer
-from tests.bus.bus_help import flow, instrument, order, replayed, send_all, stamped, wait_for
+from tests.bus.bus_help import flow, instrument, order, replayed, send_all, stamped
+from tests.waiting import wait_for
 
 SEGMENT_BYTES = 2 << 20
 PAGES = SEGMENT_BYTES // WALS_PER_SEGMENT // PAGE_BYTES

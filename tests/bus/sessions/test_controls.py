@@ -35,7 +35,8 @@ from seriatim.engine import (
 from seriatim.journal import JournalReader
 from seriatim.recorder.replica import RecordingReplica
 from seriatim.venue.supervisor.node import SupervisedNode
-from tests.bus.bus_help import MID_TICKS, instrument, order, replayed, send_all, small_node, stamped, wait_for
+from tests.bus.bus_help import MID_TICKS, instrument, order, replayed, send_all, small_node, stamped
+from tests.waiting import wait_for
 
 ORDERS_PER_FRAME = 256
 """Number of orders that a mass cancel examines per frame."""

@@ -11,7 +11,8 @@ from seriatim.config import ClientConfig, NodeConfig
 from seriatim.engine import EVENT, DropCopy, EventKind
 from seriatim.schemas import MissedReason, RejectReason, Roles, Side
 from seriatim.sequencer.node import Node
-from tests.bus.bus_help import instrument, order, replayed, small_config, small_node, wait_for
+from tests.bus.bus_help import instrument, order, replayed, small_config, small_node
+from tests.waiting import wait_for
 
 KEYS = {"": b"venue", "desk": b"desk's", "watch": b"watch's"}
 DROP_COPY_TEMPLATE_ID = 17

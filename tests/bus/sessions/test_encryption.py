@@ -43,13 +43,12 @@ from tests.bus.bus_help import (
     send_all,
     small_node,
     stamped,
-    wait_for,
 )
 from tests.bus.datagram_relay import Alteration, DatagramRelay, udp
 from tests.gateways import deployment
 from tests.gateways.http_venue import HttpClient, write_http_config
+from tests.waiting import TIMEOUT_S, wait_for
 
-TIMEOUT_S = 60.0
 BIDS_ONLY = 2
 """The id of an instrument that never trades."""
 ORDER_IDS = count(0x1122334455660000)
@@ -105,7 +104,7 @@ def rows_until(follower: Follower, seq: int) -> np.ndarray:
         batches.extend(batch.rows for batch in iter(follower.poll, None) if len(batch))
         return bool(batches) and batches[-1]["seq"][-1] >= seq
 
-    wait_for(has_arrived, TIMEOUT_S)
+    wait_for(has_arrived)
     rows = np.concatenate(batches)
     return rows[rows["seq"] <= seq]
 
@@ -159,11 +158,11 @@ def test_an_altered_datagram_ends_the_connection_and_each_order_is_executed_once
 def test_a_burst_can_be_sent_replayed_and_followed_despite_a_corrupted_datagram(strict: Venue):
     with Client(strict.config()) as client:
         start = client.last_event
-        events = send_all(client, flow(1, 20_000), TIMEOUT_S)
+        events = send_all(client, flow(1, 20_000))
     first, last = events["seq"][[0, -1]]
     with Client(strict.config(), session=client.session, last_event=start) as resumed:
         missed: list[np.ndarray] = []
-        wait_for(lambda: missed.append(resumed.poll()) or sum(map(len, missed)) >= len(events), TIMEOUT_S)
+        wait_for(lambda: missed.append(resumed.poll()) or sum(map(len, missed)) >= len(events))
     fields = ["seq", "kind", "cl_ord_id", "price", "quantity"]
     assert np.array_equal(np.concatenate(missed)[fields], events[fields])
     with strict.follow(first) as follower:
@@ -242,7 +241,7 @@ def test_sighup_replaces_the_certificate_for_new_connections_and_refuses_a_bad_o
     def reload(outcome: str) -> None:
         for process in (lenient.node, lenient.recorder):
             popen(process).send_signal(signal.SIGHUP)
-            wait_for(lambda process=process: has_logged(process, outcome), TIMEOUT_S)
+            wait_for(lambda process=process: has_logged(process, outcome))
         with Client(lenient.config()) as client:
             client.orders()
 
@@ -268,7 +267,7 @@ def test_an_encrypted_client_rides_through_a_transfer_and_a_failover(strict: Ven
         shutil.copytree(strict.tls.ca.parent, tls.ca.parent, dirs_exist_ok=True)  # members reload it too
         for member in cluster.members:
             popen(member).send_signal(signal.SIGHUP)
-            wait_for(lambda member=member: has_logged(member, "settings reloaded"), TIMEOUT_S)
+            wait_for(lambda member=member: has_logged(member, "settings reloaded"))
         connection = cluster.connection(strict.node.aeron_dir)
         with Client(
             venue_config(**connection, tls_ca_file=tls.ca, timeout_s=TIMEOUT_S, reconnect_s=TIMEOUT_S)
@@ -277,7 +276,7 @@ def test_an_encrypted_client_rides_through_a_transfer_and_a_failover(strict: Ven
             for fault in (lambda: run_command("cluster", "transfer", file), lambda: cluster.leader().kill()):
                 assert client.send(flow(2, 500, client.next_number)) == 500
                 fault()
-                send_all(client, flow(3, 500, client.next_number), TIMEOUT_S)
+                send_all(client, flow(3, 500, client.next_number))
         journal = cluster.leader().journal
         cluster.stop()
     assert numbers_by_session(stamped(journal))[client.session] == list(range(1, 2_002))
@@ -289,7 +288,7 @@ def test_a_reconnecting_link_stops_trusting_a_replaced_ca(strict: Venue, tmp_pat
         config = node.client_config(aeron_dir=strict.node.aeron_dir, tls_ca_file=old.ca, timeout_s=TIMEOUT_S)
         with Link(config) as link:
             node.stop()
-            wait_for(lambda: not link.is_connected, TIMEOUT_S)
+            wait_for(lambda: not link.is_connected)
             with pytest.raises(Disconnected):
                 link.wait_connected(1)
             link.set_tls_ca(new.ca.read_bytes())
@@ -319,13 +318,13 @@ def test_gateways_adopt_a_new_authority_without_a_restart(tmp_path: Path):
         shutil.copytree(new.ca.parent, venue.tls.ca.parent, dirs_exist_ok=True)
         for gateway in gateways:
             popen(gateway).send_signal(signal.SIGHUP)
-            wait_for(lambda gateway=gateway: has_logged(gateway, "settings reloaded"), TIMEOUT_S)
+            wait_for(lambda gateway=gateway: has_logged(gateway, "settings reloaded"))
         for server in (venue.node, venue.recorder):  # ends the connections verified with the old CA
             server.stop()
             server.start()
 
         web, symbol = HttpClient(http.port), instrument(BIDS_ONLY).symbol
-        wait_for(lambda: web.order("buy", 1, "100", instrument=symbol).status == 201, TIMEOUT_S)
+        wait_for(lambda: web.order("buy", 1, "100", instrument=symbol).status == 201)
         firm = FixClient("127.0.0.1", fix.port, sender="FIRM", target="SERIATIM", timeout_s=TIMEOUT_S)
         stack.push(firm)
         deployment.log_on(firm)
@@ -336,7 +335,7 @@ def test_gateways_adopt_a_new_authority_without_a_restart(tmp_path: Path):
 
         (tmp_path / "grpc.toml").write_text(plain)
         popen(grpc).send_signal(signal.SIGHUP)
-        wait_for(lambda: has_logged(grpc, "removing tls-ca-file needs a restart"), TIMEOUT_S)
+        wait_for(lambda: has_logged(grpc, "removing tls-ca-file needs a restart"))
 
 
 def test_a_fallback_reads_its_certificates_like_any_other_pem_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):

@@ -7,7 +7,8 @@ from pathlib import Path
 from seriatim.client import Client
 from seriatim.engine import CancelOn, CancelOrder, ConfigureSession, EventKind
 from seriatim.schemas import CancelReason, Side
-from tests.bus.bus_help import counters, external_driver, instrument, order, replayed, small_node, wait_for
+from tests.bus.bus_help import counters, external_driver, instrument, order, replayed, small_node
+from tests.waiting import TIMEOUT_S, wait_for
 
 LONG_GRACE, SHORT_GRACE = (ConfigureSession(CancelOn.DISCONNECT, grace_ns) for grace_ns in (10**13, 10**9))
 """`LONG_GRACE` lasts hours, so it never expires before the client reconnects, even on a busy machine."""
@@ -35,12 +36,12 @@ def test_a_killed_clients_orders_stay_live_only_during_the_grace_period(journal:
         other.call(instrument())
         arguments = driver, venue.ingress, venue.key.decode(), str(LONG_GRACE.grace_ns), str(SHORT_GRACE.grace_ns)
         result = subprocess.run(
-            [sys.executable, "-c", KILLED_PROGRAM, *arguments], stdout=subprocess.PIPE, timeout=60, check=False
+            [sys.executable, "-c", KILLED_PROGRAM, *arguments], stdout=subprocess.PIPE, timeout=TIMEOUT_S, check=False
         )
         assert result.returncode == -9
         long_session, short_session = map(int, result.stdout.split())
         wait_for(lambda: counters(driver)["live orders"] == 2)
-        wait_for(lambda: counters(driver)["live orders"] == 1, bound_s=45)
+        wait_for(lambda: counters(driver)["live orders"] == 1)
         with Client(venue.client_config(), session=long_session) as client:
             sell_events = other.call(order(1, Side.SELL, quantity=4))
             assert [EventKind(kind) for kind in sell_events["kind"]] == [EventKind.ACCEPTED, EventKind.FILLED]

@@ -14,7 +14,8 @@ from seriatim.engine import EventKind, NewOrder, SetNumbers, Side, command_body
 from seriatim.schemas import RejectReason
 from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.venue.supervisor.node import SupervisedNode
-from tests.bus.bus_help import counters, instrument, replayed, small_node, wait_for
+from tests.bus.bus_help import counters, instrument, replayed, small_node
+from tests.waiting import TIMEOUT_S, wait_for
 
 KEY = "order 17 of the web page"
 ORDER = NewOrder(17, 1, Side.BUY, 10, 100)
@@ -53,7 +54,7 @@ def test_an_order_resent_with_the_same_key_trades_once(
         with Client(venue.client_config()) as gateway:
             session = gateway.session
         arguments = (venue.aeron_dir, venue.ingress, venue.key.decode(), str(session), KEY)
-        result = subprocess.run([sys.executable, "-c", DYING_PROGRAM, *arguments], timeout=60, check=False)
+        result = subprocess.run([sys.executable, "-c", DYING_PROGRAM, *arguments], timeout=TIMEOUT_S, check=False)
         assert result.returncode == -9
         wait_for(lambda: counters(venue.aeron_dir)["live orders"] == 1)
         filled = other.call(NewOrder(1, 1, Side.SELL, 10, 100))[1]

@@ -39,10 +39,10 @@ from tests.bus.bus_help import (
     small_node,
     stamped,
     suspended,
-    wait_for,
 )
 from tests.bus.failing_disk import failing_disk
 from tests.bus.raw_connection import frame, raw_connections
+from tests.waiting import TIMEOUT_S, wait_for
 
 
 def test_an_outcome_has_the_commands_log_position_and_result(client: Client):
@@ -86,7 +86,7 @@ def test_a_command_without_a_response_is_unknown_until_its_outcome_is_queried(ve
             assert (unknown.value.session, unknown.value.first, unknown.value.last) == (client.session, 2, 2)
             with pytest.raises(OutcomeUnknown, match="no node has reported the outcome of command 2"):
                 client.outcome(2, timeout_s=0.1)
-        outcome = client.outcome(2, timeout_s=20)
+        outcome = client.outcome(2, timeout_s=TIMEOUT_S)
         assert (outcome.executed, outcome.cl_ord_id) == (True, 2)
         assert client.answered == 2
 
@@ -100,7 +100,7 @@ def test_commands_stay_unknown_while_the_node_is_down(journal: Path, aeron_dir: 
         with pytest.raises(OutcomeUnknown, match=r"2 to 2 .* could not reconnect"):
             wait_for(lambda: len(client.poll()))
         venue.start()
-        assert client.outcome(2, timeout_s=20).executed
+        assert client.outcome(2, timeout_s=TIMEOUT_S).executed
         assert client.call(order(2))["kind"].tolist() == [EventKind.ACCEPTED]
 
 
@@ -135,7 +135,7 @@ def test_the_last_client_to_claim_a_session_wins_and_the_other_stays_disconnecte
 
     def trade(name: str, session: int, price: int, cl_ord_ids: Iterable[int]) -> None:
         try:
-            with Client(venue.client_config(timeout_s=10.0), session=session) as client:
+            with Client(venue.client_config(timeout_s=TIMEOUT_S), session=session) as client:
                 for cl_ord_id in cl_ord_ids:
                     client.call(order(cl_ord_id, price=price))
                     has_traded[name].set()
@@ -150,10 +150,10 @@ def test_the_last_client_to_claim_a_session_wins_and_the_other_stays_disconnecte
         first = threading.Thread(target=trade, args=("first", session, 44, count(1_000)))  # until it is replaced
         second = threading.Thread(target=trade, args=("second", session, 45, range(1, 301)))
         first.start()
-        assert has_traded["first"].wait(20)
+        assert has_traded["first"].wait(TIMEOUT_S)
         second.start()
-        first.join(60)
-        second.join(60)
+        first.join(TIMEOUT_S)
+        second.join(TIMEOUT_S)
         assert isinstance(results["first"], Disconnected)
         assert "logged on elsewhere" in str(results["first"])
         assert results["second"] is None
@@ -178,9 +178,9 @@ def test_a_client_replaced_without_notice_does_not_reclaim_the_session_after_a_c
             with pytest.raises(Disconnected, match="logged on elsewhere"):
                 wait_for(lambda: len(operation()))  # noqa: B023
 
-    with venue, Client(venue.client_config(timeout_s=10.0)) as loser:
+    with venue, Client(venue.client_config(timeout_s=TIMEOUT_S)) as loser:
         loser.call(instrument())
-        with Client(venue.client_config(timeout_s=10.0), session=loser.session) as winner:
+        with Client(venue.client_config(timeout_s=TIMEOUT_S), session=loser.session) as winner:
             venue.kill()
             venue.start()
             steps: list[Callable[[], object]] = [lambda: assert_replaced(loser), lambda: winner.call(order(1))]

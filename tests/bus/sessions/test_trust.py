@@ -18,8 +18,9 @@ from seriatim.sequencer.node import Node
 from seriatim.sequencer.service.response_channel import response_channel_for
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.node import UDP_INGRESS, SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, counters, instrument, small_config, small_node, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS, counters, instrument, small_config, small_node
 from tests.bus.raw_connection import RawConnection
+from tests.waiting import wait_for
 
 KEY = b"forty-two"
 LOOPBACK = ("127.0.0.1:9301", "127.8.9.10:9301", "localhost:9301", "[::1]:9301")

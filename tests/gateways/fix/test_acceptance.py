@@ -19,6 +19,7 @@ from seriatim.client import administer
 from seriatim.gateways.fix.message import SOH, Message, pop_message
 from seriatim.schemas import SetPhase, TradingPhase
 from tests.gateways.deployment import deployed
+from tests.waiting import TIMEOUT_S
 
 FOLDER = Path(os.environ.get("SERIATIM_FIX_CASES", Path(__file__).parents[4] / "shared/data/fix-acceptance"))
 VERSIONS = "fix42", "fix44", "fix50sp2"
@@ -34,7 +35,6 @@ TIMESTAMP_TAGS = frozenset([52, 60, 122])
 HEADER_TAGS = frozenset([8, 34, 43, 49, 56, 52, 122])
 SESSION_KINDS = frozenset("012345Aj")
 """Message types that are compared in full: the session messages, and BusinessMessageReject (j)."""
-TIMEOUT_S = 60.0
 
 Pairs = list[tuple[int, str]]
 

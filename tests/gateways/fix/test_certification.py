@@ -13,11 +13,12 @@ from seriatim.client import administer
 from seriatim.engine import BustTrade, Command, SetKillSwitch, SetPhase, TradingPhase
 from seriatim.gateways.fix.message import Message
 from seriatim.schemas import RiskScope
-from tests.bus.bus_help import run_command, wait_for
+from tests.bus.bus_help import run_command
 from tests.gateways.deployment import BUY, TIME, log_on, order, request
-from tests.gateways.firms import BOUND_S, SPECS, Firm, QuickFix, QuickFixGo, QuickFixJ
+from tests.gateways.firms import SPECS, Firm, QuickFix, QuickFixGo, QuickFixJ
 from tests.gateways.fix.test_market_data import MarketDataVenue, market
 from tests.gateways.quickfix_help import VERSIONS
+from tests.waiting import TIMEOUT_S, wait_for
 
 ENGINES = QuickFix, QuickFixJ, QuickFixGo
 PARTIES = [(453, {448: "FIRM", 447: "D", 452: 1}), (453, {448: "T 7", 447: "D", 452: 11})]
@@ -54,7 +55,7 @@ def logged_on(engine: type[Firm], folder: Path, port: int, suffix: str = "") -> 
     for firm in firms.values():
         firm.start()
     try:
-        wait_for(lambda: all(firm.is_logged_on for firm in firms.values()), BOUND_S)
+        wait_for(lambda: all(firm.is_logged_on for firm in firms.values()))
         yield firms
     finally:
         with ThreadPoolExecutor() as pool:
@@ -78,7 +79,7 @@ def enter_phase(venue: MarketDataVenue, firms: Firms, phase: TradingPhase, statu
         return [message[340] for message in list(firm.inbound) if message.get(325) == "Y"][-1:]
 
     operate(venue, SetPhase(phase))
-    wait_for(lambda: all(latest(firm) == [status] for firm in firms.values()), BOUND_S)
+    wait_for(lambda: all(latest(firm) == [status] for firm in firms.values()))
 
 
 def trade_a_short_sale(venue: MarketDataVenue, firm: Firm, version: str) -> None:
@@ -142,7 +143,7 @@ def test_the_market_data_port_serves_session_status_and_accepts_a_security_id(
 ):
     operate(venue, SetPhase(TradingPhase.CLOSED))
     with venue.client("DESK") as probe:
-        wait_for(lambda: request(probe, "g", {335: "ready", 263: 0}).get(340) == "3", BOUND_S)
+        wait_for(lambda: request(probe, "g", {335: "ready", 263: 0}).get(340) == "3")
     with logged_on(engine, tmp_path, venue.port, "-DATA") as firms:
         for firm in firms.values():
             firm.send("g", {335: "day", 263: 1})
@@ -172,14 +173,14 @@ def test_another_gateway_resends_the_same_report_and_knows_the_account(venue: Ma
     operate(venue, SetPhase(TradingPhase.CONTINUOUS))
     with venue.deployment.client("MOVER") as first:
         first.send("D", [*order("moves", 5, 1, "99").items(), (1, "FUND-É"), (526, "b"), *NESTED_PARTIES])
-        original = first.receive(BOUND_S)
+        original = first.receive(TIMEOUT_S)
     with venue.deployment.another_gateway() as other:
         second = other.client("MOVER", reset=False, next_out=first.next_out, next_in=original.number)
         log_on(second)
-        resent = second.receive(BOUND_S)
+        resent = second.receive(TIMEOUT_S)
         operate(venue, SetKillSwitch(RiskScope.ACCOUNT, int(run_command("fix", "account", "FUND-É")), True))
-        killed = second.receive(BOUND_S)
-        second.log_out(BOUND_S)
+        killed = second.receive(TIMEOUT_S)
+        second.log_out(TIMEOUT_S)
     assert resent.is_poss_dup
     assert str(resent).partition("|1=")[2][:-7] == str(original).partition("|1=")[2][:-7]
     assert [killed[tag] for tag in (39, 1, 54, 526, 523)] == ["4", "FUND-É", "5", "b", "B"]

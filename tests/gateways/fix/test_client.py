@@ -19,9 +19,9 @@ from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.fix.message import Message
 from seriatim.tools.main import cli
 from seriatim.venue.supervisor.helpers import free_port, freeze
-from tests.bus.bus_help import wait_for
 from tests.gateways.deployment import LongTimeoutClient
 from tests.gateways.quickfix_help import acceptor, compile_loopback_library
+from tests.waiting import TIMEOUT_S, wait_for
 
 pytest.importorskip("quickfix")
 COMP_IDS = {"sender": "DESK", "target": "VENUE"}
@@ -144,7 +144,7 @@ def test_both_sides_send_heartbeats_and_the_client_detects_a_hung_venue(tmp_path
         assert "hello" in [message.get(112) for message in observed if message[49] == "VENUE"]
         freeze(process)
         with pytest.raises(Disconnected, match="no response to a TestRequest"):
-            client.receive(20.0)
+            client.receive(TIMEOUT_S)
         process.send_signal(signal.SIGCONT)
 
 
@@ -172,7 +172,7 @@ def certificate(tmp_path_factory: pytest.TempPathFactory) -> Path:
         "-out",
         f"{path}.certificate",
     ]
-    subprocess.run([*command, *names], check=True, capture_output=True, timeout=60)
+    subprocess.run([*command, *names], check=True, capture_output=True, timeout=TIMEOUT_S)
     path.write_text(path.read_text() + Path(f"{path}.certificate").read_text())
     return path
 

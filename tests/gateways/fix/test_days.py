@@ -8,9 +8,10 @@ import pytest
 
 pytest.importorskip("quickfix")
 
-from tests.bus.bus_help import wait_for
+
 from tests.gateways.deployment import Deployment, order
 from tests.gateways.firms import Firm, QuickFixJ, QuickFixThreaded
+from tests.waiting import wait_for
 
 OPENS_IN = timedelta(seconds=25)
 SKEW = timedelta(seconds=4)
@@ -44,7 +45,7 @@ def test_both_sides_reset_sequence_numbers_although_their_days_start_at_differen
                 firm.send("D", order(f"yesterday's {number}", 1, 1, "1"))
         wait_for(lambda: all(len(firm.reports()) == 20 for firm in firms))
         assert datetime.now(UTC) < opening - SKEW, "the orders did not complete before the first reset"
-        wait_for(lambda: datetime.now(UTC) > opening + SKEW + SCHEDULE_MARGIN, 60.0)
+        wait_for(lambda: datetime.now(UTC) > opening + SKEW + SCHEDULE_MARGIN)
         wait_for(lambda: all(firm.is_logged_on for firm in firms))
         for firm in firms:
             firm.send("D", order("today's", 1, 1, "1"))

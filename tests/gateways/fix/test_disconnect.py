@@ -10,8 +10,9 @@ import pytest
 
 from seriatim.errors import FixLogonRefused
 from seriatim.gateways.fix.client import FixClient
-from tests.bus.bus_help import counters, wait_for
+from tests.bus.bus_help import counters
 from tests.gateways.deployment import deployed, log_on, order
+from tests.waiting import TIMEOUT_S, wait_for
 
 CLIENTS = """
 [client.HASTY]
@@ -47,7 +48,7 @@ def test_orders_are_cancelled_unless_the_client_reconnects_within_its_grace_peri
             assert client.receive()[39] == "0"
         wait_for(lambda: live_orders() == 3)
         deployment.gateway.kill()
-        wait_for(lambda: live_orders() == 2, bound_s=45)
+        wait_for(lambda: live_orders() == 2)
 
         def resumed_client(name: str) -> FixClient:
             numbers = {"next_out": clients[name].next_out, "next_in": clients[name].next_in}
@@ -62,7 +63,7 @@ def test_orders_are_cancelled_unless_the_client_reconnects_within_its_grace_peri
                 assert client.receive()[39] == "0"
                 wait_for(lambda: live_orders() == 3)
             client.log_out()
-        wait_for(lambda: live_orders() == 2, bound_s=45)
+        wait_for(lambda: live_orders() == 2)
 
 
 def test_only_an_accepted_logon_stops_the_grace_period(tmp_path: Path):
@@ -85,14 +86,14 @@ def test_only_an_accepted_logon_stops_the_grace_period(tmp_path: Path):
                 assert client.receive()[39] == "0"
                 wait_for(lambda count=count: counters(deployment.aeron_dir)["live orders"] == count)
         with deployment.client("BACK") as reconnected:
-            wait_for(is_cancelled_after_a_refused_logon, bound_s=30)
+            wait_for(is_cancelled_after_a_refused_logon)
             assert status(reconnected) == "0"
             deployment.node.kill()
             deployment.node.start()
             with deployment.client("LOST") as marker:  # outlasts any grace period started by the restart
                 marker.send("D", order("2", 1, 5, "1"))
-                while marker.receive(timeout_s=30)[11] != "2":
+                while marker.receive(timeout_s=TIMEOUT_S)[11] != "2":
                     pass
                 wait_for(lambda: counters(deployment.aeron_dir)["live orders"] == 2)
-            wait_for(is_cancelled_after_a_refused_logon, bound_s=30)
+            wait_for(is_cancelled_after_a_refused_logon)
             assert status(reconnected) == "0"

@@ -12,8 +12,9 @@ from seriatim.errors import Disconnected
 from seriatim.gateways.fix.message import encode, format_value
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.services import GatewayProcess
-from tests.bus.bus_help import has_logged, popen, suspended, wait_for
+from tests.bus.bus_help import has_logged, popen, suspended
 from tests.gateways.deployment import TIME, Deployment, LongTimeoutClient, order
+from tests.waiting import TIMEOUT_S, wait_for
 
 
 def test_a_gateway_that_stops_logs_out_the_clients_of_both_ports(deployment: Deployment):
@@ -24,7 +25,7 @@ def test_a_gateway_that_stops_logs_out_the_clients_of_both_ports(deployment: Dep
         for client in clients:
             client.log_on()
         popen(gateway).terminate()
-        assert popen(gateway).wait(30) == 0, "it must exit although no client responds"
+        assert popen(gateway).wait(TIMEOUT_S) == 0, "it must exit although no client responds"
         for client in clients:
             with pytest.raises(Disconnected, match="logged out: The gateway is shutting down"):
                 client.receive()
@@ -68,7 +69,7 @@ def test_trading_continues_while_the_message_log_cannot_be_written(deployment: D
             client.send("D", order("after", 1, 1, "1"))
             client.receive()
         popen(gateway).terminate()
-        assert popen(gateway).wait(30) == 0
+        assert popen(gateway).wait(TIMEOUT_S) == 0
     with messages.open("rb") as file:
         file.seek(limit_bytes - 10)
         torn, gap, *lines = file.read().decode().splitlines()
@@ -110,7 +111,7 @@ def test_quickfix_stays_logged_on_while_the_node_is_down(deployment: Deployment,
         try:
             firm.send("D", order("meanwhile", 1, 1, "1"))
             # Without a node the gateway cannot log heartbeats, so it sends SequenceResets as keep-alives.
-            wait_for(lambda: sum(message.kind == "4" for message in list(firm.inbound)) >= 3, 30.0)
+            wait_for(lambda: sum(message.kind == "4" for message in list(firm.inbound)) >= 3)
         finally:
             deployment.node.start()
         assert firm.wait(lambda message: message.kind == "8")[39] == "0"

@@ -6,8 +6,9 @@ import pytest
 
 from seriatim.errors import Disconnected, FixLogonRefused, NoAnswer
 from seriatim.gateways.fix.client import FixClient
-from tests.bus.bus_help import has_logged, suspended, wait_for
+from tests.bus.bus_help import has_logged, suspended
 from tests.gateways.deployment import TIME, Deployment, log_on, order
+from tests.waiting import TIMEOUT_S, wait_for
 
 BUY_FILL_FIELDS = ["bid-1", "F", "1", "50.25", "4", "4", "6", "50.25"]
 
@@ -138,14 +139,14 @@ def test_clients_stay_connected_while_the_node_is_down(deployment: Deployment):
         deployment.node.kill()
         client.send("D", order("meanwhile", 1, 5, "3"))
         deployment.node.start()
-        assert (client.receive(timeout_s=30)[11], client.next_in) == ("meanwhile", 4)
+        assert (client.receive(timeout_s=TIMEOUT_S)[11], client.next_in) == ("meanwhile", 4)
         client.send("2", {7: 1, 16: 0})
         client.next_in = 2
         assert [client.receive()[11] for _ in range(2)] == ["before", "meanwhile"]
 
 
 def test_a_logon_during_a_node_outage_completes_afterwards_and_survives_the_next_one(deployment: Deployment):
-    clients = [deployment.client(f"EARLY-{number}", timeout_s=30.0) for number in range(8)]
+    clients = [deployment.client(f"EARLY-{number}", timeout_s=TIMEOUT_S) for number in range(8)]
     deployment.gateway.log.clear()
     deployment.node.kill()
     wait_for(lambda: has_logged(deployment.gateway, "the venue is gone"))
@@ -158,7 +159,7 @@ def test_a_logon_during_a_node_outage_completes_afterwards_and_survives_the_next
     deployment.node.start()
     for client in clients:
         client.send("D", order("1", 1, 1, "1"))
-        assert client.receive(timeout_s=30)[39] == "0"
+        assert client.receive(timeout_s=TIMEOUT_S)[39] == "0"
         client.log_out()
 
 

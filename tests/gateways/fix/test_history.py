@@ -23,12 +23,12 @@ from seriatim.metrics._activity import Activity
 from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.event_log.layout import segments
 from seriatim.tools.journal.restore import restore
-from tests.bus.bus_help import run_command, send_all, wait_for
+from tests.bus.bus_help import run_command, send_all
 from tests.gateways.deployment import BUY, SELL, TIME, Deployment, deployed, log_on, order, request
 from tests.recorder.recorder_help import run_journal
+from tests.waiting import TIMEOUT_S, wait_for
 
 TRUNCATING = ("--segment-mib", "1", "--keep", "0")
-BOUND_S = 120
 
 
 @pytest.fixture(scope="module")
@@ -42,7 +42,7 @@ def await_recorded(deployment: Deployment) -> int:
     """Wait until the event log has all commands so far, and return the last seq."""
     seq = journal_end(deployment.node.journal)
     with EventLog(deployment.node.folder / "log") as event_log:
-        wait_for(lambda: event_log.next_seq > seq, BOUND_S)
+        wait_for(lambda: event_log.next_seq > seq)
     return seq
 
 
@@ -57,21 +57,21 @@ def age_history(deployment: Deployment) -> Callable[[], bool]:
     orders["time_in_force"] = TimeInForce.IMMEDIATE_OR_CANCEL
     for column in ("cl_ord_id", "instrument", "price", "quantity"):
         orders[column] = 1
-    with deployment.node.client(timeout_s=BOUND_S) as other:
+    with deployment.node.client(timeout_s=TIMEOUT_S) as other:
         while sum(first_seq > seq for first_seq in segments(folder)) < 2:
-            send_all(other, orders, BOUND_S)
+            send_all(other, orders)
             await_recorded(deployment)
     return lambda: segments(folder)[0] > seq
 
 
 def leave_with_order(deployment: Deployment, name: str, price: str) -> FixClient:
     """Return a client that has confirmed all reports and logged out, with an offer of 10 lots in the book."""
-    firm = deployment.client(name, timeout_s=BOUND_S)
+    firm = deployment.client(name, timeout_s=TIMEOUT_S)
     log_on(firm)
     firm.send("D", order("rests", SELL, 10, price))
-    while firm.receive(BOUND_S).kind != "8":  # a News comes first if the venue has been restored
+    while firm.receive(TIMEOUT_S).kind != "8":  # a News comes first if the venue has been restored
         pass
-    firm.log_out(BOUND_S)
+    firm.log_out(TIMEOUT_S)
     return firm
 
 
@@ -81,20 +81,20 @@ def cancel(firm: FixClient) -> Message:
 
 def test_unconfirmed_reports_are_kept_until_the_firm_has_them(deployment: Deployment):
     firm = leave_with_order(deployment, "ABSENT", "50")
-    wait_for(age_history(deployment), BOUND_S)
+    wait_for(age_history(deployment))
     deployment.buy("50")
     is_deleted = age_history(deployment)
     activity, holder = Activity(deployment.aeron_dir), "fix-FIX.4.4:ABSENT->SERIATIM"
-    wait_for(lambda: holder in activity.sample()["retention"].get("event log", {}).get("held_bytes", ()), BOUND_S)
+    wait_for(lambda: holder in activity.sample()["retention"].get("event log", {}).get("held_bytes", ()))
     assert holder in run_command("top", "--once", "--interval", 0.1, "--aeron-dir", deployment.aeron_dir)
     assert not is_deleted()
     with deployment.another_gateway() as other:
         numbers = {"next_out": firm.next_out, "next_in": firm.next_in}
-        with other.client("ABSENT", timeout_s=BOUND_S, reset=False, **numbers) as firm:
-            assert firm.receive(BOUND_S).get(150) == "F"
+        with other.client("ABSENT", timeout_s=TIMEOUT_S, reset=False, **numbers) as firm:
+            assert firm.receive(TIMEOUT_S).get(150) == "F"
             assert cancel(firm)[14] == "1"
-            firm.log_out(BOUND_S)
-    wait_for(is_deleted, BOUND_S)
+            firm.log_out(TIMEOUT_S)
+    wait_for(is_deleted)
 
 
 def test_a_firm_that_stays_away_for_too_long_is_notified_that_its_reports_are_gone(deployment: Deployment):
@@ -103,29 +103,29 @@ def test_a_firm_that_stays_away_for_too_long_is_notified_that_its_reports_are_go
     deployment.recorder.command += ["--fix-hold-days", "0"]
     deployment.recorder.start()
     del deployment.recorder.command[-2:]
-    wait_for(age_history(deployment), BOUND_S)
+    wait_for(age_history(deployment))
     deployment.crash_gateway()
     log_on(firm)
-    assert firm.receive(BOUND_S)[148] == "Messages unavailable"
+    assert firm.receive(TIMEOUT_S)[148] == "Messages unavailable"
     cancelled = cancel(firm)
     assert [cancelled[tag] for tag in (39, 41, 14, 6)] == ["4", "rests", "1", "40"]
-    firm.log_out(BOUND_S)
+    firm.log_out(TIMEOUT_S)
     deployment.recorder.start()
 
 
 def test_reports_are_kept_until_an_absent_drop_copy_has_them(tmp_path: Path):
     (config := tmp_path / "fix.toml").write_text('[client.DESK]\n[client.AUDIT]\ndrop-copy-of = ["DESK"]')
     with deployed(tmp_path, "--config", str(config), recorder_options=TRUNCATING) as deployment:
-        with deployment.client("AUDIT", timeout_s=BOUND_S) as audit:
-            audit.log_out(BOUND_S)
+        with deployment.client("AUDIT", timeout_s=TIMEOUT_S) as audit:
+            audit.log_out(TIMEOUT_S)
         leave_with_order(deployment, "DESK", "50")
         is_deleted, activity = age_history(deployment), Activity(deployment.aeron_dir)
-        wait_for(lambda: "AUDIT->SERIATIM/source-" in str(activity.sample()["retention"]), BOUND_S)
+        wait_for(lambda: "AUDIT->SERIATIM/source-" in str(activity.sample()["retention"]))
         assert not is_deleted()
         log_on(audit)
-        assert audit.receive(BOUND_S)[11] == "rests"
-        audit.log_out(BOUND_S)
-        wait_for(is_deleted, BOUND_S)
+        assert audit.receive(TIMEOUT_S)[11] == "rests"
+        audit.log_out(TIMEOUT_S)
+        wait_for(is_deleted)
 
 
 @contextmanager
@@ -148,8 +148,8 @@ def test_a_logon_reads_none_of_a_long_history(deployment: Deployment, monkeypatc
     for batch in range(25):
         for number in range(100):
             firm.send("D", {**order(f"{batch}.{number}", BUY, 1, "1"), 59: 3})
-        assert [firm.receive(BOUND_S)[39] for _ in range(200)] == ["0", "4"] * 100
-    firm.log_out(BOUND_S)
+        assert [firm.receive(TIMEOUT_S)[39] for _ in range(200)] == ["0", "4"] * 100
+    firm.log_out(TIMEOUT_S)
     await_recorded(deployment)
     counts: list[int] = []
 
@@ -160,10 +160,12 @@ def test_a_logon_reads_none_of_a_long_history(deployment: Deployment, monkeypatc
     monkeypatch.setattr(session_queries, "SessionHistory", counting_history)
     with gateway_in_thread(deployment.aeron_dir) as port:
         numbers = {"next_out": firm.next_out, "next_in": firm.next_in}
-        firm = FixClient("127.0.0.1", port, sender="BUSY", target="SERIATIM", timeout_s=BOUND_S, reset=False, **numbers)
+        firm = FixClient(
+            "127.0.0.1", port, sender="BUSY", target="SERIATIM", timeout_s=TIMEOUT_S, reset=False, **numbers
+        )
         log_on(firm)
         assert cancel(firm)[39] == "4"
-        firm.log_out(BOUND_S)
+        firm.log_out(TIMEOUT_S)
     assert sum(counts) < 10, "the logon replayed too many of the 5,000 earlier events"
 
 
@@ -181,8 +183,8 @@ def test_orders_survive_a_truncation_and_two_restores_and_no_id_is_reused(deploy
     journal, firm = deployment.node.journal, leave_with_order(deployment, "DESK", "30")
     deployment.buy("30")
     log_on(firm)
-    reports = [firm.receive(BOUND_S)]
-    firm.log_out(BOUND_S)
+    reports = [firm.receive(TIMEOUT_S)]
+    firm.log_out(TIMEOUT_S)
     seq = await_recorded(deployment)
     while journal_start(journal) <= seq:
         deployment.node.stop()
@@ -195,13 +197,13 @@ def test_orders_survive_a_truncation_and_two_restores_and_no_id_is_reused(deploy
         restore_on_empty_disk(deployment, tmp_path / "copy")
         with pytest.raises(FixLogonRefused, match="restored from a backup"):
             firm.log_on()
-        with deployment.client("DESK", timeout_s=BOUND_S) as firm:
-            news = firm.receive(BOUND_S)
+        with deployment.client("DESK", timeout_s=TIMEOUT_S) as firm:
+            news = firm.receive(TIMEOUT_S)
             assert news[148] == "Venue restored"
             assert [report for report in reports if report[60] <= news[42]] == reports[:1]
             reports.append(request(firm, "D", order("new", SELL, 1, "29")))
             deployment.buy("29")
-            reports += [firm.receive(BOUND_S), cancelled := cancel(firm)]
+            reports += [firm.receive(TIMEOUT_S), cancelled := cancel(firm)]
             assert [cancelled[tag] for tag in (39, 37, 14, 6)] == ["4", reports[0][37], "1", "30"]
     assert len({report[17] for report in reports}) == len(reports)
     assert len({report[37] for report in reports}) == 3

@@ -18,7 +18,7 @@ from seriatim.gateways.fix.message import Message
 from seriatim.schemas import DefineInstrument
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.services import PublisherProcess
-from tests.bus.bus_help import SMALL_SEGMENTS, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS
 from tests.gateways.deployment import (
     CENT,
     ONE,
@@ -32,6 +32,7 @@ from tests.gateways.deployment import (
 )
 from tests.gateways.firms import SPECS, Firm, QuickFix
 from tests.gateways.quickfix_help import VERSIONS
+from tests.waiting import TIMEOUT_S, wait_for
 
 REQUEST = {262: "book", 263: 1, 264: 0, 265: 1}
 ENTRY_TYPE_GROUPS = [(267, {269: kind}) for kind in (0, 1, 2)]
@@ -55,7 +56,7 @@ class MarketDataVenue:
                 probe.send("x", {320: "probe", 559: 0, 55: symbol})
                 return probe.receive().get(55) == symbol
 
-            wait_for(is_listed, 60)
+            wait_for(is_listed)
 
 
 @contextmanager
@@ -105,7 +106,7 @@ def is_snapshot(message: Message) -> bool:
 
 def wait_for_snapshot(firm: Firm, name: str, entry_types: list[str]) -> None:
     """Request snapshots until one has these entry types. Market data may lag behind the execution reports."""
-    deadline = time.monotonic() + 20
+    deadline = time.monotonic() + TIMEOUT_S
     for attempt in itertools.count():
         request_id = f"{name} {attempt}"
         firm.send("V", {**REQUEST, 262: request_id, 263: 0}, groups=[*ENTRY_TYPE_GROUPS, OAK])
@@ -130,7 +131,7 @@ def test_a_firm_sees_the_book_and_each_trade(venue: MarketDataVenue, engine: typ
         firm.send("V", REQUEST, groups=[*ENTRY_TYPE_GROUPS, OAK])
         book = entries(firm.wait(is_snapshot))
         while not any(entry[269] == "0" for entry in book):  # the publisher may lag briefly
-            assert time.monotonic() - time_of_bid < 10
+            assert time.monotonic() - time_of_bid < TIMEOUT_S
             book = entries(firm.wait(lambda message: message.kind == "X"))
         trader.send("D", order("offer", 2, 10, "50.25"))
         updates = entries(firm.wait(lambda message: message.kind == "X" and "|269=2|" in str(message)))

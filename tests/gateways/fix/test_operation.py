@@ -13,8 +13,8 @@ from seriatim.errors import Disconnected
 from seriatim.metrics._activity import Activity
 from seriatim.tools.metrics import CounterCollector
 from seriatim.venue.supervisor.helpers import free_port
-from tests.bus.bus_help import wait_for
 from tests.gateways.deployment import Deployment, LongTimeoutClient, deployed, log_on, order, self_signed
+from tests.waiting import TIMEOUT_S, wait_for
 
 ORDERS = 200
 
@@ -158,7 +158,7 @@ def test_sequence_numbers_reset_each_trading_day(deployment: Deployment, tmp_pat
         client.send("D", order("yesterday", 1, 1, "1"))
         assert (client.receive()[11], client.next_in) == ("yesterday", 3)
         with pytest.raises(Disconnected, match="The trading day has ended"):
-            client.receive(timeout_s=40)
+            client.receive(timeout_s=TIMEOUT_S)
         with pytest.raises(Disconnected, match="The trading day has ended"):
             subscriber.receive()
         today = configured.client("DAILY", reset=False)

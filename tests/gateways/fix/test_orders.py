@@ -11,6 +11,7 @@ import pytest
 from seriatim.gateways.fix.message import SOH, encode, pop_message
 from seriatim.gateways.fix.quickfix_dictionary import dictionary_text
 from tests.gateways.deployment import TIME, Deployment, deployed, order
+from tests.waiting import TIMEOUT_S
 
 TABLE = Path(__file__).parents[3] / "gateways/fix/src/trading/field_rules/table.rs"
 REQUESTS = {"D", "F", "G", "H", "q", "AF", "x", "e"}
@@ -91,10 +92,10 @@ def test_an_order_from_before_a_reset_is_not_matched_to_a_reused_id(tmp_path: Pa
     with deployed(tmp_path) as deployment:
         with deployment.client() as client:
             client.send("D", immediate)
-            assert [client.receive(30)[39] for _ in range(2)] == ["0", "4"]
+            assert [client.receive(TIMEOUT_S)[39] for _ in range(2)] == ["0", "4"]
         with deployment.client() as client:
             client.send("H", {11: "1", 55: "OAK", 54: 1})
-            assert client.receive(30)[37] == "NONE"
+            assert client.receive(TIMEOUT_S)[37] == "NONE"
             client.send("D", {**immediate, 38: 20, 97: True, 60: datetime.now(UTC)})
-            report = client.receive(30)
+            report = client.receive(TIMEOUT_S)
             assert (report[150], report[37]) == ("0", "2")

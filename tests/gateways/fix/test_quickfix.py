@@ -15,9 +15,9 @@ pytest.importorskip("quickfix")
 
 from seriatim.gateways.fix.message import Message
 from seriatim.venue.supervisor.services import GatewayProcess
-from tests.bus.bus_help import wait_for
 from tests.gateways.deployment import log_on
 from tests.gateways.firms import Firm, QuickFix
+from tests.waiting import wait_for
 
 BUY, SELL = 1, 2
 OpenFirm = Callable[..., Firm]
@@ -88,7 +88,7 @@ def test_each_order_has_one_outcome_although_the_gateway_is_killed_midway(open_f
                 gateway.start()
             maker.send("D", order(f"m{number}", SELL, 1, "70"))
             taker.send("D", order(f"t{number}", BUY, 1, "70"))
-        wait_for(lambda: len(taker.reports()) >= 2 * count <= len(maker.reports()), 60.0)
+        wait_for(lambda: len(taker.reports()) >= 2 * count <= len(maker.reports()))
         for firm, letter in (maker, "m"), (taker, "t"):
             outcomes = [[report[39] for report in firm.reports(f"{letter}{number}")] for number in range(count)]
             assert outcomes == [["0", "2"]] * count

@@ -6,9 +6,9 @@ from pathlib import Path
 
 import quickfix
 
-from tests.bus.bus_help import wait_for
 from tests.gateways.deployment import TIME, deployed
-from tests.gateways.firms import BOUND_S, QuickFix
+from tests.gateways.firms import QuickFix
+from tests.waiting import wait_for
 
 README = Path(__file__).parents[3] / "README.md"
 
@@ -22,7 +22,7 @@ def test_quickfix_trades_with_the_configuration_that_readme_shows(tmp_path: Path
         firm.configuration.write_text(configuration)
         assert quickfix.SessionSettings(str(firm.configuration)).size() == 1
         with firm:
-            wait_for(lambda: firm.is_logged_on, BOUND_S)
+            wait_for(lambda: firm.is_logged_on)
             firm.send("D", {11: "1", 55: "OAK", 54: 1, 38: 10, 40: 2, 44: "50.25", 59: 0, 60: TIME})
             report = firm.wait(lambda message: message.kind == "8")
         # Backdates QuickFIX's session by a day, so that its next logon starts a new one.

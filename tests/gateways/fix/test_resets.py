@@ -7,6 +7,7 @@ from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.fix.message import Message
 from tests.bus.bus_help import popen
 from tests.gateways.deployment import Deployment, log_on, order
+from tests.waiting import TIMEOUT_S
 
 
 def carried_over_reports(client: FixClient) -> list[Message]:
@@ -14,7 +15,7 @@ def carried_over_reports(client: FixClient) -> list[Message]:
     log_on(client)
     client.send("H", {11: "none", 55: "OAK", 54: 1})
     messages = []
-    while (message := client.receive(timeout_s=30)).get(11) != "none":
+    while (message := client.receive(timeout_s=TIMEOUT_S)).get(11) != "none":
         messages.append(message)
     return messages
 
@@ -28,7 +29,7 @@ def test_a_fill_while_logged_out_is_delivered_once_after_a_reset(deployment: Dep
         seller.receive()
         sell_fill = seller.receive()
     popen(deployment.gateway).terminate()
-    popen(deployment.gateway).wait(30)
+    popen(deployment.gateway).wait(TIMEOUT_S)
     deployment.gateway.start()
     buyer = deployment.client("AWAY")
     (fill,) = carried_over_reports(buyer)
@@ -62,7 +63,7 @@ def test_the_logout_at_gateway_shutdown_confirms_the_reports(deployment: Deploym
     popen(deployment.gateway).terminate()
     with pytest.raises(Disconnected, match="logged out: The gateway is shutting down"):
         client.receive()
-    popen(deployment.gateway).wait(30)
+    popen(deployment.gateway).wait(TIMEOUT_S)
     deployment.gateway.start()
     client = deployment.client("ORDERLY")
     assert carried_over_reports(client) == []

@@ -14,8 +14,8 @@ from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.fix.message import Message
 from seriatim.journal.maintenance.backup import backup
 from seriatim.tools.journal.restore import restore
-from tests.bus.bus_help import wait_for
 from tests.gateways.deployment import SELL, TIME, Deployment, LongTimeoutClient, deployed, log_on, order, request
+from tests.waiting import TIMEOUT_S, wait_for
 
 RESTORED = "The venue was restored from a backup"
 
@@ -43,24 +43,27 @@ def drop(client: FixClient) -> None:
     """End the connection without confirming any report."""
     client.send("5", {58: "gives up"})
     with suppress(Disconnected):
-        client.receive(60)
+        client.receive(TIMEOUT_S)
 
 
 @pytest.fixture(scope="module")
 def restored(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Restored]:
     folder = tmp_path_factory.mktemp("restore")
     with deployed(folder) as deployment, ExitStack() as stack:
-        desk, late = deployment.client("DESK", timeout_s=60, resend=True), deployment.client("LATE", timeout_s=60)
+        desk, late = (
+            deployment.client("DESK", timeout_s=TIMEOUT_S, resend=True),
+            deployment.client("LATE", timeout_s=TIMEOUT_S),
+        )
         stack.callback(desk.log_out)
         with desk:
             reports = [request(desk, "D", order("rests", SELL, 10, "50"))]
             deployment.buy("50")
-            reports.append(desk.receive(60))
+            reports.append(desk.receive(TIMEOUT_S))
         log_on(desk)
         reports.append(request(desk, "D", order("unconfirmed", SELL, 1, "49")))
         deployment.buy("49")
-        reports.append(desk.receive(60))
-        hasty = deployment.client("HASTY", timeout_s=60)
+        reports.append(desk.receive(TIMEOUT_S))
+        hasty = deployment.client("HASTY", timeout_s=TIMEOUT_S)
         log_on(hasty)
         request(hasty, "D", order("unconfirmed", SELL, 1, "90"))
         drop(hasty)
@@ -71,7 +74,7 @@ def restored(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Restored]:
             request(late, "D", order("lost", SELL, 1, "60"))
         with suppress(pytest.skip.Exception), quickfix(deployment, folder) as firm:
             firm.send("D", order("lost", SELL, 1, "60"))
-            wait_for(firm.reports, 60)
+            wait_for(firm.reports)
         deployment.node.kill()
         deployment.recorder.kill()
         shutil.rmtree(folder / "log")
@@ -80,7 +83,7 @@ def restored(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Restored]:
         deployment.recorder.start()
         deployment.define(2, "NEW")
         with pytest.raises(Disconnected, match="closed the connection"):
-            desk.receive(60)
+            desk.receive(TIMEOUT_S)
         yield Restored(deployment, desk, reports, late, folder)
 
 
@@ -90,8 +93,8 @@ def test_a_firm_learns_which_reports_are_still_valid_and_continues_after_a_reset
     for _ in range(2):
         with pytest.raises(FixLogonRefused, match=RESTORED):
             restored.desk.log_on()
-    with deployment.client("DESK", timeout_s=60) as desk:
-        news, *copies = (desk.receive(60) for _ in range(4))
+    with deployment.client("DESK", timeout_s=TIMEOUT_S) as desk:
+        news, *copies = (desk.receive(TIMEOUT_S) for _ in range(4))
         assert (news.kind, news[148]) == ("B", "Venue restored")
         assert [report for report in earlier if report[60] <= news[42]][:2] == earlier[:2]
         assert all(report[60] > news[42] for report in earlier[4:])
@@ -109,15 +112,15 @@ def test_a_firm_learns_which_reports_are_still_valid_and_continues_after_a_reset
         later.append(request(desk, "D", order("last", SELL, 1, "60")))
     with deployment.another_gateway() as other:
         numbers = {"next_out": desk.next_out, "next_in": later[0].number}
-        with other.client("DESK", timeout_s=60, reset=False, **numbers) as desk:
-            assert [desk.receive(60)[17] for _ in later] == [report[17] for report in later]
+        with other.client("DESK", timeout_s=TIMEOUT_S, reset=False, **numbers) as desk:
+            assert [desk.receive(TIMEOUT_S)[17] for _ in later] == [report[17] for report in later]
 
 
 def test_the_notice_precedes_the_reports_at_each_reset_until_it_is_confirmed(restored: Restored):
     for leave in (drop, drop, LongTimeoutClient.log_out):
-        firm = restored.deployment.client("HASTY", timeout_s=60)
+        firm = restored.deployment.client("HASTY", timeout_s=TIMEOUT_S)
         log_on(firm)
-        news, copy, status = firm.receive(60), firm.receive(60), request(firm, "AF", {584: "all", 585: 7})
+        news, copy, status = firm.receive(TIMEOUT_S), firm.receive(TIMEOUT_S), request(firm, "AF", {584: "all", 585: 7})
         assert (news.get(148), copy.get(97), copy.get(11), status.get(911)) == (
             "Venue restored",
             "Y",
@@ -125,7 +128,7 @@ def test_the_notice_precedes_the_reports_at_each_reset_until_it_is_confirmed(res
             "1",
         )
         leave(firm)
-    firm = restored.deployment.client("HASTY", timeout_s=60)
+    firm = restored.deployment.client("HASTY", timeout_s=TIMEOUT_S)
     log_on(firm)
     assert request(firm, "AF", {584: "all", 585: 7}).get(911) == "1"
     firm.log_out()
@@ -134,9 +137,9 @@ def test_the_notice_precedes_the_reports_at_each_reset_until_it_is_confirmed(res
 def test_a_session_that_the_backup_lacks_needs_a_reset_unless_it_starts_at_1(restored: Restored):
     with pytest.raises(FixLogonRefused, match=RESTORED):
         restored.late.log_on()
-    newcomer = restored.deployment.client("NEWCOMER", timeout_s=60, reset=False)
+    newcomer = restored.deployment.client("NEWCOMER", timeout_s=TIMEOUT_S, reset=False)
     with newcomer:
-        assert newcomer.receive(60)[42].startswith("19700101")
+        assert newcomer.receive(TIMEOUT_S)[42].startswith("19700101")
     with newcomer:
         assert request(newcomer, "D", order("first", SELL, 1, "70"))[39] == "0"
 

@@ -15,11 +15,11 @@ from seriatim.client import administer
 from seriatim.errors import Disconnected, FixLogonRefused, SeriatimError
 from seriatim.gateways.fix.client import FixClient
 from seriatim.venue.supervisor.services import GatewayProcess, RecorderProcess
-from tests.bus.bus_help import SMALL_SEGMENTS, has_logged, instrument, popen, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS, has_logged, instrument, popen
 from tests.gateways.deployment import BUY, SELL, Deployment, log_on, order, request, running_node
 from tests.gateways.fix_operator import fix_session
+from tests.waiting import TIMEOUT_S, wait_for
 
-BOUND_S = 60
 VERSIONS = "FIX.4.2", "FIX.4.4", "FIXT.1.1"
 HEAD = 'messages = "messages.log"\nvenue = {user = "gateway", key-file = "gateway.key"}\n'
 CLIENTS = """
@@ -46,7 +46,7 @@ def deployment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Deployment]
     keys = "--key-file", str(folder / "venue.key"), "--users", str(folder / "users.toml")
     with running_node(folder, *SMALL_SEGMENTS, *keys) as node:
         assert node.venue is not None
-        with node.client(key_file=folder / "venue.key", timeout_s=BOUND_S) as operator:
+        with node.client(key_file=folder / "venue.key", timeout_s=TIMEOUT_S) as operator:
             administer(operator, instrument())
         with (
             RecorderProcess(node.journal, folder / "log", aeron_dir=node.venue.aeron_dir, options=keys) as recorder,
@@ -56,9 +56,9 @@ def deployment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Deployment]
 
 
 def connect(stack: ExitStack, deployment: Deployment, name: str, **settings: object) -> FixClient:
-    client = deployment.client(name, timeout_s=BOUND_S, heartbeat_s=0, **settings)
+    client = deployment.client(name, timeout_s=TIMEOUT_S, heartbeat_s=0, **settings)
     log_on(client)
-    stack.callback(client.log_out, BOUND_S)
+    stack.callback(client.log_out, TIMEOUT_S)
     return client
 
 
@@ -71,7 +71,7 @@ def stack() -> Iterator[ExitStack]:
 def send_sighup(deployment: Deployment, *expected: str) -> None:
     deployment.gateway.log.clear()
     popen(deployment.gateway).send_signal(signal.SIGHUP)
-    wait_for(lambda: has_logged(deployment.gateway, *expected or ["settings reloaded"]), BOUND_S)
+    wait_for(lambda: has_logged(deployment.gateway, *expected or ["settings reloaded"]))
 
 
 def reload(deployment: Deployment, text: str, *expected: str) -> None:
@@ -82,7 +82,7 @@ def reload(deployment: Deployment, text: str, *expected: str) -> None:
 def status(client: FixClient, cl_ord_id: str = "unknown") -> str:
     """Return an order's OrdStatus (39), skipping other reports."""
     client.send("H", {11: cl_ord_id, 55: "OAK", 54: BUY})
-    while (report := client.receive(BOUND_S))[17] != "0":
+    while (report := client.receive(TIMEOUT_S))[17] != "0":
         pass
     return report[39]
 
@@ -95,30 +95,30 @@ def listed(deployment: Deployment, name: str) -> dict[str, Any]:
 def test_a_drop_copy_gets_every_report_of_its_sources_and_no_others(deployment: Deployment, stack: ExitStack):
     audit = connect(stack, deployment, "AUDIT")
     assert request(audit, "D", order("forbidden", SELL, 1, "49"))[58] == "A drop copy session is read-only"
-    audit.log_out(BOUND_S)
+    audit.log_out(TIMEOUT_S)
     reload(deployment, SETTINGS.replace("alice", "bob"))
     request(connect(stack, deployment, "DESK"), "D", order("of another user", SELL, 1, "90"))
     reload(deployment, SETTINGS)
     desk = connect(stack, deployment, "DESK", header={50: "a/b"})
     accepted = request(desk, "D", order("rests", SELL, 2, "50"))
-    desk.log_out(BOUND_S)
+    desk.log_out(TIMEOUT_S)
     fix_session(deployment.aeron_dir, "reset", "FIX.4.4:DESK->SERIATIM/50=a//b")
     popen(deployment.gateway).terminate()
-    assert popen(deployment.gateway).wait(BOUND_S) == 0
+    assert popen(deployment.gateway).wait(TIMEOUT_S) == 0
     deployment.gateway.start()
     log_on(audit)
     deployment.buy("50")
-    copies = [audit.receive(BOUND_S) for _ in range(2)]
+    copies = [audit.receive(TIMEOUT_S) for _ in range(2)]
     assert [(copy[115], copy[116], copy[11], copy[150]) for copy in copies] == [
         ("DESK", "a/b", "rests", exec_type) for exec_type in "0F"
     ]
     assert copies[0][17] == accepted[17]
 
     reload(deployment, SETTINGS.replace('["DESK"]', '["BUYER"]'))
-    assert audit.log_out(BOUND_S) == []
+    assert audit.log_out(TIMEOUT_S) == []
     log_on(audit)
     deployment.buy("50")
-    added = [audit.receive(BOUND_S) for _ in range(2)]
+    added = [audit.receive(TIMEOUT_S) for _ in range(2)]
     assert [copy[115] for copy in added] == ["BUYER", "BUYER"]
     assert added[0][60] > copies[1][60], "the history of an added client is not disclosed"
 
@@ -136,14 +136,14 @@ def test_stock_engines_accept_the_copies_of_every_version(
             [(BUY, 1, "9"), (5, 1, "9"), (BUY, 1, "9.001"), (BUY, 0, "9")]
         ):
             trader.send("D", order(str(number), side, quantity, price) | {1: "text", 21: 1} | details)
-        originals += [trader.receive(BOUND_S)[17] for _ in range(6)]
+        originals += [trader.receive(TIMEOUT_S)[17] for _ in range(6)]
     for firm in firms:
 
         def copied(firm: Any = firm) -> list[str]:
             assert firm.rejects() == []
             return sorted(report[17] for report in firm.reports() if report[116] == engine.__name__)
 
-        wait_for(lambda: len(copied()) >= len(originals), BOUND_S)
+        wait_for(lambda: len(copied()) >= len(originals))
         assert copied() == sorted(originals)
 
 
@@ -163,21 +163,21 @@ def test_an_operator_lists_disconnects_and_renumbers_a_session(deployment: Deplo
             fix_session(aeron_dir, *arguments)
     fix_session(aeron_dir, "set", session["session"], "--next-in", 40, "--next-out", 900)
     with pytest.raises(Disconnected):
-        client.receive(BOUND_S)
+        client.receive(TIMEOUT_S)
     assert [listed(deployment, name)[key] for key in ("next_in", "next_out")] == [40, 900]
     client = connect(stack, deployment, "SET", reset=False, next_out=40, next_in=900)
-    resent = client.receive(BOUND_S)
+    resent = client.receive(TIMEOUT_S)
     assert (resent.number, resent[97], resent[17]) == (901, "Y", report[17])
     assert status(bystander) == "8"
     lines = fix_session(aeron_dir, "disconnect", "SET", "--json").splitlines()
     assert [json.loads(line)["result"] for line in lines] == ["disconnected"] * 2
     with pytest.raises(Disconnected):
-        bystander.receive(BOUND_S)
+        bystander.receive(TIMEOUT_S)
     assert json.loads(fix_session(aeron_dir, "reset", name, "--json")) == {"name": name, "next_in": 1, "next_out": 1}
 
 
 def test_a_session_that_is_connected_elsewhere_is_left_alone(deployment: Deployment, stack: ExitStack):
-    connect(stack, deployment, "MOVED").log_out(BOUND_S)
+    connect(stack, deployment, "MOVED").log_out(TIMEOUT_S)
     session = listed(deployment, "FIX.4.4:MOVED->SERIATIM")
     with deployment.node.client(session=session["session"], key_file=deployment.node.folder / "venue.key"):
         for command in ("reset", "disconnect"):
@@ -190,14 +190,14 @@ def test_good_till_orders_and_orderly_logouts_are_exempt_from_the_cancel(deploym
     client = connect(stack, deployment, "KEEPS")
     for time_in_force in "01":
         request(client, "D", order(f"tif {time_in_force}", BUY, 1, "1") | {59: time_in_force})
-    client.log_out(BOUND_S)
-    wait_for(lambda: not listed(deployment, "FIX.4.4:KEEPS->SERIATIM")["connected"], BOUND_S)
+    client.log_out(TIMEOUT_S)
+    wait_for(lambda: not listed(deployment, "FIX.4.4:KEEPS->SERIATIM")["connected"])
     log_on(client)
     assert status(client, "tif 0") == "0"
     client.send("5", {58: "gives up"})
     with suppress(Disconnected):
-        client.receive(BOUND_S)
-    wait_for(lambda: listed(deployment, "FIX.4.4:KEEPS->SERIATIM")["next_out"] > client.next_in, BOUND_S)
+        client.receive(TIMEOUT_S)
+    wait_for(lambda: listed(deployment, "FIX.4.4:KEEPS->SERIATIM")["next_out"] > client.next_in)
     log_on(client)
     assert [status(client, cl_ord_id) for cl_ord_id in ("tif 0", "tif 1")] == ["4", "0"]
 
@@ -210,10 +210,10 @@ def test_an_added_source_is_copied_at_once_without_values_that_the_version_lacks
     first, added, copy = (connect(stack, deployment, name) for name in ("FIRST", "ADDED", "WATCH"))
     for source, role in (("D", 11), ("P", 122)):
         assert request(first, "D", order(source, BUY, 1, "1") | {453: 1, 448: "7", 447: source, 452: role})[448] == "7"
-    assert [copy.receive(BOUND_S).get(448) for _ in range(2)] == ["7", ""]
+    assert [copy.receive(TIMEOUT_S).get(448) for _ in range(2)] == ["7", ""]
     reload(deployment, settings.replace('["FIRST"]', '["FIRST", "ADDED"]'))
     request(added, "D", order("at once", BUY, 1, "1"))
-    assert copy.receive(BOUND_S)[11] == "at once"
+    assert copy.receive(TIMEOUT_S)[11] == "at once"
 
 
 def test_a_gateway_may_get_its_new_key_before_the_node(deployment: Deployment, stack: ExitStack):
@@ -221,7 +221,7 @@ def test_a_gateway_may_get_its_new_key_before_the_node(deployment: Deployment, s
         for server in (deployment.node.venue, deployment.recorder):
             server.log.clear()
             popen(server).send_signal(signal.SIGHUP)
-            wait_for(lambda server=server: has_logged(server, "settings reloaded"), BOUND_S)
+            wait_for(lambda server=server: has_logged(server, "settings reloaded"))
         for _ in range(3):  # the gateway offers its key once a second; a response shows that it was not stalled
             time.sleep(1)
             assert status(client, "rests") == "0"
@@ -260,10 +260,10 @@ def test_clients_are_added_rotated_and_revoked_without_disturbing_others(deploym
     reload(deployment, SETTINGS + changed)
     for client in clients:
         with pytest.raises(Disconnected):
-            client.receive(BOUND_S)
+            client.receive(TIMEOUT_S)
     for client in clients[:3]:
         with pytest.raises(FixLogonRefused):
             client.log_on()
     connect(stack, deployment, "ROTATED", password="new")
     assert status(bystander, "after the rotation") == "8"
-    wait_for(lambda: "after the rotation" in messages.read_text(), BOUND_S)
+    wait_for(lambda: "after the rotation" in messages.read_text())

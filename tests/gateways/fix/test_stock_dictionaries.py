@@ -20,6 +20,7 @@ from seriatim.engine import BustTrade, NewOrder, SetHalt, SetPhase, Side  # noqa
 from seriatim.schemas import TradingPhase  # noqa: E402
 from tests.gateways.firms import SPECS  # noqa: E402
 from tests.gateways.fix.test_market_data import market  # noqa: E402
+from tests.waiting import TIMEOUT_S  # noqa: E402
 
 GO_SPECS = os.environ.get("SERIATIM_FIX_GO_SPECS", "")
 DICTIONARY_NAMES = {"FIX.4.2": ("FIX42", "FIX42"), "FIX.4.4": ("FIX44", "FIX44"), "FIXT.1.1": ("FIXT11", "FIX50SP2")}
@@ -85,7 +86,7 @@ class Subscriber:
     """A connection that records every message verbatim."""
 
     def __init__(self, port: int, version: str, name: str) -> None:
-        self.socket = socket.create_connection(("127.0.0.1", port), timeout=60)
+        self.socket = socket.create_connection(("127.0.0.1", port), timeout=TIMEOUT_S)
         self.version, self.name, self.number, self.buffer = version, name, 1, ""
         self.received: list[str] = []
         self.send("35=A|98=0|108=300|141=Y" + "|1137=9" * (version == "FIXT.1.1"))

@@ -10,9 +10,10 @@ import pytest
 
 pytest.importorskip("quickfix")
 
-from tests.bus.bus_help import has_logged, wait_for
+from tests.bus.bus_help import has_logged
 from tests.gateways.deployment import Deployment, order, self_signed
 from tests.gateways.firms import Firm, QuickFixJ
+from tests.waiting import TIMEOUT_S, wait_for
 
 PAGE = (Path(__file__).parents[3] / "docs/guides/fix.md").read_text()
 CLIENT_CERTIFICATE_SETTINGS = "Client", "SocketKeyStore", "KeyStore"
@@ -37,7 +38,7 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     if shutil.which("keytool"):
         commands = re.search(r"^```sh\n(keytool .*?)^```$", PAGE, re.DOTALL | re.MULTILINE)
         assert commands is not None
-        subprocess.run(["sh", "-e", "-c", commands[1]], cwd=folder, check=True, capture_output=True, timeout=60)
+        subprocess.run(["sh", "-e", "-c", commands[1]], cwd=folder, check=True, capture_output=True, timeout=TIMEOUT_S)
     return folder
 
 

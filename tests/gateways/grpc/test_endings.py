@@ -32,8 +32,9 @@ from seriatim.schemas import (
 from seriatim.venue.supervisor.helpers import free_port, freeze
 from seriatim.venue.supervisor.node import SupervisedNode
 from seriatim.venue.supervisor.services import RecorderProcess
-from tests.bus.bus_help import SMALL_SEGMENTS, instrument, order, suspended, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS, instrument, order, suspended
 from tests.gateways.raw_call import RawCall, commands, raw_call
+from tests.waiting import TIMEOUT_S, wait_for
 
 
 @pytest.fixture(scope="module")
@@ -52,7 +53,7 @@ def serving(venue: SupervisedNode) -> Iterator[str]:
     thread = threading.Thread(target=server.serve, args=(config, stopped.is_set, started.put))
     thread.start()
     try:
-        yield started.get(timeout=30)
+        yield started.get(timeout=TIMEOUT_S)
     finally:
         stopped.set()
         thread.join()
@@ -122,6 +123,6 @@ def test_the_orders_of_a_client_that_hangs_are_cancelled(venue: SupervisedNode, 
                 assert client.stdout.readline() == "accepted\n"
                 freeze(client)
                 with follow(content="events", journal=venue.journal) as follower:
-                    wait_for(lambda: (events := follower.poll()) and EventKind.CANCELLED in events.rows["kind"], 30.0)
+                    wait_for(lambda: (events := follower.poll()) and EventKind.CANCELLED in events.rows["kind"])
             finally:
                 client.kill()

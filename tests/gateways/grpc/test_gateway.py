@@ -22,9 +22,10 @@ from seriatim.schemas import Connect, Heartbeat, Leadership, Logoff, RefusalReas
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.node import SupervisedNode
 from seriatim.venue.supervisor.services import GatewayProcess, RecorderProcess
-from tests.bus.bus_help import SMALL_SEGMENTS, instrument, order, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS, instrument, order
 from tests.gateways.deployment import self_signed
 from tests.tools.known_users import with_known_users
+from tests.waiting import TIMEOUT_S, wait_for
 
 CONNECT = Connect(correlation_id=7, response_stream=1, protocol_version=2, response_channel="aeron:ipc").encode()
 
@@ -63,7 +64,7 @@ def call_error(gateway: GatewayProcess, *sent: bytes) -> "grpc.RpcError":
     """Send these messages and return the error with which the gateway ends the call."""
     with grpc.insecure_channel(f"127.0.0.1:{gateway.port}") as channel:
         with pytest.raises(grpc.RpcError) as error:
-            list(channel.stream_stream(METHOD)(iter(sent), timeout=30))
+            list(channel.stream_stream(METHOD)(iter(sent), timeout=TIMEOUT_S))
         return error.value
 
 
@@ -130,7 +131,7 @@ def test_a_connection_without_a_logon_times_out_and_frees_its_slot(venue: Superv
         gateway = stack.enter_context(GatewayProcess(venue.aeron_dir, *config, protocol="grpc"))
         channel = stack.enter_context(grpc.insecure_channel(f"127.0.0.1:{gateway.port}"))
         silent, connected = SilentStream(), SilentStream(pack([CONNECT]))
-        idle = [channel.stream_stream(METHOD)(sent, timeout=60) for sent in (silent, connected)]
+        idle = [channel.stream_stream(METHOD)(sent, timeout=TIMEOUT_S) for sent in (silent, connected)]
         assert next(idle[1]), "the node sends a challenge"
         with pytest.raises(NoAnswer, match="reached its connection limit"):
             Client(grpc_only_config(venue, f"127.0.0.1:{gateway.port}")).connect()
@@ -183,7 +184,7 @@ class SilentStream:
     def __next__(self) -> bytes:
         if self._sent:
             return self._sent.pop()
-        self._ended.wait(60)
+        self._ended.wait(TIMEOUT_S)
         raise StopIteration
 
     def end(self) -> None:

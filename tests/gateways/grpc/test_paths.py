@@ -18,16 +18,17 @@ from seriatim.client import Client
 from seriatim.venue.supervisor.driver import fresh_aeron_dir
 from seriatim.venue.supervisor.node import SupervisedNode
 from seriatim.venue.supervisor.process import SupervisedProcess
-from tests.bus.bus_help import SMALL_SEGMENTS, counters, instrument, numbers_by_session, stamped, wait_for
+from tests.bus.bus_help import SMALL_SEGMENTS, counters, instrument, numbers_by_session, stamped
 from tests.gateways.deployment import self_signed
 from tests.gateways.networks import VENUE, Machines, machines
 from tests.gateways.remote_trader import rows
+from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.timeout(240)
 
 INGRESS, RECORDER = (f"aeron:udp?endpoint={VENUE}:{port}" for port in (9301, 9302))
 GATEWAY = f"{VENUE}:9321"
-ORDERS, BOUND_S = 200, 60.0
+ORDERS = 200
 
 
 class TwoHostVenue:
@@ -62,7 +63,7 @@ class TwoHostVenue:
     def trade(self) -> None:
         """Wait until the node has executed more than `ORDERS` further commands."""
         target_seq = counters(self.aeron_dir)["executed seq"] + ORDERS
-        wait_for(lambda: counters(self.aeron_dir)["executed seq"] > target_seq, BOUND_S)
+        wait_for(lambda: counters(self.aeron_dir)["executed seq"] > target_seq)
 
     def _supervise(self, machine: tuple[str, ...], arguments: tuple[str, ...], ready: str) -> SupervisedProcess:
         process = SupervisedProcess(arguments, ready)
@@ -140,7 +141,7 @@ def check_exactly_once(venue: TwoHostVenue, desk: RemoteTrader, *paths: str) -> 
     assert sum(summary["commands"].values()) == summary["sent"]
     received = Counter(map(tuple, summary["received"]))
     with venue.client(session=desk.session, last_event=0) as successor:
-        recorded, deadline = Counter[tuple[int, ...]](), time.monotonic() + BOUND_S
+        recorded, deadline = Counter[tuple[int, ...]](), time.monotonic() + TIMEOUT_S
         while recorded.total() < received.total() and time.monotonic() < deadline:
             recorded.update(tuple(row) for events in successor.events(timeout_s=2.0) for row in rows(events))
     assert received == recorded

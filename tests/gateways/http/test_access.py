@@ -12,9 +12,9 @@ from websockets.exceptions import ConnectionClosed
 from seriatim.gateways.http.errors import HttpError
 from seriatim.gateways.http.public import PublicRequests
 from seriatim.gateways.http.settings import PublicAccess
-from tests.bus.bus_help import wait_for
 from tests.gateways.http.test_trade_socket import PLACE, call, live_prices, trading
 from tests.gateways.market_venue import MarketVenue, market
+from tests.waiting import TIMEOUT_S, wait_for
 
 
 @pytest.fixture(scope="module")
@@ -26,7 +26,7 @@ def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[MarketVenue]:
 def test_only_market_data_is_public_and_keys_are_exempt_from_the_public_rate_limit(venue: MarketVenue):
     web = venue.web
     for path in ("/instruments", "/market", "/tickers", "/instruments/OAK/book", "/instruments/OAK/bars"):
-        wait_for(lambda path=path: web.request("GET", path, who="").status == 200, 60)
+        wait_for(lambda path=path: web.request("GET", path, who="").status == 200)
     for path in ("/orders", "/positions", "/history/orders", "/activity", "/key"):
         assert web.request("GET", path, who="").status == 401
     assert web.request("GET", "/tickers", headers={"Authorization": "Bearer revoked"}).status == 401
@@ -60,7 +60,7 @@ def test_subscribers_without_a_key_are_limited(venue: MarketVenue):
     with venue.socket("") as first:
         assert call(first, {})["whole"]
         assert (subscribe(), subscribe("viewer", depth=21)) == ("too_many_connections", "OAK")
-    wait_for(lambda: subscribe() == "OAK", 60)
+    wait_for(lambda: subscribe() == "OAK")
 
 
 def test_an_operator_halts_and_resumes(venue: MarketVenue):
@@ -71,7 +71,7 @@ def test_an_operator_halts_and_resumes(venue: MarketVenue):
         assert web.request("POST", "/admin/halt", body, who="admin").status == 422
     assert web.request("POST", "/admin/halt", {"instrument": "OAK"}, who="admin").status == 200
     assert web.order("buy", 1, "49.00").status == 409
-    wait_for(lambda: '"phase": "halt", "bid": "49.00"' in json.dumps(web.request("GET", "/tickers").body), 60)
+    wait_for(lambda: '"phase": "halt", "bid": "49.00"' in json.dumps(web.request("GET", "/tickers").body))
     assert web.request("POST", "/admin/resume", {"all": True}, who="admin").status == 200
     assert web.order("buy", 1, "49.00").status == 201
 
@@ -87,7 +87,7 @@ def test_an_operator_disables_and_enables_another_key(venue: MarketVenue):
         call(client, PLACE)
         assert admin("disable", key="bob")["sessions"] == 1
         with pytest.raises(ConnectionClosed):
-            client.recv(60)
+            client.recv(TIMEOUT_S)
     assert venue.web.order("buy", 1, "49.00", who="bob").body["error"] == "user_disabled"
     admin("enable", key="bob")
     assert live_prices(venue.web, "bob") == []

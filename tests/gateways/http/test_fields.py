@@ -8,6 +8,7 @@ from seriatim.schemas import TradingPhase
 from tests.gateways.deployment import Deployment
 from tests.gateways.http_venue import HttpClient
 from tests.gateways.market_venue import open_socket
+from tests.waiting import TIMEOUT_S
 
 ORDER = {"instrument": "OAK", "side": "buy", "quantity": "9", "price": "10.00"}
 TERMS = [
@@ -41,11 +42,11 @@ def test_an_order_shows_all_of_its_terms_and_its_client_order_id(http: Deploymen
 def test_an_execution_shows_its_client_order_id_and_liquidity(http: Deployment, web: HttpClient):
     with http.node.client() as operator:
         with open_socket(web.port, "/stream", "alice") as stream:
-            stream.recv(20)
+            stream.recv(TIMEOUT_S)
             web.order("buy", 1, "10.00", client_order_id="rests")
-            assert json.loads(stream.recv(20))["orders"][0]["client_order_id"] == "rests"
+            assert json.loads(stream.recv(TIMEOUT_S))["orders"][0]["client_order_id"] == "rests"
             web.order("sell", 2, "10.00", who="bob")
-            assert json.loads(stream.recv(20))["executions"] == web.request("GET", "/executions").body
+            assert json.loads(stream.recv(TIMEOUT_S))["executions"] == web.request("GET", "/executions").body
         web.order("buy", 1, "10.00", client_order_id="takes")
         administer(operator, SetPhase(TradingPhase.OPENING_AUCTION))
         web.order("sell", 1, "10.00", who="bob")

@@ -15,13 +15,14 @@ from websockets.exceptions import ConnectionClosed
 from seriatim.client import administer
 from seriatim.engine import AmendInstrument, BustTrade, Instrument
 from seriatim.gateways.http.session_loader import RESUMABLE_EVENTS
-from tests.bus.bus_help import run_command, wait_for
+from tests.bus.bus_help import run_command
 from tests.gateways.browser import CHROMIUM, Browser
 from tests.gateways.deployment import Deployment
 from tests.gateways.fix.test_history import TRUNCATING, age_history
 from tests.gateways.http.test_page import log_in
 from tests.gateways.http.test_stream import receive, stream
 from tests.gateways.http_venue import KEYS, HttpClient, Response, http_venue
+from tests.waiting import wait_for
 
 Venue = tuple[Deployment, HttpClient]
 
@@ -34,7 +35,7 @@ def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Venue]:
 
 def get(web: HttpClient, path: str, who: str = "alice") -> Response:
     """Repeat a request while the gateway reconnects."""
-    return wait_for(lambda: response if (response := web.request("GET", path, who=who)).status != 503 else None, 60)
+    return wait_for(lambda: response if (response := web.request("GET", path, who=who)).status != 503 else None)
 
 
 def trade(web: HttpClient, who: str = "alice", key: str = "") -> dict[str, Any]:
@@ -60,7 +61,7 @@ def empty_disk(deployment: Deployment, web: HttpClient) -> Iterator[None]:
     """Run the block without a journal and an event log, while only the gateway stays up."""
     node = deployment.node
     deployment.recorder.stop(), node.stop()
-    wait_for(lambda: web.request("GET", "/ready").status == 503, 60)
+    wait_for(lambda: web.request("GET", "/ready").status == 503)
     shutil.rmtree(node.journal), shutil.rmtree(node.folder / "log")
     yield
     node.start(), deployment.recorder.start()
@@ -142,7 +143,7 @@ def test_a_cursor_is_refused_on_a_journal_that_opened_no_generation(tmp_path: Pa
         trade(web)
         before = account(web) if is_copy else [[], [], []]
         deployment.recorder.stop(), node.stop()  # they replace files while they run
-        wait_for(lambda: web.request("GET", "/ready").status == 503, 60)
+        wait_for(lambda: web.request("GET", "/ready").status == 503)
         shutil.copytree(node.journal, copy)
         node.start(), deployment.recorder.start()
         get(web, "/ready")  # orders are listed even while the venue is unreachable
@@ -251,7 +252,7 @@ def test_a_search_reports_that_older_history_is_deleted(venue: Venue):
     deployment.recorder.stop()
     deployment.recorder.command += TRUNCATING
     deployment.recorder.start()
-    wait_for(age_history(deployment), 120)
+    wait_for(age_history(deployment))
     kept = trade(web, "few")
     for sort in ("newest", "oldest"):
         path, found, is_truncated = f"/history/executions?sort={sort}", [], False

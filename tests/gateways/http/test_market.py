@@ -30,10 +30,11 @@ from seriatim.gateways.http.settings import HttpConfig
 from seriatim.marketdata import JournalBooks
 from seriatim.schemas import Side
 from seriatim.venue.supervisor.helpers import free_port
-from tests.bus.bus_help import popen, wait_for
+from tests.bus.bus_help import popen
 from tests.gateways.deployment import self_signed
 from tests.gateways.http_venue import KEYS, HttpClient, http_venue
 from tests.gateways.market_venue import InstrumentState, MarketVenue, Subscriber, market
+from tests.waiting import TIMEOUT_S, wait_for
 
 DROP_TIMEOUT_S = 20.0
 
@@ -90,7 +91,7 @@ def test_subscribers_at_any_depth_and_rate_get_the_nodes_book(venue: MarketVenue
         venue.wait_until_published()
         books = {depth: node_book(venue, 1, depth) for depth in depths.values()}
         for client, depth in depths.items():
-            deadline = time.monotonic() + 20
+            deadline = time.monotonic() + TIMEOUT_S
             while "OAK" not in client.known or book_of(client.known["OAK"]) != books[depth]:
                 assert time.monotonic() < deadline, (client.known.get("OAK"), books[depth])
                 client.receive()
@@ -146,7 +147,7 @@ def test_bars_and_statistics_drop_busted_trades_and_survive_restarts(tmp_path: P
                 for busted in trades:
                     administer(operator, BustTrade(busted["trade_id"]))
                     valid.remove(busted)
-            wait_for(lambda: get("statistics").get("trades") == len(valid), 60)
+            wait_for(lambda: get("statistics").get("trades") == len(valid))
             for interval in Interval:
                 assert get(f"bars?interval={interval}")["bars"] == bars_of(valid, interval)
             prices, day = [execution["price"] for execution in valid] or [None], get("statistics")
@@ -157,7 +158,7 @@ def test_bars_and_statistics_drop_busted_trades_and_survive_restarts(tmp_path: P
             for side, who in (("buy", "alice"), ("sell", "bob")):
                 order = {"instrument": "OAK", "side": side, "quantity": 2, "price": price}
                 assert venue.web.request("POST", "/orders", order, who=who).status == 201
-        valid = wait_for(lambda: len(trades := get("trades")) == 6 and trades, 60)
+        valid = wait_for(lambda: len(trades := get("trades")) == 6 and trades)
         bust(valid[1], valid[-1])
         venue.publisher.kill()
         venue.deployment.crash_gateway()
@@ -331,7 +332,7 @@ def test_both_ports_require_a_trusted_client_certificate(tmp_path: Path):
     with http_venue(tmp_path, f'market-listen = "127.0.0.1:{port}"\n{tls}') as (_, web):
         trusted, anonymous = (ssl.create_default_context(cafile=tmp_path / "venue.pem") for _ in range(2))
         trusted.load_cert_chain(tmp_path / "desk.pem", tmp_path / "desk.key")
-        with closing(HTTPSConnection("127.0.0.1", web.port, timeout=30, context=trusted)) as connection:
+        with closing(HTTPSConnection("127.0.0.1", web.port, timeout=TIMEOUT_S, context=trusted)) as connection:
             connection.request("GET", "/market", headers={"Authorization": f"Bearer {KEYS['viewer']}"})
             address = json.loads(connection.getresponse().read())["stream"]
         assert address == f"wss://127.0.0.1:{port}/"
@@ -363,7 +364,7 @@ def test_the_market_routes_return_the_stream_address_and_validate_input(venue: M
 )
 def test_the_stream_address_follows_the_proxy_headers(venue: MarketVenue, headers: dict[str, str], base: str):
     assert venue.web.request("GET", "/market", headers=headers).body == {"stream": f"{base}/market/stream"}
-    with closing(HTTPConnection("127.0.0.1", venue.web.port, timeout=30)) as connection:
+    with closing(HTTPConnection("127.0.0.1", venue.web.port, timeout=TIMEOUT_S)) as connection:
         connection.request("GET", "/", headers=headers)
         assert f" {base}/stream {base}/market/stream;" in connection.getresponse().headers["Content-Security-Policy"]
 

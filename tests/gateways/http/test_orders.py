@@ -19,9 +19,10 @@ from seriatim.gateways.http.settings import HttpConfig, read_config
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.node import SupervisedNode
 from seriatim.venue.supervisor.services import GatewayProcess, RecorderProcess
-from tests.bus.bus_help import has_logged, wait_for
+from tests.bus.bus_help import has_logged
 from tests.gateways.deployment import Deployment
 from tests.gateways.http_venue import KEYS, HttpClient, http_venue, write_http_config
+from tests.waiting import TIMEOUT_S, wait_for
 
 IDEMPOTENCY_KEY = {"Idempotency-Key": "order 17"}
 
@@ -260,7 +261,7 @@ def test_an_oversized_body_is_refused_and_a_slow_one_blocks_no_other_client(web:
         slow.sendall(f"POST /orders HTTP/1.1\r\nHost: x\r\nAuthorization: Bearer {KEYS['alice']}\r\n".encode())
         slow.sendall(b"Content-Length: 100\r\n\r\n{")
         assert web.order("buy", 1, "95.00").status == 201
-        slow.settimeout(30)
+        slow.settimeout(TIMEOUT_S)
         assert slow.recv(100).startswith(b"HTTP/1.1 408")
 
 
@@ -325,7 +326,7 @@ def test_killing_gateway_and_node_loses_and_duplicates_nothing(crashing: tuple[D
     assert [execution["quantity"] for execution in web.request("GET", "/executions").body] == ["1"]
     assert web.request("GET", f"/orders/{first.body['id']}").body["left"] == "3"
     deployment.node.kill()
-    deadline = time.monotonic() + 30
+    deadline = time.monotonic() + TIMEOUT_S
     while (unreachable := web.order("buy", 1, "97.00")).status == 504 and time.monotonic() < deadline:
         pass
     assert (unreachable.status, unreachable.body["error"]) == (503, "venue_away")
@@ -333,10 +334,7 @@ def test_killing_gateway_and_node_loses_and_duplicates_nothing(crashing: tuple[D
     assert web.request("GET", "/ready", who="").status == 503
     assert web.request("POST", "/orders", [{"instrument": "OAK", "side": "buy", "quantity": 1}]).status == 503
     deployment.node.start()
-    deadline = time.monotonic() + 30
-    while web.order("buy", 4, "98.00", headers=IDEMPOTENCY_KEY).body != first.body:
-        assert time.monotonic() < deadline
-        time.sleep(0.1)
+    wait_for(lambda: web.order("buy", 4, "98.00", headers=IDEMPOTENCY_KEY).body == first.body)
     assert web.request("DELETE", f"/orders/{first.body['id']}").body["filled"] == "1"
 
 
@@ -349,7 +347,7 @@ def test_the_outcome_of_a_timed_out_request_can_be_queried(crashing: tuple[Deplo
     deployment.node.kill()
     deployment.node.start()
     (path,) = re.findall(r"GET (/outcomes/\S+)", late.body["message"])
-    deadline = time.monotonic() + 30
+    deadline = time.monotonic() + TIMEOUT_S
     while (settled := web.request("GET", path)).status in (503, 504) and time.monotonic() < deadline:
         time.sleep(0.1)
     assert (settled.status, settled.body["executed"]) == (200, True)
@@ -375,9 +373,9 @@ def test_a_starting_gateway_waits_for_a_recorder(crashing: tuple[Deployment, Htt
     gateway = deployment.gateway
     deployment.recorder.kill()
     gateway.spawn()
-    wait_for(lambda: has_logged(gateway, "cannot start yet", "seriatim recorder") or not gateway.is_running, 60)
+    wait_for(lambda: has_logged(gateway, "cannot start yet", "seriatim recorder") or not gateway.is_running)
     deployment.recorder.start()
-    assert gateway.wait_ready(60)
+    assert gateway.wait_ready(TIMEOUT_S)
     assert web.order("buy", 1, "50.00").status == 201
 
 

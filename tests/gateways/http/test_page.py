@@ -17,12 +17,12 @@ from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.http.page import PAGE_DIR
 from seriatim.gateways.http.schema import Interval
 from seriatim.venue.supervisor.helpers import freeze
-from tests.bus.bus_help import wait_for
 from tests.gateways.browser import CHROMIUM, Browser
 from tests.gateways.http_venue import KEYS, HttpClient, http_venue
 from tests.gateways.market_venue import MarketVenue, market
 from tests.gateways.page_scene import SCREENS, resize
 from tests.tools.test_up import children, free_ports, up
+from tests.waiting import TIMEOUT_S, wait_for
 
 ORDER_ROWS_TEXT = "[...document.querySelectorAll('#orders tbody tr')].map((row) => row.innerText).join()"
 
@@ -85,15 +85,15 @@ def test_the_operator_sees_the_members_and_a_change_of_leader(tmp_path: Path, br
         resize(browser, *SCREENS["desktop"])
         browser.click("#to-venue")
         browser.until("document.querySelector('#members')?.checkVisibility()")
-        leader, term = wait_for(lambda: leader_after(0), 60)
-        wait_for(lambda: sorted(cells[0] for cells in rows().values()) == ["follower", "follower", "leader"], 60)
+        leader, term = wait_for(lambda: leader_after(0))
+        wait_for(lambda: sorted(cells[0] for cells in rows().values()) == ["follower", "follower", "leader"])
         browser.until("document.querySelector('#venue .tables').innerText.includes('stamped')")
         pids = Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text().split()
         [pid] = [int(pid) for pid in pids if f"--member\0{leader}\0" in Path(f"/proc/{pid}/cmdline").read_text()]
         os.kill(pid, signal.SIGSTOP)
         try:
-            wait_for(lambda: leader_after(term) and rows()[leader][:2] == ["–", "stalled"], 60)
-            wait_for(lambda: rows()[leader][3] != "0", 60)
+            wait_for(lambda: leader_after(term) and rows()[leader][:2] == ["–", "stalled"])
+            wait_for(lambda: rows()[leader][3] != "0")
             browser.screenshot(tmp_path / "members.png")
         finally:
             os.kill(pid, signal.SIGCONT)
@@ -241,7 +241,7 @@ def test_the_page_reports_that_its_instrument_was_renamed_or_delisted(browser: B
         venue.wait_until_published()  # the stream refuses a symbol that it does not have yet
         await_text(browser, "#phase", "continuous")  # the panels move when the phase notice disappears
         browser.click(f"#markets [title={symbol}] button")
-        wait_for(lambda: venue.web.order("buy", 1, price, instrument=symbol, who="bob").status == 201, 60)
+        wait_for(lambda: venue.web.order("buy", 1, price, instrument=symbol, who="bob").status == 201)
         await_text(browser, "#book", price)
 
     venue.deployment.define(20, "PINE")
@@ -278,7 +278,7 @@ def test_the_operator_halts_resumes_disables_and_enables(browser: Browser, venue
 
 
 def headers_of(web: HttpClient, path: str) -> Message:
-    with urlopen(f"http://127.0.0.1:{web.port}{path}", timeout=30) as response:
+    with urlopen(f"http://127.0.0.1:{web.port}{path}", timeout=TIMEOUT_S) as response:
         return response.headers
 
 

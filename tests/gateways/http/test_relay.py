@@ -6,6 +6,7 @@ import pytest
 import uvloop
 
 from seriatim.gateways.http import relay
+from tests.waiting import TIMEOUT_S
 
 CHUNK, CHUNKS_MAX = bytes(1 << 16), 4_096
 
@@ -39,7 +40,7 @@ async def chunks_until_dropped() -> int:
         _, client = await asyncio.open_connection(*main.sockets[0].getsockname())
         try:
             await relay.relay(await accepted, b"", market.sockets[0].getsockname())
-            return await asyncio.wait_for(dropped, 30)
+            return await asyncio.wait_for(dropped, TIMEOUT_S)
         finally:
             client.close()
 

@@ -14,6 +14,7 @@ from tests.bus.bus_help import order as bus_order
 from tests.gateways.deployment import Deployment
 from tests.gateways.http_venue import KEYS, HttpClient
 from tests.gateways.market_venue import open_socket
+from tests.waiting import TIMEOUT_S
 
 
 def stream(
@@ -23,7 +24,7 @@ def stream(
 
 
 def receive(client: ClientConnection) -> dict[str, Any]:
-    return json.loads(client.recv(timeout=20))
+    return json.loads(client.recv(timeout=TIMEOUT_S))
 
 
 def test_a_client_gets_a_snapshot_and_then_updates(web: HttpClient):

@@ -17,10 +17,11 @@ from websockets.sync.client import ClientConnection
 from seriatim.client import Client
 from seriatim.config import ClientConfig
 from seriatim.engine import CancelOrder
-from tests.bus.bus_help import run_command, wait_for
+from tests.bus.bus_help import run_command
 from tests.gateways.deployment import Deployment
 from tests.gateways.http_venue import KEYS, HttpClient
 from tests.gateways.market_venue import open_socket
+from tests.waiting import TIMEOUT_S, wait_for
 
 BOT = Path(__file__).parents[3] / "examples" / "http_bot.py"
 ORDER = {"instrument": "OAK", "side": "buy", "quantity": 5, "price": "50.00"}
@@ -32,17 +33,17 @@ def trading(web: HttpClient, grace_s: int | None = None, who: str = "alice") -> 
     with open_socket(
         web.port, "/trade" if grace_s is None else f"/trade?cancel_on_disconnect={grace_s}", who
     ) as client:
-        assert json.loads(client.recv(60)) == {"ready": True}
+        assert json.loads(client.recv(TIMEOUT_S)) == {"ready": True}
         yield client
 
 
 def call(client: ClientConnection, message: Any) -> Any:
     client.send(message if isinstance(message, str) else json.dumps(message))
-    return json.loads(client.recv(60))
+    return json.loads(client.recv(TIMEOUT_S))
 
 
 def live_prices(web: HttpClient, who: str = "alice") -> list[str]:
-    response = wait_for(lambda: (each := web.request("GET", "/orders", who=who)).status == 200 and each, 60)
+    response = wait_for(lambda: (each := web.request("GET", "/orders", who=who)).status == 200 and each)
     return [order["price"] for order in response.body]
 
 
@@ -81,7 +82,7 @@ def test_an_invalid_request_does_not_affect_other_requests(web: HttpClient):
             assert call(client, message)["status"] == 422
         client.send(b"{}")
         with pytest.raises(ConnectionClosed, match="invalid_request"):
-            client.recv(60)
+            client.recv(TIMEOUT_S)
     assert live_prices(web) == ["50.00"]
 
 
@@ -97,7 +98,7 @@ def test_pipelined_lists_are_executed_and_answered_in_order(web: HttpClient):
     with trading(web, who="slow") as client:
         for start in range(0, 4_000, 1_000):
             client.send(json.dumps([{"id": start + index, **request} for index in range(1_000)]))
-        responses = [each for _ in range(4) for each in json.loads(client.recv(60))]
+        responses = [each for _ in range(4) for each in json.loads(client.recv(TIMEOUT_S))]
     first = responses[0]["order"]["id"]
     assert [(each["id"], each["order"]["id"] - first) for each in responses] == list(enumerate(range(4_000)))
 
@@ -120,7 +121,7 @@ def test_cancels_are_exempt_from_the_rate_limit(web: HttpClient):
 )
 def test_a_connection_is_refused_with_its_reason(web: HttpClient, path: str, who: str, reason: str):
     with open_socket(web.port, path, who) as client, pytest.raises(ConnectionClosed, match=f"1008.*{reason}"):
-        client.recv(60)
+        client.recv(TIMEOUT_S)
 
 
 def test_orders_are_cancelled_unless_a_cancel_on_disconnect_socket_reconnects_in_time(web: HttpClient):
@@ -128,19 +129,19 @@ def test_orders_are_cancelled_unless_a_cancel_on_disconnect_socket_reconnects_in
     with trading(web, 3_600) as client:
         call(client, PLACE)
     with open_socket(web.port, "/stream?cancel_on_disconnect=0", "alice") as stream:
-        assert len(json.loads(stream.recv(60))["orders"]) == 1
+        assert len(json.loads(stream.recv(TIMEOUT_S))["orders"]) == 1
         with trading(web, 0) as client:
             call(client, PLACE)
         with trading(web, 1):
             assert live_prices(web) == ["50.00"] * 2
-    wait_for(lambda: not live_prices(web), 60)
+    wait_for(lambda: not live_prices(web))
     assert live_prices(web, "bob") == ["49.00"]
 
 
 def test_cancel_on_disconnect_survives_a_gateway_crash_and_spares_later_orders(http: Deployment, web: HttpClient):
     with trading(web, 0, "bob") as client:
         call(client, PLACE)
-    wait_for(lambda: not live_prices(web, "bob"), 60)
+    wait_for(lambda: not live_prices(web, "bob"))
     web.order("buy", 1, "49.00", who="bob")
     with trading(web, 0) as no_grace, trading(web, 3_600, "few") as long_grace:
         order_id = call(no_grace, PLACE)["order"]["id"]
@@ -149,7 +150,7 @@ def test_cancel_on_disconnect_survives_a_gateway_crash_and_spares_later_orders(h
     assert [live_prices(web, who) for who in ("alice", "bob", "few")] == [[], ["49.00"], ["50.00"]]
     assert web.request("GET", f"/orders/{order_id}").body["reason"] == "disconnected"
     web.order("buy", 1, "48.00")
-    assert http.gateway.terminate(60)
+    assert http.gateway.terminate(TIMEOUT_S)
     http.gateway.start()
     assert [live_prices(web, who) for who in ("alice", "bob", "few")] == [["48.00"], ["49.00"], ["50.00"]]
     web.request("DELETE", "/orders", who="few")
@@ -159,9 +160,9 @@ def test_a_gateway_that_takes_over_a_session_keeps_cancel_on_disconnect(http: De
     config = "--config", str(http.node.folder / "http.toml")
     with http.another_gateway(*config, protocol="http") as other, trading(web, 1) as client:
         call(client, PLACE)
-        wait_for(lambda: not live_prices(HttpClient(other.gateway.port)), 60)
+        wait_for(lambda: not live_prices(HttpClient(other.gateway.port)))
         with pytest.raises(ConnectionClosed, match="1013"):
-            client.recv(60)
+            client.recv(TIMEOUT_S)
 
 
 def test_the_example_bot_requotes_loses_its_orders_while_it_hangs_and_comes_back(web: HttpClient):
@@ -169,18 +170,18 @@ def test_the_example_bot_requotes_loses_its_orders_while_it_hangs_and_comes_back
     environment = {**os.environ, "SERIATIM_API_KEY": KEYS["alice"], "no_proxy": "*"}
     with subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, text=True) as bot:
         try:
-            wait_for(lambda: live_prices(web) == ["99.95", "100.05"], 60)
+            wait_for(lambda: live_prices(web) == ["99.95", "100.05"])
             web.order("sell", 10, "99.95", who="bob")
-            wait_for(lambda: live_prices(web) == ["99.94", "100.04"], 60)
+            wait_for(lambda: live_prices(web) == ["99.94", "100.04"])
             bot.send_signal(signal.SIGSTOP)
             web.order("buy", 10, "100.04", who="bob")
-            wait_for(lambda: not live_prices(web), 60)
+            wait_for(lambda: not live_prices(web))
             bot.send_signal(signal.SIGCONT)
-            wait_for(lambda: live_prices(web) == ["99.95", "100.05"], 60)
+            wait_for(lambda: live_prices(web) == ["99.95", "100.05"])
         finally:
             bot.kill()
         assert bot.communicate()[0].splitlines()[-1] == "position 0 realized 0.90"
-    wait_for(lambda: not live_prices(web), 60)
+    wait_for(lambda: not live_prices(web))
 
 
 def test_a_request_is_answered_without_a_node_and_its_retry_is_executed_once(http: Deployment, web: HttpClient):
@@ -189,21 +190,21 @@ def test_a_request_is_answered_without_a_node_and_its_retry_is_executed_once(htt
         http.node.kill()
         assert call(client, request)["problem"]["error"] in ("outcome_unknown", "venue_away")
         http.node.start()
-        wait_for(lambda: call(client, request)["status"] == 201, 60)
+        wait_for(lambda: call(client, request)["status"] == 201)
     assert live_prices(web) == ["50.00"]
 
 
 def test_a_refused_connection_cancels_nothing(http: Deployment, web: HttpClient):
     web.order("buy", 1, "49.00")
     http.node.stop()
-    wait_for(lambda: web.request("GET", "/ready").status == 503, 60)
+    wait_for(lambda: web.request("GET", "/ready").status == 503)
     with pytest.raises(ConnectionClosed, match="1013"), trading(web, 0):
         pass
     http.node.start()
-    wait_for(lambda: web.request("GET", "/ready").status == 200, 60)
+    wait_for(lambda: web.request("GET", "/ready").status == 200)
     with trading(web, 0):
         assert live_prices(web) == ["49.00"]
-    wait_for(lambda: not live_prices(web), 60)
+    wait_for(lambda: not live_prices(web))
 
 
 def test_only_a_gateway_that_serves_the_session_stops_the_venues_grace_period(http: Deployment, web: HttpClient):
@@ -214,13 +215,13 @@ def test_only_a_gateway_that_serves_the_session_stops_the_venues_grace_period(ht
     with trading(web, 3_600) as client:
         call(client, PLACE)
         http.node.stop(), http.node.start()
-        wait_for(lambda: call(client, PLACE)["status"] == 201, 60)
-        wait_for(lambda: not is_counting_down(), 60)
-        assert http.gateway.terminate(60)
+        wait_for(lambda: call(client, PLACE)["status"] == 201)
+        wait_for(lambda: not is_counting_down())
+        assert http.gateway.terminate(TIMEOUT_S)
     http.gateway.start()
-    wait_for(is_counting_down, 60)
+    wait_for(is_counting_down)
     with Client(ClientConfig(aeron_dir=http.aeron_dir), name="http alice", tenant="http alice") as unconfirmed:
         unconfirmed.call(CancelOrder(2**40))
         assert is_counting_down()
     assert live_prices(web)
-    wait_for(lambda: not is_counting_down(), 60)
+    wait_for(lambda: not is_counting_down())

@@ -16,10 +16,10 @@ from seriatim.schemas import Side
 from seriatim.venue.supervisor.driver import supervised_driver
 from seriatim.venue.supervisor.node import SupervisedNode
 from seriatim.venue.supervisor.services import GatewayProcess, RecorderProcess
-from tests.bus.bus_help import wait_for
 from tests.gateways.http_venue import write_http_config
 from tests.gateways.model.book import TICK_SIZES
 from tests.gateways.model.history import TIMEOUT_S
+from tests.waiting import wait_for
 
 INSTRUMENT_IDS = {"OAK": 5, "ELM": 6}
 DUPLICATE_ID = 9
@@ -53,7 +53,7 @@ class Processes:
         opening = datetime.now(UTC).replace(microsecond=0) + 2 * CLOCK_MARGIN
         self.fix_config.write_text(f"{FIX_CLIENTS}[hours]\nopen = {opening:%H:%M:%S}\n")
         self.restart("fix", is_crash=False)
-        wait_for(lambda: datetime.now(UTC) > opening + CLOCK_MARGIN, TIMEOUT_S)
+        wait_for(lambda: datetime.now(UTC) > opening + CLOCK_MARGIN)
 
     def set_phase(self, phase: TradingPhase) -> None:
         """Set the phase of all instruments."""

@@ -32,7 +32,7 @@ from seriatim.venue.supervisor.node import SupervisedNode
 from seriatim.venue.supervisor.services import RecorderProcess
 from tests.command_line import error_of, run_main
 from tests.tools.known_users import with_known_users
-from tests.tools.processes import wait_for
+from tests.waiting import TIMEOUT_S, wait_for
 
 INSTRUMENT_IDS = count(100)
 
@@ -48,7 +48,7 @@ class VenueWithUsers:
 
     def options(self, user: str = "control") -> list[str]:
         """The connection and credential options for `user`."""
-        connection = ["--aeron-dir", self.venue.aeron_dir, "--timeout", "20"]
+        connection = ["--aeron-dir", self.venue.aeron_dir, "--timeout", str(TIMEOUT_S)]
         return [*connection, "--user", user, "--key-file", str(self.keys / f"{user}.key")]
 
 
@@ -246,7 +246,7 @@ def test_a_scheduled_phase_takes_effect_and_a_cleared_one_does_not(admin: Admin,
         f"instrument schedule {oak} --at {soon} --phase halt"
     )
     ids = iter(range(1, 100_000))
-    wait_for(lambda: outcome(desk, limit(next(ids), oak, Side.BUY, 10)) == rejected("HALTED"), bound_s=30)
+    wait_for(lambda: outcome(desk, limit(next(ids), oak, Side.BUY, 10)) == rejected("HALTED"))
     assert "every 24 h" in admin(f"instrument schedule {oak} --at 09:00 --phase opening-auction --daily")
     assert "every 168 h" in admin(f"instrument schedule {oak} --at 09:00 --phase opening-auction --weekly")
     assert admin(f"instrument schedule {oak} --clear") == f"the schedule of instrument {oak} is cleared\n"
@@ -282,7 +282,7 @@ def test_limits_of_a_session_and_of_an_account_are_enforced(admin: Admin, oak: i
 def test_a_kill_switch_cancels_and_holds_until_it_is_released(admin: Admin, oak: int, desk: Client):
     assert outcome(desk, limit(1, oak, Side.BUY, 10, account=6))[0] == "ACCEPTED"
     assert f"session {desk.session} is killed" in admin(f"session kill {desk.session}")
-    cancelled = [event for batch in desk.events(until=any_event, timeout_s=20) for event in batch]
+    cancelled = [event for batch in desk.events(until=any_event, timeout_s=TIMEOUT_S) for event in batch]
     assert [EventKind(event["kind"]) for event in cancelled] == [EventKind.CANCELLED]
     assert outcome(desk, limit(2, oak, Side.BUY, 10)) == rejected("KILLED")
     assert f"session {desk.session} is released" in admin(f"session release {desk.session}")
@@ -302,7 +302,12 @@ def test_a_trade_is_busted_once_and_both_parties_are_notified(
         trade_id = int(fill["orig_cl_ord_id"])
         assert admin(f"trade bust {trade_id}").startswith(f"trade {trade_id} is busted")
         for party, side in ((desk, Side.BUY), (other, Side.SELL)):
-            busts = [event for batch in party.events(until=has_bust, timeout_s=20) for event in batch if is_bust(event)]
+            busts = [
+                event
+                for batch in party.events(until=has_bust, timeout_s=TIMEOUT_S)
+                for event in batch
+                if is_bust(event)
+            ]
             assert [(event["orig_cl_ord_id"], event["side"], event["quantity"]) for event in busts] == [
                 (trade_id, side, 10)
             ]
@@ -363,5 +368,5 @@ def test_a_command_for_an_expired_session_warns(tmp_path: Path):
         def printed(line: str) -> str:
             return run_main("admin", *line.split(), "--aeron-dir", venue.aeron_dir).stdout
 
-        wait_for(has_expired, 20.0)
+        wait_for(has_expired)
         assert json.loads(printed(f"limits set session {session} --none --json"))["session_state"] == "OVER"

@@ -22,8 +22,8 @@ from seriatim.tools.journal.state import replayed_journal
 from seriatim.tools.main import cli
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.tools.known_users import with_known_users
-from tests.tools.processes import wait_for
 from tests.tools.written_journal import Written
+from tests.waiting import wait_for
 
 COLUMNS = 80
 BUSY, IDLE, UNOPENED = 2, 3, 77

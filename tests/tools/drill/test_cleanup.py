@@ -11,7 +11,8 @@ import pytest
 from seriatim.tools.drill.power import image_directory
 from seriatim.venue.runtime.scratch import LOCK, scratch_folder
 from tests.command_line import SERIATIM, output_of
-from tests.tools.processes import children, driver_folders, is_alive, wait_for
+from tests.tools.processes import children, driver_folders, is_alive
+from tests.waiting import wait_for
 
 NODE_OWNER_SCRIPT = """
 import sys

@@ -29,8 +29,8 @@ from seriatim.tools.drill.trace import DURABLE_WHEN_DONE, RecordKind
 from seriatim.tools.journal.state import journal_state
 from seriatim.tools.output.labels import field_rows
 from seriatim.venue.supervisor.helpers import python_process
-from tests.bus.bus_help import wait_for
 from tests.recorder.recorder_help import make_journal
+from tests.waiting import wait_for
 
 MS = 1_000_000
 

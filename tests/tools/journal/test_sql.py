@@ -19,6 +19,7 @@ from seriatim.engine import Filled, NewOrder, Side
 from seriatim.journal.format.layout import segment_path
 from tests.command_line import SERIATIM, error_of, output_of, run_main
 from tests.dataset.scripted_day import Script, trading_day
+from tests.waiting import TIMEOUT_S
 
 CHANGED_BY_A_SPREADSHEET = (
     *("=1+1", "+1", "-1", "@SUM(A1)", "\t=1", "\r=1", " =1", "＝1", "'x", "007", "1e5", "1-2", "12:30", "(5)", "$5"),
@@ -126,7 +127,7 @@ def test_an_export_uses_one_thread_and_merges_batches_into_row_groups(day: tuple
 
 def test_csv_does_not_import_pandas(day: tuple[Path, list[Filled]]):
     command = [sys.executable, "-X", "importtime", "-m", "seriatim", "journal", "sql", day[0], "FROM trades", "--csv"]
-    imports = subprocess.run(command, capture_output=True, text=True, timeout=120, check=True).stderr.split()
+    imports = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT_S, check=True).stderr.split()
     assert ("duckdb" in imports, "pandas" in imports) == (True, False)
 
 
@@ -178,7 +179,7 @@ def test_ctrl_c_stops_a_query(day: tuple[Path, list[Filled]]):
         try:
             assert process.stdout.readline() == b"range\n"
             process.send_signal(signal.SIGINT)
-            process.communicate(timeout=60)
+            process.communicate(timeout=TIMEOUT_S)
         finally:
             process.kill()
     assert process.returncode == 130
