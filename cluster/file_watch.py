@@ -54,11 +54,11 @@ class ClusterFileWatch:
             if self._own is not None and self._own not in cluster.nodes:
                 raise ConfigError(f"{file} changes or removes this node (id {self._own.id}), which needs a restart")
         except ConfigError as error:
-            log.warning("the changed cluster file is not used", error=str(error))
+            log.warning("cluster file change rejected", error=str(error))
             return
         if cluster != self.cluster:
             self.cluster = cluster
-            log.info("cluster file read again", members=[member.id for member in cluster.members])
+            log.info("cluster file reloaded", members=[member.id for member in cluster.members])
 
 
 class ClusterView(Sequence[T]):

@@ -146,7 +146,7 @@ class MemberRun(Closeable):
             self._set_full(True)
             return
         if self._is_full:
-            log.info("journal has room again, intake open")
+            log.info("journal space available, intake resumed")
             self._set_full(False)
 
     def _set_full(self, is_full: bool) -> None:

@@ -91,11 +91,11 @@ class MarketFeed:
                     last_error = ""
                     self._follow(receiver, books)
             except FeedChanged as error:
-                log.warning("market data come from a restored venue or from another one", error=str(error))
+                log.warning("market data source changed: a restored or different venue", error=str(error))
                 books = SharedBooks(self._share, self._changed)
             except SeriatimError as error:
                 if str(error) != last_error:
-                    log.warning("market data cannot be followed", error=str(error))
+                    log.warning("market data subscription failed", error=str(error))
                 last_error = str(error)
                 self._stopped.wait(RETRY_S)
 
@@ -106,7 +106,7 @@ class MarketFeed:
                 next_check_at = time.monotonic() + LOSS_CHECK_S
                 if receiver.feed_state.counts["skipped"] > skipped:
                     skipped = receiver.feed_state.counts["skipped"]
-                    log.warning("market data were lost: clients get whole books again, and miss some trades")
+                    log.warning("market data gap: clients get new snapshots and miss some trades")
             received_at = books.received_at
             receiver.poll()
             if self._bars is not None:

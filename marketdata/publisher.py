@@ -153,9 +153,7 @@ class Publisher(LogBuilder):
         """Give a replica a new feed, and store it as the snapshot from which this publisher continues."""
         market.begin_feed(max(time.time_ns(), number_min * 1_000))
         self._continue_from(market)
-        self.log.warning(
-            "a new feed begins, and subscribers must start again", reason=reason, after_seq=market.state.seq
-        )
+        self.log.warning("new feed started; subscribers must resynchronize", reason=reason, after_seq=market.state.seq)
 
     def _continue_from(self, market: MarketReplica) -> None:
         cluster_id, state = self._reader.meta.cluster_id, market.state

@@ -77,7 +77,7 @@ class RequestService:
 
     def _open(self, session_id: int, request: MarketRequest) -> Requester | None:
         if not self._ensure_capacity():
-            self._throttled_log.warning("a request was left out: as many are being answered as may be")
+            self._throttled_log.warning("request dropped: too many concurrent requesters")
             return None
         try:
             beyond_loopback = self._config.listen_beyond_loopback
@@ -101,5 +101,5 @@ class RequestService:
 
     def _release(self, requester: Requester) -> None:
         if requester.is_slow_consumer:
-            self._throttled_log.warning("a requester was cut because it does not read")
+            self._throttled_log.warning("slow requester disconnected")
         requester.close()

@@ -142,7 +142,7 @@ def respond(request: MarketRequest, history: PacketHistory, market: MarketReplic
                 number = packets.next_number
                 yield packets
     except (SeriatimError, JournalError, OSError) as error:
-        log.error("a request cannot be answered because the public log cannot be read", error=str(error))
+        log.error("request failed: cannot read the public log", error=str(error))
         reason = MarketRequestEnd.FAILED
     ended = MarketRequestEnded(correlation_id=request.correlation_id, number=number, reason=reason)
     yield Packets.of(ended.encode())

@@ -53,7 +53,7 @@ class ReceiverStreams:
             if not self.lines:
                 raise error
             if not self._reopen_at:
-                log.warning("a publisher is left out until its channel opens", channel=channel, error=str(error))
+                log.warning("publisher skipped until its channel opens", channel=channel, error=str(error))
         now = time.monotonic()
         self._reopen_at = now + max(REOPEN_S, REOPEN_FACTOR * (now - started_at))
 

@@ -44,10 +44,7 @@ class Checkpointer:
             needs_checkpoints = replica.state.seq > 0 and not last_segment_has_checkpoints(event_log)
         self._initial = self.take_all() if needs_checkpoints else []
         if replica.was_loaded_without_ledger and self._ledger.is_partial():
-            log.warning(
-                "the beginning of the history is gone: older orders lack their gateway fields, and positions the older "
-                "trades"
-            )
+            log.warning("history is truncated: older orders lack their gateway fields, and positions omit older trades")
 
     def take_all(self) -> list[Entry]:
         """The checkpoints of the venue and of every named session."""

@@ -112,7 +112,7 @@ class RemoteCursor:
         except (NoAnswer, Disconnected) as error:
             if self._once:
                 raise
-            log.warning("no recorder serves this sink; what is missed comes later", error=str(error))
+            log.warning("no recorder available; the sink will catch up", error=str(error))
             self._retry_at = time.monotonic() + RETRY_S
             return None
 

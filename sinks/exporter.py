@@ -113,7 +113,7 @@ class Exporter:
         elif not self.location:
             raise ConfigError(str(error)) from error
         if self.has_failed:
-            log.warning("nothing can be written; what is missed comes later", error=redact(str(error), self._address))
+            log.warning("cannot write to the store; the sink will catch up", error=redact(str(error), self._address))
         elif not self.is_standby:
             self.is_standby = True
             log.info("another sink is writing to the store; standing by")

@@ -113,7 +113,7 @@ class LocalSource:
                 f"{DIVERGED}. The store is unchanged, and may be their only record. Add --take-back to undo what it "
                 f"has from seq {seq} on, or use a new store"
             ) from None
-        log.warning(f"{DIVERGED}; taking them back", from_seq=seq, to_seq=store.checkpoint.seq)
+        log.warning(f"{DIVERGED}; rolling them back", from_seq=seq, to_seq=store.checkpoint.seq)
         store.reset(baseline)
 
     def resolve_gap(self, store: Store, error: PositionGone, wait: Callable[[], object] | None) -> None:

@@ -77,7 +77,7 @@ def repair(
             )
         with contextlib.suppress(Stopped):
             while holes:
-                log.warning("blocks are damaged or missing, and are copied again", first_index=holes[0].first_index)
+                log.warning("damaged or missing blocks; copying them again", first_index=holes[0].first_index)
                 filler = _Filler(meta, config, holes.pop(0), intact_end.index + 1, on_progress)
                 sources.copy(filler.report_next_index, filler.copy_from)
                 if filler.has_used_snapshot:

@@ -124,7 +124,7 @@ class PeerService(Closeable):
                     self._watchers.add(details["watcher"], fds[0])
         self._watchers.drain()
         if self._child.poll() is not None and time.monotonic() - self._started_at > RESTART_INTERVAL_S:
-            self._log.warning("the peer service has ended, and is restarted", exit_code=self._child.returncode)
+            self._log.warning("peer service exited; restarting it", exit_code=self._child.returncode)
             self._channel.close()
             with contextlib.suppress(OSError):  # tried again after the interval
                 self._start()

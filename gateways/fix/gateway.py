@@ -274,10 +274,10 @@ class FixGateway:
                 self._lost_at = time.monotonic()
                 if self.config.venue.members:
                     self._lookup.suspend()
-                log.warning("the venue is gone; clients stay while it comes back")
+                log.warning("venue connection lost; clients stay logged on while reconnecting")
             case Request.VenueUnreachable(reason):
                 self._status.venue = f"not reached: {reason}"
-                log.warning("no venue yet", error=reason)
+                log.warning("waiting for the venue", error=reason)
                 self._update_routes()
 
     def _update_routes(self) -> None:
@@ -298,7 +298,7 @@ class FixGateway:
         self._lost_at, self._is_refusing = None, False
         deadline = time.monotonic() + RECONNECT_WAIT_S
         self._pending_logons = {client: (deadline, logon) for client, (_, logon) in self._pending_logons.items()}
-        event = "the venue is back" if self._has_started else "gateway started"
+        event = "venue connection restored" if self._has_started else "gateway started"
         log.info(event, ports=self.ports, market_ports=self.market_ports, venue=channel)
         self._status.venue, self._has_started = CONNECTED, True
         self._status.write()
@@ -412,7 +412,7 @@ class FixGateway:
             if state == REFUSED:
                 log.warning("a logon was refused", client=admitted.name, address=admitted.logon.address, why=reason)
             else:
-                log.info("client is gone", client=admitted.name, address=admitted.logon.address, why=reason)
+                log.info("client disconnected", client=admitted.name, address=admitted.logon.address, why=reason)
             if all(other.name != admitted.name for other in self._clients.values()):
                 self._status.record(
                     admitted.name, Entry(state, now(), admitted.logon.address, why=reason), is_last=True
@@ -427,13 +427,13 @@ class FixGateway:
         try:
             terms = instruments(self._venue)
         except SeriatimError as error:
-            log.warning("the instruments cannot be asked for", error=str(error))
+            log.warning("instrument query failed", error=str(error))
             terms = NO_INSTRUMENTS
         self._gateway.deliver_instruments(terms)
 
 
 def _on_market_failure(error: str) -> None:
-    log.error("market data have failed, and begin anew; clients log on again", error=error)
+    log.error("market data failed and is restarting; clients must log on again", error=error)
     time.sleep(MARKET_RESTART_DELAY_S)
 
 

@@ -120,7 +120,7 @@ class InstrumentLookup:
 
     def _mark_unavailable(self, reason: str) -> None:
         if not self._is_unavailable:
-            log.warning("the instruments cannot be looked up; new ones are unknown until they can", error=reason)
+            log.warning("instrument lookup failed; new instruments are unknown until it succeeds", error=reason)
         self._is_unavailable = True
         if self._is_requested:
             self._complete(NO_INSTRUMENTS)

@@ -26,7 +26,7 @@ class MessageFile:
         rest, error = self._append(lines)
         if rest:
             self._dropped = rest.count(b"\n")
-            log.error("the message log cannot be written and has a gap; trading goes on", error=error)
+            log.error("message log write failed, leaving a gap; trading continues", error=error)
 
     def switch_to(self, file: BinaryIO) -> None:
         """Close the current file, and append to `file` from now on."""
@@ -48,7 +48,7 @@ class MessageFile:
             f"{start}{format_value(datetime.now(UTC))} ! {self._dropped} messages are missing\n".encode()
         )
         if not rest:
-            log.warning("the message log is written again, after a gap", messages=self._dropped)
+            log.warning("message log resumed after a gap", messages=self._dropped)
             self._dropped = 0
         return not rest
 

@@ -171,7 +171,7 @@ class RelayService:
             throttled_log.warning("a client was refused", why=str(error))
             await context.abort(grpc.StatusCode.RESOURCE_EXHAUSTED, str(error))
         except VenueUnavailable as error:
-            throttled_log.warning("a client cannot be carried", why=str(error))
+            throttled_log.warning("cannot relay a client to the venue", why=str(error))
             await context.abort(grpc.StatusCode.UNAVAILABLE, str(error))
         except AeronError as error:
             throttled_log.warning("a connection to the venue has failed", why=str(error))

@@ -146,7 +146,7 @@ async def _on_no_route(request: Request, error: Exception) -> Response:
 async def _on_venue_error(request: Request, error: Exception) -> Response:
     if isinstance(error, ValueError):  # a value that the gateway failed to validate: a retry would fail too
         raise error
-    log.warning("a request cannot be answered", path=request.url.path, why=str(error))
+    log.warning("request failed", path=request.url.path, why=str(error))
     return await _on_http_error(request, HttpError(503, "venue_away", str(error), retry_after_s=1.0))
 
 

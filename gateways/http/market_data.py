@@ -115,14 +115,14 @@ class MarketDataServer:
             except SeriatimError as error:
                 if self._is_stopping:
                     return None
-                log.error("market data have failed, and begin anew; clients come back", error=str(error))
+                log.error("market data failed and is restarting; clients must reconnect", error=str(error))
             time.sleep(RESTART_PAUSE_S)
 
     def subscriber_counts(self) -> tuple[int, int]:
         """Return the number of subscribers, and the number disconnected as slow consumers."""
         clients, slow = self._gateway.subscriber_counts()
         if slow > self._slow_consumers and time.monotonic() >= self._next_log_at:
-            log.info("clients of market data did not read, and were let go", clients=slow - self._slow_consumers)
+            log.info("slow market data clients disconnected", clients=slow - self._slow_consumers)
             self._slow_consumers, self._next_log_at = slow, time.monotonic() + LOG_INTERVAL_S
         return clients, slow
 

@@ -419,7 +419,7 @@ class VenueLink:
 
     def _drop_session(self, trader: TradingSession, reason: str) -> None:
         """Drop a session. Its owner's next request logs on again."""
-        log.info("a session is gone", session=trader.session.session, why=reason)
+        log.info("session lost", session=trader.session.session, why=reason)
         self._by_session.pop(trader.session, None)
         trader.on_logged_off()
         with contextlib.suppress(OutcomeUnknown):  # `on_logged_off` has already failed those commands
@@ -432,10 +432,10 @@ class VenueLink:
         self._watch(False)
         self._reconnecting = self._loop.create_task(self._reconnect())
         if self._outage_timeout_s is None:
-            log.warning("the venue is gone; requests are refused while it comes back")
+            log.warning("venue connection lost; refusing requests while reconnecting")
             self._refuse_queued()
         else:
-            log.warning("the venue is gone; requests wait while it comes back")
+            log.warning("venue connection lost; holding requests while reconnecting")
             self._outage_end = self._loop.create_future()
 
     def _refuse_queued(self) -> None:
@@ -463,7 +463,7 @@ class VenueLink:
                 failed = await self._run_blocking(lambda: self._link.wait_connected(RECONNECT_TIMEOUT_S))
                 break
             except SeriatimError as error:
-                log.warning("no venue yet", error=str(error))
+                log.warning("waiting for the venue", error=str(error))
                 if self._outage_end is not None and time.monotonic() >= deadline:
                     await self._time_out()
                 await asyncio.sleep(RECONNECT_PAUSE_S)
@@ -471,7 +471,7 @@ class VenueLink:
             return
         self._reconnecting = None
         self._end_waiting()
-        log.info("the venue is back")
+        log.info("venue connection restored")
         self._checked_connection = self._link.connections
         self._drop_lost_history(failed)
         with contextlib.suppress(Disconnected):  # `_poll` notices that too

@@ -90,7 +90,7 @@ def reader_claim(journal: Path, who: str, log: Path, logger: WarningLogger) -> I
         claim = Claim(journal, who, log)
     except OSError as error:
         logger.warning(
-            f"the {who} has no claim on the journal, which may be truncated behind its back", error=str(error)
+            f"the {who} has no claim on the journal, which may be truncated before it is read", error=str(error)
         )
         yield None
         return

@@ -290,7 +290,7 @@ class LogBuilder(ABC):
         folder = self._settings.journal
         if is_end_known(folder):
             return False
-        self.log.info("waiting for the node, whose start may find one more block", journal=str(folder))
+        self.log.info("waiting for the node, which may recover one more block at startup", journal=str(folder))
         deadline = time.monotonic() + RECOVERY_TIMEOUT_S
         while time.monotonic() < deadline:
             if is_end_known(folder):
@@ -519,11 +519,11 @@ class LogBuilder(ABC):
         try:
             self._writer.commit()
             if self._full:
-                self.log.info(f"{self.log_name} has room again")
+                self.log.info(f"{self.log_name} space available")
             self._full = False
         except JournalFull as full:
             if not self._full:
-                self.log.error(f"{self.log_name} full, {self.service_name} waits for room", error=str(full))
+                self.log.error(f"{self.log_name} full, {self.service_name} waiting for space", error=str(full))
             self._full = True
             time.sleep(FULL_RETRY_S)
         self._committed_at = time.monotonic()

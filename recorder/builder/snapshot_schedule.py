@@ -71,7 +71,7 @@ class SnapshotSchedule(Closeable):
         try:
             self.taken[self._last_seq] = self._pending_write.result()
         except (SnapshotRefused, OSError) as error:
-            self._log.warning("no snapshot taken, a start replays from the one before", error=str(error))
+            self._log.warning("snapshot failed; a restart replays from the previous one", error=str(error))
         self._pending_write = None
         now = time.monotonic()
         self._next_at = now + PAUSE_FACTOR * (now - self._started_at)

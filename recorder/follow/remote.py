@@ -322,7 +322,7 @@ class RemoteSource:
         """Take one step of reconnecting. Raises Disconnected after `reconnect_s`, and any permanent error at once."""
         now = time.monotonic()
         if self._reconnect_deadline == 0.0:
-            log.warning("follower lost its stream, goes on from the log", next_seq=self._seq, why=self._lost_reason,
+            log.warning("follower lost its stream; resuming from the log", next_seq=self._seq, why=self._lost_reason,
                         end_seq=self.end_seq)  # fmt: skip
             self._reconnect_deadline = now + self._reconnect_s
         if now < self._retry_at:

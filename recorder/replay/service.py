@@ -128,7 +128,7 @@ class ReplayService(Closeable):
                 continue  # each further request is authenticated
             roles = self._roles_by_key.get(follower.user, {}).get(follower.key)
             if roles is None or not (follower.is_responding or roles & Roles.OBSERVE):
-                log.warning("a follower was ended: its key or its role was revoked", user=follower.user)
+                log.warning("follower disconnected: its key or role was revoked", user=follower.user)
                 follower.end(FollowEnd.DENIED if roles is None else FollowEnd.NOT_ALLOWED)
 
     def close_removed_segments(self) -> None:
@@ -162,7 +162,7 @@ class ReplayService(Closeable):
         """End the sessions of users who were disabled after they authenticated."""
         for follower in self._followers.values():
             if follower.user and not follower.is_ending and self._replica.is_disabled(follower.user):
-                log.warning("a follower was ended: its user is disabled", user=follower.user)
+                log.warning("follower disconnected: its user is disabled", user=follower.user)
                 follower.end(FollowEnd.NOT_ALLOWED)
 
     def _last_keyless_index(self) -> int:
@@ -296,7 +296,7 @@ class ReplayService(Closeable):
         if self._refuses_all:
             follower.end(FollowEnd.DENIED)
         elif follower.key is None:
-            self._throttled_log.warning("a follower was refused: its key is not its user's", user=request.user)
+            self._throttled_log.warning("a follower was refused: wrong key for its user", user=request.user)
             follower.end(FollowEnd.DENIED)
         elif self._replica.is_disabled(request.user or ""):
             self._throttled_log.warning("a follower was refused: its user is disabled", user=request.user)
@@ -325,7 +325,7 @@ class ReplayService(Closeable):
             if not follower.ended:
                 continue
             if follower.is_evicted:
-                log.warning("a follower was cut because it does not read", next_seq=follower.next_seq)
+                log.warning("slow follower disconnected", next_seq=follower.next_seq)
             follower.close()
             del self._followers[session_id]
 

@@ -196,7 +196,7 @@ class ReplaySession:
             case FollowRefused(reason=reason):
                 self.end(FollowEnd(reason))
             case _:
-                log.error("a follower was ended because log or journal cannot be read", error=str(error),
+                log.error("follower disconnected: cannot read the log or journal", error=str(error),
                           next_seq=self.next_seq)  # fmt: skip
                 self.end(FollowEnd.FAILED)
 

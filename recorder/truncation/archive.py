@@ -45,7 +45,7 @@ def add_segment_snapshots(archive: Path, end_index: int, key: bytes, log: Warnin
                     replay(remaining_blocks(reader, first - 1), replica)
                     store_snapshot(archive, replica.save(cluster_id), replica.state, cluster_id, keeps_older=True)
     except (SeriatimError, OSError) as error:
-        log.warning("no snapshot taken in the archive", archive=str(archive), error=str(error))
+        log.warning("snapshot failed in the archive", archive=str(archive), error=str(error))
 
 
 def archive_segment(folder: Path, first_seq: int, archive: Path, cluster_id: bytes, row: np.dtype) -> None:

@@ -87,7 +87,7 @@ def claim_holds(folder: Path, unit: str, log: WarningLogger, *, lapse_before: in
         claimed = reader.claimed
         if claimed.index + 1 < lapse_before and claimed.lapses and not reader.is_alive:
             reader.path.unlink()
-            log.warning("disk nearly full: the claim of a dead reader has lapsed, what it has not read may go",
+            log.warning("disk nearly full: a dead reader's claim has lapsed, and its unread blocks may be removed",
                         reader=reader.name, log=claimed.log, index=claimed.index)  # fmt: skip
             continue
         state = "is running" if reader.is_alive else "is not running"

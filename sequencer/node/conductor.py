@@ -99,7 +99,9 @@ class Node(NodeLifecycle):
             self._stack.enter_context(self._writer)
             check_not_member(self._writer.meta)
             if self._writer.recovery.unclean:
-                log.warning("the last node did not stop in order: if it was relaxed, what it answered last may be gone")
+                log.warning(
+                    "unclean shutdown detected: with relaxed durability, the last acknowledged commands may be lost"
+                )
             replica, self.replayed = recover_replica(self.config, self._on_replay)
             previous_version = replica.state.logic_version
             open_generation_if_backup(self._writer.meta, replica, self.config.logic_version, log)
@@ -175,7 +177,7 @@ class Node(NodeLifecycle):
             raise NodeFailed("this node is not running; start it first")
         log.info("node stopped", **state_summary(state))
         if self._watchdog.moved is not None:
-            log.error("the journal is not in its place", error=str(self._watchdog.moved))
+            log.error("journal moved or deleted", error=str(self._watchdog.moved))
         if self._failure is not None:
             raise self._failure
         return state
@@ -267,7 +269,7 @@ class Node(NodeLifecycle):
                     raise disk_full_error(error) from error
                 continue
             self._set_intake_stopped(JournalFull, False)
-            log.info("journal has room again, intake open")
+            log.info("journal space available, intake resumed")
             return
 
     def _set_intake_stopped(self, cause: type[JournalError], stopped: bool) -> None:

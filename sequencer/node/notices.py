@@ -12,8 +12,8 @@ def log_notices(notices: Iterable[tuple[bool, bytes, bytes, int]]) -> None:
     for is_denial, claimed_user, address, count in notices:
         if is_denial:
             user, source = (text.rstrip(b"\0").decode("ascii", "replace") for text in (claimed_user, address))
-            log.warning("a logon was denied: its key is not that of its user", user=user or "the operator",
+            log.warning("a logon was denied: wrong key for its user", user=user or "the operator",
                         source=source, logons=count)  # fmt: skip
         else:
-            log.warning("sessions are running out: a client that connects again can take up its old session, and "
-                        "--session-expiry ends those that nobody uses", left=count)  # fmt: skip
+            log.warning("sessions are running out: a reconnecting client can resume its session, and "
+                        "--session-expiry closes unused ones", left=count)  # fmt: skip

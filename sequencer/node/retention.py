@@ -61,9 +61,7 @@ class Retention(Closeable):
             return
         if not data:
             self._has_exited = True
-            self._log.error(
-                "the journal is not truncated any more: the process that did it has ended; start the node anew"
-            )
+            self._log.error("journal truncation stopped: its process exited; restart the node")
         *lines, self._partial_line = (self._partial_line + data).split(b"\n")
         for line in lines:
             details = json.loads(line)

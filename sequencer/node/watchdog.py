@@ -73,7 +73,7 @@ class Watchdog:
         if self.moved is not None:
             self.moved = None
             self._set_intake_stopped(False)
-            self._log.info("journal is back, intake open")
+            self._log.info("journal path restored, intake resumed")
 
     def _check_clock(self) -> None:
         ahead_s = self._wall_ahead_ns() / 1e9
@@ -82,6 +82,6 @@ class Watchdog:
         elif not self._is_clock_skewed:
             self._is_clock_skewed = True
             self._log.warning(
-                "the wall clock was set, and the journal's time goes towards it, by a twelfth of the time that passes",
+                "wall clock stepped; slewing the journal's time towards it by 1/12 of elapsed time",
                 wall_ahead_s=round(ahead_s, 3),
             )

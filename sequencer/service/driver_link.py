@@ -99,9 +99,7 @@ class DriverLink(Closeable, Generic[S]):
 
     def disconnect(self, reason: str) -> None:
         """Close the service, until a later check finds a driver."""
-        self._throttled_log.warning(
-            f"{self._service_name} has lost the media driver, and goes on without it", error=reason
-        )
+        self._throttled_log.warning(f"{self._service_name} lost the media driver; continuing without it", error=reason)
         self._connected_inode = self.service = None
         self._stack.close()
 

@@ -320,10 +320,10 @@ def test_both_gateways_trade_after_a_failover_although_no_recorder_responds(venu
                     buyer.call(order(1, price=16_000, quantity=10**6))
             fix.send("D", fix_order("alone", 1, 10**6, "1"))
             assert fix.receive(TIMEOUT_S)[150] == "0"
-            wait_for(lambda: has_logged(venue.http, "the venue is back"))
+            wait_for(lambda: has_logged(venue.http, "venue connection restored"))
             assert http.order("buy", 10**6, "1", who="bob").status == 201
-        assert not has_logged(venue.fix, "the instruments cannot be asked for")
-        assert not has_logged(venue.http, "a session is gone")
+        assert not has_logged(venue.fix, "instrument query failed")
+        assert not has_logged(venue.http, "session lost")
 
 
 def test_all_recorders_have_the_same_events_and_agree_with_their_members_hash(venue: ClusterVenue):

@@ -140,7 +140,7 @@ def test_logons_and_orders_for_a_new_instrument_wait_for_the_next_leader(venue: 
             venue.cluster.leader().kill()
             for process in venue.recorders.values():
                 outage.enter_context(suspended(process))
-            wait_for(lambda: all(has_logged(p, "the venue is gone") for p in (site.fix, site.http)))
+            wait_for(lambda: all(has_logged(p, "venue connection lost") for p in (site.fix, site.http)))
             early.send("D", order("new symbol", 1, 1, "1", "OAK2"))
             logon, duplicate = pool.submit(late.log_on), pool.submit(fix_client(site, "TWICE").log_on)
             requests = [
@@ -148,7 +148,7 @@ def test_logons_and_orders_for_a_new_instrument_wait_for_the_next_leader(venue: 
                 pool.submit(web.request, "GET", "/orders"),
                 pool.submit(web.request, "GET", "/ready"),
             ]
-            wait_for(lambda: sum("no venue yet" in line for line in list(site.fix.log)) >= 3)
+            wait_for(lambda: sum("waiting for the venue" in line for line in list(site.fix.log)) >= 3)
         assert [request.result().status for request in requests] == [201, 200, 200]
         logon.result()
         late.log_out()
@@ -227,7 +227,7 @@ def test_gateways_reach_a_member_that_is_added_to_their_cluster_file(venue: Gate
         fix, web = stack.enter_context(fix_client(site, "LATE")), HttpClient(site.http.port)
         subscribers = [stack.enter_context(kind(site, "OAK4")) for kind in (FixSubscriber, WebSubscriber)]
         file.write_text(text)
-        wait_for(lambda: all(has_logged(p, "cluster file read again") for p in (site.fix, site.http)))
+        wait_for(lambda: all(has_logged(p, "cluster file reloaded") for p in (site.fix, site.http)))
         transfer(venue.cluster.config, added.id)
         for member in venue.cluster.members:
             if member is not added:
@@ -246,7 +246,7 @@ def test_paused_gateways_disturb_no_client_when_they_resume(venue: GatewayVenue,
     with trading(venue, *buyers(venue, tmp_path, "PAUSED", timeout_s=2)) as state:
         with suspended(first.fix), suspended(first.http):
             state.await_new_orders()
-        wait_for(lambda: has_logged(first.fix, "client is gone", "PAUSED"))
+        wait_for(lambda: has_logged(first.fix, "client disconnected", "PAUSED"))
 
 
 def test_an_abandoned_request_does_not_take_the_session_back(venue: GatewayVenue):

@@ -89,7 +89,7 @@ class Exchange:
         self.node.venue.command += options
         self.http_gateway.log.clear()
         self.node.start()
-        wait_for(lambda: has_logged(self.http_gateway, "the venue is back"))
+        wait_for(lambda: has_logged(self.http_gateway, "venue connection restored"))
 
 
 def list_users(folder: Path, *names: str) -> None:

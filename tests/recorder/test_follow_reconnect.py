@@ -92,7 +92,7 @@ def test_a_recorder_logs_why_it_cannot_serve_a_follower(copied: Path, aeron_dir:
         ):
             take_until(follow, 10**9)
         assert refused.value.reason == FollowEnd.FAILED
-        log_line = recorder.wait_for("a follower was ended because log or journal cannot be read")
+        log_line = recorder.wait_for("follower disconnected: cannot read the log or journal")
         assert "checksum" in log_line["error"]
         assert recorder.process.poll() is None
 

@@ -110,14 +110,14 @@ fill_up()
 free_space(int(sys.argv[3]))
 recorder = RecorderProcess(outside / "journal", log, str(disk / "no-driver"), "--once")
 recorder.start()
-recorder.wait_for("waits for room")
+recorder.wait_for("waiting for space")
 started_at = time.monotonic()
 while time.monotonic() < started_at + 2:  # meanwhile it must not report that it has caught up
     assert not recorder.logged("caught up") and recorder.process.poll() is None, recorder.log_lines
     time.sleep(0.05)
 filler.unlink()
 recorder.wait()
-assert recorder.logged("has room again") and recorder.logged("caught up")
+assert recorder.logged("space available") and recorder.logged("caught up")
 with EventLog(log) as events:
     rows = np.concatenate([batch.rows for batch in events.range(1, events.next_seq)])
 assert np.array_equal(rows, replayed_events(outside / "journal"))

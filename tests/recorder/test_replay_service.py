@@ -189,7 +189,7 @@ def test_a_slow_consumer_blocks_no_other_follower_and_resumes_later(tmp_path: Pa
         ):
             wait_for(lambda: slow.poll() is not None)
             first, contended_s = timed(lambda: take_until(fast, end))
-            eviction = recorder.wait_for("a follower was cut")
+            eviction = recorder.wait_for("slow follower disconnected")
             assert 1 < eviction["next_seq"] < end
             with seriatim.follow(1, "events", channel=IPC, aeron_dir=aeron_dir) as uncontended:
                 all_events, alone_s = timed(lambda: take_until(uncontended, end))

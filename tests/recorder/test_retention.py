@@ -209,7 +209,7 @@ def test_a_sink_closes_removed_segments_while_its_store_is_down(venue_folder: Pa
     with sink_thread(folder, open_once) as sink:
         wait_for(lambda: (sink.metric("seq") or 0) >= first_seqs[-1])
         tables.rename(venue_folder / "away")
-        wait_for(lambda: sink.logged("nothing can be written"))
+        wait_for(lambda: sink.logged("cannot write to the store"))
         for first in first_seqs[:-2]:
             segment_path(folder, first).unlink()
         wait_for(lambda: not open_removed_segments(folder))

@@ -57,7 +57,7 @@ def test_behind_pgbouncer_the_sink_writes_and_refills(
         address = store.address.replace(f":{postgres.port}/", f":{port}/")
         with sink_thread(log, partial(PostgresStore, address)) as sink:
             await_end(log, sink)
-            assert not sink.logged("nothing can be written")
+            assert not sink.logged("cannot write to the store")
             events = sink.metric("events") or 0
             postgres.execute("ALTER SCHEMA seriatim RENAME TO lost", store.name)
             wait_for(lambda: sink.metric("events") == 2 * events)

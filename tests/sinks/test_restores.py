@@ -130,7 +130,7 @@ def test_a_running_sink_notices_a_restore(histories: Histories, database: Postgr
     with sink_thread(log, partial(PostgresStore, database.address), take_back=True) as sink:
         wait_for(lambda: sink.metric("events"))
         record(histories.folder / name, log)
-        wait_for(lambda: sink.logged("taking them back") and database.contents() == expected)
+        wait_for(lambda: sink.logged("rolling them back") and database.contents() == expected)
 
 
 def test_a_store_without_a_proof_continues_and_notices_a_restore(histories: Histories, postgres: PostgresServer):

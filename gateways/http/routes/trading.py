@@ -197,7 +197,7 @@ class TradingRoutes:
         except HttpError as error:
             return error_response(error)
         except Exception as error:  # a fault here must not leave the client waiting forever
-            log.error("an order cannot be answered", error=repr(error))
+            log.error("order request failed", error=repr(error))
             return error_response(
                 HttpError(500, "gateway_failed", "internal gateway error; check the result with GET /orders")
             )

@@ -46,4 +46,4 @@ with Node(config), Client(ClientConfig(aeron_dir=aeron_dir)) as client:
 @needs_libfaketime
 def test_a_node_survives_a_clock_step_and_slews_its_timestamps_by_one_twelfth(tmp_path: Path):
     output = run(SCENARIO, tmp_path)
-    assert output.count("the wall clock was set") == 1
+    assert output.count("wall clock stepped") == 1

@@ -263,7 +263,7 @@ def test_a_session_unknown_to_the_new_node_is_refused_at_once(tmp_path: Path):
 
 def test_startup_logs_whether_the_previous_node_was_killed(journal: Path):
     def unclean_stop_warnings() -> int:
-        return sum("did not stop in order" in line for line in venue.log)
+        return sum("unclean shutdown" in line for line in venue.log)
 
     with small_node(journal) as venue:
         venue.stop()

@@ -76,7 +76,7 @@ SPACE_FREED = """
             assert "journal is full" in str(error), error
         # Once space is freed, the node resumes by itself and executes all pending commands.
         filler.unlink()
-        wait_for(lambda: has_logged(venue, "journal has room again, intake open"))
+        wait_for(lambda: has_logged(venue, "journal space available, intake resumed"))
         client.wait_all()
         last = client.next_number - 1
         assert client.call(order(9_000_001, price=1))["kind"].tolist() == [EventKind.ACCEPTED]

@@ -42,12 +42,12 @@ def test_a_moved_journal_stops_intake_within_a_second_until_it_is_moved_back(tmp
                 with pytest.raises(LogonRefused, match="was moved"):
                     Client(venue.client_config()).connect()
                 new_path.rename(journal)
-                wait_for(partial(logged_error, venue, "journal is back, intake open", times))
+                wait_for(partial(logged_error, venue, "journal path restored, intake resumed", times))
             assert median(detection_times_s) < NOTICED_WITHIN_S, detection_times_s
             assert client.call(order(1))["kind"].tolist() == [EventKind.ACCEPTED]
         journal.rename(new_path)
         state = venue.stop()
-        error = wait_for(partial(logged_error, venue, "the journal is not in its place"))
+        error = wait_for(partial(logged_error, venue, "journal moved or deleted"))
         assert f"{journal} was moved to {new_path}" in error
     assert list(tmp_path.iterdir()) == [new_path]
     assert replayed(new_path).state_hash == int(state["state_hash"], 16)

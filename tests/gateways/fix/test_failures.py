@@ -62,7 +62,7 @@ def test_trading_continues_while_the_message_log_cannot_be_written(deployment: D
         limits = resource.prlimit(popen(gateway).pid, resource.RLIMIT_FSIZE)
         resource.prlimit(popen(gateway).pid, resource.RLIMIT_FSIZE, (limit_bytes, limits[1]))
         with LongTimeoutClient("127.0.0.1", gateway.port, sender="LOGGED", target="SERIATIM") as client:
-            wait_for(lambda: has_logged(gateway, "the message log cannot be written"))
+            wait_for(lambda: has_logged(gateway, "message log write failed"))
             client.send("D", order("during", 1, 1, "1"))
             assert client.receive()[39] == "0"
             resource.prlimit(popen(gateway).pid, resource.RLIMIT_FSIZE, limits)

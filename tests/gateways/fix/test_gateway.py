@@ -149,7 +149,7 @@ def test_a_logon_during_a_node_outage_completes_afterwards_and_survives_the_next
     clients = [deployment.client(f"EARLY-{number}", timeout_s=TIMEOUT_S) for number in range(8)]
     deployment.gateway.log.clear()
     deployment.node.kill()
-    wait_for(lambda: has_logged(deployment.gateway, "the venue is gone"))
+    wait_for(lambda: has_logged(deployment.gateway, "venue connection lost"))
     with ThreadPoolExecutor(len(clients)) as pool:
         logons = [pool.submit(client.log_on) for client in clients]
         deployment.node.start()
