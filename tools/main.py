@@ -57,8 +57,24 @@ class LazyGroup(click.Group):
             formatter.write_dl(list(COMMANDS.items()))
 
 
+def print_version(context: click.Context, _: click.Parameter, is_given: bool) -> None:
+    if not is_given or context.resilient_parsing:
+        return
+    with exit_on_interrupt():
+        from seriatim.tools.version import version_text  # noqa: PLC0415 - it imports every part that has a format
+    click.echo(version_text(context.info_name or "seriatim"))
+    context.exit()
+
+
 @click.group(cls=LazyGroup, context_settings={"help_option_names": ["-h", "--help"], "max_content_width": 110})
-@click.version_option(package_name="seriatim")
+@click.option(
+    "--version",
+    is_flag=True,
+    is_eager=True,
+    expose_value=False,
+    callback=print_version,
+    help="Show the release, its commit and its format versions, and exit.",
+)
 def cli() -> None:
     """Run and operate Seriatim: an Aeron message bus with a sequencer and a matching engine.
 
