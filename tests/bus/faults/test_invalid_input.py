@@ -226,10 +226,11 @@ def test_a_flood_of_connects_leaves_one_response_stream(venue: SupervisedNode, r
     wait_for(lambda: counters(venue.aeron_dir)["connections"] > 0)
 
     def response_stream_count() -> int:
+        raw.poll()  # the driver keeps a replaced stream until its subscriber has read the challenge in it
         with CncFile(venue.aeron_dir) as file:
             return sum(f" {raw.stream} " in f"{counter.label} " for counter in file.counters if counter.type_id == 1)
 
-    wait_for(lambda: response_stream_count() <= 1)
+    wait_for(lambda: response_stream_count() == 1)
 
 
 def test_a_logon_with_garbage_is_refused(venue: SupervisedNode, raw: RawConnection):
