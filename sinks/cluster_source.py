@@ -52,6 +52,8 @@ class _Piece(NamedTuple):
 class RemoteCursor:
     """An `EventCursor` that reads from any reachable recorder. While none is reachable it keeps retrying; with `once`
     it raises NoAnswer or Disconnected instead.
+
+    With `once` it reads to the end of each reachable recorder in turn, because any member may lag behind the leader.
     """
 
     def __init__(self, recorders: ClusterRecorders, checkpoint: Checkpoint, *, once: bool) -> None:
@@ -62,6 +64,9 @@ class RemoteCursor:
         self._stream: RemoteSource | None = None
         self._pieces: deque[_Piece] = deque()
         self._count, self._retry_at = 0, 0.0
+        self._unread = list(recorders.channels) if once else []  # the recorders whose end has not been reached
+        self._finished: list[str] = []
+        self._finished_seq = 0
         self.next_seq, self.is_at_end = checkpoint.seq, False
 
     def _open(self) -> RemoteSource:
@@ -69,7 +74,10 @@ class RemoteCursor:
         recorders, event = self._recorders, self._checkpoint.event
         last = self._proof.last if self._proof.spans else Mark(0, 0, 0)
         after = LogPosition(recorders.journal, last.seq, last.epoch, last.time_ns if last.seq else None)
-        address = recorders.aeron_dir, recorders.channels, None
+        channels = [*self._unread, *self._finished] if self._once else recorders.channels
+        # The timeout is divided among the channels. With `once` there is no retry, so each gets all of it.
+        timeout_s = CLIENT_TIMEOUT_S * (len(channels) if self._once else 1)
+        address = recorders.aeron_dir, channels, None
         position = (last.seq if event else last.seq + 1), event, after
         return RemoteSource(
             address,
@@ -77,8 +85,8 @@ class RemoteCursor:
             position,
             recorders.key,
             recorders.user,
-            timeout_s=CLIENT_TIMEOUT_S,
-            reconnect_s=CLIENT_TIMEOUT_S,
+            timeout_s=timeout_s,
+            reconnect_s=timeout_s,
             attributed=True,
             tls_ca=recorders.tls_ca,
         )
@@ -131,10 +139,22 @@ class RemoteCursor:
         was_full = self._count >= events_max
         batch = self._take(events_max) if self._pieces else None
         if self._stream is not None and not self._pieces:
-            self.next_seq = self._stream.next_seq
-        has_caught_up = self._stream is not None and self._stream.has_caught_up
-        self.is_at_end = not self._pieces and (has_caught_up if self._once else not was_full)
+            self.next_seq = max(self._stream.next_seq, self._finished_seq)
+            if self._once and self._stream.has_caught_up:
+                self._finish_recorder(self._stream.channel)
+        self.is_at_end = not self._pieces and (not self._unread if self._once else not was_full)
         return batch
+
+    def _finish_recorder(self, channel: str) -> None:
+        """Leave a recorder whose end was reached. The unread ones before it were tried first, and have failed."""
+        count = self._unread.index(channel) + 1 if channel in self._unread else len(self._unread)
+        tried, self._unread = self._unread[:count], self._unread[count:]
+        if failed := [other for other in tried if other != channel]:
+            log.warning("recorders skipped; the store may lack their latest events", channels=failed)
+        self._finished = [channel, *(other for other in (*self._finished, *failed) if other != channel)]
+        self._finished_seq = self.next_seq
+        if self._unread:
+            self.close()
 
     def _take(self, events_max: int) -> tuple[Events, Checkpoint]:
         pieces, count, epoch = list[_Piece](), 0, self._pieces[0].epoch

@@ -119,6 +119,11 @@ class RemoteSource:
         return len(self._channels) > 1
 
     @property
+    def channel(self) -> str:
+        """The channel of the recorder that is in use, or being connected to."""
+        return self._channel
+
+    @property
     def end_seq(self) -> int:
         """The end of the log, as last reported by the service."""
         return max(self._end_seq, self._returned_seq)

@@ -1,10 +1,11 @@
 """Sinks after restores and truncation. The oracle is the event log of the venue's current journal."""
 
+import math
 import shutil
 import subprocess
 import sys
 from collections.abc import Iterator
-from contextlib import nullcontext
+from contextlib import ExitStack, nullcontext
 from functools import partial
 from itertools import count
 from pathlib import Path
@@ -16,6 +17,7 @@ from seriatim.config import IPC, RecorderConfig
 from seriatim.errors import ConfigError, PositionGone
 from seriatim.journal.storage.claims import readers
 from seriatim.recorder.event_log import EventLog, Events
+from seriatim.recorder.follow.remote import RemoteSource
 from seriatim.sinks.cluster_source import ClusterRecorders
 from seriatim.sinks.cursor import Cursor
 from seriatim.sinks.parquet import ParquetStore
@@ -24,6 +26,7 @@ from seriatim.sinks.proof import EPOCHS_MAX, Mark, Proof
 from seriatim.sinks.runner import run_sink
 from seriatim.sinks.source import journal_id_of
 from seriatim.sinks.store import START, Checkpoint
+from seriatim.venue.supervisor.helpers import free_port
 from tests.bus.bus_help import external_driver
 from tests.recorder.recorder_help import recording
 from tests.sinks.histories import Histories
@@ -248,6 +251,30 @@ def write_remotely(histories: Histories, name: str, database: PostgresReader, ae
 
     with recording(RecorderConfig(journal=histories.folder / name, log=log, aeron_dir=aeron_dir)):
         run_sink(recorders, "test", open_store, lambda: False, aeron_dir=aeron_dir, once=True)
+
+
+@pytest.mark.parametrize("names", [("early", "lost"), ("lost", "early"), ("early", "", "lost"), ("lost", "")], ids=str)
+def test_a_remote_sink_with_once_does_not_end_at_a_recorder_that_lags(
+    histories: Histories, names: tuple[str, ...], tmp_path: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
+):
+    """The journal `early` is the beginning of `lost`. A recorder without a name is down."""
+    channels = [f"aeron:udp?endpoint=127.0.0.1:{free_port()}" for _ in names]
+    down = {channel for name, channel in zip(names, channels, strict=True) if not name}
+    check_deadline, key = RemoteSource._check_deadline, b"k" * 32
+    monkeypatch.setattr(
+        RemoteSource,
+        "_check_deadline",
+        lambda source, message, _: check_deadline(source, message, 0 if source.channel in down else math.inf),
+    )
+    log = histories.log("lost")
+    recorders = ClusterRecorders(journal=journal_id_of(log), channels=channels, aeron_dir=aeron_dir, key=key)
+    with ExitStack() as stack:
+        for name, channel in zip(names, channels, strict=True):
+            if name:
+                source = {"journal": histories.folder / name, "log": histories.log(name)}
+                stack.enter_context(recording(RecorderConfig(aeron_dir=aeron_dir, serve=(channel,), key=key, **source)))
+        run_sink(recorders, "test", partial(ParquetStore, tmp_path), lambda: False, aeron_dir=aeron_dir, once=True)
+    assert ParquetReader(tmp_path).contents() == expected_contents(log)
 
 
 def test_a_remote_sink_continues_a_store_but_only_a_local_sink_rolls_it_back(
