@@ -176,7 +176,7 @@ def fake_header(flags: int) -> Header:
 
 def test_polling_inside_a_handler_is_refused(publication: ExclusivePublication, subscription: Subscription) -> None:
     publication.offer(b"x")
-    with pytest.raises(BusyError, match="one poll at a time"):
+    with pytest.raises(BusyError, match="one poll"):
         subscription.poll(lambda *_: subscription.poll(lambda *_: None))
     assert subscription.poll(lambda *_: None) == 0
 

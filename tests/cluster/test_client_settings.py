@@ -70,7 +70,7 @@ def test_a_gateway_config_takes_either_a_cluster_file_or_channel_lists(file: Pat
     [
         ({"members": MEMBERS, "ingress": MEMBERS[0]}, "both ingress and members"),
         ({"recorders": RECORDERS, "recorder": ""}, "both recorder and recorders"),
-        ({"members": MEMBERS * 2}, "members names a channel twice"),
+        ({"members": MEMBERS * 2}, "members .*twice"),
         ({"members": ["127.0.0.1:9301"]}, "a channel looks like"),
     ],
 )

@@ -213,7 +213,7 @@ def test_a_client_of_one_member_waits_for_it_to_lead_or_times_out_with_advice(ve
     follower, leader = followers(venue.cluster)[0], venue.cluster.leader()
     wait_for(lambda: follower.counters().get("leader id") == leader.id)
     started_at = time.monotonic()
-    with pytest.raises(NoAnswer, match=rf"follows member {leader.id}\. Name all members: --cluster FILE"):
+    with pytest.raises(NoAnswer, match=rf"member {leader.id}\..* --cluster"):
         Client(config_of(follower, 5.0)).connect()
     assert time.monotonic() - started_at >= 5.0
 

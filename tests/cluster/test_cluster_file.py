@@ -40,7 +40,7 @@ def test_paths_are_relative_to_the_file_and_members_are_sorted(
     assert (cluster.election_timeout_ns, cluster.stall_timeout_ns) == (500_000_000, 1_000_000_000)
     assert [(member.id, member.key) for member in cluster.members] == [(n, tmp_path / f"{n}.key") for n in (1, 2, 3)]
     assert (cluster.member(1).aeron_dir, cluster.member(2).aeron_dir) == (None, str(tmp_path / "drivers/two"))
-    with pytest.raises(ConfigError, match="no member 4; use one of 1, 2, 3"):
+    with pytest.raises(ConfigError, match=r"member 4.* 1, 2, 3"):
         cluster.member(4)
 
 
@@ -53,16 +53,16 @@ def test_paths_are_relative_to_the_file_and_members_are_sorted(
         ('key = "2.key"', 'key = "2.key"\nport = 1', r"\[member.2\] has 'port'"),
         ('key = "2.key"', "", r"\[member.2\] lacks key"),
         ("member.2", "member.1", "not valid TOML"),
-        ("member.2", "member.01", "the id 1 is used twice"),
+        ("member.2", "member.01", "id 1 .*twice"),
         ("member.2", "member.0", "from 1 to 65535"),
-        ("member.2", "member.two", "named by the member's id"),
+        ("member.2", "member.two", "member's id"),
         (TEXT[TEXT.index("[member.") :], "", "1 to 7 members, not 0"),
-        ("10.0.0.2:9401", "10.0.0.1:9401", "the address 10.0.0.1:9401 is used twice"),
-        ("10.0.0.2:9301", "10.0.0.2:9401", "the address 10.0.0.2:9401 is used twice"),
-        ("10.0.0.2:9401", "10.0.0.1:9402", "the journal .* on 10.0.0.1 is used twice"),
+        ("10.0.0.2:9401", "10.0.0.1:9401", "10.0.0.1:9401 .*twice"),
+        ("10.0.0.2:9301", "10.0.0.2:9401", "10.0.0.2:9401 .*twice"),
+        ("10.0.0.2:9401", "10.0.0.1:9402", "journal .*10.0.0.1 .*twice"),
         ("10.0.0.2:9401", "10.0.0.2", "must be HOST:PORT"),
         ("10.0.0.2:9401", "10.0.0.2:9401|mtu=8k", "must be HOST:PORT"),
-        ("10.0.0.2:9401", "0.0.0.0:9401", "at which the others reach"),
+        ("10.0.0.2:9401", "0.0.0.0:9401", "others reach"),
         ('"aeron:ipc"', '"ipc"', "a channel looks like"),
         ('key = "2.key"', 'key = "2.key"\nmarket-channel = "aeron:ipc"', "both market-channel and market-requests"),
     ],

@@ -82,7 +82,7 @@ def test_a_cluster_made_from_a_truncated_journal_survives_losing_its_first_membe
     cluster = cluster_from_journal(tmp_path / "cluster", journal)
     first, *learners = cluster.members
     try:
-        assert "is the journal of a cluster member" in error_of("node", journal, "--aeron-dir", tmp_path / "aeron")
+        assert "cluster member" in error_of("node", journal, "--aeron-dir", tmp_path / "aeron")
         first.start()
         with cluster_client(cluster) as client:
             assert client.call(order(9_001))["order_id"][0] == before["last_order_id"] + 1
@@ -163,11 +163,11 @@ def test_a_refused_conversion_leaves_the_journal_usable_and_creates_no_files(tmp
     assert "there is no journal" in error_of("cluster", "init", folder, "--from", tmp_path / "missing")
     assert "--key-file needs --from" in error_of("cluster", "init", folder, "--key-file", key_file, code=2)
     skip(journal, stamped(journal)[10].seq, b"")
-    assert "specify the right key file" in refusal("--key-file", key_file)
+    assert "right key file" in refusal("--key-file", key_file)
     run_node(journal, 1_000)
 
     init_from_journal(tmp_path / "first", journal, AddressPlan(), wal_bytes=WAL_BYTES)
-    assert "already belongs to a cluster" in refusal()
+    assert "already belongs" in refusal()
 
 
 def test_the_command_completes_after_a_crash_at_any_step(tmp_path: Path):

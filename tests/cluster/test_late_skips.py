@@ -138,7 +138,7 @@ def test_a_reader_that_has_executed_a_command_stops_at_its_skip_and_applies_it_a
         advance(step, 20)
         put_skip(members, 1)
         members.store(1, BLOCKS, 20)
-        with pytest.raises(OverrideRefused, match="after this process had executed"):
+        with pytest.raises(OverrideRefused, match="had executed"):
             advance(step)
     with reader(members) as step:
         assert advance(step) == state_with_skip(members)

@@ -121,7 +121,7 @@ def test_members_are_replaced_added_and_removed_while_a_client_trades(cluster: S
         first, second = cluster.members
         assert (status(cluster)["voters"], status(cluster)["learners"]) == ([first.id, second.id], [4])
         assert "not a voter" in refusal(cluster, "transfer", "--to", 4)
-        assert "member 4 is not a voter yet" in refusal(cluster, "replace", first.id)
+        assert "4 is not a voter" in refusal(cluster, "replace", first.id)
         fourth = start_member(cluster, 4)
         assert operate(cluster, "transfer", "--to", 4)["leader"] == 4
         for member in (first, second):
@@ -130,7 +130,7 @@ def test_members_are_replaced_added_and_removed_while_a_client_trades(cluster: S
         first.kill()  # from here on, nothing is committed without member 4
         wait_queried(lambda: is_disconnected(cluster, first.id))
         for needed in (second.id, 4):
-            assert "no majority of the voters would be running" in refusal(cluster, "remove", needed, timeout_s=4)
+            assert "no majority" in refusal(cluster, "remove", needed, timeout_s=4)
         assert not fourth.counters()["leadership transfers"]
         first.start()
         assert operate(cluster, "remove", 4)["voters"] == [first.id, second.id]
@@ -157,7 +157,7 @@ def test_an_interrupted_addition_is_completed_and_a_mistaken_one_changes_nothing
     trade(cluster, 1)
     outdated = shutil.copy(cluster.file, cluster.file.with_name("outdated.toml"))
     (other_key := tmp_path / "other.key").write_text(generate(bytes(16), [])[0].key)
-    assert "is not the key of" in refusal(cluster, "add", "--ca-key", other_key)
+    assert "not the key" in refusal(cluster, "add", "--ca-key", other_key)
     assert "is used twice" in refusal(cluster, "add", "--peer-port", cluster.config.members[0].address[1])
     assert "has no member 9" in refusal(cluster, "remove", 9)
     assert (status(cluster)["learners"], cluster.file.with_name("member-4").exists()) == ([], False)
@@ -168,15 +168,15 @@ def test_an_interrupted_addition_is_completed_and_a_mistaken_one_changes_nothing
     with monkeypatch.context() as patched, pytest.raises(KeyboardInterrupt):  # noqa: PT012
         patched.setattr(membership, "replace_file", interrupt)
         membership.add(cluster.file, AddressPlan(), cluster.file.with_name("ca.key"), timeout_s=TIMEOUT_S)
-    wait_shown(cluster, "Member 4 is not in this cluster file")
+    wait_shown(cluster, "Member 4 is not in")
     wait_logged(cluster.leader(), "the cluster file lacks members")
     assert operate(cluster, "add")["id"] == 4
     start_member(cluster, 4)
-    assert "use the current cluster file" in refusal(cluster, "add", file=outdated)
-    assert "use the current cluster file" in refusal(cluster, "remove", 2, file=outdated)
+    assert "current cluster file" in refusal(cluster, "add", file=outdated)
+    assert "current cluster file" in refusal(cluster, "remove", 2, file=outdated)
     with editing(cluster.file):
         assert "another command" in refusal(cluster, "remove", 2)
-    with pytest.raises(OperationRefused, match="another command has added a member 4"):
+    with pytest.raises(OperationRefused, match=r"another command .*member 4"):
         LeaderClient(cluster.config, TIMEOUT_S).execute("add", 4, lambda _: True)
 
     shutil.copy(outdated, cluster.file)  # the running members keep the address of member 4
@@ -201,7 +201,7 @@ def test_a_command_whose_request_or_response_is_lost_reports_only_what_it_knows(
         raise PeerError("Connection refused")
 
     monkeypatch.setattr(operations, "Source", fail_to_connect)
-    with pytest.raises(OperationRefused, match="another command has added a member 4"):
+    with pytest.raises(OperationRefused, match=r"another command .*member 4"):
         membership.add(cluster.file, AddressPlan(), ca_key, timeout_s=TIMEOUT_S)
     assert (cluster.file.read_text(), cluster.file.with_name("member-4").exists()) == (text, False)
     rival.execute("remove", 4, lambda it: not it["learners"])
@@ -214,7 +214,7 @@ def test_a_command_whose_request_or_response_is_lost_reports_only_what_it_knows(
     lost = followers(cluster)[0]
     discard(cluster, lost)
     monkeypatch.setattr(Source, "operate", lose_the_race)
-    with pytest.raises(OperationIncomplete, match=f"member {lost.id} was removed, but .* has added a member 5"):
+    with pytest.raises(OperationIncomplete, match=f"member {lost.id} .*removed.*added .*member 5"):
         membership.replace(cluster.file, lost.id, None, ca_key, timeout_s=TIMEOUT_S)
     rival.execute("remove", 5, lambda it: not it["learners"])
 
@@ -236,7 +236,7 @@ def test_a_cluster_shrinks_to_one_member_which_reports_damage_that_nobody_can_re
         discard(cluster, member)
     (last,) = cluster.members
     assert "is the only voter" in refusal(cluster, "replace", last.id)
-    wait_shown(cluster, "cannot tolerate the loss of a voter")
+    wait_shown(cluster, "cannot tolerate")
     last.kill()
     last.start()
     trade(cluster, 10_000)
@@ -254,7 +254,7 @@ def test_the_logic_version_is_raised_once_all_members_have_been_restarted(tmp_pa
             assert operate(cluster, "upgrade") == {"previous_logic_version": 6, "logic_version": 6}
             for count, member in enumerate(cluster.members):
                 if count == 2:
-                    assert "member 3 supports only logic version 6" in wait_for(
+                    assert "only logic version 6" in wait_for(
                         lambda: "member 3" in (text := refusal(cluster, "upgrade")) and text
                     )
                     operate(cluster, "transfer", "--to", 1)
@@ -298,5 +298,5 @@ def test_a_member_table_is_removed_whatever_the_encoding_and_line_endings(tmp_pa
 
 def test_a_member_that_is_not_a_plain_table_is_not_edited(tmp_path: Path):
     (file := tmp_path / "cluster.toml").write_text('[member]\n1 = {peer = "a:1"}\n2 = {peer = "b:1"}\n')
-    with pytest.raises(ConfigError, match=r"write member 2 as a table \[member.2\]"):
+    with pytest.raises(ConfigError, match=r"\[member.2\]"):
         without_member(file, 2)

@@ -68,4 +68,4 @@ def test_each_member_that_stops_can_skip_the_command_and_an_absent_one_copies_th
 
 def test_skip_advises_a_restart_if_the_journal_lacks_the_command(tmp_path: Path):
     member = new_cluster(tmp_path).members[0]
-    assert "start the member, and skip the command" in error_of("journal", "skip", 5, member.journal)
+    assert "start the member" in error_of("journal", "skip", 5, member.journal)

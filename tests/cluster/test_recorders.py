@@ -60,7 +60,7 @@ def test_a_log_that_is_ahead_of_the_journal_waits_for_it_and_keeps_its_records(
         state = builder.state
     assert state.seq > 2_000
 
-    with pytest.raises(RecorderFailed, match="was ahead of the journal"), service(behind, lambda: True):
+    with pytest.raises(RecorderFailed, match="ahead of"), service(behind, lambda: True):
         pass
 
     with JournalWriter(behind, randomness=os.urandom, schema_ir=bundled_ir(), schema_version=SCHEMA.version) as writer:

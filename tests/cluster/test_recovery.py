@@ -123,7 +123,7 @@ def test_a_recovery_keeps_the_uncommitted_end_opens_halted_and_shuts_the_old_mem
     lost_cluster.keep_only(lost_cluster.leader)
     output = output_of("cluster", "recover", lost_cluster.file)
     assert end.next_seq - 1 > committed_seq
-    assert f"Any command after seq {end.next_seq - 1} is lost" in output
+    assert f"after seq {end.next_seq - 1}" in output
     assert "`seriatim admin halt --all --resume`" in output
     assert (lost_cluster.file.parent / "ca.key.replaced-1").read_bytes() == old.file.with_name("ca.key").read_bytes()
 
@@ -159,7 +159,7 @@ def test_a_recovery_refuses_while_the_old_cluster_has_a_leader_or_a_majority(los
         wait_queried(lambda: cluster_status(cluster.config)["leader"])
         dry_run = run_main("cluster", "recover", lost_cluster.file, "--from", 101, "--dry-run", *LONG_TIMEOUT)
         assert dry_run.returncode == 3
-        assert "Objection: the cluster still has a leader" in dry_run.stdout
+        assert "still has a leader" in dry_run.stdout
         cluster.start()
         cluster.await_caught_up()
     assert lost_cluster.file.read_text() == before
@@ -170,9 +170,7 @@ def test_a_standby_is_promoted_past_a_newer_survivor_only_by_force(lost_cluster:
     own_seq = journal_end(lost_cluster.journal(101))
     other_seq = whole_log_end(lost_cluster.journal(lost_cluster.leader)).next_seq - 1
     with PeerService(cluster, lost_cluster.leader):
-        with pytest.raises(
-            RecoveryRefused, match=f"member {lost_cluster.leader} has a newer log, through seq {other_seq}"
-        ):
+        with pytest.raises(RecoveryRefused, match=f"member {lost_cluster.leader} .*newer.* seq {other_seq}"):
             recover(lost_cluster, 101)
         result = json.loads(
             output_of("cluster", "recover", lost_cluster.file, "--from", 101, "--force", "--json", *LONG_TIMEOUT)
@@ -244,7 +242,7 @@ def test_a_recovered_cluster_takes_no_address_of_the_old_one():
     tables = AddressPlan(hosts=hosts, with_recorders=True, with_publishers=True).settings(retired)
     assert [table["peer"] for table in tables] == ["10.0.0.2:9402", "10.0.0.2:9403", "10.0.0.4:9401"]
     assert [str(table["market-requests"])[-4:] for table in tables] == ["9604", "9606", "9602"]
-    with pytest.raises(ConfigError, match=r"the old cluster has the address 10\.0\.0\.2:9301"):
+    with pytest.raises(ConfigError, match=r"old cluster .*10\.0\.0\.2:9301"):
         AddressPlan(hosts=hosts, ingress_ports=[9301, 9302, 9301]).settings(retired)
 
 

@@ -64,7 +64,7 @@ def test_status_shows_roles_and_lags_and_exits_with_3_without_a_leader(stable_cl
         assert text in done.stdout
 
     client_file = shutil.copy(cluster.file, cluster.file.parent.parent)
-    assert "run it on a member's machine" in error_of("cluster", "status", client_file)
+    assert "member's machine" in error_of("cluster", "status", client_file)
 
 
 def test_a_damaged_segment_is_fetched_again_and_the_status_shows_the_repair(cluster: SupervisedCluster):

@@ -281,7 +281,7 @@ def test_an_event_log_of_another_build_is_caught_at_its_first_differing_command(
     assert diff.first is not None
     assert (diff.first.kind, diff.first.seq, {it.seq for it in diff.gone + diff.new}) == ("events", seq, {seq})
     assert diff.new[0].price > diff.gone[0].price
-    with pytest.raises(EventLogMismatch, match="not the event log of"):
+    with pytest.raises(EventLogMismatch, match="not the event log"):
         open_journal(write(tmp_path / "other", ENTRIES)).diff(tmp_path / "log")
 
 

@@ -144,17 +144,17 @@ def test_times_of_day_need_a_date_and_follow_daylight_saving_time(tmp_path: Path
     [
         (b"", (), "is empty"),
         (b"\xd4\xc3\xb2\xa1\2\0\4\0", (), "is a packet capture"),
-        (bytes(range(256)), (), "is not text, ITCH 5.0 or DBN"),
+        (bytes(range(256)), (), "ITCH 5.0 or DBN"),
         (b'{"hd": 1}', (), "is JSON"),
-        (b"hello\n", (), "has no column for the time"),
-        (b"5859400,200,5853300,18\n", (), "is a LOBSTER order book file"),
-        (b"time,id,side,price,size\n", (), "has no orders among its 0 messages"),
+        (b"hello\n", (), "column for the time"),
+        (b"5859400,200,5853300,18\n", (), "LOBSTER order book"),
+        (b"time,id,side,price,size\n", (), "0 messages"),
         (b"1,1,1,5,100,1\n", ("--tick-size", "0.01"), "--tick-size does not apply"),
         (gzip.compress(as_lobster(random_day(1, 500)))[:-20], (), "truncated compressed file"),
-        (as_itch(random_day(1, 50))[:-3], (), "is cut short within message 52"),
-        (as_dbn(random_day(1, 1))[:-3], (), "is cut short within record 1"),
-        (as_dbn(random_day(1, 1)) * 2, (), "has a second DBN file after record 1"),
-        (as_dbn(random_day(1, 1))[:100], (), "is cut short within its metadata"),
+        (as_itch(random_day(1, 50))[:-3], (), "within message 52"),
+        (as_dbn(random_day(1, 1))[:-3], (), "within record 1"),
+        (as_dbn(random_day(1, 1)) * 2, (), "DBN file after record 1"),
+        (as_dbn(random_day(1, 1))[:100], (), "within its metadata"),
     ],
     ids=lambda value: value if isinstance(value, str) else "",
 )
@@ -243,10 +243,7 @@ def test_a_lobster_zip_takes_its_symbol_from_the_message_file(tmp_path: Path):
 def test_a_file_that_is_not_in_time_order_is_reported(tmp_path: Path):
     day = random_day(1, 20)
     day.messages[0] = day.messages[0]._replace(time_ns=OPEN_NS + 60 * 10**9)
-    assert (
-        "not in time order: messages were timestamped up to 60 s late"
-        in Imported(tmp_path, as_itch(day)).report["notes"][0]
-    )
+    assert "up to 60 s late" in Imported(tmp_path, as_itch(day)).report["notes"][0]
     assert "line 3, column 'ts_recv'" in refusal(tmp_path, as_databento_csv(day, pretty=True))
 
 

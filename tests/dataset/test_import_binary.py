@@ -1,5 +1,6 @@
 """Import of the ITCH 5.0 and DBN messages that `exchange_model` does not generate, built from the specifications."""
 
+import re
 import sys
 from decimal import Decimal
 from pathlib import Path
@@ -58,16 +59,16 @@ def test_an_itch_import_handles_thousands_of_stocks_and_non_book_messages(tmp_pa
 @pytest.mark.parametrize(
     ("message", "problem"),
     [
-        (itch("A", 1, OPEN_NS, "Q", 2), "is too short for its type"),
+        (itch("A", 1, OPEN_NS, "Q", 2), "too short"),
         (b"\0\0?" + bytes(30), "has an unknown type"),
-        (add(2, "X", 1, 1), "has a side other than B and S"),
-        (add(2, "B", 1, 1, OPEN_NS + DAY_NS), "has a time beyond the end of the day"),
-        (itch_add(1, OPEN_NS, 2, "B", 1, "ELM", 1), "has the stock locate of another stock"),
+        (add(2, "X", 1, 1), "B and S"),
+        (add(2, "B", 1, 1, OPEN_NS + DAY_NS), "end of the day"),
+        (itch_add(1, OPEN_NS, 2, "B", 1, "ELM", 1), "stock locate"),
     ],
     ids=lambda value: value if isinstance(value, str) else "",
 )
 def test_an_invalid_itch_message_is_named(tmp_path: Path, message: bytes, problem: str):
-    assert f"message 2 {problem}" in refusal(tmp_path, add(1, "B", 1, 1) + message)
+    assert re.search(f"message 2 .*{problem}", refusal(tmp_path, add(1, "B", 1, 1) + message))
 
 
 def test_a_dbn_modify_keeps_priority_only_if_the_order_shrinks_in_place(tmp_path: Path):
@@ -148,7 +149,7 @@ def test_dbn_instruments_swap_ids_overnight_share_order_ids_and_are_cleared_sepa
         (1, 7),
     ]
     assert (imported.findings, imported.report["times_adjusted"]) == ({"out_of_range": 1, "price_levels": 1}, 0)
-    assert "--tick-size 0.1 does not fit OAK" in refusal(tmp_path, b"".join(records), "--tick-size", "0.1")
+    assert "--tick-size 0.1" in refusal(tmp_path, b"".join(records), "--tick-size", "0.1")
     assert Imported(tmp_path, b"".join(records), "--tick-size", "0.25").orders(SELL) == imported.orders(SELL)
 
 

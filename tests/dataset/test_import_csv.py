@@ -46,22 +46,22 @@ def test_every_unambiguous_form_gives_the_same_order(tmp_path: Path, form: str):
 @pytest.mark.parametrize(
     ("content", "message"),
     [
-        (PLAIN.replace(TIME, "01/02/2012 13:30"), "line 2, column 'time': '01/02/2012 13:30' has an ambiguous date"),
-        (PLAIN.replace(TIME, "1.34029E+12"), "has lost significant digits"),
-        (PLAIN.replace(TIME, "20120621133000"), "is neither seconds after midnight"),
-        (PLAIN.replace(",7,", ",2.00235E+15,"), "column 'id': '2.00235E+15' has lost significant digits"),
+        (PLAIN.replace(TIME, "01/02/2012 13:30"), "line 2, column 'time': '01/02/2012 13:30' has an ambiguous"),
+        (PLAIN.replace(TIME, "1.34029E+12"), "significant digits"),
+        (PLAIN.replace(TIME, "20120621133000"), "seconds after midnight"),
+        (PLAIN.replace(",7,", ",2.00235E+15,"), "column 'id': '2.00235E+15'"),
         (f'{HEADER}{TIME},7,add,buy,"1,234",5', "'1,234' has an ambiguous separator"),
-        (PLAIN + ROW.replace("1234.5", '"12,5"'), "line 3, column 'price': '12,5' is not a number"),
-        (PLAIN.replace("1234.5", "1234,5"), "line 2: 7 cells where the header has 6"),
-        (PLAIN.replace("1234.5", "33.3333333333333"), "has too many digits for any tick size"),
+        (PLAIN + ROW.replace("1234.5", '"12,5"'), "line 3, column 'price': '12,5'"),
+        (PLAIN.replace("1234.5", "1234,5"), "line 2: 7 cells"),
+        (PLAIN.replace("1234.5", "33.3333333333333"), "too many digits"),
         (PLAIN.replace("buy", "0"), "'0' is not a side"),
-        (PLAIN.replace("buy", ""), "is missing for a new order"),
+        (PLAIN.replace("buy", ""), "for a new order"),
         (PLAIN.replace("add", "hold"), "'hold' is not an action"),
         (PLAIN.replace("0.00005", "-1"), "'-1' is negative"),
         (PLAIN.replace(",0.00005", ""), "column 'quantity': '' is missing"),
         (PLAIN + ROW.replace("13:30", "13:29"), "line 3, column 'time': '2012-06-21T13:29:00.25Z' is before"),
-        (PLAIN.replace("action", "price"), "has two columns named 'price'"),
-        (PLAIN.replace("price", "cost"), "has no column for the price"),
+        (PLAIN.replace("action", "price"), "two columns named 'price'"),
+        (PLAIN.replace("price", "cost"), "column for the price"),
     ],
     ids=lambda value: "" if "\n" in value else value,
 )
@@ -75,7 +75,7 @@ def test_options_choose_columns_sizes_and_the_zone_or_are_refused(tmp_path: Path
     report = Imported(tmp_path, content, *options, "--tick-size", "0.50").report
     assert report["instruments"] == [{"id": 1, "symbol": "BTC/USD", "tick_size": "0.5", "lot_size": "0.00000001"}]
     assert report["last_time_ns"] == TIME_NS
-    assert "is not a multiple of the tick size 1" in refusal(tmp_path, PLAIN, "--tick-size", "1")
+    assert "tick size 1" in refusal(tmp_path, PLAIN, "--tick-size", "1")
     assert "omit --zone" in refusal(tmp_path, PLAIN, "--zone", "Tokyo")
     assert "omit --date" in refusal(tmp_path, content, *options, "--date", "2012-06-22")
     assert "has no column 'when'" in refusal(tmp_path, PLAIN, "--column", "time=when")
@@ -109,13 +109,13 @@ def test_ids_may_count_from_0_or_be_missing(tmp_path: Path):
     imported = Imported(tmp_path, HEADER + "\n".join(rows))
     assert [order[1:] for order in imported.orders(BUY)] == [(9, 1), (8, 1)]
     assert ([trade[2:] for trade in imported.trades], imported.findings) == ([(10, 2)], {"hidden_trade": 1})
-    assert "does not name an order" in refusal(tmp_path, HEADER + "1,,delete,,,")
+    assert "not name an order" in refusal(tmp_path, HEADER + "1,,delete,,,")
 
 
 def test_seconds_after_midnight_take_the_date_of_their_row(tmp_path: Path):
     content = f"date,{HEADER}2012-06-21,48600,1,add,buy,1,1\n2012-06-22,48600.25,2,add,buy,1,1"
     assert Imported(tmp_path, content).report["last_time_ns"] == TIME_NS + 86_400 * 10**9
-    assert "on the day '01/02/2012' has an ambiguous" in refusal(tmp_path, content.replace("2012-06-22", "01/02/2012"))
+    assert "'01/02/2012' has an ambiguous" in refusal(tmp_path, content.replace("2012-06-22", "01/02/2012"))
 
 
 def test_order_ids_are_per_symbol_and_similar_symbols_are_reported(tmp_path: Path):

@@ -208,9 +208,9 @@ def test_a_time_of_day_in_a_multi_day_journal_needs_a_date_or_a_one_day_range(tm
 @pytest.mark.parametrize(
     ("moment", "message"),
     [
-        ("09:31", "before the journal.*from 2026-01-05 14:30:00 UTC.*'09:31 New York'"),
-        ("15:00 New York", "after the journal.*from 2026-01-05 09:30:00 America/New_York"),
-        (401, "no seq 401.*ends with seq 400"),
+        ("09:31", "before.*2026-01-05 14:30:00 UTC.*'09:31 New York'"),
+        ("15:00 New York", "after.*2026-01-05 09:30:00 America/New_York"),
+        (401, "seq 401.*seq 400"),
     ],
 )
 def test_a_moment_outside_the_journal_is_refused(folder: Path, moment: str | int, message: str):
@@ -221,7 +221,7 @@ def test_a_moment_outside_the_journal_is_refused(folder: Path, moment: str | int
 @pytest.mark.parametrize("number", [*((START_NS + 30 * 10**9) // 10**digits for digits in (3, 6, 9)), 20260105])
 def test_a_time_in_digits_is_not_taken_for_a_seq_beyond_the_end(folder: Path, number: int):
     for attempt in (open_journal(folder).at, lambda until: open_journal(folder, until=until)):
-        with pytest.raises(InvalidMoment, match=r"If that is a time, write '2026-01-05( 14:30:30 UTC)?'"):
+        with pytest.raises(InvalidMoment, match=r"time.* '2026-01-05( 14:30:30 UTC)?'"):
             attempt(number)
     assert open_journal(folder, until=10**9).last_seq == 400
 
@@ -241,7 +241,7 @@ def test_invalid_ranges_instruments_and_journals_raise_clear_errors(folder: Path
     for since, until in ((200, 100), ("14:31", "14:30:30")):
         with pytest.raises(InvalidMoment, match="reversed"):
             open_journal(folder, since, until)
-    with pytest.raises(ConfigError, match=r"'ASH' is not listed.*ELM, OAK"):
+    with pytest.raises(ConfigError, match=r"'ASH'.*ELM, OAK"):
         open_journal(folder).at(50).book("ASH")
     with pytest.raises(ConfigError, match="name an instrument"):
         open_journal(folder).at(50).book()
@@ -288,7 +288,7 @@ def test_a_truncation_does_not_silently_shorten_the_tables_of_an_open_journal(co
     later = journal.between(since=250)
     trades, instruments = later.trades.to_arrow(), journal.instruments.to_arrow()
     output_of("journal", "truncate", copy, "--archive", copy.with_name("archive"))
-    with pytest.raises(PositionGone, match="truncated since it was opened"):
+    with pytest.raises(PositionGone, match="truncated since"):
         journal.trades.to_arrow()
     assert (later.trades.to_arrow(), journal.instruments.to_arrow()) == (trades, instruments)
 

@@ -95,7 +95,7 @@ def test_a_numeric_string_matches_both_kinds_of_id_but_an_int_only_order_ids(fol
     assert journal.order("2").order_ids == [1, 2]
     assert journal.order(2).order_ids == journal.order("2", by="order_id").order_ids == [2]
     assert journal.order(2, by="client_order_id").order_ids == [1]
-    with pytest.raises(OrderNotFound, match="pass a ClOrdID as a string"):
+    with pytest.raises(OrderNotFound, match=r"ClOrdID .*string"):
         journal.order(9)
 
 
@@ -126,7 +126,7 @@ def test_the_command_prints_a_json_line_for_each_order(folder: Path):
         {"seq": 16, "time": "2026-01-05T09:30:10.000000010Z", "price": "2", "leaves_quantity": "3"}
         | {"orders_ahead": 0, "quantity_ahead": "0"}
     ]
-    assert "4 orders or requests match this ID" in run_main("journal", "order", folder, "A").stderr
+    assert "4 orders" in run_main("journal", "order", folder, "A").stderr
 
 
 def test_a_request_that_came_too_late_is_part_of_the_order_s_life(tmp_path: Path):

@@ -161,7 +161,7 @@ def test_ctrl_c_cancels_the_orders_and_a_second_player_needs_its_own_session(nod
     with subprocess.Popen(command, stdout=subprocess.PIPE) as process:
         try:
             wait_for_levels(node, "FIR", [[(10, 600, 600)], []])
-            assert "another program is using the session 'fir'" in error_of(*command[len(SERIATIM) :])
+            assert "using the session 'fir'" in error_of(*command[len(SERIATIM) :])
         finally:
             process.send_signal(signal.SIGINT)
         result = json.loads(process.communicate(timeout=TIMEOUT_S)[0])

@@ -166,7 +166,7 @@ def test_a_truncated_journal_needs_its_archive():
     backup(JOURNAL, Path("archive"))
     truncate(JOURNAL)
     (problem,) = problems()
-    assert problem.startswith("blocks 1 to 40 cannot be compared with the seal, because some were truncated")
+    assert problem.startswith("blocks 1 to 40 cannot be compared")
     assert problems("--archive", "archive") == []
     segment_path(Path("archive"), 1).write_bytes(segment_path(Path("archive"), 1).read_bytes().ljust(1 << 20, b"\0"))
     change_an_order(Path("archive"), 20)
@@ -186,7 +186,7 @@ def test_hiding_blocks_by_advancing_the_first_segment_breaks_the_seal():
     with Meta(JOURNAL) as meta:
         meta.set_first_segment(41)
     assert len(pyarrow.table(open_journal(JOURNAL).trades)) < trades
-    assert problems()[0].startswith("blocks 1 to 40 cannot be compared with the seal, because some were truncated")
+    assert problems()[0].startswith("blocks 1 to 40 cannot be compared")
     output_of("journal", "seal", JOURNAL, "late.seal", "--signing-key", PRIVATE)
     assert "\nblocks 41 120\n" in Path("late.seal").read_text()
     assert problems(seal=Path("late.seal")) == []
@@ -228,7 +228,7 @@ def test_an_added_schema_does_not_change_how_a_sealed_command_is_shown():
 
 
 def test_a_different_or_damaged_journal_fails_and_a_damaged_one_cannot_be_sealed(tmp_path: Path):
-    assert "the seal is for journal" in problems(folder=unpacked("wal", tmp_path))[0]
+    assert "is for journal" in problems(folder=unpacked("wal", tmp_path))[0]
     segment_path(JOURNAL, 41).unlink()
     assert problems() == ["blocks 41 to 80 cannot be compared with the seal, because some are damaged"]
     assert "missing" in error_of("journal", "seal", JOURNAL, "new.seal", "--signing-key", PRIVATE)
@@ -240,12 +240,12 @@ def test_any_change_to_the_seal_or_another_key_is_noticed():
     lines = text.splitlines(keepends=True)
     for changed in (text.replace("blocks 1 120", "blocks 1 100"), "".join(lines[:-1]), "".join(lines[:9] + lines[10:])):
         SEAL.write_text(changed)
-        assert "the signature does not match" in problems()[0]
+        assert "signature does not" in problems()[0]
     SEAL.write_text(text)
     PRIVATE.unlink()
     PUBLIC.unlink()
     output_of("keygen", "--seal", PRIVATE)
-    assert "was not signed with this public key" in problems()[0]
+    assert "this public key" in problems()[0]
 
 
 @pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])

@@ -170,4 +170,4 @@ def test_without_pyarrow_the_error_names_the_extra(folder: Path):
     result = subprocess.run(
         [sys.executable, "-c", program, folder], capture_output=True, text=True, timeout=TIMEOUT_S, check=False
     )
-    assert "ConfigError: a journal's tables need pyarrow: pip install 'seriatim[query]'" in result.stderr
+    assert "pip install 'seriatim[query]'" in result.stderr

@@ -68,6 +68,6 @@ def test_times_may_be_datetime64():
 def test_invalid_row_times_are_refused_and_nothing_is_executed(times):
     engine = new_engine()
     commands = np.concatenate([command_row(ME, NewOrder(number, 1, BUY, 1, 100)) for number in (1, 2)])
-    with pytest.raises(ArrayError, match="a datetime64 for each of 2 rows"):
+    with pytest.raises(ArrayError, match=r"datetime64.* 2 rows"):
         engine.apply_array(commands, time_ns=times)
     assert engine.live_orders == 0

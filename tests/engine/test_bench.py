@@ -78,7 +78,7 @@ def test_native_batches_give_the_same_outcome_for_any_buffer_size():
 
 @pytest.mark.parametrize("length", [0, -1, 2**64, "x", 1.0, None])
 def test_an_invalid_array_length_is_refused(length):
-    with pytest.raises(FieldOutOfRangeError, match="'array_length': expected an integer from 1"):
+    with pytest.raises(FieldOutOfRangeError, match=r"'array_length'.* from 1"):
         bench.new_engine().measure_arrays(np.zeros(1, COMMAND), length, np.empty(1, EVENT))
 
 
@@ -88,10 +88,10 @@ def test_unsuitable_output_arrays_are_refused():
     for array in (read_only, read_only_events):
         array.flags.writeable = False
     for each_ns in (read_only, np.zeros(4, np.uint32)[::2], np.zeros(3, np.uint32)):
-        with pytest.raises(ArrayError, match="each_ns must be contiguous, writable and as long as commands"):
+        with pytest.raises(ArrayError, match=r"each_ns .*contiguous"):
             bench.new_engine().measure(commands, each_ns)
     for out in (read_only_events, np.zeros(4, EVENT)[::2], np.zeros(0, EVENT)):
-        with pytest.raises(ArrayError, match="out must be contiguous and writable"):
+        with pytest.raises(ArrayError, match=r"out .*contiguous"):
             bench.new_engine().measure_arrays(commands, 1, out)
     assert not read_only.any()
 

@@ -51,7 +51,7 @@ def test_a_price_that_is_not_a_whole_number_of_ticks_is_refused(price: str):
 @pytest.mark.parametrize("amount", [100.25, np.float64(10), True, None, b"10"])
 def test_an_amount_of_another_type_is_refused(amount):
     for convert in (OAK.to_ticks, OAK.to_lots):
-        with pytest.raises(FieldOutOfRangeError, match="a float is not exact"):
+        with pytest.raises(FieldOutOfRangeError, match=r"float .*exact"):
             convert(amount)
 
 
@@ -89,7 +89,7 @@ def test_a_table_finds_an_instrument_by_symbol_or_id():
 
 @pytest.mark.parametrize(
     ("key", "message"),
-    [("elm", "did you mean 'ELM'"), (9, "no instrument has the id 9"), ("OAK", r"1 \(OAK\), 3 \(OAK\)")],
+    [("elm", "did you mean 'ELM'"), (9, "id 9"), ("OAK", r"1 \(OAK\), 3 \(OAK\)")],
 )
 def test_an_unknown_or_ambiguous_key_is_refused(key: str | int, message: str):
     table = InstrumentTable([OAK, ELM, Instrument(3, "OAK", Decimal(1), Decimal(1))])

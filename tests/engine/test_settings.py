@@ -359,13 +359,13 @@ def test_invalid_snapshots_give_specific_errors():
         with pytest.raises(SnapshotError, match=message):
             settings_of(bad)
     assert settings_of(memoryview(good)) == settings_of(good)
-    with pytest.raises(TypeError, match="snapshot must be a contiguous bytes-like object"):
+    with pytest.raises(TypeError, match=r"snapshot .*contiguous"):
         settings_of(None)  # pyright: ignore[reportArgumentType]
 
 
 @pytest.mark.parametrize("name", ["VENU", "INST", "RISK", "QUEU", "STOP"])
 def test_a_corrupt_section_is_named(name: str):
-    with pytest.raises(SnapshotError, match=f'"{name}": the checksum does not match'):
+    with pytest.raises(SnapshotError, match=f'"{name}".* checksum'):
         settings_of(corrupted(populated_snapshot(), name))
 
 

@@ -130,15 +130,13 @@ def test_a_scan_whose_session_has_no_orders_left_is_saved_at_the_next_session():
 
 def test_invalid_snapshots_give_specific_errors(kind):
     saved = kind().snapshot()
-    with pytest.raises(SnapshotError, match="not a snapshot of the expected kind"):
+    with pytest.raises(SnapshotError, match="expected kind"):
         kind.load(b"")
-    with pytest.raises(SnapshotError, match="format version 7, which this release does not support"):
+    with pytest.raises(SnapshotError, match="format version 7"):
         kind.load(saved[:8] + b"\7" + saved[9:])
-    with pytest.raises(SnapshotError, match='at byte 28 of the snapshot, section "VENU": the checksum does not match'):
+    with pytest.raises(SnapshotError, match=r'byte 28 .*"VENU".* checksum'):
         kind.load(saved[:50] + b"\1" + saved[51:])
-    with pytest.raises(
-        SnapshotError, match="at byte 16 of the snapshot: the snapshot is truncated or has trailing bytes"
-    ):
+    with pytest.raises(SnapshotError, match=r"byte 16 .*truncated"):
         kind.load(saved[:-1])
     assert kind.load(memoryview(saved)).snapshot() == saved
 

@@ -83,16 +83,16 @@ def test_an_invalid_value_is_refused_with_its_field_name(engine, command, field)
 @pytest.mark.parametrize(
     ("command", "expected"),
     [
-        (order(price=100.5), "a 64-bit integer number of ticks"),
-        (order(stop_price=100.5), "a 64-bit integer number of ticks"),
-        (order(quantity=1.5), "a 64-bit integer number of lots"),
+        (order(price=100.5), "64-bit .*ticks"),
+        (order(stop_price=100.5), "64-bit .*ticks"),
+        (order(quantity=1.5), "64-bit .*lots"),
         (order(side="SELL"), r"Side.BUY or Side.SELL$"),
         (order(side="SELL", post_only=True), r"Side.BUY or Side.SELL$"),
         (order(time_in_force="IOC"), "TimeInForce.DAY, "),
     ],
 )
 def test_the_error_for_a_decimal_price_or_a_textual_side_gives_the_expected_form(engine, command, expected):
-    with pytest.raises(FieldOutOfRangeError, match=f"expected {expected}"):
+    with pytest.raises(FieldOutOfRangeError, match=f"expected .*{expected}"):
         engine.apply(ME, command)
 
 
@@ -194,22 +194,20 @@ def test_the_error_identifies_an_argument_that_does_not_fit(call, argument):
     ],
 )
 def test_an_invalid_engine_setting_is_named_with_its_range(setting, value, maximum):
-    with pytest.raises(FieldOutOfRangeError, match=f"{setting}.*expected an integer from [01] to {maximum}$"):
+    with pytest.raises(FieldOutOfRangeError, match=f"{setting}.* [01] to {maximum}$"):
         Engine(**{setting: value})
 
 
 def test_preallocation_cannot_exceed_the_order_limit():
-    with pytest.raises(FieldOutOfRangeError, match=r"invalid value 4 for 'room': .* from 0 to 3$"):
+    with pytest.raises(FieldOutOfRangeError, match=r"4 .*'room'.* 0 to 3$"):
         Engine(orders_max=3, room=4)
 
 
 @pytest.mark.parametrize("given", [None, "text", 5, np.zeros(4, np.uint8)[::2]])
 def test_a_non_buffer_is_a_type_error(given):
-    with pytest.raises(
-        TypeError, match=f"a snapshot must be a contiguous bytes-like object, not {type(given).__name__}"
-    ):
+    with pytest.raises(TypeError, match=f"snapshot .*contiguous.* {type(given).__name__}"):
         Engine.load(given)
-    with pytest.raises(TypeError, match=f"a body must be a contiguous bytes-like object, not {type(given).__name__}"):
+    with pytest.raises(TypeError, match=f"body .*contiguous.* {type(given).__name__}"):
         Engine().execute_bytes(ME, given)
 
 

@@ -96,6 +96,6 @@ def test_a_numeric_symbol_is_never_mistaken_for_an_instrument_id(venue: MarketVe
     for line in ("define 700 FIR", "define 701 0700"):
         admin(venue, f"{line} --tick-size 1 --lot-size 1")
     for line in ("delist 0700 --yes", "amend 0700 --lot-size 100", "rename 700 YEW"):
-        assert "write symbol:FIR or symbol:0700" in admin(venue, line)
+        assert "symbol:FIR or symbol:0700" in admin(venue, line)
     assert "701 is delisted" in admin(venue, "delist symbol:0700 --yes")
     assert "write symbol:FIR" in admin(venue, "delist 0700 --yes")

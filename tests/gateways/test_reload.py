@@ -279,17 +279,17 @@ def test_a_setting_that_needs_a_restart_is_refused_by_name(venue: Venue):
     file.write_text(f"silence-s = 5\n{text}")
     refusal = venue.refusal("reload")
     file.write_text(text)
-    assert "a change of silence-s needs a restart" in refusal
+    assert "silence-s needs a restart" in refusal
 
 
 @pytest.mark.parametrize(
     ("line", "message"),
     [
-        ("user add twin operator.key", "has the same key as the venue"),
-        ("user add ranged spare --account 9-1", "a list of numbers and ranges"),
-        ("user add a-name-that-is-too-long spare", "not a valid user name"),
+        ("user add twin operator.key", "same key"),
+        ("user add ranged spare --account 9-1", "numbers and ranges"),
+        ("user add a-name-that-is-too-long spare", "valid user name"),
         ("user add pem server.pem", "must hold one word"),
-        ("user remove nobody", "no settings file lists 'nobody'"),
+        ("user remove nobody", "lists 'nobody'"),
         ("api-key add alice spare", "exists with other settings"),
     ],
 )

@@ -19,7 +19,7 @@ from seriatim.engine import NewOrder, RiskScope, SetLimits, SetUserStatus, Side,
 from seriatim.errors import Disconnected, FollowRefused, LogonRefused
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.http.keys import hash_of
-from seriatim.schemas import RefusalReason
+from seriatim.schemas import FollowEnd, RefusalReason
 from seriatim.tools.testing import NodeProcess
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.services import GatewayProcess, RecorderProcess
@@ -27,6 +27,7 @@ from tests.bus.bus_help import SMALL_SEGMENTS, has_logged, instrument, run_comma
 from tests.gateways.deployment import log_on, order
 from tests.gateways.http.test_trade_socket import PLACE, call, live_prices, trading
 from tests.gateways.http_venue import KEYS, HttpClient
+from tests.refusals import has_reason
 from tests.waiting import TIMEOUT_S, wait_for
 
 ROLES = {
@@ -235,12 +236,12 @@ def test_disabling_ends_and_refuses_logons_on_every_route_and_leaves_others_alon
         assert web.order("buy", 1, "1.00", who="viewer").status == 201
         assert "user firm is disabled" in exchange.admin("user", "disable", "firm")
         for client in (direct, remote):
-            with pytest.raises(LogonRefused, match="the user is disabled") as refused:
+            with pytest.raises(LogonRefused) as refused:
                 client.call(NewOrder(1, 1, Side.BUY, 1, 100))
             assert refused.value.reason == RefusalReason.USER_DISABLED
         with pytest.raises(Disconnected):
             fix.receive(TIMEOUT_S)
-        with pytest.raises(FollowRefused, match="disabled"):
+        with pytest.raises(FollowRefused, check=has_reason(FollowEnd.NOT_ALLOWED)):
             wait_for(lambda: follower.poll() and None)  # polls until it raises
     with pytest.raises(FollowRefused):
         instruments(direct.config)

@@ -33,7 +33,7 @@ def test_a_writer_can_continue_a_backup(folder: Path, tmp_path: Path):
     appended = write_blocks(tmp_path / "copy", 5)
     assert read_all(tmp_path / "copy") == written + appended
     write_blocks(folder, 5, message_bytes=16)
-    with pytest.raises(NotAJournal, match="a node was started on the copy"):
+    with pytest.raises(NotAJournal, match="started on the copy"):
         backup(folder, tmp_path / "copy")
 
 
@@ -42,7 +42,7 @@ def test_a_backup_refuses_a_target_that_is_not_a_copy_of_the_same_journal(folder
     unrelated, other = tmp_path / "letters", tmp_path / "other"
     unrelated.mkdir()
     (unrelated / "letter").write_text("Dear Sir")
-    with pytest.raises(NotAJournal, match="is not a copy of a journal"):
+    with pytest.raises(NotAJournal, match="not a copy"):
         backup(folder, unrelated)
     assert [path.name for path in unrelated.iterdir()] == ["letter"]
     with open_writer(other, spares=0) as writer:

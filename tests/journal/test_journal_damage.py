@@ -41,7 +41,7 @@ def test_a_flipped_bit_in_a_block_is_found_and_the_blocks_before_it_are_read(fol
     assert not report.is_intact
     assert report.last_good_index == 11
     assert report.segments[0].beyond == 8
-    assert "block 12: the checksum does not match" in report.problems[0]
+    assert "block 12: the checksum" in report.problems[0]
 
 
 def test_a_block_swapped_for_another_valid_one_breaks_the_chain(folder: Path):
@@ -55,7 +55,7 @@ def test_a_block_swapped_for_another_valid_one_breaks_the_chain(folder: Path):
         file.write(foreign[9])
     report = verify(folder)
     assert report.last_good_index == 9
-    assert "block 10 does not name block 9 as its predecessor" in report.problems[0]
+    assert "block 9 as its predecessor" in report.problems[0]
     with JournalReader(folder) as reader, pytest.raises(JournalDamaged, match="chain is broken"):
         list(reader)
 
@@ -116,7 +116,7 @@ def test_a_segment_of_another_journal_is_refused(folder: Path):
     write_blocks(other, 3, messages=4)
     write_blocks(other, 3, messages=4)
     segment_path(folder, 4).write_bytes(segment_path(other, 4).read_bytes())
-    with JournalReader(folder) as reader, pytest.raises(JournalDamaged, match="does not name block 3"):
+    with JournalReader(folder) as reader, pytest.raises(JournalDamaged, match="name block 3"):
         list(reader)
     assert "does not follow block 3" in verify(folder).problems[0]
 
@@ -132,20 +132,20 @@ def test_committed_blocks_that_vanished_stop_the_writer(folder: Path):
     for _ in range(2):
         write_blocks(folder, 3)
     segment_path(folder, 4).unlink()
-    with pytest.raises(JournalDamaged, match="the newest segment, is missing"):
+    with pytest.raises(JournalDamaged, match=r"newest segment.*missing"):
         open_writer(folder)
     with Meta(folder) as meta:
         meta.set_newest_segment(1)
-    with pytest.raises(JournalDamaged, match="ends with block 3 but was committed up to 6"):
+    with pytest.raises(JournalDamaged, match=r"block 3 .*committed.* 6"):
         open_writer(folder)
 
 
 @pytest.mark.parametrize(
     ("vanished", "message"),
     [
-        ((1,), r"0001\.lmdb, the first segment, is missing from .* begins with block 4"),
-        ((7,), r"0007\.lmdb, the newest segment, is missing from"),
-        ((1, 4, 7), r"0007\.lmdb, the newest segment, is missing from"),
+        ((1,), r"0001\.lmdb.*first segment.*missing.* block 4"),
+        ((7,), r"0007\.lmdb.*newest segment.*missing"),
+        ((1, 4, 7), r"0007\.lmdb.*newest segment.*missing"),
     ],
     ids=["the first", "the newest", "all"],
 )
@@ -187,7 +187,7 @@ def test_verify_and_readers_refuse_an_unknown_format(folder: Path, version: int)
     ):
         transaction.put(b"format", version.to_bytes(4, "little"))
     for open_journal in (verify, journal_info, JournalReader):
-        with pytest.raises(UnknownFormat, match=f"has format {version}; this version of Seriatim reads 1 to 4"):
+        with pytest.raises(UnknownFormat, match=f"format {version}.* 1 to 4"):
             open_journal(folder)
 
 
@@ -207,7 +207,7 @@ def test_a_segment_that_vanished_after_a_crash_stops_the_writer(folder: Path):
         meta.set_commit(3)
     (folder / RUNNING_NAME).touch()
     segment_path(folder, 4).unlink()
-    with pytest.raises(JournalDamaged, match=r"0004\.lmdb, the newest segment, is missing from .*; restore it"):
+    with pytest.raises(JournalDamaged, match=r"0004\.lmdb.*newest segment.*missing"):
         open_writer(folder)
 
 

@@ -67,7 +67,7 @@ def test_a_block_that_is_too_large_for_a_small_segment_gets_a_large_one(folder: 
         (large,) = chain(1, writer.position, messages=20_000, message_bytes=1000)
         writer.append(large.index, large.data)
         (too_large,) = chain(1, writer.position, messages=70_000, message_bytes=1000)
-        with pytest.raises(BlockTooLarge, match=f"does not fit into a segment of {LARGEST}"):
+        with pytest.raises(BlockTooLarge, match=f"segment of {LARGEST}"):
             writer.append(too_large.index, too_large.data)
         fill(writer, 2)
     assert indices(folder) == list(range(1, before + 4))

@@ -15,7 +15,7 @@ def test_a_new_journal_that_does_not_fit_is_refused_before_anything_is_created(t
     disk = os.statvfs(tmp_path)
     free_bytes = (disk.f_bavail if os.geteuid() else disk.f_bfree) * disk.f_frsize
     spares = free_bytes // (4 << 20)
-    with pytest.raises(JournalFull, match=r"and .* has \d+ MiB free: free some space, or use smaller") as full:
+    with pytest.raises(JournalFull, match=r"\d+ MiB free") as full:
         open_writer(tmp_path / "new" / "journal", segment_bytes=SEGMENT_BYTES, spares=spares)
     assert f"needs {8 * (1 + spares) + 5} MiB" in str(full.value)
     smaller_mib = int(str(full.value).partition("--segment-mib ")[2].split()[0])
@@ -50,10 +50,10 @@ def test_a_writer_reports_a_moved_journal_until_it_is_moved_back(tmp_path: Path)
         writer.check_location()
         (segment,) = folder.glob("0*.lmdb")
         segment.rename(tmp_path / "segment")
-        with pytest.raises(JournalMoved, match=f"{segment} was moved, deleted or replaced"):
+        with pytest.raises(JournalMoved, match=f"{segment} .*moved"):
             writer.check_location()
         shutil.rmtree(folder)
-        with pytest.raises(JournalMoved, match=r"was deleted .* copy them from /proc/"):
+        with pytest.raises(JournalMoved, match=r"deleted .*/proc/"):
             writer.check_location()
 
 

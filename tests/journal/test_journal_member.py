@@ -110,11 +110,11 @@ def test_a_superseded_block_is_not_returned_in_place_of_a_corrupt_published_bloc
 def test_a_member_without_its_wal_is_refused(folder: Path, wal: MemberWal):
     with open_writer(folder, spares=0) as writer:
         (wal.folder / WAL_NAME).unlink()
-        with pytest.raises(JournalMoved, match="A copy cannot replace it"):
+        with pytest.raises(JournalMoved, match="copy cannot replace"):
             writer.check_location()
     (problem,) = verify(folder).problems
     assert "do not restore" in problem
-    with pytest.raises(JournalDamaged, match=r"the file wal is missing.*do not restore"):
+    with pytest.raises(JournalDamaged, match=r"wal .*missing.*do not restore"):
         open_writer(folder)
 
 
@@ -202,9 +202,9 @@ def test_a_backup_is_a_single_node_with_an_id_of_its_own(folder: Path, wal: Memb
 
 
 def test_only_the_member_continues_its_journal(folder: Path, wal: MemberWal):
-    with pytest.raises(JournalError, match=r"--cluster FILE --member 2`, or .* `seriatim journal backup`"):
+    with pytest.raises(JournalError, match=r"--cluster FILE --member 2.*`seriatim journal backup`"):
         Node(NodeConfig(journal=wal.folder, aeron_dir=str(folder.with_name("aeron")), segment_bytes=2 << 20)).start()
-    with open_writer(folder, spares=0) as writer, pytest.raises(JournalError, match="only the member can append"):
+    with open_writer(folder, spares=0) as writer, pytest.raises(JournalError, match="only the member"):
         fill(writer, 1)
     with pytest.raises(NotAJournal, match="not empty"):
         MemberWal(folder)

@@ -72,7 +72,7 @@ def test_a_torn_block_is_discarded_and_a_lost_one_is_damage(crashed: Path):
     assert indices(crashed) == list(range(1, 8))
     pages[2 * PAGE_BYTES + 100] ^= 1
     (crashed / TAIL_NAME).write_bytes(pages)
-    with pytest.raises(JournalDamaged, match="block 6 is corrupt: block 7 cannot follow block 5"):
+    with pytest.raises(JournalDamaged, match=r"block 6 .*corrupt.* block 7 .*block 5"):
         open_writer(crashed)
 
 

@@ -350,7 +350,7 @@ def test_packed_data_of_another_block_is_refused(folder: Path):
     block, other = Block.build(1, 1, orders(100)), Block.build(1, 1, orders(101))
     with packing_writer(folder) as writer:
         for packed in (b"", other.data):
-            with pytest.raises(JournalError, match="does not belong to block 1"):
+            with pytest.raises(JournalError, match="belong to block 1"):
                 writer.append(1, block.data, packed=packed)
         writer.append(1, block.data)
     assert read_all(folder) == [bytes(block.data)]

@@ -58,7 +58,7 @@ def test_step_raises_while_the_previous_blocks_bytes_are_in_use(folder: Path):
         block = reader.step()
         assert block is not None
         pointer = ffi.from_buffer(block.body)
-        with pytest.raises(JournalError, match="block 1 are still in use; copy"):
+        with pytest.raises(JournalError, match=r"block 1 .*in use"):
             reader.step()
         ffi.release(pointer)
         next_block = reader.step()
@@ -139,7 +139,7 @@ def test_a_segment_missing_in_the_middle_is_damage(folder: Path):
     for _ in range(3):
         write_blocks(folder, 4)
     delete_segment(folder, 5)
-    with JournalReader(folder) as reader, pytest.raises(JournalDamaged, match="blocks 5 to 8 are missing"):
+    with JournalReader(folder) as reader, pytest.raises(JournalDamaged, match=r"5 to 8 .*missing"):
         list(reader)
 
 

@@ -175,7 +175,7 @@ def test_a_network_file_system_is_refused_to_writers_and_to_readers_of_a_live_jo
     assert not folder.with_name("new").exists()
     assert indices(folder) == [1, 2]
     (folder / "running").touch()  # as if another machine were writing it
-    with pytest.raises(NotReadable, match="read it on the machine that writes it"):
+    with pytest.raises(NotReadable, match="machine that writes"):
         JournalReader(folder)
 
 

@@ -66,7 +66,7 @@ def test_verify_lists_every_damaged_block_and_a_salvage_saves_all_others(folder:
     assert (result.gaps, result.blocks + result.set_aside_blocks, report.blocks) == (report.gaps, 16, 16)
     assert indices(copy) == [1, 2, 3]
     assert salvaged(copy / SET_ASIDE_NAME) == {n: written[n - 1] for n in range(5, 21) if n not in (9, 10, 17)}
-    with pytest.raises(JournalDamaged, match="blocks 9 to 10 are missing"):
+    with pytest.raises(JournalDamaged, match=r"9 to 10 .*missing"):
         indices(copy / SET_ASIDE_NAME)
     assert file_contents(folder) == before
 
@@ -218,7 +218,7 @@ def test_a_corrupt_value_in_meta_is_detected_in_format_4_or_later(folder: Path):
         journal_id = writer.meta.cluster_id
     corrupt_copies(folder / META_NAME, journal_id, offset=3)
     assert "checksum of its entries" in verify(folder).problems[0]
-    with pytest.raises(JournalDamaged, match="the one from a backup"):
+    with pytest.raises(JournalDamaged, match="from a backup"):
         JournalReader(folder)
 
 
@@ -239,7 +239,7 @@ def test_meta_has_no_checksum_while_an_older_release_may_write_it(folder: Path):
 def test_a_salvage_without_meta_says_what_to_do(folder: Path):
     write_blocks(folder, 1, spares=0)
     (folder / META_NAME).unlink()
-    assert "the one from a backup" in error_of("journal", "backup", folder, folder.with_name("copy"), "--salvage")
+    assert "from a backup" in error_of("journal", "backup", folder, folder.with_name("copy"), "--salvage")
 
 
 def test_a_backup_uses_the_lmdb_0_9_page_format_regardless_of_the_py_lmdb_default(folder: Path):

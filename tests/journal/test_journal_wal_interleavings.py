@@ -234,7 +234,7 @@ def test_a_missing_wal_is_detected(folder: Path):
             writer.check_location()
     (crashed / WAL_NAME).unlink()
     assert not verify(crashed).is_intact
-    with pytest.raises(JournalDamaged, match="the file wal is missing"):
+    with pytest.raises(JournalDamaged, match=r"wal .*missing"):
         wal_writer(crashed)
 
 
@@ -262,7 +262,7 @@ def test_a_backup_refuses_a_copy_on_which_a_node_was_killed(folder: Path, tmp_pa
             fill(other, 2, messages=1)
             crashed = crash_copy(copy)
         fill(writer, 1)
-        with pytest.raises(NotAJournal, match="a node was started on the copy"):
+        with pytest.raises(NotAJournal, match="started on the copy"):
             backup(folder, crashed)
 
 

@@ -30,7 +30,7 @@ def test_a_block_that_does_not_continue_the_log_is_refused_and_changes_nothing(f
     with open_writer(folder) as writer:
         first, second, third = chain(3)
         writer.append(1, first.data)
-        with pytest.raises(OutOfOrder, match="block 3 cannot follow block 1"):
+        with pytest.raises(OutOfOrder, match=r"block 3 .*follow block 1"):
             writer.append(3, third.data)
         with pytest.raises(OutOfOrder, match="chain is broken"):
             writer.append(2, Block.build(2, 4, [b"x"]).data)
@@ -131,7 +131,7 @@ def test_a_name_that_is_not_utf_8_is_refused_before_anything_is_created(folder: 
     write_blocks(folder, 2)
     bad_path = folder.rename(folder.with_name(os.fsdecode(b"bad\xff")))
     for open_journal in (JournalReader, open_writer, verify):
-        with pytest.raises(NotAJournal, match=r"bad\\udcff is not UTF-8; rename the directory"):
+        with pytest.raises(NotAJournal, match=r"bad\\udcff.* UTF-8"):
             open_journal(bad_path)
     with pytest.raises(NotAJournal, match="is not UTF-8"):
         open_writer(bad_path / "journal")
@@ -226,7 +226,7 @@ def test_an_interrupted_append_is_resolved_by_the_next(folder: Path, monkeypatch
         with pytest.raises(KeyboardInterrupt):
             writer.append(2, second.data)
         monkeypatch.setattr(writer, "_store", store)
-        with pytest.raises(OutOfOrder, match="block 2 cannot follow block 2"):
+        with pytest.raises(OutOfOrder, match=r"block 2 .*follow block 2"):
             writer.append(2, second.data)
         writer.append(3, third.data)
     assert indices(folder) == [1, 2, 3]

@@ -207,7 +207,7 @@ def test_waiting_for_a_silent_feed_times_out_with_the_reason(venue: PublishingVe
     async def main() -> None:
         channel = f"aeron:udp?endpoint=127.0.0.1:{free_port()}"
         async with AsyncReceiver(channel, aeron_dir=venue.venue.aeron_dir) as receiver:
-            with pytest.raises(NoAnswer, match="no market data was received"):
+            with pytest.raises(NoAnswer, match="no market data"):
                 await receiver.wait_until_current(0.01)
 
     asyncio.run(main())

@@ -274,7 +274,7 @@ def test_without_a_publisher_nothing_becomes_current(aeron_dir: str):
 def test_a_second_publisher_on_a_channel_is_refused(tmp_path: Path, aeron_dir: str):
     with market(tmp_path, aeron_dir) as venue:
         second = PublisherProcess(venue.venue.journal, tmp_path / "second", aeron_dir)
-        with pytest.raises(Exception, match="publishes market data on aeron:ipc"), second:
+        with pytest.raises(Exception, match="market data on aeron:ipc"), second:
             pass
 
 

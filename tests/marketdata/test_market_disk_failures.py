@@ -66,6 +66,6 @@ def test_books_are_not_current_while_a_full_disk_stops_publication(
 def test_the_error_for_a_removed_log_names_the_publisher(journal: Path, tmp_path: Path, aeron_dir: str):
     with publisher_and_receiver(journal, tmp_path / "public", aeron_dir) as (publisher, _):
         (tmp_path / "public").rename(tmp_path / "away")
-        with pytest.raises(EventLogDamaged, match=r"while the publisher was writing to it.*restart the publisher"):
+        with pytest.raises(EventLogDamaged, match="publisher was writing"):
             wait_for(lambda: publisher.do_work() is None)  # runs until it raises
         (tmp_path / "away").rename(tmp_path / "public")

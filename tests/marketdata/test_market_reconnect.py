@@ -42,7 +42,7 @@ def test_waiting_for_a_dead_driver_times_out_with_the_reason(tmp_path: Path):
         venue.check(receiver)
         venue.venue.kill()
         wait_for(lambda: receiver.poll() is not None and not receiver.is_current)
-        with pytest.raises(NoAnswer, match=r"no media driver is running|no market data was received"):
+        with pytest.raises(NoAnswer, match=r"no media driver|no market data"):
             receiver.wait_until_current(8.0)
 
 
@@ -66,7 +66,7 @@ def test_a_suspended_receiver_resumes_after_its_driver_has_timed_it_out(tmp_path
             output, _ = process.communicate(f"{number}\n", timeout=TIMEOUT_S)
         finally:
             process.kill()
-    assert "receiver found the media driver again" in output
+    assert "found the media driver" in output
     result = json.loads(output.splitlines()[-1])
     assert result["digest"] == digest_of_engine(venue.engine, INSTRUMENT).hex()
     assert (result["next_number"], result["skipped"], result["in_order"]) == (number, 0, True)

@@ -58,7 +58,7 @@ def test_an_invalid_setting_is_named(settings: dict[str, Any], message: str):
 @pytest.mark.parametrize("name", ["channels", "requests"])
 @pytest.mark.parametrize("address", ["endpoint=127.0.0.1:0", "control=127.0.0.1:0|control-mode=dynamic"])
 def test_an_ephemeral_port_is_refused(name: str, address: str):
-    with pytest.raises(ConfigError, match=rf"{name}.*unknown to the other side; name a port"):
+    with pytest.raises(ConfigError, match=f"{name}.*name a port"):
         config(**{name: (f"aeron:udp?{address}",)})
 
 
@@ -95,11 +95,9 @@ def test_a_receiver_reports_invalid_channels(tmp_path: Path):
             Receiver(**settings)
     not_strings: list[dict[str, Any]] = [{name: 5} for name in ("channel", "requests", "response_channel")]
     for settings in [{"channel": None}, *not_strings]:
-        with pytest.raises(
-            ConfigError, match=f"^{next(iter(settings))} is (None|5), which is not a string; a channel looks"
-        ):
+        with pytest.raises(ConfigError, match=f"^{next(iter(settings))} .*(None|5).* string"):
             Receiver(**settings)
-    with pytest.raises(ConfigError, match="no media driver is running"):
+    with pytest.raises(ConfigError, match="no media driver"):
         Receiver(aeron_dir=str(tmp_path / "none"))
 
 

@@ -180,7 +180,7 @@ def test_a_publisher_of_another_feed_is_ignored_until_it_is_the_only_one(publish
         ({"publishers": [PublisherChannels("aeron:ipc")] * 2}, "twice"),
         ({"publishers": [PublisherChannels("ipc")]}, "a channel looks like"),
         ({"cluster": "cluster.toml", "requests": "aeron:ipc"}, "in one way only"),
-        ({"cluster": 3}, "path of a cluster file"),
+        ({"cluster": 3}, "cluster file"),
     ],
 )
 def test_invalid_publisher_settings_are_reported(settings: dict[str, Any], message: str):

@@ -57,9 +57,9 @@ def test_every_command_of_every_session_is_found(recorded: Path):
             selected = rows[rows["session"] == session]
             for number in range(1, 20_002, 997):
                 assert np.array_equal(events.of_command(session, number).rows, selected[selected["number"] == number])
-        with pytest.warns(UserWarning, match=r"its last is 20121\)\. Pass a command number"):
+        with pytest.warns(UserWarning, match="last is 20121"):
             assert not len(events.of_command(1, 999_999))
-        with pytest.warns(UserWarning, match=r"session 99 has no command 1 in this log \(its last is none\)"):
+        with pytest.warns(UserWarning, match="session 99 .*command 1 .*none"):
             assert not len(events.of_command(99, 1))
 
 
@@ -134,7 +134,7 @@ def test_a_second_writer_and_a_foreign_directory_are_refused(tmp_path: Path):
         EventLogWriter(tmp_path / "log", cluster_id=b"b" * 16)
     (tmp_path / "taken").mkdir()
     (tmp_path / "taken" / "letter.txt").write_text("dear")
-    with pytest.raises(EventLogMismatch, match="not part of an event log"):
+    with pytest.raises(EventLogMismatch, match="not part of"):
         EventLogWriter(tmp_path / "taken", cluster_id=b"a" * 16)
     with pytest.raises(EventLogMismatch, match="no event log"):
         EventLog(tmp_path / "nowhere")

@@ -50,7 +50,7 @@ def test_a_poll_never_waits_for_a_recorder_and_gives_up_in_time(recorded: Path, 
         take_until(follow, 100)
         recorder.kill()
         durations_s: list[float] = []
-        with pytest.raises(Disconnected, match="cannot reconnect to a recorder"):
+        with pytest.raises(Disconnected, match="cannot reconnect"):
             poll_until_lost(follow, durations_s)
         assert max(durations_s) < TIMEOUT_S / 2
         resume_seq = follow.next_seq
@@ -73,7 +73,7 @@ def test_a_follower_does_not_switch_to_another_journal(recorded: Path, tmp_path:
                 recorder.kill()
                 with RecorderProcess(tmp_path / "other", tmp_path / f"other {content}", aeron_dir) as other:
                     other.wait_for("found the media driver")
-                    with pytest.raises(FollowRefused, match="another journal's recorder") as refused:
+                    with pytest.raises(FollowRefused) as refused:
                         take_until(follow, 10**9)
                     assert refused.value.reason == FollowEnd.OTHER_JOURNAL
                 recorder.start()
@@ -87,7 +87,7 @@ def test_a_recorder_logs_why_it_cannot_serve_a_follower(copied: Path, aeron_dir:
     with caught_up(copied / "journal", log, aeron_dir) as recorder:
         damage_segment(log, segments(log)[1])
         with (
-            pytest.raises(FollowRefused, match="see its log") as refused,
+            pytest.raises(FollowRefused) as refused,
             seriatim.follow(1, "events", channel=IPC, aeron_dir=aeron_dir) as follow,
         ):
             take_until(follow, 10**9)

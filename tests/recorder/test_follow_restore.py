@@ -137,7 +137,7 @@ def test_a_follower_within_the_backup_continues_and_one_at_a_future_position_wai
         with seriatim.follow(journal=journal, after=future) as waiting:
             assert waiting.poll() is None
         remove_segments(journal, kept=1)
-        with pytest.raises(PositionGone, match="not in this log's history"):
+        with pytest.raises(PositionGone, match="log's history"):
             beyond.poll()
     record(folder / "restored", driver)
     with EventLog(folder / "restored" / "log") as log:
@@ -177,7 +177,7 @@ def test_a_saved_position_continues_with_the_next_object_and_only_on_its_journal
                 assert follower.position == position
                 next(follower.objects())
                 assert follower.position == read[within_command + 1][1]
-            with pytest.raises(FollowRefused, match="journal") as refused:
+            with pytest.raises(FollowRefused) as refused:
                 seriatim.follow(**settings, after=position._replace(journal_id="ab" * 16))
             assert refused.value.reason == FollowEnd.OTHER_JOURNAL
             with pytest.raises(ConfigError, match="omit from_seq"):

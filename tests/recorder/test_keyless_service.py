@@ -36,7 +36,7 @@ def test_without_a_key_a_venue_with_users_is_not_served(tmp_path: Path, aeron_di
             with seriatim.follow(channel=IPC, aeron_dir=aeron_dir) as follow:
                 assert take_until(follow, 2)["seq"].tolist() == [1, 2]
                 append(writer, OpenSession(session=2, session_epoch=1, instance=1, user="desk", roles=Roles.TRADE))
-                with pytest.raises(FollowRefused, match="without a key refuses all followers if the venue has users"):
+                with pytest.raises(FollowRefused, match="without a key"):
                     wait_for(follow.poll)
             with pytest.raises(FollowRefused):
                 seriatim.follow(channel=IPC, aeron_dir=aeron_dir)

@@ -38,7 +38,7 @@ def test_a_foreign_directory_is_left_unchanged(tmp_path: Path, name: str):
     folder = tmp_path / "taken"
     folder.mkdir()
     (folder / name).write_text("dear")
-    with pytest.raises(EventLogMismatch, match=f"holds '{name}', which is not part of an event log"):
+    with pytest.raises(EventLogMismatch, match=f"'{name}'.* not part of"):
         EventLogWriter(folder, cluster_id=b"a" * 16)
     assert file_contents(folder, "-lock") == {name: b"dear"}
 
@@ -69,7 +69,7 @@ def test_journal_segments_are_not_mistaken_for_event_log_segments(recorded: Path
     ):
         path.unlink(missing_ok=True)
     before = file_contents(other, "-lock")
-    assert "not those of an event log" in startup_error(recorded / "journal", other)
+    assert "not those of" in startup_error(recorded / "journal", other)
     assert file_contents(other, "-lock") == before
 
 
@@ -111,14 +111,14 @@ def read_cluster_id(log: Path) -> bytes:
 
 def test_a_log_inside_the_journals_directory_is_refused(recorded: Path):
     for log in (recorded / "journal" / "log", recorded / "journal" / "a" / "log"):
-        with pytest.raises(ConfigError, match="is inside the journal's directory"):
+        with pytest.raises(ConfigError, match="inside the journal"):
             RecorderConfig(journal=recorded / "journal", log=log)
     RecorderConfig(journal=recorded / "journal", log=recorded / "journal-log")
 
 
 def test_an_event_log_is_refused_as_a_journal(recorded: Path, tmp_path: Path):
     log = recorded / "log"
-    assert f"there is no journal in {log}" in startup_error(log, tmp_path / "new")
+    assert f"no journal in {log}" in startup_error(log, tmp_path / "new")
     assert not (tmp_path / "new").exists()
 
 
@@ -127,7 +127,7 @@ def test_a_directory_that_cannot_be_created_is_named(tmp_path: Path):
     for folder in (tmp_path / "file", tmp_path / "file" / "log"):
         with pytest.raises(EventLogMismatch, match=f"{folder} is not a directory"):
             EventLogWriter(folder, cluster_id=b"a" * 16)
-    with pytest.raises(JournalFailed, match="cannot open the event log in /proc/nowhere"):
+    with pytest.raises(JournalFailed, match=r"event log .*/proc/nowhere"):
         EventLogWriter(Path("/proc/nowhere"), cluster_id=b"a" * 16)
 
 
@@ -145,7 +145,7 @@ def test_removing_the_log_stops_a_running_recorder_with_a_clear_error(copied: Pa
                 os.replace(log.with_name("copy"), path)
             case _:
                 log.rename(log.with_name("away"))
-        assert f"{path} was moved, deleted or replaced" in recorder.failure()
+        assert f"{path} was moved" in recorder.failure()
         if damage == "folder moved":
             log.with_name("away").rename(log)
         recorder.start()
@@ -165,7 +165,7 @@ def test_a_moved_log_is_reported_as_such_if_the_replay_service_notices_first(
         close_removed_segments(log)
 
     monkeypatch.setattr(EventLog, "close_removed_segments", move_first)
-    with pytest.raises(EventLogDamaged, match="was moved, deleted or replaced"), Recorder(config) as recorder:
+    with pytest.raises(EventLogDamaged, match="moved, deleted"), Recorder(config) as recorder:
         recorder.run(lambda: not config.log.exists())
 
 

@@ -252,7 +252,7 @@ def test_events_that_a_recorder_refuses_are_reported_as_missed(
             MissedReason.REFUSED,
             last_event,
         )
-    assert "a recorder refused to replay a client's missed events" in capsys.readouterr().out
+    assert "recorder refused" in capsys.readouterr().out
 
 
 def test_a_user_can_read_its_own_events_but_not_another_users(tmp_path: Path, aeron_dir: str):

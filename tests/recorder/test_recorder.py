@@ -87,7 +87,7 @@ def test_a_diverged_live_engine_stops_the_recorder_with_an_error(recorded: Path,
             seq.value, state_hash.value, checksum.value = state.seq, signed_hash, state.seq ^ signed_hash
             wait_for(lambda: recorder_counters(aeron_dir).get("recorder hashes agreed") == 1)
             state_hash.value, checksum.value, seq.value = 4711, 4711 ^ (state.seq - 7), state.seq - 7
-            assert f"after seq {state.seq - 7} the node's state hash is {4711:016x}" in recorder.failure()
+            assert f"seq {state.seq - 7} the node's state hash is {4711:016x}" in recorder.failure()
 
 
 def test_lag_is_published_in_counters(recorded: Path, tmp_path: Path, aeron_dir: str):

@@ -29,6 +29,7 @@ from tests.recorder.recorder_help import (
     replayed_events,
     take_until,
 )
+from tests.refusals import has_reason
 from tests.waiting import wait_for
 
 KEY = b"between us"
@@ -74,7 +75,7 @@ def test_typed_errors_cross_the_wire(serving: str, recorded: Path):
         with pytest.raises(LogRewound) as rewound:
             seriatim.follow(epoch_start + 5, content, channel=IPC, aeron_dir=aeron_dir, epoch=1)
         assert rewound.value.seq == epoch_start
-    with pytest.raises(FollowRefused, match="key"):
+    with pytest.raises(FollowRefused, check=has_reason(FollowEnd.DENIED)):
         seriatim.follow(1, channel=IPC, aeron_dir=aeron_dir, key=b"wrong")
     with pytest.raises(NoAnswer, match="no recorder"):
         seriatim.follow(1, channel=f"aeron:udp?endpoint=127.0.0.1:{free_port()}", aeron_dir=aeron_dir, timeout_s=0.5)

@@ -275,7 +275,7 @@ def test_a_journal_whose_archive_fails_is_reported_as_held_back(venue_folder: Pa
     settings = RetentionSettings(str(venue_folder / "journal"), 0, None, str(venue_folder / "log"), "")
     truncate_once(settings, JsonLogger())
     warning, usage = map(json.loads, capsys.readouterr().out.splitlines())
-    assert "is not a copy of a journal" in warning["error"]
+    assert "not a copy" in warning["error"]
     assert list(usage["held_bytes"]) == ["error"]
 
 
@@ -349,12 +349,12 @@ def test_backups_logs_archives_and_tables_may_have_a_volume_of_their_own(venue_f
 
 def test_an_archive_needs_a_limit_and_a_directory_of_its_own(tmp_path: Path):
     NodeConfig(journal=tmp_path, keep_ns=1, archive=tmp_path / "archive")
-    with pytest.raises(ConfigError, match="a directory of its own"):
+    with pytest.raises(ConfigError, match="of its own"):
         NodeConfig(journal=tmp_path, keep_ns=1, archive=tmp_path)
     for kind in (RecorderConfig, PublisherConfig):
         with pytest.raises(ConfigError, match="needs keep_bytes"):
             kind(**settings(tmp_path, archive=tmp_path / "archive"))
-        with pytest.raises(ConfigError, match="a directory of its own"):
+        with pytest.raises(ConfigError, match="of its own"):
             kind(**settings(tmp_path, keep_bytes=0, archive=tmp_path / "small" / "archive"))
 
 

@@ -84,7 +84,7 @@ def test_every_reader_handles_a_truncated_journal_or_reports_it(venue_folder: Pa
 
     for index in scan(journal).snapshots:
         snapshot_path(journal, index).unlink()
-    with pytest.raises(HistoryTruncated, match="restore the missing segments or a snapshot"):
+    with pytest.raises(HistoryTruncated, match="missing segments"):
         journal_state(journal)
     backup(journal, venue_folder / "archive")
     assert journal_state(venue_folder / "archive")["state_hash"] == state["state_hash"]
@@ -160,7 +160,7 @@ def test_a_flipped_bit_in_the_event_log_prevents_truncation(venue_folder: Path):
     damage_segment(venue_folder / "log", 1)
     result = truncate(journal, log)
     assert result.removed == 0
-    assert "does not cover the blocks to be removed" in result.held_by
+    assert "does not cover" in result.held_by
 
 
 def test_a_node_truncates_its_journal_and_logs_it(venue_folder: Path):

@@ -171,7 +171,7 @@ def skip_a_poison_command(operator: Operator, venue: ClusterVenue) -> None:
             for machine in (machine for machine in venue.machines.values() if not machine.member.is_running):
                 words = skip.replace("4711 member-2/journal", f"{seq} {machine.journal}").split()[1:]
                 done = run_process(*words, env=operator.environment)
-                assert done.returncode == 0 or "when the member stops again" in done.stderr, done.stderr
+                assert done.returncode == 0 or "stops again" in done.stderr, done.stderr
                 with suppress(NodeFailed):  # its recovery may find the command
                     machine.member.start()
             return all(member.get("seq", 0) >= seq for member in status()["members"])

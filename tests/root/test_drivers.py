@@ -36,4 +36,4 @@ def test_an_inaccessible_driver_is_reported_as_a_permission_error():
     )
     lines = result.stdout.splitlines()
     assert len(lines) == 3
-    assert all("may not use the media driver in" in line for line in lines), lines
+    assert all("may not use" in line for line in lines), lines

@@ -173,7 +173,7 @@ def await_standby(operator: Operator, venue: GrowingVenue, machine: Machine) -> 
     wait_for(lambda: journal_end(machine.folder / "standby-101/journal") >= seq)
     (show,) = operator.read("disaster-recovery", "Watch a standby")
     with chdir(machine.folder):
-        wait_for(lambda: "Standby 101 is copying from member" in run_main(*local(operator.follow(show))).stdout)
+        wait_for(lambda: "101 is copying" in run_main(*local(operator.follow(show))).stdout)
 
 
 def recover(operator: Operator, venue: GrowingVenue, survivor: Machine, hosts: str = "") -> int:

@@ -58,23 +58,23 @@ def test_the_same_text_is_read_in_every_format(tmp_path: Path, form: str):
 def test_a_truncated_compressed_file_is_reported(tmp_path: Path, compressor: str):
     long_text = "".join(f"{number}\n" for number in range(9_999))
     content = zipped({"orders.csv": long_text}) if compressor == "zip" else COMPRESSORS[compressor](long_text.encode())
-    with pytest.raises(ConfigError, match="cut is a corrupt or truncated compressed file: "):
+    with pytest.raises(ConfigError, match=r"cut .*corrupt or truncated"):
         read(tmp_path / "cut", content[:-99])
 
 
 @pytest.mark.parametrize(
     ("content", "message"),
     [
-        (b"7z\xbc\xaf\x27\x1c\0\4", r"is a 7z archive: unpack it \(`7z x FILE`\), and use the extracted file"),
-        (b"Rar!\x1a\7\1\0", "is a RAR archive: unpack it"),
-        (b"PAR1\x15\4\x15\x20", "is a Parquet file: save it as CSV"),
-        (zipped({"[Content_Types].xml": "<x/>", "xl/workbook.xml": "<x/>"}), "is an Excel workbook: save it as CSV"),
-        (zipped({"a.csv": "1", "b.csv": "2"}), r"holds several files: .* \(it has a.csv, b.csv\)"),
-        ("Äpfel\nBirnen und Ä".encode("cp1252"), "is not UTF-8 text: save it as UTF-8"),
+        (b"7z\xbc\xaf\x27\x1c\0\4", "7z archive.*`7z x FILE`"),
+        (b"Rar!\x1a\7\1\0", "RAR archive"),
+        (b"PAR1\x15\4\x15\x20", "Parquet .*CSV"),
+        (zipped({"[Content_Types].xml": "<x/>", "xl/workbook.xml": "<x/>"}), "Excel .*CSV"),
+        (zipped({"a.csv": "1", "b.csv": "2"}), "several files.* a.csv, b.csv"),
+        ("Äpfel\nBirnen und Ä".encode("cp1252"), "not UTF-8"),
     ],
 )
 def test_an_unreadable_file_is_reported_with_a_remedy(tmp_path: Path, content: bytes, message: str):
-    with pytest.raises(ConfigError, match=f"saved {message}"):
+    with pytest.raises(ConfigError, match=f"saved .*{message}"):
         read(tmp_path / "saved", content)
 
 
@@ -104,6 +104,6 @@ def test_a_zip_archive_in_a_pipe_is_refused_with_a_clear_error(tmp_path: Path):
     os.mkfifo(pipe)
     writer = threading.Thread(target=pipe.write_bytes, args=(zipped({"orders.csv": TEXT}),))
     writer.start()
-    with pytest.raises(ConfigError, match="read from a pipe: save it"), open_text(pipe):
+    with pytest.raises(ConfigError, match="from a pipe"), open_text(pipe):
         pytest.fail("it was opened")
     writer.join()

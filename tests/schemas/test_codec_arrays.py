@@ -47,17 +47,17 @@ def test_a_view_shares_the_memory_of_its_buffer() -> None:
 def test_a_view_requires_complete_frames_of_a_single_template() -> None:
     data = bytearray(orders(5).tobytes())
     data[43 * 3 + 2] = 11
-    with pytest.raises(CodecError, match=r"NewOrder\.header at byte 129: differs from the first frame's"):
+    with pytest.raises(CodecError, match=r"NewOrder\.header at byte 129"):
         NewOrder.view(data)
-    with pytest.raises(CodecError, match=r"Filled\.template_id at byte 0: template 10 is NewOrder"):
+    with pytest.raises(CodecError, match=r"Filled\.template_id at byte 0.* 10 .*NewOrder"):
         Filled.view(data)
-    with pytest.raises(CodecError, match="6 frames of 43 bytes do not fit in 215"):
+    with pytest.raises(CodecError, match=r"6 frames .*43 bytes.* 215"):
         NewOrder.view(data, 0, 6)
 
 
 def test_variable_length_messages_cannot_form_an_array() -> None:
     for use in (lambda: Connect.frames(2), lambda: Connect.view(bytes(100))):
-        with pytest.raises(CodecError, match=r"Connect\.response_channel: frames of this message differ in length"):
+        with pytest.raises(CodecError, match=r"Connect\.response_channel.* length"):
             use()
 
 

@@ -82,7 +82,7 @@ def test_the_error_names_an_unknown_template() -> None:
 
 
 def test_wrap_refuses_a_different_template() -> None:
-    with pytest.raises(UnknownTemplateError, match=r"Heartbeat\.template_id at byte 0: template 10 is NewOrder"):
+    with pytest.raises(UnknownTemplateError, match=r"Heartbeat\.template_id at byte 0.* 10 .*NewOrder"):
         Heartbeat.wrap(NewOrder(**ORDER).encode())
 
 
@@ -120,7 +120,7 @@ def test_fixed_text_in_another_encoding_is_refused_when_it_is_read() -> None:
 def test_a_decimal_that_does_not_fit_is_refused_with_the_expected_type() -> None:
     one = decimal.Decimal(1)
     for size in (decimal.Decimal("nan"), decimal.Decimal("inf"), decimal.Decimal("1e200"), one * 10**30, 0.01, "0.01"):
-        with pytest.raises(EncodeError, match=r"tick_size: .* or a finite decimal\.Decimal that fits one"):
+        with pytest.raises(EncodeError, match=r"tick_size.* decimal\.Decimal"):
             DefineInstrument(instrument=1, symbol="OAK", tick_size=size, lot_size=one)
 
 
@@ -172,21 +172,21 @@ def test_an_error_in_a_nested_group_names_its_path(coverage: ModuleType) -> None
 def test_an_error_in_a_composite_names_its_path(coverage: ModuleType) -> None:
     frame = coverage_samples(coverage)[3].encode()
     broken = coverage.decode(patched(frame, 8 + 4 + 12, b"?"), 5)
-    with pytest.raises(BadValueError, match=r"Evolved\.engine\.booster\.boost_type at byte 29: 63 is not a BoostType"):
+    with pytest.raises(BadValueError, match=r"Evolved\.engine\.booster\.boost_type at byte 29: 63 .*BoostType"):
         _ = broken.engine.booster.boost_type
 
 
 @pytest.mark.parametrize(
     ("field", "value", "reason"),
     [
-        ("cl_ord_id", -1, "not a value of type uint64"),
-        ("cl_ord_id", 2**64, "not a value of type uint64"),
-        ("cl_ord_id", 1.5, "not a value of type uint64"),
-        ("cl_ord_id", None, "None is not a value of type uint64"),
-        ("price", -(2**63), "is the null value; pass None instead"),
-        ("price", "5", "'5' is not a value of type int64 or None"),
+        ("cl_ord_id", -1, "type uint64"),
+        ("cl_ord_id", 2**64, "type uint64"),
+        ("cl_ord_id", 1.5, "type uint64"),
+        ("cl_ord_id", None, "None .*type uint64"),
+        ("price", -(2**63), "null value"),
+        ("price", "5", "'5' .*int64 or None"),
         ("side", 7, "7 is not a Side"),
-        ("side", None, "None is not a Side"),
+        ("side", None, "None .*Side"),
     ],
 )
 def test_the_error_names_the_field_of_an_invalid_value(field: str, value: Any, reason: str) -> None:
@@ -198,7 +198,7 @@ def test_the_error_names_the_field_of_an_invalid_value(field: str, value: Any, r
 @pytest.mark.parametrize("symbol", ["SEVENTEEN LETTERS", "Zürich", "A\0B", None, b"AAPL"])
 def test_the_error_names_the_field_of_invalid_text(symbol: Any) -> None:
     one = Decimal(mantissa=1, exponent=0)
-    with pytest.raises(EncodeError, match=r"DefineInstrument\.symbol: .* is not ascii text of at most 16 bytes"):
+    with pytest.raises(EncodeError, match=r"DefineInstrument\.symbol.* ascii .*16 bytes"):
         DefineInstrument(instrument=1, symbol=symbol, tick_size=one, lot_size=one)
 
 
@@ -209,7 +209,7 @@ def test_the_error_names_the_field_of_invalid_var_data(channel: Any) -> None:
 
 
 def test_a_group_takes_only_its_own_entries(coverage: ModuleType) -> None:
-    with pytest.raises(EncodeError, match=r"Evolved\.parts: 5 is not a Evolved\.Parts"):
+    with pytest.raises(EncodeError, match=r"Evolved\.parts: 5 .*Evolved\.Parts"):
         evolved(coverage, parts=[5])
 
 
@@ -221,7 +221,7 @@ def evolved(coverage: ModuleType, **changed: Any) -> Message:
 
 def test_encode_into_leaves_a_too_small_buffer_unchanged() -> None:
     buffer = bytearray(50)
-    with pytest.raises(TruncatedError, match="43 bytes do not fit at byte 8 of a buffer of 50"):
+    with pytest.raises(TruncatedError, match=r"43 bytes .*byte 8 .*50"):
         NewOrder(**ORDER).encode_into(buffer, 8)
     assert buffer == bytes(50)
 

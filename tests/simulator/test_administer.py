@@ -7,6 +7,8 @@ import pytest
 from seriatim import administer
 from seriatim.engine import EventKind, Instrument
 from seriatim.errors import CommandRejected
+from seriatim.schemas import RejectReason
+from tests.refusals import has_reason
 
 
 @pytest.mark.seriatim(seeds=3, clients=0, faults=("cut", "twice"))
@@ -15,5 +17,5 @@ def test_a_command_is_executed_or_raises(simulated_venue):
     # After a broken connection, or for a duplicate, the outcome arrives instead of the event.
     event, *_ = administer(operator, Instrument(7, "OAK", Decimal("0.01"), Decimal(1)))
     assert event["kind"] in (EventKind.INSTRUMENT_DEFINED, EventKind.OUTCOME)
-    with pytest.raises(CommandRejected, match="define instrument was rejected: an instrument with this id"):
+    with pytest.raises(CommandRejected, check=has_reason(RejectReason.INSTRUMENT_EXISTS)):
         administer(operator, Instrument(7, "ELM", Decimal("0.01"), Decimal(1)))

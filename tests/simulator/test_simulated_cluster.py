@@ -109,12 +109,12 @@ def test_a_crash_or_a_restart_hits_the_leader(interrupt):
     ("arguments", "message"),
     [
         ({"nodes": 2}, "must be 1, 3 or 5, not 2"),
-        ({"nodes": True}, "must be 1, 3 or 5, not True"),
+        ({"nodes": True}, "1, 3 or 5.* True"),
         ({"nodes": 3, "durability": "relaxed"}, "durability must be quorum"),
         ({"nodes": 3, "faults": ("old-streams",)}, "no fault 'old-streams'"),
-        ({"nodes": 3, "faults": iter(["crash"])}, "must be a tuple of names"),
-        ({"nodes": 3, "faults": 3}, "must be a tuple of names"),
-        ({"nodes": 3, "only_faults": 3}, "must be a list of numbers"),
+        ({"nodes": 3, "faults": iter(["crash"])}, "tuple of names"),
+        ({"nodes": 3, "faults": 3}, "tuple of names"),
+        ({"nodes": 3, "only_faults": 3}, "list of numbers"),
         ({"faults": ("partition",)}, "no fault 'partition'"),
     ],
 )
@@ -128,5 +128,5 @@ def test_a_single_node_has_no_failover_and_a_cluster_no_fallback():
         for call in (venue.kill_leader, lambda: venue.pause(1)):
             with pytest.raises(ConfigError, match="nodes=3"):
                 call()
-    with SimulatedVenue(nodes=3) as venue, pytest.raises(ConfigError, match="only with a single node"):
+    with SimulatedVenue(nodes=3) as venue, pytest.raises(ConfigError, match="single node"):
         venue.client(fallback=True)

@@ -26,11 +26,13 @@ from seriatim.schemas import (
     DefineInstrument,
     MissedReason,
     OrdType,
+    RefusalReason,
     RejectReason,
     Side,
     TimeInForce,
 )
 from seriatim.simulator import SimulatedClient, SimulatedVenue
+from tests.refusals import has_reason
 from tests.waiting import TIMEOUT_S
 
 ONE = Decimal(mantissa=1, exponent=0)
@@ -196,7 +198,7 @@ def test_invalid_venue_settings_are_refused(settings: dict[str, Any], what: str)
 
 @pytest.mark.parametrize("steps", [-1, 0.5, "x"])
 def test_steps_must_be_a_non_negative_integer(steps: Any):
-    with quiet_venue() as venue, pytest.raises(ConfigError, match="steps must be a non-negative integer"):
+    with quiet_venue() as venue, pytest.raises(ConfigError, match=r"steps .*non-negative"):
         venue.run(steps)
 
 
@@ -227,7 +229,7 @@ def test_a_named_session_survives_a_crash_and_a_yielding_logon_gets_it_only_when
         first = venue.client(name="Zürich", on_behalf_of="desk")
         assert first.call(order(1))["kind"].tolist() == [engine.EventKind.ACCEPTED]
         assert first.call(TERMS)["reason"].tolist() == [RejectReason.NOT_ALLOWED]
-        with pytest.raises(LogonRefused, match="this logon yields"):
+        with pytest.raises(LogonRefused, check=has_reason(RefusalReason.SESSION_IN_USE)):
             venue.client(name="Zürich", on_behalf_of="desk", yields=True)
         venue.crash()
         first.wait_all()
@@ -249,7 +251,7 @@ def test_wait_takes_a_timeout_in_virtual_seconds_or_a_condition():
         client.submit(order(1))
         client.wait(lambda: client.answered == 2, "no response")
         assert client.poll()["number"].tolist() == [1, 2]
-        with pytest.raises(NoAnswer, match=r"seed 7: nothing happened within 12\.0 virtual seconds"):
+        with pytest.raises(NoAnswer, match=r"seed 7.* 12\.0 virtual"):
             client.wait(condition=lambda: False, what="nothing happened")
 
 

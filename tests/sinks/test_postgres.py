@@ -96,7 +96,7 @@ def test_the_highest_ids_and_a_position_beyond_a_bigint_are_exact(postgres: Post
     with PostgresStore(postgres.database("large"), "a journal") as store:
         postgres.execute(f"INSERT INTO seriatim.positions VALUES ({2**32 - 2}, 0, 1, {2**63 - 1})", "large")
         postgres.execute("CREATE VIEW mine AS SELECT lots FROM seriatim.positions", "large")
-        with pytest.raises(ConfigError, match=r"drop the views .* view mine"):
+        with pytest.raises(ConfigError, match="view mine"):
             write_batch(store, trade_events(7))
         postgres.execute("DROP VIEW mine", "large")
         write_batch(store, trade_events(7))

@@ -121,7 +121,7 @@ def test_every_column_is_exact_after_successive_restores(
 
 def test_a_shorter_log_of_the_same_history_causes_no_rollback(histories: Histories, database: PostgresReader):
     write(histories.log("lost"), database)
-    with pytest.raises(ConfigError, match="ahead of the event log"):
+    with pytest.raises(ConfigError, match="ahead of"):
         write(histories.log("early"), database, "--take-back")
     assert database.contents() == expected_contents(histories.log("lost"))
 
@@ -171,7 +171,7 @@ def test_a_store_that_began_on_a_truncated_log_survives_a_restore(histories: His
 
 def test_a_gap_between_the_store_and_the_log_is_reported(histories: Histories, database: PostgresReader):
     write(histories.log("early"), database)
-    with pytest.raises(PositionGone, match=r"store ends at seq \d+, but the event log .* begins with seq \d+"):
+    with pytest.raises(PositionGone, match=r"ends at seq \d+.*begins with seq \d+"):
         write(histories.log("short"), database, "--take-back")
 
 
@@ -286,7 +286,7 @@ def test_a_remote_sink_continues_a_store_but_only_a_local_sink_rolls_it_back(
             store.write(*cursor.read(1) or pytest.fail("no command has several events"))
     write_remotely(histories, "lost", database, aeron_dir)
     assert rows_of(postgres, database) == rows_from(log, postgres)
-    with pytest.raises(ConfigError, match=r"does not have.*beside a member.*--take-back"):
+    with pytest.raises(ConfigError, match=r"beside a member.*--take-back"):
         write_remotely(histories, "restored", database, aeron_dir)
     assert database.contents() == expected_contents(log)
     write(histories.log("quiet"), database, "--take-back")

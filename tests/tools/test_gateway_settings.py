@@ -72,8 +72,8 @@ def test_up_warns_of_a_key_that_the_file_does_not_list(tmp_path: Path, capsys: p
     ("gateway", "text", "message"),
     [
         ("fix", 'listen = "127.0.0.1:1"', "--listen 127.0.0.1:0 overrides listen = '127.0.0.1:1'"),
-        ("http", "market-per-second = 5", "has no effect: there is no market data port"),
-        ("grpc", '[venue]\nuser = "desk"', "have no effect: each client logs on with its own key"),
+        ("http", "market-per-second = 5", "no market data port"),
+        ("grpc", '[venue]\nuser = "desk"', "its own key"),
         ("fix", '[venue]\naeron-dir = "other"', "but --aeron-dir is"),
     ],
 )

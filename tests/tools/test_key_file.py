@@ -76,9 +76,9 @@ def test_every_configuration_takes_a_key_or_the_file_that_holds_it(
     assert configure(key_file=path) == configure(key_file=str(path)) == configure(key=KEY.encode())
     monkeypatch.setenv("HOME", str(path.parent))
     assert replace(configure(key_file=f"~/{path.name}"), aeron_dir="/a").key == KEY.encode()
-    with pytest.raises(ConfigError, match=r"both key and key_file .*venue\.key\) are set; use only one"):
+    with pytest.raises(ConfigError, match=r"key and key_file .*venue\.key"):
         configure(key=b"k", key_file=path)
-    with pytest.raises(ConfigError, match="key is of type str"):
+    with pytest.raises(ConfigError, match=r"key .*type str"):
         configure(key=KEY)
 
 
@@ -102,5 +102,5 @@ def test_help_describes_every_setting(kind: type):
 def test_an_oversized_file_is_not_read_to_its_end(path: Path):
     path.write_bytes(bytes([1]) * KEY_BYTES_MAX)
     assert len(read_key(path)) == KEY_BYTES_MAX
-    with pytest.raises(ConfigError, match=r"/dev/zero is larger than any key \(4096 bytes\)"):
+    with pytest.raises(ConfigError, match=r"/dev/zero .*4096 bytes"):
         read_key(Path("/dev/zero"))

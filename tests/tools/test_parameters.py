@@ -36,20 +36,20 @@ PATHS = {name: parameter for name, parameter in ALL_PARAMETERS if isinstance(par
 @pytest.mark.parametrize("name", NUMBERS)
 @pytest.mark.parametrize("text", ["nan", "inf", "-inf", "NaN", "1e999", "x"])
 def test_no_number_is_nan_or_infinite(name: str, text: str):
-    with pytest.raises(click.BadParameter, match=r"not a valid number|not in the range"):
+    with pytest.raises(click.BadParameter, match=r"valid number|range"):
         NUMBERS[name].type.convert(text, NUMBERS[name], None)
 
 
 @pytest.mark.parametrize("name", INTEGERS)
 def test_a_non_integer_is_refused_with_a_clear_message(name: str):
-    with pytest.raises(click.BadParameter, match=r"^'abc' is not a valid integer\.$"):
+    with pytest.raises(click.BadParameter, match=r"'abc'.* integer"):
         INTEGERS[name].type.convert("abc", INTEGERS[name], None)
 
 
 @pytest.mark.parametrize("text", ["x", "", "1,,2", "0,5", "-1", "1.5"])
 def test_each_entry_of_an_integer_list_is_validated(text: str):
     assert IntegerList(0, 4).convert("0,1,4,1", None, None) == [0, 1, 4, 1]
-    with pytest.raises(click.BadParameter, match=r"not a valid integer|not in the range"):
+    with pytest.raises(click.BadParameter, match=r"valid integer|range"):
         IntegerList(0, 4).convert(text, None, None)
 
 

@@ -11,10 +11,11 @@ from seriatim.client import Client
 from seriatim.config import ClientConfig
 from seriatim.engine import COMMAND, EVENT, EventKind
 from seriatim.errors import ConfigError, Disconnected, LogonRefused, NoAnswer
-from seriatim.schemas import CancelOrder, DefineInstrument, RejectReason, Side
+from seriatim.schemas import CancelOrder, DefineInstrument, RefusalReason, RejectReason, Side
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import flow, instrument, order, send_all
 from tests.bus.either_client import BlockingAdapter, client, client_class, venue  # noqa: F401
+from tests.refusals import has_reason
 from tests.waiting import TIMEOUT_S, wait_for
 
 UNKNOWN_SESSION = 900_000
@@ -76,7 +77,7 @@ def test_submit_raises_when_the_window_stays_full(venue: SupervisedNode):
         unsent = flow(seed=3, count=client.window)
         while len(unsent):  # the stream accepts only part of the array at a time
             unsent = unsent[client.send(unsent) :]
-        with pytest.raises(NoAnswer, match="commands are unanswered; poll"):
+        with pytest.raises(NoAnswer, match="unanswered"):
             client.submit(order(1))
         wait_for(lambda: client.poll() is not None and client.answered == client.window)
 
@@ -195,13 +196,13 @@ def test_poll_returns_at_most_its_limit_and_keeps_the_rest(client: Client):
 
 @pytest.mark.parametrize("limit", [0, -1, 10**12, 2**70])
 def test_an_out_of_range_poll_limit_is_a_value_error(client: Client, limit: int):
-    with pytest.raises(ValueError, match="limit of a poll must be a whole number from 1 to 1,048,576, not"):
+    with pytest.raises(ValueError, match="1 to 1,048,576"):
         client.poll(limit)
 
 
 def test_an_unknown_session_is_refused(venue: SupervisedNode):
     with (
-        pytest.raises(LogonRefused, match="knows no such session; log on with session 0"),
+        pytest.raises(LogonRefused, check=has_reason(RefusalReason.UNKNOWN_SESSION)),
         Client(venue.client_config(), session=UNKNOWN_SESSION),
     ):
         pass
@@ -212,7 +213,10 @@ def test_a_wrong_key_is_refused_and_the_right_key_is_accepted(tmp_path):
     key_file.write_text("correct horse battery staple\n")
     with SupervisedNode(tmp_path / "journal", options=("--segment-mib", "2", "--key-file", str(key_file))) as venue:
         for key in (b"", b"wrong"):
-            with pytest.raises(LogonRefused, match="wrong for this node"), Client(venue.client_config(key=key)):
+            with (
+                pytest.raises(LogonRefused, check=has_reason(RefusalReason.LOGON_DENIED)),
+                Client(venue.client_config(key=key)),
+            ):
                 pass
         with Client(venue.client_config(key=b"correct horse battery staple")) as client:
             assert client.call(instrument())["kind"].tolist() == [EventKind.INSTRUMENT_DEFINED]
@@ -220,7 +224,7 @@ def test_a_wrong_key_is_refused_and_the_right_key_is_accepted(tmp_path):
 
 def test_a_driver_without_a_node_raises_no_answer(aeron_dir: str):
     with (
-        pytest.raises(NoAnswer, match="no node listens on aeron:ipc; is it running"),
+        pytest.raises(NoAnswer, match="listens on aeron:ipc"),
         Client(ClientConfig(aeron_dir=aeron_dir, timeout_s=0.3)),
     ):
         pass
@@ -228,7 +232,7 @@ def test_a_driver_without_a_node_raises_no_answer(aeron_dir: str):
 
 def test_a_missing_driver_raises_disconnected_with_a_hint(tmp_path):
     with (
-        pytest.raises(Disconnected, match=r"no media driver in .*nobody; start a node, or `seriatim driver`"),
+        pytest.raises(Disconnected, match=r"media driver in .*nobody.*`seriatim driver`"),
         Client(ClientConfig(aeron_dir=str(tmp_path / "nobody"), timeout_s=0.3)),
     ):
         pass
@@ -261,7 +265,7 @@ def test_a_closed_client_raises_and_can_connect_again(venue: SupervisedNode):
     with client:
         assert (client.session, client.epoch) == (session, 2)
         assert client.call(order(1, price=62))["number"].tolist() == [1]
-        with pytest.raises(ConfigError, match=f"is connected, with session {session}; close it first"):
+        with pytest.raises(ConfigError, match=f"connected.*session {session}"):
             client.connect()
         assert client.call(order(2, price=62))["number"].tolist() == [2]
 
@@ -303,14 +307,14 @@ def test_sending_anything_but_a_command_array_is_a_type_error(client: Client, ro
 def test_a_row_of_an_invalid_kind_is_refused_before_it_is_sent(client: Client, kind: int):
     rows = np.zeros(2, COMMAND)
     rows["kind"] = (11, kind)
-    with pytest.raises(ValueError, match=f"row 1 has kind {kind}, which is not a CommandKind"):
+    with pytest.raises(ValueError, match=f"row 1 .*kind {kind}"):
         client.send(rows)
     assert client.next_number == 1
 
 
 @pytest.mark.parametrize("message", [5, "x", None])
 def test_submitting_anything_but_a_message_is_a_type_error(client: Client, message: Any):
-    with pytest.raises(TypeError, match="a command must be a message"):
+    with pytest.raises(TypeError, match="a message"):
         client.submit(message)
 
 

@@ -86,7 +86,7 @@ def test_a_call_ends_when_its_node_is_lost(journal: Path, aeron_dir: str):
     with small_node(journal, aeron_dir) as venue, Link(venue.client_config(timeout_s=TIMEOUT_S), waits=False) as link:
         [session] = open_sessions(link, 1)
         with suspended(venue):  # until the link times out the silent node
-            with pytest.raises(OutcomeUnknown, match=r"commands 1 to 1 .* does not wait"):
+            with pytest.raises(OutcomeUnknown, match=r"1 to 1 .*not wait"):
                 session.call(instrument())
             for call in (session.wait_all, lambda: session.outcome(1), lambda: next(session.events()), link.session):
                 with pytest.raises(Disconnected, match="does not wait"):

@@ -112,7 +112,7 @@ def test_taking_over_a_links_session_does_not_affect_its_other_sessions(venue: S
 
 def test_a_refused_logon_reports_its_reason_and_does_not_affect_other_sessions(link: Link):
     session = link.session()
-    with pytest.raises(LogonRefused, match="no such session") as refused:
+    with pytest.raises(LogonRefused) as refused:
         link.session(session=1_000_000)
     assert refused.value.reason is RefusalReason.UNKNOWN_SESSION
     assert session.call(order(1, price=3))["number"].tolist() == [1]

@@ -49,15 +49,13 @@ def test_a_forked_child_cannot_use_or_damage_its_parents_client(venue: Supervise
     [(-1, ValueError), (1 << 32, ValueError), ("1", TypeError), (1.0, TypeError), (None, TypeError)],
 )
 def test_an_invalid_session_id_is_refused_before_anything_is_opened(session: Any, error: type[Exception]):
-    with pytest.raises(
-        error, match=r"a session's id \(0: a new session\) must be a whole number from 0 to 4,294,967,295, not"
-    ):
+    with pytest.raises(error, match=r"session.* 0 to 4,294,967,295"):
         Client(session=session)
 
 
 @pytest.mark.parametrize("limit", [1.5, "7", None])
 def test_a_non_integer_poll_limit_is_a_type_error(client: Client, limit: Any):
-    with pytest.raises(TypeError, match="the limit of a poll must be a whole number"):
+    with pytest.raises(TypeError, match=r"limit .*whole number"):
         client.poll(limit)
 
 

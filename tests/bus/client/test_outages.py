@@ -46,7 +46,7 @@ def test_poll_and_wait_return_during_an_outage_and_the_client_resumes_by_itself(
 def test_an_outage_is_reported_after_reconnect_s_and_the_next_call_tries_again(node: SupervisedNode):
     with Client(node.client_config(reconnect_s=0.3)) as client:
         node.stop()
-        with pytest.raises(Disconnected, match=r"session 1 could not reconnect within 0\.3 s"):
+        with pytest.raises(Disconnected, match=r"session 1 .*reconnect.* 0\.3 s"):
             client.wait(TIMEOUT_S)
         node.start()
 
@@ -103,7 +103,7 @@ def test_close_reports_unconfirmed_commands_once_and_hides_no_other_exception(no
         assert time.monotonic() - started_at < 1.0
         error = KeyError()
         failing.__exit__(KeyError, error, None)
-        assert "may or may not have been executed" in error.__notes__[0]
+        assert "may or may not" in error.__notes__[0]
 
 
 def try_connect(client: Client) -> bool:

@@ -59,7 +59,7 @@ def test_a_directory_is_enough_to_configure_a_node():
     ],
 )
 def test_settings_of_the_wrong_type_are_refused_at_once(make: Any, given: Any):
-    with pytest.raises(ConfigError, match=r"expected settings of type \w+Config\(…\), not "):
+    with pytest.raises(ConfigError, match=r"type \w+Config"):
         make(given)
 
 

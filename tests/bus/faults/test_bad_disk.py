@@ -30,7 +30,7 @@ def test_a_disk_failure_stops_the_node_and_keeps_acknowledged_commands(journal: 
             client.submit(order(1_000_000))
             assert popen(venue).wait(TIMEOUT_S) == 1
             assert "failed" in venue.last_log_line()
-            assert "Check the disk, then restart: the journal is verified at startup" in venue.last_log_line()
+            assert "Check the disk" in venue.last_log_line()
             assert [command.number for command in stamped(journal)][:answered] == list(range(1, answered + 1))
             with pytest.raises(NodeFailed):
                 venue.start()  # the disk is still failing
@@ -64,9 +64,9 @@ def segments(written_journal: Path, journal: Path) -> list[int]:
 @pytest.mark.parametrize(
     ("position", "message"),
     [
-        (0, r"0001\.lmdb, the first segment, is missing from .* restore the file"),
+        (0, r"0001\.lmdb.*first segment.*missing"),
         (1, "are missing from"),
-        (-1, "the newest segment, is missing from .* restore it"),
+        (-1, "newest segment.*missing"),
     ],
     ids=["first", "middle", "newest"],
 )

@@ -255,7 +255,7 @@ def test_a_session_unknown_to_the_new_node_is_refused_at_once(tmp_path: Path):
         first.kill()
         with small_node(tmp_path / "other", driver):
             start_s = time.monotonic()
-            with pytest.raises(LogonRefused, match="knows no such session") as refused:
+            with pytest.raises(LogonRefused) as refused:
                 wait_for(lambda: len(client.poll()))
             assert refused.value.reason is RefusalReason.UNKNOWN_SESSION
             assert time.monotonic() - start_s < client.config.reconnect_s / 2

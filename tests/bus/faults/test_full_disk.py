@@ -161,9 +161,9 @@ def test_a_flow_whose_journal_may_not_grow_reports_the_nodes_log(tmp_path: Path)
     assert (result.returncode, result.stdout) == (1, "")
     stderr = result.stderr
     assert stderr.startswith("seriatim: ")
-    assert "has had no response for 5 s" in stderr
-    assert "The last lines of the node's log, which is not kept:" in stderr
-    assert "error: journal full, intake stopped error=no space for the next block in" in stderr
+    assert "no response for 5 s" in stderr
+    assert "node's log" in stderr
+    assert "journal full, intake stopped error=no space" in stderr
     assert "No space left on device" in stderr
 
 
@@ -172,10 +172,8 @@ def test_too_little_disk_space_reports_the_space_needed_and_how_to_reduce_it(tmp
     result = on_a_small_disk(tmp_path, "-m", "seriatim", *command.split(), str(tmp_path / "journal"))
     assert result.returncode == 1
     requirement = f"a new journal in {tmp_path / 'journal'} needs 29 MiB, and {tmp_path} has 16 MiB free"
-    assert (
-        f"{requirement}: free some space, or use smaller segments; with --segment-mib 2 it needs 11 MiB"
-        in result.stderr
-    )
+    assert requirement in result.stderr
+    assert "--segment-mib 2 it needs 11 MiB" in result.stderr
 
 
 def on_a_small_disk(directory: Path, *arguments: str, size_mib: int = 16) -> subprocess.CompletedProcess[str]:

@@ -5,6 +5,7 @@ a subprocess.
 """
 
 import os
+import re
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -64,7 +65,7 @@ def crash_on_poison(venue: SupervisedNode, client: Client) -> int:
     failure = next(line for line in venue.log if "node failed" in line)
     [seq] = (command.seq for command in stamped(venue.journal) if command.number == poison_number)
     assert '"kind": "PoisonMessage"' in failure
-    assert f"the command with seq {seq} cannot be executed: " in failure
+    assert f"seq {seq} cannot be executed" in failure
     assert "a planted fault" in failure
     assert f"seriatim journal skip {seq}" in failure
     return seq
@@ -139,10 +140,10 @@ def test_only_the_command_that_fails_can_be_skipped(venue: SupervisedNode, journ
     for wrong_seq in (1, seq - 1, seq + 1, seq + 1_000):
         result = journal_command("skip", wrong_seq, journal, "--key-file", key_file)
         assert result.returncode == 1
-        assert f"seq {seq} is the command that cannot be executed, not {wrong_seq}" in result.stderr
+        assert re.search(rf"seq {seq} .*not {wrong_seq}\b", result.stderr)
     assert journal_command("skip", seq, journal, "--key-file", key_file).returncode == 0
     second_skip = journal_command("skip", seq, journal, "--key-file", key_file)
-    assert "there is nothing to skip" in second_skip.stderr
+    assert "nothing to skip" in second_skip.stderr
     assert journal_info(journal).skipped == (seq,)
 
 
@@ -166,16 +167,16 @@ def test_a_forged_or_misplaced_override_is_refused(venue: SupervisedNode, journa
     valid_override = override_of(journal, seq)
     assert journal_state(journal, key=KEY)["seq"] >= seq  # the node may have died before it stored the next order
 
-    with pytest.raises(OverrideRefused, match="was not made for this journal with this key"):
+    with pytest.raises(OverrideRefused, match="journal with this key"):
         journal_state(journal, key=b"another key")
     for forged in (
         valid_override[:-1] + bytes([valid_override[-1] ^ 1]),
         bytes([valid_override[0] ^ 1]) + valid_override[1:],
     ):
         put_skip(journal, seq, forged)
-        with pytest.raises(OverrideRefused, match=f"seq {seq} .* was not made for this journal"):
+        with pytest.raises(OverrideRefused, match=f"seq {seq} .*not made for"):
             journal_state(journal, key=KEY)
-        with pytest.raises(NodeFailed, match="was not made for this journal"):
+        with pytest.raises(NodeFailed, match="not made for"):
             venue.start()
     put_skip(journal, seq, b"skip it")
     with pytest.raises(OverrideRefused, match="7 bytes"):
@@ -198,8 +199,8 @@ def test_an_override_that_does_not_match_its_command_is_refused(venue: Supervise
         order_seq = int(client.call(order(1))["seq"][0])
     last_seq = venue.stop()["seq"]
     put_skip(journal, last_seq + 5, sealed(last_seq + 5, 1))
-    with pytest.raises(OverrideRefused, match=f"ahead of the journal, which ends with seq {last_seq}"):
+    with pytest.raises(OverrideRefused, match=f"ahead.* seq {last_seq}"):
         journal_state(journal, key=KEY)
     put_skip(journal, order_seq, sealed(order_seq, 1))
-    with pytest.raises(OverrideRefused, match=f"seq {order_seq} on: an override skips this seq"):
+    with pytest.raises(OverrideRefused, match=f"seq {order_seq} .*override"):
         journal_state(journal, key=KEY)

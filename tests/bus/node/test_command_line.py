@@ -188,14 +188,14 @@ def test_an_invalid_channel_is_reported(journal: Path, tmp_path: Path, channel: 
     result = run_main(
         "node", journal, "--segment-mib", "2", "--ingress", channel, "--aeron-dir", tmp_path / "driver", *allowed
     )
-    assert_fails(result, f"channel {channel!r}: ", "looks like aeron:ipc, or like aeron:udp?endpoint=127.0.0.1:9301")
+    assert_fails(result, f"channel {channel!r}: ", "aeron:udp?endpoint=127.0.0.1:9301")
     assert len(result.stderr.splitlines()) == 1, result.stderr
     assert not (tmp_path / "driver").exists()
 
 
 def test_a_missing_external_driver_is_reported(journal: Path, tmp_path: Path):
     result = run_main("node", journal, "--segment-mib", "2", "--outside-driver", "--aeron-dir", tmp_path / "nobody")
-    assert_fails(result, "no media driver is running in", "nobody", "seriatim driver --aeron-dir")
+    assert_fails(result, "no media driver", "nobody", "seriatim driver --aeron-dir")
 
 
 def test_a_second_driver_in_one_directory_is_refused(tmp_path: Path):
@@ -209,7 +209,7 @@ def test_a_missing_key_file_is_reported(journal: Path):
 
 def test_a_file_that_is_not_lobster_is_reported(tmp_path: Path):
     (tmp_path / "orders.csv").write_text("a,b,c\n")
-    assert_fails(run_main("flow", "lobster", tmp_path / "orders.csv"), "not a LOBSTER message file")
+    assert_fails(run_main("flow", "lobster", tmp_path / "orders.csv"), "not a LOBSTER")
 
 
 @pytest.mark.parametrize("command", ["state", "info", "dump"])

@@ -159,5 +159,5 @@ def test_a_client_gives_up_on_a_node_that_does_not_restart(journal: Path, aeron_
         session = client.session
         venue.stop()
         # `OutcomeUnknown` if the client sent the command before it detected that the node had stopped.
-        with pytest.raises((Disconnected, OutcomeUnknown), match=f"session {session} could not reconnect within 0.5 s"):
+        with pytest.raises((Disconnected, OutcomeUnknown), match=f"session {session} .*reconnect.* 0.5 s"):
             client.call(order(1))

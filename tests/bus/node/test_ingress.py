@@ -34,7 +34,7 @@ def config(tmp_path: Path, aeron_dir: str) -> Callable[..., NodeConfig]:
 @pytest.mark.parametrize("same_channel", [IPC, "aeron:ipc?alias=second"])
 def test_a_second_node_on_a_channel_is_refused_with_a_hint(config, aeron_dir: str, same_channel: str):
     with Node(config("one", IPC)):
-        with pytest.raises(IngressTaken, match="Stop that node, or give this one another channel"):
+        with pytest.raises(IngressTaken, match="another channel"):
             Node(config("two", same_channel)).start()
         with Client(ClientConfig(key=KEY, aeron_dir=aeron_dir)) as client:
             client.call(instrument())

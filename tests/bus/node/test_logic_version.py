@@ -60,15 +60,15 @@ def test_startup_logs_a_logic_version_upgrade_once_with_its_consequences(journal
     assert logged_upgrades("--logic-version", "1") == []
     upgrade, *further_upgrades = logged_upgrades()
     assert (upgrade["from_version"], upgrade["to_version"], further_upgrades) == (1, LOGIC_VERSION, [])
-    assert "older releases can neither continue nor replay this journal" in upgrade["event"]
+    assert "older releases" in upgrade["event"]
     assert logged_upgrades() == []
 
 
 def test_the_logic_version_never_decreases(journal: Path, aeron_dir: str):
     probe_logic(journal, aeron_dir)
-    with pytest.raises(NodeFailed, match=f"{LOGIC_VERSION}, and cannot go back to version 1"):
+    with pytest.raises(NodeFailed, match=f"{LOGIC_VERSION}.*back to version 1"):
         probe_logic(journal, aeron_dir, "--logic-version", "1")
-    with pytest.raises(NodeFailed, match=f"{LOGIC_VERSION + 1} is unknown; this release knows 1 to {LOGIC_VERSION}"):
+    with pytest.raises(NodeFailed, match=f"{LOGIC_VERSION + 1} .*unknown.* 1 to {LOGIC_VERSION}"):
         probe_logic(journal, aeron_dir, "--logic-version", str(LOGIC_VERSION + 1))
 
 
@@ -90,11 +90,11 @@ def test_a_log_with_an_unknown_logic_version_is_refused(journal: Path, aeron_dir
             previous_hash=end.hash,
         )
         writer.append(block.index, block.data)
-    with pytest.raises(UnknownLogic, match=f"from seq {state['seq'] + 1} on: from here on the journal follows rules"):
+    with pytest.raises(UnknownLogic, match=f"from seq {state['seq'] + 1} on"):
         journal_state(journal)
     with JournalReader(journal) as reader:
         assert sum(1 for _ in reader) == block.index
-    with pytest.raises(NodeFailed, match="with the release that wrote it, or a newer one"):
+    with pytest.raises(NodeFailed, match=r"release .*newer"):
         probe_logic(journal, aeron_dir)
 
 

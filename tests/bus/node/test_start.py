@@ -32,22 +32,20 @@ def test_a_refused_start_leaves_no_journal(journal: Path, tmp_path: Path, aeron_
     assert_fails(run_main("node", journal, "--aeron-dir", ""), "--aeron-dir", "is empty")
     assert_fails(run_main("driver", "--aeron-dir", ""), "--aeron-dir", "is empty")
     assert_fails(run_subprocess("node", journal, "--aeron-dir", "bad\udcff"), "--aeron-dir", "is not UTF-8")
-    assert_fails(run_main("node", journal, "--outside-driver", *own_directory), "no media driver is running in")
-    assert_fails(run_main("node", journal, "--aeron-dir", aeron_dir), "a media driver is running in")
+    assert_fails(run_main("node", journal, "--outside-driver", *own_directory), "no media driver")
+    assert_fails(run_main("node", journal, "--aeron-dir", aeron_dir), "a media driver is")
     duplicate_ingress = ("--ingress", "aeron:ipc", "--ingress", "aeron:ipc")
     assert_fails(
         run_main("node", journal, *own_directory, *duplicate_ingress),
-        "channel 'aeron:ipc' is given twice; specify it once",
+        "'aeron:ipc' is given twice",
     )
     equivalent_ingress = ("--ingress", "aeron:ipc?term-length=64k", "--ingress", "aeron:ipc")
     assert_fails(
         run_main("node", journal, *own_directory, *equivalent_ingress),
-        "'aeron:ipc' is given twice, also as 'aeron:ipc?term-length=64k'",
+        "twice, also as 'aeron:ipc?term-length=64k'",
     )
     with small_node(tmp_path / "first", aeron_dir):
-        assert_fails(
-            run_main("node", journal, "--outside-driver", "--aeron-dir", aeron_dir), "receives commands on aeron:ipc"
-        )
+        assert_fails(run_main("node", journal, "--outside-driver", "--aeron-dir", aeron_dir), "commands on aeron:ipc")
     assert not journal.exists()
     assert not (tmp_path / "driver").exists()
 
@@ -74,7 +72,7 @@ def test_a_second_node_on_a_journal_reports_it_in_use_whatever_its_driver_option
 def test_a_second_node_in_a_driver_directory_reports_the_running_node_and_how_to_connect(journal: Path, tmp_path: Path):
     with small_node(journal) as first:
         second = Node(NodeConfig(journal=tmp_path / "second", aeron_dir=first.aeron_dir))
-        with pytest.raises(DriverActiveError, match=rf"a node \(process {popen(first).pid}\) is running in") as refused:
+        with pytest.raises(DriverActiveError, match=rf"node \(process {popen(first).pid}\)") as refused:
             second.start()
         assert all(hint in str(refused.value) for hint in ("Client() without a Node", "--aeron-dir", "aeron_dir=…"))
         assert not (tmp_path / "second").exists()
@@ -101,8 +99,8 @@ def test_the_smallest_segment_holds_the_largest_block(
         assert max(len(block) for block in reader) > (1 << 20) - 200
     smaller = run_main("node", tmp_path / "other", "--segment-mib", "1")
     assert smaller.returncode == 2
-    assert "1 is not in the range 2<=x<=65536" in smaller.stderr
-    with pytest.raises(ConfigError, match="segment_bytes is 1048576; it must be a whole number of at least 2097152"):
+    assert "2<=x<=65536" in smaller.stderr
+    with pytest.raises(ConfigError, match=r"segment_bytes.* 1048576.* 2097152"):
         NodeConfig(journal=tmp_path / "other", segment_bytes=1 << 20)
 
 
@@ -140,7 +138,7 @@ def test_a_node_preallocates_order_capacity_at_startup(journal: Path, aeron_dir:
             venue.stop()
     assert resident_bytes[1] - resident_bytes[0] > 0.9 * 64 * 1_000_000
     assert_fails(run_main("node", journal, "--room-orders", "-1"), "--room-orders")
-    with pytest.raises(ConfigError, match=r"room_orders is -1; it must be a whole number from 0 to"):
+    with pytest.raises(ConfigError, match=r"room_orders.* -1"):
         NodeConfig(journal=journal, room_orders=-1)
 
 

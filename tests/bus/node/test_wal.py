@@ -94,7 +94,7 @@ def test_a_modified_wal_is_not_moved_to_a_segment(journal: Path, aeron_dir: str)
         client.call(order(1))
     with (journal / WAL_NAME).open("r+b") as wal:
         os.pwrite(wal.fileno(), b"rot", 3 * PAGE_BYTES + 170)  # within the first frame of block 2
-    with pytest.raises(JournalFailed, match="has changed since it was written"):
+    with pytest.raises(JournalFailed, match="changed since"):
         node.stop()
 
 

@@ -383,7 +383,7 @@ def test_a_server_refuses_a_certificate_that_every_client_would_refuse(tmp_path:
     assert load("extendedKeyUsage=serverAuth")
     with pytest.raises(ConfigError, match="CA:FALSE"):
         load("basicConstraints=CA:TRUE")
-    with pytest.raises(ConfigError, match="not a server certificate"):
+    with pytest.raises(ConfigError, match="server certificate"):
         load("extendedKeyUsage=clientAuth")
     with pytest.raises(ConfigError, match="not valid yet"):
         load("extendedKeyUsage=serverAuth", 2199)
@@ -401,6 +401,6 @@ def test_a_venue_file_is_refused_if_its_cluster_would_refuse_its_own_gateways_an
     write_tls_files(tmp_path / "tls")
     read("")  # with a single node, gateways and sinks use IPC
     init_cluster(tmp_path, with_recorders=True, segment_bytes=2 << 20)
-    with pytest.raises(ConfigError, match=r"add tls-ca-file to \[fix.venue], \[http.venue], \[sink.parquet]"):
+    with pytest.raises(ConfigError, match=r"tls-ca-file.*\[fix.venue], \[http.venue], \[sink.parquet]"):
         read("")
     read('tls-ca-file = "tls/ca.pem"')

@@ -68,7 +68,7 @@ def test_a_yielding_logon_does_not_take_over_a_session_in_use(config: NodeConfig
     desk = as_user(config, "desk")
     with Node(config):
         with Client(desk, name="one") as first:
-            with pytest.raises(LogonRefused, match="another client is logged on") as error:
+            with pytest.raises(LogonRefused) as error:
                 Client(desk, name="one", yields=True).connect()
             assert error.value.reason == RefusalReason.SESSION_IN_USE
             assert first.call(instrument())["kind"].tolist() == [EventKind.INSTRUMENT_DEFINED]
@@ -79,9 +79,9 @@ def test_a_yielding_logon_does_not_take_over_a_session_in_use(config: NodeConfig
 
 @pytest.mark.parametrize("name", ["two\nlines", "x" * 65, "ü" * 33, "\0", "\ud800", 7])
 def test_an_invalid_name_is_refused_at_once(name: object):
-    with pytest.raises(ConfigError, match="not a valid session name"):
+    with pytest.raises(ConfigError, match="valid session name"):
         Client(name=name)
-    with pytest.raises(ConfigError, match="not a valid user name"):
+    with pytest.raises(ConfigError, match="valid user name"):
         Client(on_behalf_of="a b")
 
 

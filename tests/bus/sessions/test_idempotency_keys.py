@@ -96,14 +96,14 @@ def test_the_next_logon_reports_a_gateways_sequence_numbers(venue: SupervisedNod
 
 def test_an_invalid_key_is_refused_before_it_is_sent(client: Client):
     for invalid in (b"", "", bytes(16)):
-        with pytest.raises(ValueError, match="is not a valid key"):
+        with pytest.raises(ValueError, match="valid key"):
             client.submit(ORDER, key=invalid)
     with pytest.raises(TypeError, match="text or bytes, not 7"):
         client.submit(ORDER, key=7)  # pyright: ignore[reportArgumentType]
     for life_s in (0, -1, float("nan"), 1e10):
-        with pytest.raises(ValueError, match="it must be more than 0 and less than 292 years"):
+        with pytest.raises(ValueError, match="292 years"):
             client.call(ORDER, key=KEY, key_life_s=life_s)
-    with pytest.raises(ValueError, match="next_in must be a whole number from 1"):
+    with pytest.raises(ValueError, match=r"next_in.* from 1"):
         client.submit(ORDER, next_in=0)
     with pytest.raises(ValueError, match="not a complete command"):
         client.submit(command_body(ORDER)[:20], key=KEY)

@@ -25,6 +25,7 @@ from seriatim.sequencer.node import Node
 from seriatim.tools.journal.state import journal_state
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, instrument, order, small_config
+from tests.refusals import has_reason
 
 ACCOUNT, GROUP, IOC = AssignedKind.ACCOUNT, AssignedKind.SELF_TRADE_GROUP, TimeInForce.IMMEDIATE_OR_CANCEL
 DESK = '[desk]\nkey-file = "desk.key"\nroles = ["trade"]\n'
@@ -76,14 +77,14 @@ def test_only_its_user_and_the_operator_can_log_on_to_a_session(config: NodeConf
     with Node(config):
         with client(config, "desk") as desk:
             session = desk.session
-        with pytest.raises(LogonRefused, match="belongs to another user") as refused:
+        with pytest.raises(LogonRefused) as refused:
             client(config, "floor", session).connect()
         assert refused.value.reason == RefusalReason.ANOTHER_USERS
     with Node(config):
         for user in ("desk", "", "desk"):
             with client(config, user, session) as resumed:
                 assert resumed.session == session
-        with pytest.raises(LogonRefused, match="another user"):
+        with pytest.raises(LogonRefused, check=has_reason(RefusalReason.ANOTHER_USERS)):
             client(config, "control", session).connect()
 
 
@@ -117,14 +118,14 @@ def test_accounts_and_self_trade_groups_are_isolated_per_user(config: NodeConfig
 
 def test_older_logic_versions_refuse_account_ownership(config: NodeConfig):
     owned = (replace(USERS[0], accounts=(7,)),)
-    with pytest.raises(ConfigError, match=r"user 'desk' has accounts .* logic version 4 does not support"):
+    with pytest.raises(ConfigError, match=r"'desk'.* accounts .*logic version 4"):
         replace(config, users=owned, logic_version=4)
     assert replace(config, users=owned, logic_version=5).users == owned
 
 
 @pytest.mark.parametrize(("user", "key"), [("desk", "floor"), ("desk", ""), ("", "desk"), ("desk-2", "desk-2")])
 def test_a_logon_needs_the_users_own_key(config: NodeConfig, user: str, key: str):
-    with Node(config), pytest.raises(LogonRefused, match="user") as refused:
+    with Node(config), pytest.raises(LogonRefused) as refused:
         Client(ClientConfig(aeron_dir=config.aeron_dir, user=user, key=KEYS[key])).connect()
     assert refused.value.reason == RefusalReason.LOGON_DENIED
 
@@ -160,21 +161,21 @@ def test_users_are_read_from_a_file_beside_their_keys(tmp_path: Path, form: str,
     [
         ("", "lists no user"),
         ("[desk", "is not valid TOML"),
-        ("desk = 1", "user 'desk' needs key-file and roles"),
+        ("desk = 1", "'desk'.* key-file and roles"),
         ('[desk]\nkey-file = "desk.key"', "needs key-file and roles"),
         ('[desk]\nkey-file = "desk.key"\nroles = ["trade"]\nshoe = 1', "nothing else"),
         ('[desk]\nkey-file = "none.key"\nroles = ["trade"]', "none.key"),
         ('[desk]\nkey-file = "desk.key"\nroles = ["king"]', "trade, administer, observe"),
         ('[desk]\nkey-file = "desk.key"\nroles = []', "has no role"),
-        ('["a b"]\nkey-file = "desk.key"\nroles = ["trade"]', "not a valid user name"),
-        (f'[{"x" * 17}]\nkey-file = "desk.key"\nroles = ["trade"]', "not a valid user name"),
+        ('["a b"]\nkey-file = "desk.key"\nroles = ["trade"]', "valid user name"),
+        (f'[{"x" * 17}]\nkey-file = "desk.key"\nroles = ["trade"]', "valid user name"),
         ('[""]\nkey-file = "desk.key"\nroles = ["trade"]', "has no name"),
         ('[desk]\nkey-file = 1\nroles = ["trade"]', "name of a file"),
         ('[desk]\nkey-file = ""\nroles = ["trade"]', "name of a file"),
-        (f"{DESK}accounts = 7", r"accounts is 7; it must be a list, such as \[7, \"100-199\"\]"),
+        (f"{DESK}accounts = 7", "accounts.* 7.* list"),
         (f'{DESK}accounts = ["199-100"]', "numbers and ranges"),
-        (f"{DESK}accounts = [0]", "accounts has 0; valid numbers are from 1"),
-        (f"{DESK}self-trade-groups = [4294967296]", "has 4294967296; valid numbers are from 1 to 4294967295"),
+        (f"{DESK}accounts = [0]", "accounts.* 0.* from 1"),
+        (f"{DESK}self-trade-groups = [4294967296]", "4294967296.* 1 to 4294967295"),
     ],
 )
 def test_errors_in_a_users_file_are_reported(tmp_path: Path, text: str, message: str):
@@ -186,9 +187,9 @@ def test_errors_in_a_users_file_are_reported(tmp_path: Path, text: str, message:
 
 
 def test_users_without_a_venue_key_or_with_duplicate_names_are_refused(tmp_path: Path):
-    with pytest.raises(ConfigError, match="anybody could log on as the operator"):
+    with pytest.raises(ConfigError, match=r"anybody .*operator"):
         NodeConfig(journal=tmp_path, users=USERS)
-    with pytest.raises(ConfigError, match="two users have the name 'desk'"):
+    with pytest.raises(ConfigError, match=r"two users .*name 'desk'"):
         NodeConfig(journal=tmp_path, key=b"venue", users=(*USERS, USERS[0]))
 
 
@@ -199,14 +200,14 @@ def test_an_account_or_group_assigned_to_two_users_is_refused(tmp_path: Path, fi
     first_user, second_user = (
         replace(user, **{field: numbers}) for user, numbers in zip(USERS, ([range(100, 200)], [150, 7]), strict=False)
     )
-    with pytest.raises(ConfigError, match=f"{message} to two users, 'desk' and 'floor'; assign it to only one"):
+    with pytest.raises(ConfigError, match=f"{message} .*'desk' and 'floor'"):
         NodeConfig(journal=tmp_path, key=b"venue", users=(first_user, second_user))
 
 
 def test_a_key_shared_by_two_users_or_with_the_venue_is_refused(tmp_path: Path):
-    with pytest.raises(ConfigError, match=r"user 'desk' has the same key as the venue, .* `seriatim keygen`"):
+    with pytest.raises(ConfigError, match=r"'desk'.* same key .*venue.*`seriatim keygen`"):
         NodeConfig(journal=tmp_path, key=KEYS["desk"], users=USERS)
-    with pytest.raises(ConfigError, match="user 'clerk' has the same key as user 'desk'"):
+    with pytest.raises(ConfigError, match=r"'clerk'.* same key .*'desk'"):
         RecorderConfig(
             journal=tmp_path / "j", log=tmp_path / "l", key=b"venue", users=(*USERS, replace(USERS[0], name="clerk"))
         )

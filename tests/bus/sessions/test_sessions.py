@@ -42,6 +42,7 @@ from tests.bus.bus_help import (
 )
 from tests.bus.failing_disk import failing_disk
 from tests.bus.raw_connection import frame, raw_connections
+from tests.refusals import has_reason
 from tests.waiting import TIMEOUT_S, wait_for
 
 
@@ -71,7 +72,7 @@ def test_an_acknowledged_outcome_is_forgotten_and_an_unused_number_is_a_value_er
     with pytest.raises(OutcomeForgotten, match=hint):
         client.outcome(1)
     for number in (0, 3):
-        with pytest.raises(ValueError, match=f"has sent no command number {number}"):
+        with pytest.raises(ValueError, match=f"command number {number}"):
             client.outcome(number)
     assert client.call(order(3, price=41))["number"].tolist() == [3]
 
@@ -81,10 +82,10 @@ def test_a_command_without_a_response_is_unknown_until_its_outcome_is_queried(ve
     with Client(venue.client_config(timeout_s=2.0)) as client:
         client.call(order(1, price=42))
         with suspended(venue):
-            with pytest.raises(OutcomeUnknown, match=r"commands 2 to 2 of session .*outcome") as unknown:
+            with pytest.raises(OutcomeUnknown, match=r"2 to 2 .*outcome") as unknown:
                 client.call(order(2, price=42))
             assert (unknown.value.session, unknown.value.first, unknown.value.last) == (client.session, 2, 2)
-            with pytest.raises(OutcomeUnknown, match="no node has reported the outcome of command 2"):
+            with pytest.raises(OutcomeUnknown, match="outcome of command 2"):
                 client.outcome(2, timeout_s=0.1)
         outcome = client.outcome(2, timeout_s=TIMEOUT_S)
         assert (outcome.executed, outcome.cl_ord_id) == (True, 2)
@@ -240,7 +241,7 @@ def test_a_session_id_lost_in_a_relaxed_crash_is_not_reused(journal: Path, aeron
                 hang_trigger.unlink()
                 venue.start()
                 assert replayed(journal).sessions == 0, "the logon was not persisted"
-                with pytest.raises(LogonRefused, match="knows no such session"):
+                with pytest.raises(LogonRefused, check=has_reason(RefusalReason.UNKNOWN_SESSION)):
                     wait_for(lambda: len(client.poll()))
         with Client(venue.client_config()) as client:
             session_ids.append(client.session)

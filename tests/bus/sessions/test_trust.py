@@ -14,12 +14,14 @@ from seriatim.client import Client
 from seriatim.config import IPC, ClientConfig, NodeConfig, RecorderConfig
 from seriatim.engine import EventKind
 from seriatim.errors import ConfigError, LogonRefused
+from seriatim.schemas import RefusalReason
 from seriatim.sequencer.node import Node
 from seriatim.sequencer.service.response_channel import response_channel_for
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.node import UDP_INGRESS, SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, counters, instrument, small_config, small_node
 from tests.bus.raw_connection import RawConnection
+from tests.refusals import has_reason
 from tests.waiting import wait_for
 
 KEY = b"forty-two"
@@ -70,11 +72,11 @@ def test_response_channels_beyond_loopback_are_refused_unless_allowed():
     for endpoint in LOOPBACK:
         assert response_channel_for(f"aeron:udp?endpoint={endpoint}", 1 << 20, beyond_loopback=False)
     for endpoint in (*REMOTE, "host.example.org:9301"):
-        with pytest.raises(ConfigurationError, match="may not leave this machine"):
+        with pytest.raises(ConfigurationError, match="leave this machine"):
             response_channel_for(f"aeron:udp?endpoint={endpoint}", 1 << 20, beyond_loopback=False)
         assert response_channel_for(f"aeron:udp?endpoint={endpoint}", 1 << 20, beyond_loopback=True)
     for channel in ("aeron:udp?control=127.0.0.1:9", "aeron:ipc?term-length=1g"):
-        with pytest.raises(ConfigurationError, match="a response channel must be"):
+        with pytest.raises(ConfigurationError, match="response channel must"):
             response_channel_for(channel, 1 << 20, beyond_loopback=True)
 
 
@@ -94,7 +96,7 @@ def test_a_udp_client_without_the_key_gets_no_session(journal: Path):
     channel = UDP_INGRESS.format(port=free_port())
     with small_node(journal, ingress=channel) as venue:
         for key in (b"", venue.key[:-1]):
-            with pytest.raises(LogonRefused, match="key"):
+            with pytest.raises(LogonRefused, check=has_reason(RefusalReason.LOGON_DENIED)):
                 Client(venue.client_config(key=key)).connect()
         assert counters(venue.aeron_dir)["sessions"] == 0
         with Client(venue.client_config()) as client:

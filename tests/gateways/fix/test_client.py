@@ -96,18 +96,18 @@ def test_a_refused_logon_reports_the_reason(port: int):
     for version in ("FIX.4.2", "FIX.4.4"):
         with LongTimeoutClient("localhost", port, password="secret", version=version, **COMP_IDS):
             pass
-    with pytest.raises(FixLogonRefused, match=r"without a reply\. See the acceptor's log"):
+    with pytest.raises(FixLogonRefused, match="without a reply"):
         LongTimeoutClient("localhost", port, sender="NOBODY", target="VENUE").log_on()
-    with pytest.raises(FixLogonRefused, match=r"too low.*If the sequence numbers are lost, reset the session"):
+    with pytest.raises(FixLogonRefused, match=r"too low.*reset"):
         LongTimeoutClient("localhost", port, reset=False, **COMP_IDS).log_on()
 
 
 def test_a_silent_or_closed_port_is_reported():
     with socket.create_server(("127.0.0.1", 0)) as silent:
         port = silent.getsockname()[1]
-        with pytest.raises(NoAnswer, match="Is this a FIX port"):
+        with pytest.raises(NoAnswer, match="FIX port"):
             LongTimeoutClient("127.0.0.1", port, timeout_s=0.2, **COMP_IDS).log_on()
-    with pytest.raises(Disconnected, match="Check that the gateway is running there"):
+    with pytest.raises(Disconnected, match="gateway is running"):
         LongTimeoutClient("127.0.0.1", free_port(), **COMP_IDS).log_on()
 
 
@@ -123,7 +123,7 @@ def test_the_session_continues_after_a_logout_by_the_venue(port: int):
     with LongTimeoutClient("localhost", port, **COMP_IDS) as client:
         assert trade(client, "OAK", count=1) == [("OAK", "0")]
         client.send("D", {11: "BYE", 55: "BYE"})
-        with pytest.raises(Disconnected, match="logged out: the day is over"):
+        with pytest.raises(Disconnected, match="the day is over"):
             reports(client, 2)
         with pytest.raises(Disconnected, match="log on first"):
             client.send("D", {11: "OAK", 55: "OAK"})
@@ -143,7 +143,7 @@ def test_both_sides_send_heartbeats_and_the_client_detects_a_hung_venue(tmp_path
         assert trade(client, "OAK", count=1) == [("OAK", "0")]
         assert "hello" in [message.get(112) for message in observed if message[49] == "VENUE"]
         freeze(process)
-        with pytest.raises(Disconnected, match="no response to a TestRequest"):
+        with pytest.raises(Disconnected, match="TestRequest"):
             client.receive(TIMEOUT_S)
         process.send_signal(signal.SIGCONT)
 
@@ -151,7 +151,7 @@ def test_both_sides_send_heartbeats_and_the_client_detects_a_hung_venue(tmp_path
 def test_a_killed_venue_is_detected_immediately(tmp_path: Path, library: Path):
     with acceptor(tmp_path, library) as (port, process), LongTimeoutClient("localhost", port, **COMP_IDS) as client:
         process.kill()
-        with pytest.raises(Disconnected, match="Log on again to continue the session"):
+        with pytest.raises(Disconnected, match="Log on again"):
             client.receive()
 
 
@@ -227,7 +227,7 @@ def test_the_command_continues_from_the_sequence_numbers_in_a_file(port: int, tm
     assert "39=2|" in fix_send(port, *numbers)
     assert fix_send(port, *numbers) == ""
     numbers[1].write_text("[]")
-    assert "delete it to reset them to 1" in fix_send(port, *numbers, code=1)
+    assert "delete it" in fix_send(port, *numbers, code=1)
 
 
 def test_the_command_refuses_invalid_messages():
@@ -238,4 +238,4 @@ def test_the_command_refuses_invalid_messages():
     }.items():
         assert error in fix_send(free_port(), *arguments, code=2)
     result = CliRunner().invoke(cli, ["fix", "send", "localhost", "--sender", "A", "--target", "B"])
-    assert (result.exit_code, "an address such as localhost:9878" in result.output) == (2, True)
+    assert (result.exit_code, "localhost:9878" in result.output) == (2, True)

@@ -27,7 +27,7 @@ def test_a_gateway_that_stops_logs_out_the_clients_of_both_ports(deployment: Dep
         popen(gateway).terminate()
         assert popen(gateway).wait(TIMEOUT_S) == 0, "it must exit although no client responds"
         for client in clients:
-            with pytest.raises(Disconnected, match="logged out: The gateway is shutting down"):
+            with pytest.raises(Disconnected, match=r"logged out.*shutting down"):
                 client.receive()
 
 

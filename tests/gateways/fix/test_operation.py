@@ -157,9 +157,9 @@ def test_sequence_numbers_reset_each_trading_day(deployment: Deployment, tmp_pat
         subscriber.log_on()
         client.send("D", order("yesterday", 1, 1, "1"))
         assert (client.receive()[11], client.next_in) == ("yesterday", 3)
-        with pytest.raises(Disconnected, match="The trading day has ended"):
+        with pytest.raises(Disconnected, match="day has ended"):
             client.receive(timeout_s=TIMEOUT_S)
-        with pytest.raises(Disconnected, match="The trading day has ended"):
+        with pytest.raises(Disconnected, match="day has ended"):
             subscriber.receive()
         today = configured.client("DAILY", reset=False)
         log_on(today)

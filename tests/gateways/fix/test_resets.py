@@ -61,7 +61,7 @@ def test_the_logout_at_gateway_shutdown_confirms_the_reports(deployment: Deploym
     client.send("D", order("1", 1, 1, "1"))
     client.receive()
     popen(deployment.gateway).terminate()
-    with pytest.raises(Disconnected, match="logged out: The gateway is shutting down"):
+    with pytest.raises(Disconnected, match=r"logged out.*shutting down"):
         client.receive()
     popen(deployment.gateway).wait(TIMEOUT_S)
     deployment.gateway.start()

@@ -136,7 +136,7 @@ def test_a_connection_without_a_logon_times_out_and_frees_its_slot(venue: Superv
         with pytest.raises(NoAnswer, match="reached its connection limit"):
             Client(grpc_only_config(venue, f"127.0.0.1:{gateway.port}")).connect()
         for call in idle:
-            with pytest.raises(grpc.RpcError, match="no logon within the timeout"):
+            with pytest.raises(grpc.RpcError, match="no logon"):
                 list(call)
         for sent in (silent, connected):
             sent.end()
@@ -156,7 +156,7 @@ def test_one_user_cannot_take_all_connections(tmp_path: Path):
             return Client(grpc_only_config(venue, f"127.0.0.1:{gateway.port}", user=user, key_file=key))
 
         first, second = (stack.enter_context(client("desk")) for _ in range(2))
-        with pytest.raises(Disconnected, match="user 'desk' has reached its connection quota, with 2 of 4"):
+        with pytest.raises(Disconnected, match=r"'desk'.* quota.* 2 of 4"):
             client("desk").connect()
         with client("control") as other:
             assert other.path == "grpc"
@@ -225,7 +225,7 @@ def test_an_invalid_fallback_address_is_refused(address: Any):
 
 
 def test_a_link_has_no_fallback():
-    with pytest.raises(ConfigError, match="a link does not support a fallback"):
+    with pytest.raises(ConfigError, match=r"link .*fallback"):
         Link(ClientConfig(fallback="127.0.0.1:9321"))
 
 

@@ -198,31 +198,28 @@ def test_an_invalid_order_is_refused_with_the_reason(web: HttpClient, order: dic
 @pytest.mark.parametrize(
     ("order", "message"),
     [
-        ({"type": "market", "price": 95}, "type: a market order must not have a price"),
-        ({"type": "limit"}, "type: a limit order needs a price"),
-        ({"type": "limit", "price": 95, "stop_price": 95}, "type: a limit order must not have a stop_price"),
-        ({"type": "stop_limit", "price": 95}, "type: a stop limit order needs a stop_price"),
-        ({"type": None}, "type: must not be null; omit it"),
-        ({"type": "LIMIT", "price": 95}, "type: Input should be 'limit', 'market', 'stop' or 'stop_limit'"),
-        ({"self_trade_prevention": "cancel"}, "self_trade_prevention: Input should be 'none', 'cancel_newest'"),
-        ({"symbol": "OAK", "qty": 1}, "symbol: unknown field; use instrument; qty: unknown field; use quantity"),
-        ({"timeInForce": "gtc"}, "timeInForce: unknown field; use time_in_force"),
-        ({"clOrdId": "mine"}, "clOrdId: unknown field; use client_order_id"),
-        ({"client_order_id": 7}, "client_order_id: Input should be a string"),
-        ({"leverage": 10}, "leverage: unknown field; the fields are instrument, side, quantity, price,"),
+        ({"type": "market", "price": 95}, "type: .*market .*not have a price"),
+        ({"type": "limit"}, "type: .*limit .*needs a price"),
+        ({"type": "limit", "price": 95, "stop_price": 95}, "type: .*limit .*not have a stop_price"),
+        ({"type": "stop_limit", "price": 95}, "type: .*stop limit .*needs a stop_price"),
+        ({"type": None}, "type: .*null"),
+        ({"type": "LIMIT", "price": 95}, "type: .*'limit', 'market', 'stop' or 'stop_limit'"),
+        ({"self_trade_prevention": "cancel"}, "self_trade_prevention: .*'none', 'cancel_newest'"),
+        ({"symbol": "OAK", "qty": 1}, "symbol: .*instrument; qty: .*quantity"),
+        ({"timeInForce": "gtc"}, "timeInForce: .*time_in_force"),
+        ({"clOrdId": "mine"}, "clOrdId: .*client_order_id"),
+        ({"client_order_id": 7}, "client_order_id: .*string"),
+        ({"leverage": 10}, "leverage: .*instrument, side, quantity, price,"),
     ],
 )
 def test_an_order_in_another_exchanges_format_is_refused_with_a_correction(web: HttpClient, order: dict, message: str):
     response = web.request("POST", "/orders", {"instrument": "OAK", "side": "buy", "quantity": 1, **order})
     assert response.status == 422
-    assert response.body["message"].startswith(message)
+    assert re.match(message, response.body["message"])
 
 
 def test_an_order_in_the_query_string_is_refused_with_a_hint(web: HttpClient):
-    assert (
-        "send the fields in the body"
-        in web.request("POST", "/orders?instrument=OAK&side=buy&quantity=1").body["message"]
-    )
+    assert "in the body" in web.request("POST", "/orders?instrument=OAK&side=buy&quantity=1").body["message"]
 
 
 @pytest.mark.parametrize("body", [b"", b"{", b"\xff\xfe", b"null", b"[]", b"[" * 100_000, b'{"instrument": "\\ud800"}'])

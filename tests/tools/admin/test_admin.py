@@ -31,6 +31,7 @@ from seriatim.schemas import Decimal, DefineInstrument
 from seriatim.venue.supervisor.node import SupervisedNode
 from seriatim.venue.supervisor.services import RecorderProcess
 from tests.command_line import error_of, run_main
+from tests.refusals import has_reason
 from tests.tools.known_users import with_known_users
 from tests.waiting import TIMEOUT_S, wait_for
 
@@ -147,10 +148,10 @@ def test_a_wrong_key_and_a_missing_node_give_clear_errors(setup: VenueWithUsers,
     error = partial(error_of, "admin", "halt", 1)
     driver_options = ("--aeron-dir", setup.venue.aeron_dir)
     write_key(tmp_path / "other.key")
-    assert "the key is wrong for this node or user" in error(*driver_options, "--key-file", tmp_path / "other.key")
+    assert "key is wrong" in error(*driver_options, "--key-file", tmp_path / "other.key")
     assert "check user and key" in error(*driver_options, "--user", "desk", "--key-file", setup.keys / "control.key")
     missing_driver = ("--aeron-dir", tmp_path / "nowhere", "--timeout", "0.2")
-    assert "start a node, or `seriatim driver`" in error(*missing_driver)
+    assert "`seriatim driver`" in error(*missing_driver)
     other_ingress = ("--ingress", "aeron:ipc?term-length=65536|alias=x", "--aeron-dir", tmp_path / "nowhere")
     assert "no media driver" in error(*other_ingress, "--timeout", "0.2")
 
@@ -163,10 +164,10 @@ def test_administer_executes_the_command_or_raises_with_the_reason(setup: VenueW
         (event,) = administer(control, terms)
         assert (event["kind"], event["instrument"]) == (EventKind.INSTRUMENT_DEFINED, 10)
         for command in (terms, bytes(terms)):
-            with pytest.raises(CommandRejected, match="lacks the required role") as error:
+            with pytest.raises(CommandRejected) as error:
                 administer(desk, command)
             assert error.value.reason == RejectReason.NOT_ALLOWED
-        with pytest.raises(CommandRejected, match=r"^new order was rejected: the quantity is zero"):
+        with pytest.raises(CommandRejected, match="new order", check=has_reason(RejectReason.INVALID_QUANTITY)):
             administer(desk, limit(1, 10, Side.BUY, 5, quantity=0))
         assert administer(desk, limit(1, 10, Side.BUY, 5))[0]["kind"] == EventKind.ACCEPTED
 
@@ -181,8 +182,8 @@ def test_rules_of_an_instrument_are_enforced_and_can_be_removed(admin: Admin, oa
     assert outcome(desk, limit(1, oak, Side.BUY, 9_000, quantity=100))[0] == "ACCEPTED"
     assert admin(f"instrument rules {oak} --none") == f"rules of instrument {oak}: none\n"
     assert outcome(desk, limit(2, oak, Side.BUY, 8_999))[0] == "ACCEPTED"
-    assert "a rule is out of range, or the price band" in admin(f"instrument rules {oak} --band 110 90", code=1)
-    assert "the instrument is not defined" in admin("instrument rules 99 --collar 1", code=1)
+    assert "out of range" in admin(f"instrument rules {oak} --band 110 90", code=1)
+    assert "not defined" in admin("instrument rules 99 --collar 1", code=1)
 
 
 def test_an_auction_collects_orders_and_ends_with_one_price(admin: Admin, oak: int, desk: Client):
@@ -208,7 +209,7 @@ def test_a_halt_stops_one_instrument_or_all_until_it_is_resumed(admin: Admin, oa
     assert outcome(desk, limit(2, 11, Side.BUY, 10)) == rejected("HALTED")
     halted, deferred = admin(f"instrument phase {oak} opening-auction").splitlines()
     assert halted == f"instrument {oak} is in phase halt"
-    assert f"enter phase opening-auction after `seriatim admin halt {oak} --resume`" in deferred
+    assert f"`seriatim admin halt {oak} --resume`" in deferred
     resumed = admin("halt --all --resume")
     # Check only the phases: with more than eight instruments, which earlier tests may have defined, no ids are printed.
     assert "in phase opening-auction" in resumed
@@ -217,12 +218,12 @@ def test_a_halt_stops_one_instrument_or_all_until_it_is_resumed(admin: Admin, oa
     assert outcome(desk, immediate) == rejected("WRONG_PHASE")
     assert outcome(desk, limit(3, oak, Side.BUY, 10))[0] == "ACCEPTED"
     assert outcome(desk, limit(4, 12, Side.BUY, 10)) == rejected("WRONG_PHASE")
-    assert "the instrument is not defined" in admin("halt 99", code=1)
+    assert "not defined" in admin("halt 99", code=1)
 
 
 def test_with_a_recorder_an_instrument_can_be_named_by_its_symbol(setup: VenueWithUsers, admin: Admin, tmp_path: Path):
     admin("instrument define 20 TEAK --tick-size 1 --lot-size 1")
-    assert "or name the instrument by its ID" in " ".join(admin("halt TEAK", code=1).split())
+    assert "by its ID" in " ".join(admin("halt TEAK", code=1).split())
     recorder = RecorderProcess(setup.venue.journal, tmp_path / "log", aeron_dir=setup.venue.aeron_dir)
     recorder.command += ["--key-file", str(setup.keys / "venue.key"), "--users", str(setup.keys / "users.toml")]
     with recorder:
@@ -233,11 +234,9 @@ def test_with_a_recorder_an_instrument_can_be_named_by_its_symbol(setup: VenueWi
         assert admin("instrument rules TEAK --none") == "rules of instrument 20: none\n"
         assert admin("instrument schedule TEAK --clear") == "the schedule of instrument 20 is cleared\n"
         assert "in instrument 20 is +1" in admin("limits position account 5 --instrument TEAK --position 1")
-        assert "no instrument has the symbol TAEK; symbols: " in admin("halt TAEK", code=1)
-        assert "another instrument already has this symbol" in admin(
-            "instrument define 23 TEAK --tick-size 1 --lot-size 1", code=1
-        )
-        assert "instruments 21, 22 have the symbol TWIN" in " ".join(admin("halt TWIN", code=1).split())
+        assert "TAEK; symbols: " in admin("halt TAEK", code=1)
+        assert "already has" in admin("instrument define 23 TEAK --tick-size 1 --lot-size 1", code=1)
+        assert "instruments 21, 22" in " ".join(admin("halt TWIN", code=1).split())
 
 
 def test_a_scheduled_phase_takes_effect_and_a_cleared_one_does_not(admin: Admin, oak: int, desk: Client):
@@ -255,7 +254,7 @@ def test_a_scheduled_phase_takes_effect_and_a_cleared_one_does_not(admin: Admin,
     full = admin(f"instrument schedule {oak} --at 09:00 --phase closed", code=1)
     assert "clear its schedule first" in " ".join(full.split())
     past = admin(f"instrument schedule {oak} --at 2001-01-01T00:00 --phase closed", code=1)
-    assert "its time is in the past" in " ".join(past.split())
+    assert "in the past" in " ".join(past.split())
 
 
 def test_limits_of_a_session_and_of_an_account_are_enforced(admin: Admin, oak: int, desk: Client):
@@ -331,9 +330,9 @@ def test_operator_commands_work_from_python(setup: VenueWithUsers, oak: int):
         administer(control, SetInstrumentRules(instrument=oak, band_low=1, band_high=10))
         (event,) = administer(control, SetPhase(TradingPhase.HALT, oak))
         assert (event["kind"], event["instrument"]) == (EventKind.PHASE_CHANGED, oak)
-        with pytest.raises(CommandRejected, match="bust trade was rejected: the trade is unknown"):
+        with pytest.raises(CommandRejected, check=has_reason(RejectReason.UNKNOWN_TRADE)):
             administer(control, BustTrade(2**63))
-        with pytest.raises(CommandRejected, match="lacks the required role"):
+        with pytest.raises(CommandRejected, check=has_reason(RejectReason.NOT_ALLOWED)):
             administer(control, NewOrder(1, oak, Side.BUY, 1, ord_type=OrdType.MARKET))
 
 

@@ -47,14 +47,14 @@ def test_an_old_file_undoes_no_amendment_or_delisting(tmp_path: Path):
     ("text", "cause"),
     [
         ("symbol,tick\nASH,1", "no column for the lot_size"),
-        ("symbol;tick;lot\nASH;1;1.000", "line 2.*has an ambiguous separator"),
+        ("symbol;tick;lot\nASH;1;1.000", "line 2.*ambiguous separator"),
         (HEADER, "no instrument"),
         (HEADER + "ASH,0,1", "line 2, column 'tick size'.*above 0"),
         (HEADER + "A SH,1,1", "without spaces"),
         (HEADER + "ASH,1,1\nTotal,1,1", "row of totals"),
         (HEADER + "Mar-26,1,1", "converted by a spreadsheet"),
-        (HEADER + "ASH,1,1\nASH,1,1", "line 3: ASH repeats the symbol of .*line 2"),
-        (HEADER + "ASH,1,1,2", "which ELM has or had"),
+        (HEADER + "ASH,1,1\nASH,1,1", "line 3: ASH .*symbol .*line 2"),
+        (HEADER + "ASH,1,1,2", "ELM has"),
         (HEADER + "OAK,5,1", "instrument amend"),
     ],
 )

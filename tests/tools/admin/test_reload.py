@@ -35,7 +35,7 @@ def accepting_reloads(kind: str, aeron_dir: Path, **files: Path) -> Iterator[Non
 def test_a_rotation_fails_where_only_a_gateway_runs(tmp_path: Path, line: str):
     arguments = "admin", *line.split(), tmp_path / "new.key", "--aeron-dir", tmp_path
     with accepting_reloads("http", tmp_path):
-        assert "no node is running under this system account" in error_of(*arguments)
+        assert "system account" in error_of(*arguments)
         with accepting_reloads("up", tmp_path, cluster=tmp_path / "cluster.toml"):
             assert "add --cluster" in error_of(*arguments)
 

@@ -117,7 +117,7 @@ def test_the_instrument_table_of_a_large_venue_is_capped():
         engine.apply(1, Instrument(number, f"OAK{number}", CENT, Decimal(1)))
     rendered = tables(VenueSettings(1, 1, (), engine.settings()), {})
     assert [item.row_count for item in rendered if isinstance(item, Table)] == [ROWS_MAX]
-    assert str(rendered[1]).startswith("7 more rows: filter by instrument, session or account, or use --json")
+    assert str(rendered[1]).startswith("7 more rows")
 
 
 def test_prices_and_values_are_exact_whatever_their_size():

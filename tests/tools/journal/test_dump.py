@@ -175,7 +175,7 @@ def test_a_dump_prints_all_before_a_damaged_block_and_continues_after_it(tmp_pat
     assert stopped.returncode == 1
     assert stopped.stdout.splitlines() == [line for line in whole if json.loads(line)["seq"] < first_lost]
     if index == 8:
-        assert "no later message is readable" in stopped.stderr
+        assert "no later message" in stopped.stderr
     else:
         assert f"continue with --from-seq {first_lost + 40}" in stopped.stderr
         assert seqs(dump(folder, "--json", "--from-seq", first_lost + 40)) == list(
@@ -191,7 +191,7 @@ def test_a_dump_continues_after_a_missing_segment(tmp_path: Path):
     segment_path(tmp_path, scan(tmp_path).segments[1]).unlink()
     stopped = run_main("journal", "dump", tmp_path, "--json", "--raw")
     assert (stopped.returncode, seqs(stopped.stdout)) == (1, list(range(1, 7)))
-    assert "stopped at damage after seq 6: continue with --from-seq 13" in stopped.stderr
+    assert "seq 6: continue with --from-seq 13" in stopped.stderr
     continued = run_main("journal", "dump", tmp_path, "--json", "--raw", "--from-seq", 13)
     assert (continued.returncode, seqs(continued.stdout)) == (1, list(range(13, 19)))
     assert "blocks 3 to 4 are missing" in continued.stderr

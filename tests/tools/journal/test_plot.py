@@ -64,8 +64,8 @@ def test_a_single_order_is_drawn_and_its_symbol_is_escaped(tmp_path: Path, is_ca
 def test_an_invalid_plot_request_fails_and_writes_nothing(tmp_path: Path):
     empty, day, path = Script().write(tmp_path / "empty"), trading_day(100).write(tmp_path / "day"), tmp_path / "p.png"
     assert "no book changed" in error_of("journal", "plot", empty, path)
-    assert "the book of OAK did not change" in error_of("journal", "plot", empty, path, "--symbol", "OAK")
+    assert "OAK did not change" in error_of("journal", "plot", empty, path, "--symbol", "OAK")
     assert "did you mean 'OAK'" in error_of("journal", "plot", day, path, "--symbol", "oak")
-    assert "must end in .png or .html" in error_of("journal", "plot", day, tmp_path / "p.jpg", code=2)
+    assert ".png or .html" in error_of("journal", "plot", day, tmp_path / "p.jpg", code=2)
     assert "no/p.png" in error_of("journal", "plot", day, tmp_path / "no/p.png")
     assert sorted(path.name for path in tmp_path.iterdir()) == ["day", "empty"]

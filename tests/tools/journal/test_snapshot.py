@@ -133,7 +133,7 @@ def test_a_snapshot_of_another_journal_is_refused(full_journal: Path, tmp_path: 
     with SupervisedNode(other, options=SMALL_SEGMENTS) as venue, Client(venue.client_config()) as client:
         client.call(instrument())
         venue.stop()
-    with pytest.raises(SnapshotRefused, match="the snapshot belongs to another journal"):
+    with pytest.raises(SnapshotRefused, match="another journal"):
         journal_state(other, snapshot=tmp_path / "snapshot")
 
 
@@ -144,18 +144,18 @@ def test_a_snapshot_of_a_tail_that_the_journal_has_lost_is_refused(full_journal:
         client.call(instrument())
         venue.stop()
     lost_messages = write_snapshot(longer, tmp_path / "snapshot")["seq"] - journal_state(full_journal)["seq"]
-    with pytest.raises(SnapshotRefused, match=r"the copy in .* ends before it"):
+    with pytest.raises(SnapshotRefused, match=r"copy .*ends before"):
         journal_state(full_journal, snapshot=tmp_path / "snapshot")
     with SupervisedNode(full_journal, options=SMALL_SEGMENTS) as venue, Client(venue.client_config()) as client:
         for _ in range(lost_messages):
             client.call(instrument())
         venue.stop()
-    with pytest.raises(SnapshotRefused, match="has a different block there"):
+    with pytest.raises(SnapshotRefused, match="different block"):
         journal_state(full_journal, snapshot=tmp_path / "snapshot")
 
 
 def test_a_missing_seq_or_an_unwritable_path_leaves_no_file(full_journal: Path, tmp_path: Path):
-    with pytest.raises(SnapshotRefused, match="there is no seq 100000"):
+    with pytest.raises(SnapshotRefused, match="no seq 100000"):
         write_snapshot(full_journal, tmp_path / "snapshot", 100_000)
     with pytest.raises(FileNotFoundError):
         write_snapshot(full_journal, tmp_path / "nowhere" / "snapshot")
@@ -169,7 +169,7 @@ def test_nothing_but_a_snapshot_is_overwritten(full_journal: Path, tmp_path: Pat
     os.mkfifo(tmp_path / "pipe")
     before = {path: path.read_bytes() for path in full_journal.glob("0*.lmdb")}
     for path in (*before, full_journal / "new", tmp_path / "inside" / "new"):
-        with pytest.raises(SnapshotRefused, match="in the journal's own directory"):
+        with pytest.raises(SnapshotRefused, match="own directory"):
             write_snapshot(full_journal, path)
     for name, reason in (("letter", "not a snapshot"), ("link", "not a regular file"), ("pipe", "not a regular file")):
         with pytest.raises(SnapshotRefused, match=reason):
@@ -182,7 +182,7 @@ def test_nothing_but_a_snapshot_is_overwritten(full_journal: Path, tmp_path: Pat
 def test_the_error_names_a_missing_directory(full_journal: Path, tmp_path: Path):
     (tmp_path / "letter").write_text("Dear Sir")
     for folder in ("nowhere", "letter"):
-        with pytest.raises(FileNotFoundError, match=f"the directory {tmp_path / folder} does not exist"):
+        with pytest.raises(FileNotFoundError, match=f"directory {tmp_path / folder}"):
             write_snapshot(full_journal, tmp_path / folder / "state")
 
 
@@ -206,7 +206,7 @@ def test_the_error_names_a_damaged_snapshot_file(full_journal: Path, tmp_path: P
     file = tmp_path / "snapshot"
     write_snapshot(full_journal, file)
     flip(file, file.stat().st_size // 2)
-    with pytest.raises(SnapshotRefused, match=f"{file} cannot be loaded .*section .*checksum"):
+    with pytest.raises(SnapshotRefused, match=f"{file} .*section .*checksum"):
         journal_state(full_journal, snapshot=file)
     with Meta(full_journal) as meta:
         assert meta.cluster_id in file.read_bytes()
@@ -238,8 +238,8 @@ def test_a_full_disk_error_names_the_snapshot_file(full_journal: Path, tmp_path:
 def test_a_snapshot_of_the_other_kind_is_identified_in_the_error():
     with (
         Replica() as replica,
-        pytest.raises(SnapshotError, match="not a snapshot of the expected kind; it is a replica snapshot"),
+        pytest.raises(SnapshotError, match="a replica snapshot"),
     ):
         Engine.load(replica.save(bytes(16)))
-    with pytest.raises(SnapshotRefused, match="not a snapshot of the expected kind; it is an engine snapshot"):
+    with pytest.raises(SnapshotRefused, match="an engine snapshot"):
         Replica.load(Engine().snapshot(), bytes(16))

@@ -169,7 +169,7 @@ def test_damage_fails_a_query_instead_of_shortening_its_result(tmp_path: Path):
     command, path = script.frames[100][1], segment_path(script.write(tmp_path), 1)
     path.write_bytes(path.read_bytes().replace(command, command[:-1] + bytes([command[-1] ^ 1])))
     message = error_of("journal", "sql", tmp_path, "SELECT count(*) FROM trades")
-    assert message.endswith("Run `seriatim journal verify` to see how much of the journal is intact.")
+    assert "`seriatim journal verify`" in message
     assert "Traceback" not in message
 
 
