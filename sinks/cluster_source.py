@@ -214,7 +214,7 @@ class ClusterSource:
         del store, take_back
         raise ConfigError(
             f"{DIVERGED}. The store is unchanged, and may be their only record. To undo them, {RUN_LOCALLY_HINT}, and "
-            "with --take-back"
+            "with --rollback"
         ) from None
 
     def resolve_gap(self, store: Store, error: PositionGone, wait: Callable[[], object] | None) -> None:

@@ -145,7 +145,7 @@ class RedisStore(Closeable):
             if taking_back is None and client.exists(RESET_LEASE):
                 raise Superseded("another sink is taking events back")
             raise ConfigError(
-                f"a take-back from seq {removed_from} was interrupted; finish it with --take-back on the same "
+                f"a rollback from seq {removed_from} was interrupted; finish it with --rollback on the same "
                 f"history, or delete all keys {PREFIX}*"
             )
 

@@ -110,7 +110,7 @@ class LocalSource:
         self.claim(store, max(seq - 1, START.seq))
         if not take_back:
             raise ConfigError(
-                f"{DIVERGED}. The store is unchanged, and may be their only record. Add --take-back to undo what it "
+                f"{DIVERGED}. The store is unchanged, and may be their only record. Add --rollback to undo what it "
                 f"has from seq {seq} on, or use a new store"
             ) from None
         log.warning(f"{DIVERGED}; rolling them back", from_seq=seq, to_seq=store.checkpoint.seq)

@@ -38,7 +38,7 @@ def command(*, aeron_dir: str, low_latency: bool, liveness_s: float, parent_exit
     \b
     Example: a node that can be restarted while clients stay attached
       seriatim driver --aeron-dir /dev/shm/venue
-      seriatim node my-journal --aeron-dir /dev/shm/venue --outside-driver
+      seriatim node my-journal --aeron-dir /dev/shm/venue --external-driver
     """
     with stop_signals() as stopped, start_driver(aeron_dir, low_latency, liveness_s) as driver:
         log.info("driver started", aeron_dir=driver.dir)

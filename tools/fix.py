@@ -84,7 +84,9 @@ def command() -> None:
 @option("--ca", type=FILE, help="Use TLS and trust only the certificates in this PEM file.")
 @option("--certificate", type=FILE, help="Use TLS with the client certificate and key in this PEM file.")
 @option(
+    "--sequence-file",
     "--numbers",
+    "numbers",
     type=NonEmptyPath(dir_okay=False),
     help="File that stores the sequence numbers between runs. Delete it to reset them to 1.",
 )
@@ -124,8 +126,8 @@ def send_command(
     ClOrdID (11), TransactTime (60) and, in FIX 4.2, HandlInst (21) are added to an order that lacks them. You can paste
     a line from a FIX log in quotes; its session-level fields are dropped.
 
-    Each run resets the sequence numbers; live orders are not affected. With --numbers the session continues instead,
-    and the next run also prints the reports that you missed.
+    Each run resets the sequence numbers; live orders are not affected. With --sequence-file the session continues
+    instead, and the next run also prints the reports that you missed.
 
     \b
     Examples:
@@ -134,7 +136,7 @@ def send_command(
       seriatim fix send localhost:9878 --sender DESK --target SERIATIM \\
           --fix 4.2 '35=F|41=one|11=two|55=OAK|54=1'
       seriatim fix send localhost:9878 --sender DESK --target SERIATIM \\
-          --numbers desk.json --wait 60s
+          --sequence-file desk.json --wait 60s
     """
     message = [field for argument in fields for field in argument if field[0] not in RESERVED_TAGS - {35}]
     kind, body = msg_type_and_body(message, options["version"]) if message else ("", [])

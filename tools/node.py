@@ -9,10 +9,10 @@ import click
 
 from seriatim._common.limits import ORDERS_MAX
 from seriatim.auth.users import read_credentials
-from seriatim.config import NodeConfig
+from seriatim.config import TICK_INTERVAL_NS_MIN, NodeConfig
 from seriatim.journal import JournalError
 from seriatim.journal.storage.bounds import journal_end
-from seriatim.tools.options.param_types import Integer, NonEmptyPath
+from seriatim.tools.options.param_types import Integer, NonEmptyPath, Number
 from seriatim.tools.options.placement import place_node
 from seriatim.tools.options.retention import retention_options
 from seriatim.tools.options.service import service
@@ -59,6 +59,7 @@ POLL_S = 0.25
 @channels_option("--ingress", description="Aeron channel to receive commands on")
 @driver_option("Media driver directory; clients must use the same one")
 @option(
+    "--external-driver",
     "--outside-driver",
     is_flag=True,
     help="Use the standalone driver (`seriatim driver`) in --aeron-dir instead of an embedded one.",
@@ -74,7 +75,9 @@ POLL_S = 0.25
     help="Pin the sequencer and matching engine to this CPU core. The journal and driver threads avoid it.",
 )
 @option(
+    "--preallocate-orders",
     "--room-orders",
+    "room_orders",
     type=Integer(0, ORDERS_MAX),
     default=1 << 16,
     metavar="ORDERS",
@@ -89,6 +92,15 @@ POLL_S = 0.25
     metavar="SECONDS",
     help="Expire a session after this long without a logon, unless it has a name, a live order, a position or a kill "
     "switch. 0 disables expiry.",
+)
+@option(
+    "--tick-interval",
+    "tick_interval_s",
+    type=Number(TICK_INTERVAL_NS_MIN / 1e9, 86_400),
+    default=1.0,
+    metavar="SECONDS",
+    help="Append a Tick to the log after this long without a command, and look for expired sessions as often. "
+    "Order expiries and scheduled phases do not wait for it.",
 )
 @option("--listed-users-only", is_flag=True, help="Refuse gateway logons on behalf of users who are not in --users.")
 @option(
@@ -108,11 +120,12 @@ def command(
     member_id: int | None,
     ingress: tuple[str, ...],
     aeron_dir: str,
-    outside_driver: bool,
+    external_driver: bool,
     key_file: Path | None,
     users_file: Path | None,
     segment_mib: int,
     session_expiry_s: int,
+    tick_interval_s: float,
     parent_exited: Callable[[], bool],
     **settings: Any,
 ) -> dict[str, Any]:
@@ -126,7 +139,7 @@ def command(
       seriatim node my-journal
       seriatim node --cluster cluster.toml --member 2 --key-file operator.key
       seriatim node my-journal --durability relaxed --low-latency
-      seriatim node my-journal --outside-driver --aeron-dir /dev/shm/venue
+      seriatim node my-journal --external-driver --aeron-dir /dev/shm/venue
       seriatim node my-journal --key-file venue.key --ingress aeron:ipc \\
           --ingress 'aeron:udp?endpoint=127.0.0.1:9301'
     """
@@ -135,10 +148,11 @@ def command(
         journal=placement.journal,
         ingress=placement.ingress,
         aeron_dir=placement.aeron_dir,
-        own_driver=not outside_driver,
+        own_driver=not external_driver,
         **read_credentials(key_file, users_file),
         segment_bytes=segment_mib << 20,
         session_expiry_ns=session_expiry_s * 1_000_000_000,
+        tick_interval_ns=round(tick_interval_s * 1e9),
         **settings,
     )
 

@@ -64,7 +64,13 @@ _sink_options = stacked(
     ),
     tls_ca_option,
     option("--once", is_flag=True, help="Exit after catching up with the event log."),
-    option("--take-back", is_flag=True, help="After a restore, undo the events that were lost instead of stopping."),
+    option(
+        "--rollback",
+        "--take-back",
+        "take_back",
+        is_flag=True,
+        help="After a restore, undo the events that were lost instead of stopping.",
+    ),
     driver_option(
         "Directory of the venue's media driver, so that `seriatim top` lists this sink. --cluster reads through it"
     ),
@@ -187,7 +193,7 @@ def _source(
     if log is not None:
         raise click.UsageError("The cluster file names the recorders; omit LOG.")
     if options["take_back"]:
-        raise click.UsageError("--take-back needs a recorder's LOG; run it beside a member, without --cluster.")
+        raise click.UsageError("--rollback needs a recorder's LOG; run it beside a member, without --cluster.")
     check_user_name(user)
     config, aeron_dir = load_cluster(cluster), driver_folder(options["aeron_dir"])
     return ClusterRecorders(

@@ -20,7 +20,7 @@ TOP_LEVEL = "nodes", "keep", "keep-days", "archive"
 PROCESSES = "node", "recorder", "marketdata"
 EMBEDDED = "user", "http", "fix", "grpc"
 """Tables that hold the content of another settings file."""
-SUPPLIED = {"aeron-dir", "cluster", "member", "key-file", "user", "users", "outside-driver", "once", "log"}
+SUPPLIED = {"aeron-dir", "cluster", "member", "key-file", "user", "users", "external-driver", "once", "log"}
 SUPPLIED |= {"json", "log-file", "with-parent", "parent-pid"}
 """Options that `seriatim up` sets for its processes, and that the file therefore cannot set."""
 

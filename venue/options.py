@@ -17,15 +17,24 @@ def arguments_of(
     """Return the options that a table sets, in a fixed order. `table_name` is used in errors, and relative paths
     start at `folder`. Raises ConfigError.
     """
-    options = {max(each.opts, key=len)[2:]: each for each in command.params if isinstance(each, click.Option)}
-    check_keys(table, options.keys() - set(reserved), table_name)
+    named = [(_long_names(each), each) for each in command.params if isinstance(each, click.Option)]
+    options = [(names, option) for names, option in named if names[0] not in reserved]
+    check_keys(table, {name for names, _ in options for name in names}, table_name)
     arguments: list[str] = []
-    for key, option in options.items():
-        if key in table:
-            arguments += _option_arguments(option, key, table[key], f"{table_name}: {key}", folder)
-        elif option.required:
-            raise ConfigError(f"{table_name} lacks {key}; add it")
+    for names, option in options:
+        match [name for name in names if name in table]:
+            case [key]:
+                arguments += _option_arguments(option, names[0], table[key], f"{table_name}: {key}", folder)
+            case [key, alias, *_]:
+                raise ConfigError(f"{table_name} has both {key} and its alias {alias}; remove one")
+            case _ if option.required:
+                raise ConfigError(f"{table_name} lacks {names[0]}; add it")
     return tuple(arguments)
+
+
+def _long_names(option: click.Option) -> list[str]:
+    """The option's name and then its aliases, without the dashes."""
+    return [name[2:] for name in option.opts if name.startswith("--")]
 
 
 def _option_arguments(option: click.Option, key: str, setting: Any, name: str, folder: Path) -> Iterator[str]:

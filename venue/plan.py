@@ -95,7 +95,7 @@ def plan_components(
         for member, recorder in zip(cluster.members, cluster.recorders().values(), strict=True):
             yield Component(f"recorder {member.id}", recorder, str(member.event_log))
     else:
-        node = ("node", journal, "--outside-driver", *key, *retention_arguments(retention, "journal"))
+        node = ("node", journal, "--external-driver", *key, *retention_arguments(retention, "journal"))
         yield component("node", node, "node started", journal)
         recorder = ("recorder", journal, log, *key, *retention_arguments(retention, "log"))
         yield component("recorder", recorder, "recorder found the media driver", log)

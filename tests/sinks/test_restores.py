@@ -99,7 +99,7 @@ def last_seq_with_events(log: Path) -> int:
 
 def test_a_store_stops_after_a_restore_or_takes_back_what_was_lost(histories: Histories, store: StoreReader):
     write(histories.log("lost"), store)
-    with pytest.raises(ConfigError, match=rf"--take-back .* seq {last_seq_with_events(histories.log('early')) + 1} on"):
+    with pytest.raises(ConfigError, match=rf"--rollback .* seq {last_seq_with_events(histories.log('early')) + 1} on"):
         write(histories.log("restored"), store)
     assert store.contents() == expected_contents(histories.log("lost"))
     write(histories.log("restored"), store, "--take-back")
@@ -113,7 +113,7 @@ def test_every_column_is_exact_after_successive_restores(
     """`second` shares more history with `lost` than `restored` does, and its times precede the store's last row."""
     write(histories.log("lost"), database)
     for name in ("quiet", "restored", "second", "lost", "by_hand", "lost"):
-        with pytest.raises(ConfigError, match="--take-back") if name != "restored" else nullcontext():
+        with pytest.raises(ConfigError, match="--rollback") if name != "restored" else nullcontext():
             write(histories.log(name), database)
         write(histories.log(name), database, "--take-back")
         assert rows_of(postgres, database) == rows_from(histories.log(name), postgres), name
@@ -194,7 +194,7 @@ def test_a_sink_that_stops_after_a_restore_claims_its_rollback_position(historie
     log = shutil.copytree(histories.log("restored"), tmp_path / "log", ignore=shutil.ignore_patterns("*.claim"))
     store = ParquetReader(tmp_path / "tables")
     write(histories.log("lost"), store)
-    with pytest.raises(ConfigError, match="--take-back"):
+    with pytest.raises(ConfigError, match="--rollback"):
         write(log, store)
     assert [claim.claimed.index for claim in readers(log)] == [last_seq_with_events(histories.log("early")) - 1]
 
@@ -286,7 +286,7 @@ def test_a_remote_sink_continues_a_store_but_only_a_local_sink_rolls_it_back(
             store.write(*cursor.read(1) or pytest.fail("no command has several events"))
     write_remotely(histories, "lost", database, aeron_dir)
     assert rows_of(postgres, database) == rows_from(log, postgres)
-    with pytest.raises(ConfigError, match=r"beside a member.*--take-back"):
+    with pytest.raises(ConfigError, match=r"beside a member.*--rollback"):
         write_remotely(histories, "restored", database, aeron_dir)
     assert database.contents() == expected_contents(log)
     write(histories.log("quiet"), database, "--take-back")

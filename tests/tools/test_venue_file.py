@@ -102,6 +102,19 @@ def test_a_mistake_is_refused_with_the_file_and_the_cause(folder: Path, old: str
     assert not list(folder.glob(".venue*"))
 
 
+def test_an_option_is_a_key_under_its_name_and_under_its_alias(folder: Path):
+    text = '[node]\n{} = 5\n[sink.parquet]\nto = "tables"\n{} = true\n'
+    venue, _ = read(folder, text.format("preallocate-orders", "rollback"))
+    assert venue.options["node"] == ("--preallocate-orders=5",)
+    assert "--rollback" in venue.sinks["parquet"]
+    assert read(folder, text.format("room-orders", "take-back"))[0] == venue
+    with pytest.raises(ConfigError, match=r"preallocate-orders .* room-orders"):
+        read(folder, "[node]\npreallocate-orders = 5\nroom-orders = 6\n")
+    for supplied in ("external-driver", "outside-driver"):
+        with pytest.raises(ConfigError, match=supplied):
+            read(folder, f"[node]\n{supplied} = true\n")
+
+
 def test_settings_that_would_be_ignored_are_refused(folder: Path):
     (folder / "venue.toml.txt").touch()
     with pytest.raises(ConfigError, match="rename it"):

@@ -126,7 +126,7 @@ def quickfix_acceptor() -> Iterator[int]:
 @click.command("fix", short_help="Measure orders through the FIX gateway.")
 @option("--seconds", type=Number(0.5), default=10, help="Duration of the load, in seconds.")
 @option("--window", type=Integer(1, WINDOW_MAX), default=4_096, help="Maximum orders in flight under load.")
-@option("--crowd", "with_crowd", is_flag=True, help="Also measure with 1,000 clients, idle and busy.")
+@option("--many-clients", "--crowd", "with_crowd", is_flag=True, help="Also measure with 1,000 clients, idle and busy.")
 @option("--peer", "with_peer", is_flag=True, help="Also measure a QuickFIX acceptor, fetched from PyPI.")
 @benchmark("orders over FIX")
 def command(*, seconds: float, window: int, with_crowd: bool, with_peer: bool, folder: Path) -> dict[str, Any]:
@@ -138,7 +138,7 @@ def command(*, seconds: float, window: int, with_crowd: bool, with_peer: bool, f
     \b
     Examples:
       seriatim bench fix
-      seriatim bench fix --crowd
+      seriatim bench fix --many-clients
       seriatim bench fix --peer --json
     """
     return measure(window, seconds, with_peer, with_crowd, folder)

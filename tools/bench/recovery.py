@@ -96,7 +96,7 @@ def measure_startup_s(node: SupervisedNode) -> float:
 
 @click.command("recovery", short_help="Measure node start time, with and without a snapshot.")
 @option("--commands", type=Integer(1), default=20_000_000, help="Commands in the journal.")
-@option("--behind", type=Integer(1), default=250_000, help="Commands after the snapshot.")
+@option("--after-snapshot", "--behind", "behind", type=Integer(1), default=250_000, help="Commands after the snapshot.")
 @option("--resting", type=Integer(0, RESTING_MAX), default=100_000, help="Number of resting orders.")
 @benchmark("node start time")
 def command(*, commands: int, behind: int, resting: int, folder: Path) -> dict[str, Any]:

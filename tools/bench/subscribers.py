@@ -137,7 +137,14 @@ def measure(clients: int, slow_consumers: int, seconds: float, folder: Path) -> 
 
 @click.command("subscribers", short_help="Measure order latency with market data subscribers.")
 @option("--subscribers", "count", type=Integer(1, WINDOW_MAX), default=10_000, help="Number of subscribers.")
-@option("--deaf", type=Integer(0, WINDOW_MAX), default=200, help="Number of subscribers that never read.")
+@option(
+    "--slow-consumers",
+    "--deaf",
+    "deaf",
+    type=Integer(0, WINDOW_MAX),
+    default=200,
+    help="Number of subscribers that never read.",
+)
 @option("--seconds", type=Number(1), default=25, help="Duration with subscribers, in seconds.")
 @benchmark("orders with market data subscribers")
 def command(*, count: int, deaf: int, seconds: float, folder: Path) -> dict[str, Any]:
@@ -149,8 +156,8 @@ def command(*, count: int, deaf: int, seconds: float, folder: Path) -> dict[str,
     \b
     Examples:
       seriatim bench subscribers
-      seriatim bench subscribers --subscribers 1000 --deaf 20 --json
+      seriatim bench subscribers --subscribers 1000 --slow-consumers 20 --json
     """
     if deaf >= count:
-        raise click.UsageError("--deaf must be less than --subscribers")
+        raise click.UsageError("--slow-consumers must be less than --subscribers")
     return measure(count, deaf, seconds, folder)

@@ -174,7 +174,7 @@ class ClusterProcesses(FailoverVenue):
         self._network = self._stack.enter_context(Network())
         sizes: dict[str, Any] = {"segment_bytes": SEGMENT_MIB << 20, "wal_bytes": MEMBER_WAL_BYTES_MIN}
         init_cluster(self.folder, len(self.members), with_recorders=True, with_publishers=True, **sizes)
-        cluster = self._supervised = SupervisedCluster(self.cluster_file, (*SMALL_SEGMENTS, "--outside-driver"))
+        cluster = self._supervised = SupervisedCluster(self.cluster_file, (*SMALL_SEGMENTS, "--external-driver"))
         for aeron_dir in (self.aeron_dir, *(member.aeron_dir for member in cluster.members)):
             self._network.start_driver(aeron_dir)
         for sender, receiver in permutations(cluster.config.members, 2):

@@ -51,7 +51,7 @@ class SupervisedNode(SupervisedProcess):
             *("node", str(self.journal), "--durability", durability, "--ingress", ingress),
             *(("--low-latency",) if low_latency else ()),
             *("--aeron-dir", self.aeron_dir),
-            *(() if self._embedded_driver else ("--outside-driver",)),
+            *(() if self._embedded_driver else ("--external-driver",)),
             *options,
         ]
         self.key, self.key_file = b"", None

@@ -52,7 +52,7 @@ def check_startable(aeron_dir: str) -> None:
     check_deletable(aeron_dir)
     if is_active:
         raise DriverActiveError(
-            f"a media driver is running in {aeron_dir}: have a node use it (seriatim node --outside-driver, in Python "
+            f"a media driver is running in {aeron_dir}: have a node use it (seriatim node --external-driver, in Python "
             "NodeConfig(own_driver=False)), or start another beside it with --aeron-dir NAME (NodeConfig(aeron_dir=…))"
         )
     if (free := available_bytes(aeron_dir)) < DRIVER_BYTES:

@@ -22,7 +22,7 @@ from seriatim.venue.supervisor.services import GatewayProcess, PublisherProcess
 
 HTTP_ACCOUNTS = 3, 4
 KEEP = "--keep", "0"
-TAKE_BACK = "--take-back"
+TAKE_BACK = "--rollback"
 
 
 class DrillVenue(Closeable):
