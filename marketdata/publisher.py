@@ -67,6 +67,11 @@ class Publisher(LogBuilder):
         """True if the log is empty, and its first segment will not begin with seq 1."""
 
     @property
+    def is_serving(self) -> bool:
+        """True while it is attached to a media driver."""
+        return self._is_open and self._link.service is not None
+
+    @property
     def next_number(self) -> int:
         """The number of the next public message."""
         return self._market.next_number

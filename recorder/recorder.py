@@ -59,6 +59,11 @@ class Recorder(LogBuilder):
         self._link.attempt(lambda endpoints: endpoints.set_users(config), None)
 
     @property
+    def is_serving(self) -> bool:
+        """True while it is attached to a media driver."""
+        return self._is_open and self._link.service is not None
+
+    @property
     def _snapshot_folder(self) -> Path:
         return self.config.journal  # where a node finds them
 

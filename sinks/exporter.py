@@ -65,7 +65,9 @@ class Exporter:
         once: bool,
         take_back: bool,
         address: str,
+        on_start: Callable[[], None],
     ) -> None:
+        self._on_start = on_start
         self._open_source, self._open_store = open_source, open_store
         self._once, self._take_back, self._address = once, take_back, address
         self._limit = BatchLimit()
@@ -99,7 +101,9 @@ class Exporter:
         last_seen, self._last_seen = self._last_seen, store.checkpoint
         if not self.is_standby:
             log.info("sink started", seq=store.checkpoint.seq)
-        elif store.checkpoint != last_seen:
+        if last_seen is None:
+            self._on_start()
+        if self.is_standby and store.checkpoint != last_seen:
             self._source.claim(store, needed_seq(store.checkpoint))
             raise Superseded("the other sink is still writing")
         self._export(store)

@@ -29,13 +29,14 @@ def run_sink(
     once: bool = False,
     take_back: bool = False,
     address: str = "",
+    on_start: Callable[[], None] = lambda: None,
 ) -> None:
     """Copy the event log in `folder`, or that of a cluster's recorders, to a store until `should_stop()`; with `once`,
     only up to the log's current end.
 
     `open_store` takes a journal id. `kind` labels the sink's metrics, which are published under `aeron_dir`, the
     directory of the venue's media driver. `take_back` allows undoing events that a restore has lost. No message
-    contains the password in `address`.
+    contains the password in `address`. `on_start` is called when the store has first been opened.
 
     Raises ConfigError if the store cannot be used, and PositionGone if the log lacks the store's next events.
     """
@@ -43,7 +44,7 @@ def run_sink(
     def open_source() -> EventSource:
         return ClusterSource(folder, once=once) if isinstance(folder, ClusterRecorders) else LocalSource(folder, kind)
 
-    exporter = Exporter(open_source, open_store, once=once, take_back=take_back, address=address)
+    exporter = Exporter(open_source, open_store, once=once, take_back=take_back, address=address, on_start=on_start)
     result: Future[None] = Future()
     Thread(target=_export, args=(exporter, result), name="sink", daemon=True).start()
     with ExitStack() as stack:

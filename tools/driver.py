@@ -10,8 +10,8 @@ from seriatim._transport.drivers import start_driver
 from seriatim.tools.options.param_types import Number
 from seriatim.tools.options.service import service
 from seriatim.tools.options.shared import driver_option, option
+from seriatim.venue.runtime.readiness import notify_serving
 from seriatim.venue.runtime.signals import stop_signals
-from seriatim.venue.runtime.systemd import notify_ready
 
 POLL_S = 0.25
 """Interval between checks for a stop signal."""
@@ -42,7 +42,7 @@ def command(*, aeron_dir: str, low_latency: bool, liveness_s: float, parent_exit
     """
     with stop_signals() as stopped, start_driver(aeron_dir, low_latency, liveness_s) as driver:
         log.info("driver started", aeron_dir=driver.dir)
-        notify_ready()
+        notify_serving()
         while not stopped.wait(POLL_S) and not parent_exited():
             pass
     log.info("driver stopped", aeron_dir=driver.dir)

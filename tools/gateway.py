@@ -27,9 +27,9 @@ from seriatim.tools.options.gateway_settings import SettingsFile
 from seriatim.tools.options.service import service
 from seriatim.tools.options.shared import FILE, client_options, driver_option, is_given, option, tls_ca_option
 from seriatim.venue.runtime.gateway_reload import serve_reloading
+from seriatim.venue.runtime.readiness import notify_ready, notifying_when
 from seriatim.venue.runtime.reload import Reloader
 from seriatim.venue.runtime.signals import stop_signals
-from seriatim.venue.runtime.systemd import notify_ready
 
 log = Log("seriatim.gateway")
 
@@ -136,7 +136,9 @@ def run_fix(
         )
         with reloader:
             notify_ready()
-            gateway.run(reloader.polling(lambda: stopped.is_set() or parent_exited()))
+            poll = reloader.polling(lambda: stopped.is_set() or parent_exited())
+            ports = {"ports": gateway.ports, "market_ports": gateway.market_ports}
+            gateway.run(notifying_when(lambda: gateway.has_started, poll, **ports))
 
 
 @command.command("http")

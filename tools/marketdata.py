@@ -19,8 +19,8 @@ from seriatim.tools.options.retention import retention_options
 from seriatim.tools.options.service import service
 from seriatim.tools.options.shared import FILE, channels_option, driver_option, is_given, key_file_option, option
 from seriatim.tools.output import progress
+from seriatim.venue.runtime.readiness import notify_ready, notifying_when
 from seriatim.venue.runtime.signals import stop_signals
-from seriatim.venue.runtime.systemd import notify_ready
 
 
 @click.command("marketdata")
@@ -119,12 +119,13 @@ def command(
         with ExitStack() as stack:
             with progress("catching up", end_seq) as advance_to:
                 publisher = stack.enter_context(Publisher(config, on_progress=advance_to, stopped=should_stop))
-                publisher.catch_up(should_stop)
+                poll = notifying_when(lambda: publisher.is_serving, should_stop)
+                publisher.catch_up(poll)
             if once:
                 publisher.truncate_log()
             else:
                 notify_ready()
-                publisher.run(should_stop)
+                publisher.run(poll)
             return {**publisher.state.as_dict(), "messages_public": publisher.next_number - 1}
 
 

@@ -23,8 +23,8 @@ from seriatim.metrics.counters import Count, counts, node_counts
 from seriatim.tools.options.service import service
 from seriatim.tools.options.shared import driver_option, option
 from seriatim.tools.output.metric_help import help_text
+from seriatim.venue.runtime.readiness import notify_serving
 from seriatim.venue.runtime.signals import stop_signals
-from seriatim.venue.runtime.systemd import notify_ready
 
 log = Log("seriatim.metrics")
 
@@ -149,8 +149,9 @@ def serve(listen: str, aeron_dir: str, should_stop: Callable[[], bool]) -> None:
     thread = Thread(target=server.serve_forever, name="seriatim-metrics", daemon=True)
     thread.start()
     with stop_signals() as stopped:
-        log.info("metrics started", address=f"http://{host}:{server.server_port}/metrics")
-        notify_ready()
+        address = f"http://{host}:{server.server_port}/metrics"
+        log.info("metrics started", address=address)
+        notify_serving(address=address)
         while not (stopped.wait(POLL_S) or should_stop()):
             pass
     server.shutdown()

@@ -27,9 +27,9 @@ from seriatim.tools.options.shared import (
     user_options,
 )
 from seriatim.tools.output import progress
+from seriatim.venue.runtime.readiness import notify_serving
 from seriatim.venue.runtime.reload import Reloader
 from seriatim.venue.runtime.signals import stop_signals
-from seriatim.venue.runtime.systemd import notify_ready
 
 POLL_S = 0.25
 """Interval between checks for a stop signal or a reload."""
@@ -166,7 +166,7 @@ def command(
         with progress("recovering", last_seq(config.journal)) as advance_to:
             node = placement.create(config, on_replay=lambda _, seq: advance_to(seq))
             node.start()
-        notify_ready()
+        notify_serving()
         while not stopped.is_set() and not node.wait(POLL_S) and not parent_exited():
             reloader.poll()
         return node.stop().as_dict()

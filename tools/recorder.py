@@ -30,9 +30,9 @@ from seriatim.tools.options.shared import (
     user_options,
 )
 from seriatim.tools.output import progress
+from seriatim.venue.runtime.readiness import notify_ready, notifying_when
 from seriatim.venue.runtime.reload import Reloader
 from seriatim.venue.runtime.signals import stop_signals
-from seriatim.venue.runtime.systemd import notify_ready
 
 
 @click.command("recorder")
@@ -139,6 +139,7 @@ def record(
         poll = should_stop if once else stack.enter_context(reloader).polling(should_stop)
         with progress("catching up", end_seq) as advance_to:
             recorder = stack.enter_context(Recorder(config, on_progress=advance_to, stopped=should_stop))
+            poll = notifying_when(lambda: recorder.is_serving, poll)
             start_s = time.monotonic()
             recorder.catch_up(poll)
             elapsed_s = time.monotonic() - start_s

@@ -19,8 +19,8 @@ from seriatim.sinks.passwords import redact
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
 from seriatim.tools.options.service import service
 from seriatim.tools.options.shared import FILE, driver_option, key_file_option, option, stacked, tls_ca_option
+from seriatim.venue.runtime.readiness import notify_ready, notify_serving
 from seriatim.venue.runtime.signals import stop_signals
-from seriatim.venue.runtime.systemd import notify_ready
 
 if TYPE_CHECKING:
     from seriatim.sinks.cluster_source import ClusterRecorders
@@ -212,4 +212,6 @@ def _run(kind: str, open_store: "Callable[[str], Store]", *, parent_exited: Call
     source = _source(options.pop("log"), options.pop("cluster"), options.pop("key_file"), options.pop("user"), options)
     with stop_signals() as stopped:
         notify_ready()
-        run_sink(source, kind, open_store, lambda: stopped.is_set() or parent_exited(), **options)
+        run_sink(
+            source, kind, open_store, lambda: stopped.is_set() or parent_exited(), on_start=notify_serving, **options
+        )

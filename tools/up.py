@@ -31,6 +31,7 @@ from seriatim.venue.components import POLL_S, supervise, warn
 from seriatim.venue.file import VENUE_FILE, VenueFile, read_venue_file
 from seriatim.venue.plan import add_options, plan_components
 from seriatim.venue.running import RunningVenue
+from seriatim.venue.runtime.readiness import notify_serving, notifying
 from seriatim.venue.runtime.reload import Reloader
 from seriatim.venue.runtime.signals import stop_signals
 from seriatim.venue.settings_files import (
@@ -130,7 +131,7 @@ def run(running: RunningVenue, secret: str | None, *, is_new: bool, as_json: boo
     sources["venue"] = running.directory / VENUE_FILE
     if running.cluster:
         sources["cluster"] = running.cluster.file
-    with stop_signals() as stopped, ExitStack() as stack:
+    with notifying(), stop_signals() as stopped, ExitStack() as stack:
         stack.callback(running.stop)
         reloader = stack.enter_context(
             Reloader("up", running.aeron_dir, lambda: running.reload(stopped), files=sources)
@@ -142,6 +143,7 @@ def run(running: RunningVenue, secret: str | None, *, is_new: bool, as_json: boo
             click.echo(json.dumps({"key": secret, **{component.name: component.location for component in components}}))
         else:
             print_locations(running, secret)
+        notify_serving()
 
         def poll_and_wait(seconds: float) -> bool:
             reloader.poll()

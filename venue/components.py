@@ -56,7 +56,7 @@ class Component:
 
     @property
     def page(self) -> str:
-        """URL of the trading page. Only the HTTP gateway has one, and logs it when it starts."""
+        """URL of the trading page. Only the HTTP gateway has one, and reports it when it starts."""
         return self.supervised.ready_fields.get("address", "") if self.name == "http" else ""
 
     @property

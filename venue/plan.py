@@ -78,8 +78,8 @@ def plan_components(
     journal `published` (default: the first node's). Raises ConfigError for invalid gateway settings.
     """
 
-    def component(name: str, arguments: tuple[str, ...], ready: str, location: str) -> Component:
-        return Component(name, SupervisedProcess((*arguments, "--aeron-dir", aeron_dir), ready), location)
+    def component(name: str, arguments: tuple[str, ...], location: str) -> Component:
+        return Component(name, SupervisedProcess((*arguments, "--aeron-dir", aeron_dir)), location)
 
     files = files or plain_files(directory)
     _check_gateways(directory, files, aeron_dir, cluster)
@@ -88,7 +88,7 @@ def plan_components(
     key = ("--key-file", str(files.paths["key"])) if "key" in files.paths else ()
     journal = str(published or (cluster.members[0].journal if cluster else directory / "journal"))
     log = str(directory / "log")
-    yield component("driver", ("driver",), "driver started", aeron_dir)
+    yield component("driver", ("driver",), aeron_dir)
     if cluster:
         for member in cluster.members:
             yield Component(f"member {member.id}", member, str(member.journal))
@@ -96,17 +96,17 @@ def plan_components(
             yield Component(f"recorder {member.id}", recorder, str(member.event_log))
     else:
         node = ("node", journal, "--external-driver", *key, *retention_arguments(retention, "journal"))
-        yield component("node", node, "node started", journal)
+        yield component("node", node, journal)
         recorder = ("recorder", journal, log, *key, *retention_arguments(retention, "log"))
-        yield component("recorder", recorder, "recorder found the media driver", log)
+        yield component("recorder", recorder, log)
     publisher = ("marketdata", journal, *key, *retention_arguments(retention, "public"))
     if cluster and (publishers := cluster.publishers()):
         for member in (member for member in cluster.members if member.id in publishers):
             yield Component(f"market data {member.id}", publishers[member.id], str(member.public_log))
     else:
-        yield component("market data", publisher, "publisher found the media driver", f"{journal}-public")
-    yield component("http", ("gateway", "http", *http_arguments), "gateway started", "")
-    yield component("fix", ("gateway", "fix", *fix_arguments), "gateway started", fix_location)
+        yield component("market data", publisher, f"{journal}-public")
+    yield component("http", ("gateway", "http", *http_arguments), "")
+    yield component("fix", ("gateway", "fix", *fix_arguments), fix_location)
     if "grpc" in files.paths:
         grpc = "gateway", "grpc", "--config", str(files.paths["grpc"])
         yield component("grpc", grpc, "gateway started", files.configs["grpc"].listen)
@@ -146,5 +146,5 @@ def sink_component(
 ) -> Component:
     """A sink of the venue file. It shows its kind instead of its address, which may hold a password."""
     source = [f"--cluster={cluster.file}", f"--key-file={cluster.key_file}"] if cluster else [str(directory / "log")]
-    process = SupervisedProcess(("sink", *arguments, *source, "--aeron-dir", aeron_dir), "sink started")
+    process = SupervisedProcess(("sink", *arguments, *source, "--aeron-dir", aeron_dir))
     return Component(f"sink {name}", process, arguments[0])

@@ -85,7 +85,8 @@ class FixGateway:
         self._subscribers: set[int] = set()
         self._recorder_pool = RecorderConnectionPool()
         self._pending_logons: dict[int, tuple[float, Logon]] = {}
-        self._has_started = False
+        self.has_started = False
+        """True once it has reached the venue."""
         self._outage_timeout_s = outage_timeout(config.outage_timeout_s, config.venue) or math.inf
         self._lost_at: float | None = time.monotonic()
         """Start of the current outage; None while the gateway is connected."""
@@ -291,16 +292,16 @@ class FixGateway:
     def _on_connected(self, connection: int, channel: str) -> None:
         prefer_recorder_of(self._venue, channel)
         # A new leader continues the same log, so clients need not wait for a recorder, which may have failed too.
-        if not (self._has_started and self.config.venue.members):
+        if not (self.has_started and self.config.venue.members):
             self._load_instruments()
         self._gateway.serve(connection)
         self._lookup.resume()
         self._lost_at, self._is_refusing = None, False
         deadline = time.monotonic() + RECONNECT_WAIT_S
         self._pending_logons = {client: (deadline, logon) for client, (_, logon) in self._pending_logons.items()}
-        event = "venue connection restored" if self._has_started else "gateway started"
+        event = "venue connection restored" if self.has_started else "gateway started"
         log.info(event, ports=self.ports, market_ports=self.market_ports, venue=channel)
-        self._status.venue, self._has_started = CONNECTED, True
+        self._status.venue, self.has_started = CONNECTED, True
         self._status.write()
 
     def _check_outage(self) -> None:

@@ -65,7 +65,7 @@ OnReloadable = Callable[[Callable[[GrpcConfig], None]], None]
 def serve(
     config: GrpcConfig,
     ended: Callable[[], bool],
-    on_start: Callable[[str], None] = lambda _: None,
+    on_start: Callable[[dict[str, str]], None] = lambda _: None,
     *,
     on_reloadable: OnReloadable = lambda _: None,
 ) -> None:
@@ -78,7 +78,10 @@ def serve(
 
 
 async def _serve(
-    config: GrpcConfig, ended: Callable[[], bool], on_start: Callable[[str], None], on_reloadable: OnReloadable
+    config: GrpcConfig,
+    ended: Callable[[], bool],
+    on_start: Callable[[dict[str, str]], None],
+    on_reloadable: OnReloadable,
 ) -> None:
     def reload(new: GrpcConfig) -> None:
         check_gateway_reload(config, new, RELOADABLE)
@@ -98,7 +101,7 @@ async def _serve(
         try:
             await server.start()
             log.info("gateway started", address=address, venue=" ".join(config.venue.ingress_channels))
-            on_start(address)
+            on_start({"address": address})
             while not ended():
                 counts.write()
                 await asyncio.sleep(POLL_INTERVAL_S)

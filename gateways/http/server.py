@@ -61,11 +61,11 @@ class _Server(uvicorn.Server):
 def serve(
     config: HttpConfig,
     ended: Callable[[], bool],
-    on_start: Callable[[str], None] = lambda _: None,
+    on_start: Callable[[dict[str, str]], None] = lambda _: None,
     *,
     on_reloadable: OnReloadable = lambda _: None,
 ) -> None:
-    """Serve until `ended()` is true, and pass the address to `on_start`. Raises ConfigError if it cannot listen,
+    """Serve until `ended()` is true, and pass its addresses to `on_start`. Raises ConfigError if it cannot listen,
     SeriatimError if a single node is unreachable. It waits for a cluster's leader, and for a recorder.
 
     `on_reloadable` receives a function that applies new settings or raises ConfigError. Call that function only from
@@ -98,7 +98,7 @@ async def _serve(
     config: HttpConfig,
     listener: socket.socket,
     ended: Callable[[], bool],
-    on_start: Callable[[str], None],
+    on_start: Callable[[dict[str, str]], None],
     on_reloadable: OnReloadable,
     *,
     market_data: MarketDataServer,
@@ -139,7 +139,7 @@ async def _serve(
         log.info("gateway started", address=address, market_data=market, venue=" ".join(config.venue.ingress_channels))
         gc.collect()
         gc.freeze()  # scanning all imported objects would stall orders for 20 ms or more
-        on_start(address)
+        on_start({"address": address, "market_data": market})
         server_task = asyncio.create_task(server.serve(sockets=[listener]))
         while not (server_task.done() or ended()):
             await asyncio.sleep(POLL_INTERVAL_S)

@@ -48,7 +48,7 @@ def standby_process(cluster: SupervisedCluster, *options: str) -> SupervisedProc
     """Add standby 101 to the cluster file, and return its process, not started yet."""
     output_of("cluster", "standby", "add", cluster.file, f"127.0.0.1:{free_port()}")
     arguments = "cluster", "standby", "run", str(cluster.file), "--key-file", str(cluster.key_file)
-    return SupervisedProcess((*arguments, *SMALL_SEGMENTS, *options), "standby started")
+    return SupervisedProcess((*arguments, *SMALL_SEGMENTS, *options))
 
 
 def client_of(cluster: SupervisedCluster, member: SupervisedMember, **settings: Any) -> Client:

@@ -29,7 +29,7 @@ class Site:
 
     def __init__(self, folder: Path) -> None:
         self.aeron_dir = fresh_aeron_dir()
-        self.driver = SupervisedProcess(("driver", "--aeron-dir", self.aeron_dir), "driver started")
+        self.driver = SupervisedProcess(("driver", "--aeron-dir", self.aeron_dir))
         self.fix_market_port, self.http_market_port = free_port(), free_port()
         self.fix = self._gateway("fix", folder, self.fix_market_port)
         self.http = self._gateway("http", folder, self.http_market_port)

@@ -66,7 +66,7 @@ class Venue:
         if beside is not None:
             member = self.cluster.members[beside - 1]
             source, aeron_dir = (str(member.event_log),), member.aeron_dir
-        sink = SupervisedProcess(("sink", *store.arguments, *source, "--aeron-dir", aeron_dir), "sink started")
+        sink = SupervisedProcess(("sink", *store.arguments, *source, "--aeron-dir", aeron_dir))
         if beside is not None:
             self.services[beside].append(sink)
         return sink

@@ -60,7 +60,7 @@ def test_a_standby_and_its_recorder_follow_through_failures_and_report_the_lag(t
 
     with (
         standby_process(cluster, "--aeron-dir", aeron_dir) as standby,
-        SupervisedProcess(recorder_arguments, "recorder started") as recorder,
+        SupervisedProcess(recorder_arguments, runs_alone=True) as recorder,
         cluster,
     ):
         trade_and_wait(1)

@@ -51,7 +51,7 @@ def recorder_of(node: SupervisedNode, log: Path, *options: str) -> Iterator[None
     """Run a recorder, with a discovery timeout long enough for a slow machine."""
     arguments = ["recorder", str(node.journal), str(log), "--aeron-dir", node.aeron_dir, *options]
     with (
-        SupervisedProcess(arguments, "recorder found the media driver"),
+        SupervisedProcess(arguments),
         patch.object(recorder_query, "DISCOVERY_TIMEOUT_S", 60),
     ):
         yield

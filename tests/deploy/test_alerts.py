@@ -50,9 +50,8 @@ def trading(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[str, Cal
             GatewayProcess(aeron_dir, protocol="grpc"),
             SupervisedProcess(
                 ("sink", "postgres", str(folder / "log"), "--to", server.address, "--aeron-dir", aeron_dir),
-                "sink started",
             ),
-            SupervisedProcess(("metrics", "--listen", address, "--aeron-dir", aeron_dir), "metrics started"),
+            SupervisedProcess(("metrics", "--listen", address, "--aeron-dir", aeron_dir)),
         ):
             stack.enter_context(process)
         client = stack.enter_context(node.client())
@@ -76,7 +75,7 @@ def members(tmp_path_factory: pytest.TempPathFactory) -> Iterator[list[str]]:
     with standby_process(cluster, "--aeron-dir", cluster.members[0].aeron_dir), cluster, ExitStack() as stack:
         addresses = {member.aeron_dir: f"127.0.0.1:{free_port()}" for member in cluster.members}
         servers = [
-            SupervisedProcess(("metrics", "--listen", address, "--aeron-dir", aeron_dir), "metrics started")
+            SupervisedProcess(("metrics", "--listen", address, "--aeron-dir", aeron_dir))
             for aeron_dir, address in addresses.items()
         ]
         for server in servers:

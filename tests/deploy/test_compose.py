@@ -95,9 +95,10 @@ def test_the_compose_cluster_keeps_trading_after_the_leader_is_killed(tmp_path: 
         if service["image"] == "seriatim" and name != "create"
     }
     define = commands.pop("instrument")
-    ready = {"marketdata": "publisher"}
     containers = {
-        name: SupervisedProcess(arguments, f"{ready.get(arguments[0], arguments[0])} started", environment)
+        name: SupervisedProcess(
+            arguments, environment=environment, runs_alone=arguments[0] in ("recorder", "marketdata")
+        )
         for name, arguments in commands.items()
     }
     with ExitStack() as stack:

@@ -50,11 +50,10 @@ class Machine:
         shutil.move(source / f"member-{member}", self.folder)
         operator.stack.callback(shutil.rmtree, self.aeron_dir, ignore_errors=True)
         processes = []
-        events = "driver started", "node started", "recorder found the media driver", "publisher found the media driver"
-        for line, event in zip(operator.read("cluster", "Start"), events, strict=False):
+        for line in list(operator.read("cluster", "Start"))[:4]:
             line = operator.follow(line).replace("member-2", f"member-{member}")  # noqa: PLW2901
             words = shlex.split(line)[1:]
-            processes.append(process := SupervisedProcess(words, event, POISON))
+            processes.append(process := SupervisedProcess(words, environment=POISON))
             process.command = ["env", "-C", str(self.folder), *command_line(words, self.aeron_dir)]
             operator.stack.callback(process.close)
         self.driver, self.member, self.recorder, self.publisher = processes

@@ -33,13 +33,6 @@ from tests.waiting import wait_for
 
 HOME, FILE = Path(), Path("cluster.toml")
 SHARED_FILES = "cluster.toml", "ca.pem", "operator.key"
-READY = {
-    "driver": "driver started",
-    "node": "node started",
-    "recorder": "recorder found the media driver",
-    "marketdata": "publisher found the media driver",
-    "cluster": "standby started",
-}
 START = instructions(SECTIONS["cluster", "Start"])[:4]
 
 
@@ -61,7 +54,7 @@ class Machine:
     def add(self, lines: Iterable[str], journal: Path | str) -> None:
         for line in lines:
             words = local(re.sub(r"\S+/journal", str(journal), line))
-            process = self.processes[words[0]] = SupervisedProcess(words, READY[words[0]])
+            process = self.processes[words[0]] = SupervisedProcess(words)
             process.command = ["env", "-C", str(self.folder), *command_line(words, self.aeron_dir)]
             self._stack.callback(process.close)
 

@@ -68,7 +68,7 @@ class SinkProcess(SupervisedProcess):
 
     def __init__(self, log: Path, store: StoreReader) -> None:
         name, *options = store.arguments
-        super().__init__(("sink", name, str(log), *options), "sink started")
+        super().__init__(("sink", name, str(log), *options))
 
 
 class Trader(threading.Thread):

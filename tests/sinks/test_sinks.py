@@ -95,7 +95,7 @@ def test_each_sink_publishes_its_own_metrics(tmp_path: Path, log: Path, postgres
     with ExitStack() as stack:
         for kind, target, _ in targets:
             command = ("sink", kind, str(log), "--to", target, "--aeron-dir", str(tmp_path))
-            stack.enter_context(SupervisedProcess(command, "sink started"))
+            stack.enter_context(SupervisedProcess(command))
         wait_for(
             lambda: len([metric for metric in counts(str(tmp_path)) if metric.name == "seq" and metric.value > 1]) == 6
         )

@@ -28,9 +28,7 @@ def test_metrics_follow_the_venue_and_show_when_the_node_is_down(tmp_path: Path)
         small_node(tmp_path / "journal", aeron_dir) as node,
         Client(node.client_config()) as client,
     ):
-        metrics = SupervisedProcess(
-            ("metrics", "--listen", f"127.0.0.1:{port}", "--aeron-dir", aeron_dir), "metrics started"
-        )
+        metrics = SupervisedProcess(("metrics", "--listen", f"127.0.0.1:{port}", "--aeron-dir", aeron_dir))
         with metrics, RecorderProcess(node.journal, tmp_path / "log", aeron_dir=aeron_dir):
             client.call(instrument())
             client.call(order(1))
@@ -56,7 +54,7 @@ def test_a_node_with_its_own_driver_is_up_while_paused_and_down_once_killed(tmp_
         return {sample.name: sample.value for sample in samples if sample.name.startswith("seriatim_node_")}
 
     arguments = "node", str(tmp_path / "journal"), "--segment-mib", "2", "--aeron-dir", aeron_dir
-    with SupervisedProcess(arguments, "node started") as node:
+    with SupervisedProcess(arguments) as node:
         assert node.process is not None
         freeze(node.process)
         assert node_metrics()["seriatim_node_up"] == 1

@@ -150,10 +150,8 @@ def test_a_slow_restart_does_not_delay_other_components(tmp_path: Path):
     make_journal(tmp_path / "journal", commands=10)
     driver = ("--aeron-dir", f"/dev/shm/seriatim-up-slow-{os.getpid()}")
     with (
-        SupervisedProcess(("driver", *driver), "driver started") as media_driver,
-        SupervisedProcess(
-            ("recorder", str(tmp_path / "journal"), str(tmp_path / "log"), *driver), "recorder found the media driver"
-        ) as recorder,
+        SupervisedProcess(("driver", *driver)) as media_driver,
+        SupervisedProcess(("recorder", str(tmp_path / "journal"), str(tmp_path / "log"), *driver)) as recorder,
     ):
         recorder.kill()
         media_driver.kill()
@@ -192,7 +190,7 @@ def test_a_repeated_exit_reason_is_printed_once(tmp_path: Path, capsys: pytest.C
     settings, aeron_dir = tmp_path / "fix.toml", str(tmp_path / "no-driver")
     settings.write_text("lisen = 3\n")
     command = "gateway", "fix", "--config", str(settings), "--aeron-dir", aeron_dir
-    component, deadline = Component("fix", SupervisedProcess(command, "gateway started"), ""), time.monotonic() + 100
+    component, deadline = Component("fix", SupervisedProcess(command), ""), time.monotonic() + 100
 
     def printed(restarts: int, *, live_view: bool) -> list[str]:
         """The lines printed about the component until it has been restarted `restarts` times."""

@@ -17,8 +17,8 @@ from seriatim.tools.options.retention import retention_options
 from seriatim.tools.options.service import service
 from seriatim.tools.options.shared import driver_option, json_option, key_file_option, option, segment_option
 from seriatim.tools.output import emit
+from seriatim.venue.runtime.readiness import notify_serving
 from seriatim.venue.runtime.signals import stop_signals
-from seriatim.venue.runtime.systemd import notify_ready
 
 FILE = click.argument("file", type=NonEmptyPath(dir_okay=False))
 
@@ -98,7 +98,7 @@ def run_command(
     chosen = _choose(cluster, standby_id)
     config = NodeConfig(journal=chosen.journal, key=read_key(key_file), segment_bytes=segment_mib << 20, **settings)
     with stop_signals() as stopped, Standby(config, cluster, chosen.id) as standby:
-        notify_ready()
+        notify_serving()
         return standby.run(lambda: stopped.is_set() or parent_exited())
 
 

@@ -15,6 +15,7 @@ from seriatim.tools.output import emit
 from seriatim.tools.output.logs import set_up_logs
 from seriatim.venue.runtime.log_file import logging_to
 from seriatim.venue.runtime.parent import continue_without_parent
+from seriatim.venue.runtime.readiness import notifying
 
 
 def service(state_title: str = "") -> Callable[[Callable[..., Any]], Callable[..., None]]:
@@ -44,7 +45,7 @@ def service(state_title: str = "") -> Callable[[Callable[..., Any]], Callable[..
             parent = parent_pid or os.getppid()  # first, because the parent may exit at any time
             if with_parent:
                 continue_without_parent()
-            with nullcontext() if log_file is None else logging_to(log_file):
+            with notifying(), nullcontext() if log_file is None else logging_to(log_file):
                 set_up_logs(as_json)
                 state = command(parent_exited=lambda: with_parent and os.getppid() != parent, **options)
             if state_title:

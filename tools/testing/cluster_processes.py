@@ -223,7 +223,7 @@ class ClusterProcesses(FailoverVenue):
         self._start_publishers()
         arguments = ["gateway", protocol, "--config", str(self.folder / settings_file), "--aeron-dir", self.aeron_dir]
         arguments += ["--listen", f"{LOOPBACK}:0", "--market-data", f"{LOOPBACK}:0"]
-        gateway = SupervisedProcess(arguments, "gateway started")
+        gateway = SupervisedProcess(arguments)
         self._run({f"{protocol} gateway": gateway})
         return gateway.ready_fields
 

@@ -1,1 +1,1 @@
-"""Process lifecycle of a command: signals, parent death, systemd notification and scratch directories."""
+"""Process lifecycle of a command: signals, parent death, readiness reports and scratch directories."""

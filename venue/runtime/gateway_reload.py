@@ -7,9 +7,9 @@ from typing import TypeVar
 from seriatim.gateways.grpc.settings import GrpcConfig
 from seriatim.gateways.http.settings import HttpConfig
 from seriatim.gateways.settings import certificate_files, cluster_file_of
+from seriatim.venue.runtime.readiness import notify_serving
 from seriatim.venue.runtime.reload import Reloader
 from seriatim.venue.runtime.signals import stop_signals
-from seriatim.venue.runtime.systemd import notify_ready
 
 C = TypeVar("C", HttpConfig, GrpcConfig)
 
@@ -41,4 +41,4 @@ def serve_reloading(
         kind, config.venue.aeron_dir, reload, files=files, certificates=lambda: certificate_files(config.tls)
     )
     with stop_signals() as stopped, reloader:
-        serve(config, has_ended, lambda _: notify_ready(), on_reloadable=appliers.append)
+        serve(config, has_ended, lambda addresses: notify_serving(**addresses), on_reloadable=appliers.append)

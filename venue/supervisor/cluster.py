@@ -43,7 +43,7 @@ class SupervisedMember(SupervisedProcess):
         self.event_log = member.journal.with_name(f"{member.journal.name}-events")
         self.public_log = member.journal.with_name(f"{member.journal.name}-public")
         arguments = ["node", "--cluster", str(cluster_file), "--member", str(member.id), "--aeron-dir", self.aeron_dir]
-        super().__init__((*arguments, *options), "node started", environment, program=program)
+        super().__init__((*arguments, *options), environment=environment, program=program)
 
     def counters(self) -> dict[str, int]:
         """The member's unlabelled counters; empty unless it is ready, because a killed process leaves stale ones."""
@@ -160,7 +160,7 @@ class SupervisedCluster:
                 arguments += ["--aeron-dir", member.aeron_dir, "--key-file", str(self.key_file)]
                 arguments += ["--serve", IPC, "--serve", channel]
                 arguments += retention_arguments(self._retention, f"log-{member.id}")
-                recorders[member.id] = SupervisedProcess(arguments, "recorder found the media driver")
+                recorders[member.id] = SupervisedProcess(arguments)
         return recorders
 
     def publishers(self, *options: str) -> dict[int, SupervisedProcess]:
@@ -171,7 +171,7 @@ class SupervisedCluster:
                 arguments = ["marketdata", str(member.journal), "--cluster", str(self.file), *options]
                 arguments += ["--aeron-dir", member.aeron_dir, "--key-file", str(self.key_file)]
                 arguments += retention_arguments(self._retention, f"public-{member.id}")
-                publishers[member.id] = SupervisedProcess(arguments, "publisher found the media driver")
+                publishers[member.id] = SupervisedProcess(arguments)
         return publishers
 
     def stop(self) -> dict[int, dict[str, Any]]:

@@ -30,7 +30,7 @@ def supervised_driver(
     aeron_dir = fresh_aeron_dir()
     arguments = ("driver", "--aeron-dir", aeron_dir, "--liveness-s", str(liveness_s))
     variables = {**(environment or {}), **(loss_environment(loss, seed) if loss else {})}
-    driver = SupervisedProcess(arguments, "driver started", variables)
+    driver = SupervisedProcess(arguments, environment=variables)
     driver.command[:0] = launcher
     try:
         driver.start()

@@ -60,7 +60,7 @@ class SupervisedNode(SupervisedProcess):
             write_key(self.key_file)
             self.key = read_key(self.key_file)
             arguments += ["--key-file", str(self.key_file)]
-        super().__init__(arguments, "node started", environment, program=program)
+        super().__init__(arguments, environment=environment, program=program)
 
     def client_config(self, **settings: Any) -> ClientConfig:
         """The configuration for a client of this node, with `settings` applied. Raises ConfigError for unknown ones."""

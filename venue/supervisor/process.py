@@ -2,6 +2,7 @@
 
 import json
 import os
+import select
 import signal
 import subprocess
 import sys
@@ -13,29 +14,31 @@ from datetime import UTC, datetime
 from typing import Any, Self
 
 from seriatim.errors import NoAnswer, NodeFailed
+from seriatim.venue.runtime.readiness import PIPE_VARIABLE, READY, SERVING, SOCKET_VARIABLE
 
 READY_TIMEOUT_S = 120.0
 STOP_TIMEOUT_S = 60.0
 LOG_LINES_KEPT = 200
 LOG_TAIL_LINES = 8
+PIPE_BYTES = 1 << 16
 SERIATIM = ("-m", "seriatim")
 
 
 class SupervisedProcess:
     """A long-running `seriatim` command in a child process, which exits when this process does.
 
-    Entering the context starts it and leaving kills it; `start` also restarts it. It is ready once it logs the event
-    `ready_event`. `program` is the Python command line before `arguments`, and `environment` holds extra
-    environment variables.
+    Entering the context starts it and leaving kills it; `start` also restarts it. It is ready once it reports that it
+    is serving or, if it `runs_alone`, that its start-up is complete (`seriatim.venue.runtime.readiness`). `program` is
+    the Python command line before `arguments`, and `environment` holds extra environment variables.
     """
 
     def __init__(
         self,
         arguments: Sequence[str],
-        ready_event: str,
-        environment: Mapping[str, str] | None = None,
         *,
+        environment: Mapping[str, str] | None = None,
         program: Sequence[str] = SERIATIM,
+        runs_alone: bool = False,
     ) -> None:
         self.command = [sys.executable, *program, *arguments, "--with-parent", "--json"]
         """The command line. It may be changed between starts."""
@@ -46,10 +49,11 @@ class SupervisedProcess:
         self.on_log: Callable[[str], None] | None = None
         """Receives each line of standard error as plain text, in another thread."""
         self.ready_fields: dict[str, Any] = {}
-        """The fields of the latest ready event."""
+        """The addresses that it reported when it last became ready."""
         self._name = f"`seriatim {arguments[0]}`"
-        self._ready_marker = f'"{ready_event}"'
+        self._runs_alone = runs_alone
         self._environment = {**os.environ, **(environment or {})}
+        self._environment.pop(SOCKET_VARIABLE, None)  # it belongs to this process
         self._became_ready = False
 
     @property
@@ -59,7 +63,7 @@ class SupervisedProcess:
 
     @property
     def is_ready(self) -> bool:
-        """True if the process is running and has logged its ready event."""
+        """True if the process is running and has reported that it is ready."""
         return self._became_ready and self.is_running
 
     def start(self) -> None:
@@ -71,16 +75,26 @@ class SupervisedProcess:
     def spawn(self) -> None:
         """Start the process without waiting for it. A previous one is killed first."""
         self._reap()
-        self.process = subprocess.Popen(
-            [*self.command, "--parent-pid", str(os.getpid())],
-            stdout=subprocess.PIPE,
-            stderr=subprocess.PIPE,
-            text=True,
-            start_new_session=True,
-            env=self._environment,
-        )
+        reports, childs_end = os.pipe()
+        try:
+            self.process = subprocess.Popen(
+                [*self.command, "--parent-pid", str(os.getpid())],
+                stdout=subprocess.PIPE,
+                stderr=subprocess.PIPE,
+                text=True,
+                start_new_session=True,
+                pass_fds=(childs_end,),
+                env={**self._environment, PIPE_VARIABLE: str(childs_end)},
+            )
+        except BaseException:
+            os.close(reports)
+            raise
+        finally:
+            os.close(childs_end)
+        assert self.process.stderr is not None
         self._ready_or_exited, self._became_ready = threading.Event(), False
-        self._log_reader = threading.Thread(target=self._read_log, args=(self.process,), daemon=True)
+        pipes = _LineReader(self.process.stderr.fileno()), _LineReader(reports)
+        self._log_reader = threading.Thread(target=self._read_pipes, args=pipes, daemon=True)
         self._log_reader.start()
 
     def wait_ready(self, timeout_s: float) -> bool:
@@ -179,16 +193,31 @@ class SupervisedProcess:
     def _start_error(self) -> NodeFailed:
         return NodeFailed(f"{self._name} did not start: {self.last_log_line()}")
 
-    def _read_log(self, process: subprocess.Popen[str]) -> None:
-        assert process.stderr is not None
-        for line in process.stderr:
-            self.log.append(line.strip())
-            if self.on_log is not None:
-                self.on_log(_plain_text(line.strip()))
-            if self._ready_marker in line:
-                self._became_ready, self.ready_fields = True, json.loads(line)
-                self._ready_or_exited.set()
-        self._ready_or_exited.set()
+    def _read_pipes(self, log: "_LineReader", reports: "_LineReader") -> None:
+        """Read until the log ends. A report takes effect after the log lines that the process wrote before it."""
+        try:
+            while not log.has_ended:
+                poller = select.poll()
+                for pipe in (log,) if reports.has_ended else (log, reports):
+                    poller.register(pipe.descriptor, select.POLLIN)
+                poller.poll()
+                reported = reports.read()
+                for line in log.read():
+                    self.log.append(line)
+                    if self.on_log is not None:
+                        self.on_log(_plain_text(line))
+                for line in reported:
+                    self._on_report(line)
+        finally:
+            os.close(reports.descriptor)
+            self._ready_or_exited.set()
+
+    def _on_report(self, line: str) -> None:
+        if line.startswith(SERVING):
+            self.ready_fields = json.loads(line.removeprefix(SERVING))
+        if line.startswith(SERVING) or (line == READY and self._runs_alone):
+            self._became_ready = True
+            self._ready_or_exited.set()
 
     def _reap(self) -> None:
         if self.process is None:
@@ -198,6 +227,24 @@ class SupervisedProcess:
         for stream in (self.process.stdout, self.process.stderr):
             assert stream is not None
             stream.close()
+
+
+class _LineReader:
+    """Reads the lines of a pipe without blocking."""
+
+    def __init__(self, descriptor: int) -> None:
+        os.set_blocking(descriptor, False)
+        self.descriptor, self.has_ended, self._partial = descriptor, False, b""
+
+    def read(self) -> list[str]:
+        """Return the lines that have been completed since the last call."""
+        try:
+            data = os.read(self.descriptor, PIPE_BYTES)
+        except BlockingIOError:
+            return []
+        self.has_ended = not data
+        *lines, self._partial = (self._partial + (data or b"\n" * bool(self._partial))).split(b"\n")
+        return [line.decode(errors="replace").strip() for line in lines]
 
 
 def start_together(processes: Iterable[SupervisedProcess]) -> None:

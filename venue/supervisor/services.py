@@ -18,7 +18,7 @@ class PublisherProcess(SupervisedProcess):
     def __init__(self, journal: Path, log: Path, aeron_dir: str, *options: str) -> None:
         self.log_folder = log
         arguments = ("marketdata", str(journal), "--log", str(log), "--aeron-dir", aeron_dir, *options)
-        super().__init__(arguments, "publisher found the media driver")
+        super().__init__(arguments)
 
 
 class RecorderProcess(SupervisedProcess):
@@ -34,8 +34,8 @@ class RecorderProcess(SupervisedProcess):
         options: Sequence[str] = (),
     ) -> None:
         arguments = ("recorder", str(journal), str(log), "--segment-mib", "4", "--snapshot-every", "1", *options)
-        ready = "recorder found the media driver" if aeron_dir else "recorder started"
-        super().__init__((*arguments, "--aeron-dir", aeron_dir or str(log / "no-driver")), ready, environment)
+        driver = "--aeron-dir", aeron_dir or str(log / "no-driver")
+        super().__init__((*arguments, *driver), environment=environment, runs_alone=not aeron_dir)
 
 
 class GatewayProcess(SupervisedProcess):
@@ -44,7 +44,7 @@ class GatewayProcess(SupervisedProcess):
     def __init__(self, aeron_dir: str, *options: str, protocol: str = "fix", host: str = "127.0.0.1") -> None:
         self.port = free_port()
         listen = ("--listen", f"{host}:{self.port}")
-        super().__init__(("gateway", protocol, *listen, "--aeron-dir", aeron_dir, *options), "gateway started")
+        super().__init__(("gateway", protocol, *listen, "--aeron-dir", aeron_dir, *options))
 
 
 def await_truncated(journal: Path, recorder: RecorderProcess) -> None:

@@ -28,7 +28,7 @@ def driver_process() -> Iterator[tuple[SupervisedProcess, str]]:
     """Run a driver, and yield its process and directory."""
     folder = fresh_aeron_dir()
     try:
-        with SupervisedProcess(("driver", "--aeron-dir", folder), "driver started") as driver:
+        with SupervisedProcess(("driver", "--aeron-dir", folder)) as driver:
             yield driver, folder
     finally:
         shutil.rmtree(folder, ignore_errors=True)

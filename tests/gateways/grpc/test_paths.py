@@ -47,12 +47,12 @@ class TwoHostVenue:
         stack.enter_context(self.node)
         serve = ("--serve", "aeron:ipc", "--serve", RECORDER, "--listen-beyond-loopback", "--key-file", str(self._key))
         recorder = ("recorder", str(self.node.journal), str(folder / "log"), *serve, "--aeron-dir", self.aeron_dir)
-        self._supervise(machines.venue, recorder, "recorder found the media driver")
+        self._supervise(machines.venue, recorder)
         config = folder / "grpc.toml"
         tls = "[tls]\ncertificate = 'venue.pem'\nkey = 'venue.key'"
         config.write_text(f"listen = '{GATEWAY}'\nlisten-beyond-loopback = true\n{tls}")
         gateway = ("gateway", "grpc", "--config", str(config), "--aeron-dir", self.aeron_dir)
-        self.gateway = self._supervise(machines.venue, gateway, "gateway started")
+        self.gateway = self._supervise(machines.venue, gateway)
         with self.client() as operator:
             operator.call(instrument())
 
@@ -65,15 +65,15 @@ class TwoHostVenue:
         target_seq = counters(self.aeron_dir)["executed seq"] + ORDERS
         wait_for(lambda: counters(self.aeron_dir)["executed seq"] > target_seq)
 
-    def _supervise(self, machine: tuple[str, ...], arguments: tuple[str, ...], ready: str) -> SupervisedProcess:
-        process = SupervisedProcess(arguments, ready)
+    def _supervise(self, machine: tuple[str, ...], arguments: tuple[str, ...]) -> SupervisedProcess:
+        process = SupervisedProcess(arguments)
         process.command[:0] = machine
         return self._stack.enter_context(process)
 
     def _driver(self, machine: tuple[str, ...]) -> str:
         folder = fresh_aeron_dir()
         self._stack.callback(shutil.rmtree, folder, ignore_errors=True)  # a killed driver leaves its directory
-        self._supervise(machine, ("driver", "--aeron-dir", folder), "driver started")
+        self._supervise(machine, ("driver", "--aeron-dir", folder))
         return folder
 
     def desk(self) -> "RemoteTrader":

@@ -46,12 +46,12 @@ class DrillVenue(Closeable):
         self.fix = GatewayProcess(aeron_dir)
         self.http = GatewayProcess(aeron_dir, "--config", str(http_file), *market_data, protocol="http")
         self.sinks = {
-            kind: SupervisedProcess(("sink", kind, str(log), *store.options, "--aeron-dir", aeron_dir), "sink started")
+            kind: SupervisedProcess(("sink", kind, str(log), *store.options, "--aeron-dir", aeron_dir))
             for kind, store in stores.items()
         }
         self.processes: dict[str, SupervisedProcess] = {
             "node": self.node,
-            "recorder": SupervisedProcess((*recorder, "--aeron-dir", aeron_dir), "recorder found the media driver"),
+            "recorder": SupervisedProcess((*recorder, "--aeron-dir", aeron_dir)),
             "marketdata": PublisherProcess(journal, self.public_log, aeron_dir, *small_log),
             "fix": self.fix,
             "http": self.http,

@@ -46,7 +46,7 @@ def add_gateways(stack: ExitStack, site: Site) -> GatewayAccess:
     for member in sorted(cluster.config.members, key=lambda member: member.id != leader.id):
         host, aeron_dir = site.network.address(member.id) if site.network else LOOPBACK, fresh_aeron_dir()
         stack.callback(shutil.rmtree, aeron_dir, ignore_errors=True)
-        site.add_service(member.id, SupervisedProcess(("driver", "--aeron-dir", aeron_dir), "driver started"))
+        site.add_service(member.id, SupervisedProcess(("driver", "--aeron-dir", aeron_dir)))
         values = {"venue": VENUE_TABLE, "secret": access.secret, "hash": hash_of(access.secret), "id": member.id}
         for protocol, text, addresses in (("fix", FIX_SETTINGS, access.fix), ("http", HTTP_SETTINGS, access.http)):
             file = cluster.file.with_name(f"{protocol}-{member.id}.toml")

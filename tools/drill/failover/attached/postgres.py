@@ -31,7 +31,7 @@ def check_database(address: str) -> None:
 def sink(address: str, cluster: SupervisedCluster, aeron_dir: str) -> SupervisedProcess:
     """The sink, not started yet."""
     source = "--cluster", str(cluster.file), "--key-file", str(cluster.key_file), "--aeron-dir", aeron_dir
-    return SupervisedProcess(("sink", "postgres", *source, "--to", address), "sink started")
+    return SupervisedProcess(("sink", "postgres", *source, "--to", address))
 
 
 def read_executions(address: str) -> list[tuple[int, ...]]:

@@ -1,0 +1,69 @@
+"""Reports a command's readiness to whatever supervises it, in the format of sd_notify(3).
+
+| Line | Meaning |
+|---|---|
+| `READY=1` | Start-up is complete. This does not wait for a media driver, a venue or a store, which may come later |
+| `X_SERVING={…}` | The process has reached those too. The JSON object holds its addresses |
+
+systemd names a datagram socket in `NOTIFY_SOCKET`. `SupervisedProcess` passes a pipe and names it in
+`SERIATIM_NOTIFY_FD`, because a pipe crosses network namespaces and leaves no file behind.
+"""
+
+import json
+import os
+import socket
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
+
+SOCKET_VARIABLE, PIPE_VARIABLE = "NOTIFY_SOCKET", "SERIATIM_NOTIFY_FD"
+READY, SERVING = "READY=1", "X_SERVING="
+
+_channels: dict[str, str] = {}
+"""The values of the two variables, inside `notifying`."""
+
+
+@contextmanager
+def notifying() -> Iterator[None]:
+    """Take the supervisor's channel out of the environment, so that no child process reports for this one. Outside
+    this context nothing is reported.
+    """
+    _channels.update({name: os.environ.pop(name) for name in (SOCKET_VARIABLE, PIPE_VARIABLE) if os.environ.get(name)})
+    try:
+        yield
+    finally:
+        _channels.clear()
+
+
+def notify_ready() -> None:
+    """Report that start-up is complete, although the process may still wait for another."""
+    _send(READY)
+
+
+def notify_serving(**addresses: object) -> None:
+    """Report that the process is ready, and has reached all that it depends on."""
+    _send(f"{READY}\n{SERVING}{json.dumps(addresses)}")
+
+
+def notifying_when(
+    is_serving: Callable[[], bool], should_stop: Callable[[], bool], **addresses: object
+) -> Callable[[], bool]:
+    """Wrap the stop condition of a service's loop, so that it reports once when `is_serving()` becomes true."""
+    has_reported = False
+
+    def report_and_check() -> bool:
+        nonlocal has_reported
+        if not has_reported and is_serving():
+            has_reported = True
+            _send(f"{SERVING}{json.dumps(addresses)}")
+        return should_stop()
+
+    return report_and_check
+
+
+def _send(message: str) -> None:
+    if descriptor := _channels.get(PIPE_VARIABLE):
+        with suppress(BrokenPipeError):  # the supervisor has exited, which `--with-parent` handles
+            os.write(int(descriptor), f"{message}\n".encode())
+    elif address := _channels.get(SOCKET_VARIABLE):
+        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notifier:
+            notifier.sendto(message.encode(), address.replace("@", "\0", 1) if address.startswith("@") else address)
