@@ -23,7 +23,6 @@ from seriatim.marketdata.replica import MarketReplica
 from seriatim.recorder.ledger import LedgerReplica
 from seriatim.schemas import Side
 from seriatim.schemas.plain import plain
-from seriatim.tools.admin.result_text import phase_name
 from seriatim.tools.admin.settings_tables import instrument_text, price
 from seriatim.tools.options.market_source import (
     IDLE_S,
@@ -42,6 +41,7 @@ from seriatim.tools.options.shared import option
 from seriatim.tools.output.labels import utc
 from seriatim.tools.output.tables import console, plain_table, print_line
 from seriatim.venue.runtime.signals import stop_signals
+from seriatim.venue.values import phase_name
 
 REFRESH_S = 0.25
 BOOKS_SHOWN = 4

@@ -23,9 +23,9 @@ from seriatim.gateways.http.settings import MARKET_LISTEN, HttpConfig
 from seriatim.gateways.http.settings import read_config as read_http_config
 from seriatim.gateways.settings import certificate_files, cluster_file_of
 from seriatim.marketdata import publishers_of
-from seriatim.tools.options.gateway_settings import SettingsFile
 from seriatim.tools.options.service import service
 from seriatim.tools.options.shared import FILE, client_options, driver_option, is_given, option, tls_ca_option
+from seriatim.venue.gateway_settings import SettingsFile
 from seriatim.venue.runtime.gateway_reload import serve_reloading
 from seriatim.venue.runtime.readiness import notify_ready, notifying_when
 from seriatim.venue.runtime.reload import Reloader

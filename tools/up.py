@@ -21,14 +21,16 @@ from seriatim.gateways.http.settings import LISTEN as HTTP
 from seriatim.gateways.http.settings import MARKET_LISTEN
 from seriatim.gateways.http.settings import read_config as read_http_config
 from seriatim.metrics._activity import Activity
-from seriatim.tools.cluster.local import LeaderActivity, open_cluster
 from seriatim.tools.options.param_types import NonEmptyPath
 from seriatim.tools.options.retention import retention_options
 from seriatim.tools.options.shared import FILE, driver_option, nodes_option, option
+from seriatim.tools.options.venue_file import command_named
+from seriatim.tools.output.components import POLL_S, supervise
 from seriatim.tools.output.logs import set_up_logs
 from seriatim.tools.output.tables import console, print_line
-from seriatim.venue.components import POLL_S, supervise, warn
+from seriatim.venue.components import warn
 from seriatim.venue.file import VENUE_FILE, VenueFile, read_venue_file
+from seriatim.venue.local_cluster import LeaderActivity, open_cluster
 from seriatim.venue.plan import add_options, plan_components
 from seriatim.venue.running import RunningVenue
 from seriatim.venue.runtime.readiness import notify_serving, notifying
@@ -90,7 +92,7 @@ def command(
             "DIRECTORY, --aeron-dir, --http, --http-market-data, --fix and --fix-market-data"
         )
     set_up_logs(as_json)
-    venue = read_venue_file(directory)
+    venue = read_venue_file(directory, command_named)
     nodes, retention = top_level_settings(directory, venue, options)
     directory.mkdir(parents=True, exist_ok=True)
     is_new = not any((directory / name).exists() for name in ("journal", CLUSTER_FILE))
@@ -103,7 +105,7 @@ def command(
     addresses = (http, http_market_data), (fix, fix_market_data)
     components = list(plan_components(directory, *addresses, aeron_dir, cluster, retention=retention, files=files))
     add_options(components, venue, files, is_cluster=cluster is not None)
-    running = RunningVenue(directory, aeron_dir, users_file, cluster, venue, files, components)
+    running = RunningVenue(directory, aeron_dir, users_file, cluster, venue, files, components, command_named)
     run(running, secret, is_new=is_new, as_json=as_json)
 
 

@@ -1,25 +1,14 @@
-"""Keeps the processes of a venue running, and shows their state."""
+"""Keeps the processes of a venue running, and reports their state."""
 
 import re
+import sys
 import time
-from collections.abc import Callable, Iterator
-from contextlib import ExitStack
 from dataclasses import dataclass
 
-from rich.console import Group
-from rich.live import Live
-from rich.table import Table
-from rich.text import Text
-
-from seriatim.metrics._activity import Activity
-from seriatim.tools.cluster.local import LeaderActivity
-from seriatim.tools.output.tables import console, plain_table, stderr_console
-from seriatim.tools.top import rates
 from seriatim.venue.supervisor.cluster import SupervisedMember
 from seriatim.venue.supervisor.process import SupervisedProcess
 
 STOP_TIMEOUT_S = 30.0
-POLL_S = 0.5
 RESTART_DELAY_S = 2.0
 """Delay before a component that has exited is restarted."""
 
@@ -84,42 +73,7 @@ class Component:
 def warn(*lines: str) -> None:
     """Print to standard error."""
     for line in lines:
-        stderr_console.print(line, markup=False, highlight=False, soft_wrap=True)
-
-
-def supervise(
-    components: list[Component],
-    activity: Activity | LeaderActivity,
-    stopped: Callable[[float], bool],
-    *,
-    live_view: bool,
-) -> None:
-    """Keep the components running until `stopped(seconds)`, which waits up to that long, returns True."""
-    with ExitStack() as stack:
-        live = stack.enter_context(Live(console=console, auto_refresh=False)) if live_view else None
-        while not stopped(POLL_S):
-            exited = [component for component in components if component.poll()]
-            if live is not None:
-                live.update(
-                    Group(status_table(components), *exit_reasons(components), rates(activity.sample())), refresh=True
-                )
-                continue
-            for component in exited:
-                warn(f"{component.name}: {component.exit_reason}")
-
-
-def exit_reasons(components: list[Component]) -> Iterator[Text]:
-    """Yield the exit reason of each component that is not ready."""
-    for component in components:
-        if not component.supervised.is_ready:
-            yield Text(f"{component.name}: {component.exit_reason}", style="red", no_wrap=True, overflow="ellipsis")
-
-
-def status_table(components: list[Component]) -> Table:
-    table = plain_table("component", "state", "restarts", "location")
-    for component in components:
-        table.add_row(component.name, component.state, str(component.restarts), component.location)
-    return table
+        print(line, file=sys.stderr, flush=True)
 
 
 def stop_component(component: Component) -> None:

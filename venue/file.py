@@ -1,8 +1,7 @@
 """Reads venue.toml, which describes a whole venue (docs/operations/venue-file.md)."""
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
-from importlib import import_module
 from pathlib import Path
 from typing import Any
 
@@ -10,8 +9,6 @@ import click
 
 from seriatim._common.validation import check_keys, named_tables, read_toml
 from seriatim.errors import ConfigError
-from seriatim.tools.options.retention import retention_options
-from seriatim.tools.options.shared import nodes_option
 from seriatim.venue.listing import Listing, read_listing
 from seriatim.venue.options import arguments_of
 
@@ -23,6 +20,9 @@ EMBEDDED = "user", "http", "fix", "grpc"
 SUPPLIED = {"aeron-dir", "cluster", "member", "key-file", "user", "users", "external-driver", "once", "log"}
 SUPPLIED |= {"json", "log-file", "with-parent", "parent-pid"}
 """Options that `seriatim up` sets for its processes, and that the file therefore cannot set."""
+
+CommandLookup = Callable[[str], click.Command]
+"""Returns the command whose options are the keys of a table; for `up`, those of the top level."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,25 +40,18 @@ class VenueFile:
     listing: Listing = field(default_factory=Listing)
 
 
-@click.command()
-@nodes_option("", default=None)
-@retention_options("")
-def _top_level(**_: Any) -> None:
-    """Declares the options of `seriatim up` that are also settings."""
-
-
-def read_venue_file(directory: Path) -> VenueFile:
+def read_venue_file(directory: Path, command_named: CommandLookup) -> VenueFile:
     """Read the file of the venue in a directory, if it has one. Raises ConfigError, which names the file."""
     path = directory / VENUE_FILE
     if path.exists() or path.is_symlink():
-        return read_toml(path, lambda document: _read(document, directory))
+        return read_toml(path, lambda document: _read(document, directory, command_named))
     for other in directory.glob("*"):
         if other.name.lower() in (VENUE_FILE, f"{VENUE_FILE}.txt"):
             raise ConfigError(f"{other} would be ignored; rename it to {VENUE_FILE}")
     return VenueFile()
 
 
-def _read(document: dict[str, Any], folder: Path) -> VenueFile:
+def _read(document: dict[str, Any], folder: Path, command_named: CommandLookup) -> VenueFile:
     if not document:
         raise ConfigError("it has no settings; complete it, or remove it")
     check_keys(document, (*TOP_LEVEL, *PROCESSES, *EMBEDDED, "sink", "instrument", "calendar"), "the file")
@@ -67,22 +60,22 @@ def _read(document: dict[str, Any], folder: Path) -> VenueFile:
         if not isinstance(table, dict):
             raise ConfigError(f"{name} must be a table, written as [{'user.NAME' if name == 'user' else name}]")
     top_level = {key: document[key] for key in TOP_LEVEL if key in document}
-    context = _top_level.make_context("up", list(arguments_of(_top_level, top_level, "the file", folder)))
+    up = command_named("up")
+    context = up.make_context("up", list(arguments_of(up, top_level, "the file", folder)))
     options = {
-        name: arguments_of(_command(name), document[name], f"[{name}]", folder, {*SUPPLIED, *TOP_LEVEL})
+        name: arguments_of(command_named(name), document[name], f"[{name}]", folder, {*SUPPLIED, *TOP_LEVEL})
         for name in PROCESSES
         if name in document
     }
-    sinks = {name: _read_sink(name, table, folder) for name, table in named_tables(document, "sink")}
+    sinks = {
+        name: _read_sink(name, table, folder, command_named("sink")) for name, table in named_tables(document, "sink")
+    }
     return VenueFile(True, context.params, options, embedded, sinks, read_listing(document))
 
 
-def _read_sink(name: str, table: dict[str, Any], folder: Path) -> tuple[str, ...]:
-    commands, kind = _command("sink").commands, str(table.pop("kind", name))
+def _read_sink(name: str, table: dict[str, Any], folder: Path, sink: click.Command) -> tuple[str, ...]:
+    assert isinstance(sink, click.Group)
+    commands, kind = sink.commands, str(table.pop("kind", name))
     if kind not in commands:
         raise ConfigError(f"[sink.{name}] needs a kind: one of {', '.join(commands)}")
     return kind, *arguments_of(commands[kind], table, f"[sink.{name}]", folder, SUPPLIED)
-
-
-def _command(name: str) -> Any:
-    return import_module(f"seriatim.tools.{name}").command  # on demand, because each takes long to load

@@ -22,8 +22,8 @@ from seriatim.engine import (
 )
 from seriatim.engine.reasons import reject_text
 from seriatim.errors import ConfigError
-from seriatim.tools.admin.calendar_file import read_calendars
-from seriatim.tools.admin.param_types import Price, Symbol
+from seriatim.venue.calendar_file import read_calendars
+from seriatim.venue.values import Price, Symbol
 
 log = Log("seriatim.up")
 

@@ -11,14 +11,14 @@ from seriatim.gateways.fix.settings import MARKET_DATA, FixConfig
 from seriatim.gateways.fix.settings import read_config as read_fix_config
 from seriatim.gateways.http.settings import MARKET_LISTEN
 from seriatim.gateways.http.settings import read_config as read_http_config
-from seriatim.tools.cluster.local import check_gateway_venue
-from seriatim.tools.options.gateway_settings import SettingsFile
-from seriatim.tools.options.retention import retention_arguments
 from seriatim.venue.components import Component, warn
 from seriatim.venue.file import VENUE_FILE, VenueFile
+from seriatim.venue.gateway_settings import SettingsFile
+from seriatim.venue.local_cluster import check_gateway_venue
 from seriatim.venue.settings_files import SettingsFiles, plain_files, venue_table
 from seriatim.venue.supervisor.cluster import SupervisedCluster
 from seriatim.venue.supervisor.process import SupervisedProcess
+from seriatim.venue.supervisor.retention import retention_arguments
 
 Addresses = tuple[str | None, str | None]
 """The options for a gateway's order port and its market data port; None if not given."""

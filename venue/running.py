@@ -14,10 +14,10 @@ from seriatim.errors import CommandRejected, ConfigError, NoAnswer
 from seriatim.gateways.settings import check_gateway_reload
 from seriatim.metrics.counters import counts, node_counts
 from seriatim.schemas import RejectReason
-from seriatim.tools.admin.shared_session import operator_client
 from seriatim.venue.components import Component, stop_component
-from seriatim.venue.file import PROCESSES, TOP_LEVEL, VENUE_FILE, VenueFile, read_venue_file
+from seriatim.venue.file import PROCESSES, TOP_LEVEL, VENUE_FILE, CommandLookup, VenueFile, read_venue_file
 from seriatim.venue.listing import Listing, Step, plan_steps
+from seriatim.venue.operator_session import operator_client
 from seriatim.venue.plan import sink_component
 from seriatim.venue.settings_files import GATEWAYS, SettingsFiles, settings_files
 from seriatim.venue.supervisor.cluster import SupervisedCluster
@@ -41,6 +41,7 @@ class RunningVenue:
     venue: VenueFile
     files: SettingsFiles
     components: list[Component]
+    command_named: CommandLookup
     _sinks: dict[tuple[str, tuple[str, ...]], Component] = field(default_factory=dict)
     _pending_reload: list[Component] = field(default_factory=list)
     """Components that were starting during a reload, and may have read the previous files."""
@@ -92,7 +93,7 @@ class RunningVenue:
     def reload(self, stopped: Event) -> None:
         """Check the whole venue file, and then apply it. If a process refuses, all revert to the old settings."""
         try:
-            venue = read_venue_file(self.directory)
+            venue = read_venue_file(self.directory, self.command_named)
             files = settings_files(self.directory, venue, self.users_file, self.aeron_dir)
             self._check_reloadable(venue, files)
             steps = self.plan(venue.listing, self.venue.listing, stopped)

@@ -33,7 +33,7 @@ MAY_IMPORT = {
     "dataset": SERVER | {"marketdata", "recorder"},
     "sinks": SERVER | {"dataset", "recorder"},
     "gateways": CLIENT | {"cluster", "marketdata", "metrics", "sequencer"},
-    "venue": SERVER | {"_reload", "cluster", "gateways", "tools"},
+    "venue": SERVER | {"_reload", "cluster", "gateways"},
     "tools": SERVER
     | {"_reload", "cluster", "dataset", "gateways", "marketdata", "recorder", "simulator", "sinks", "venue"},
     "__init__": SERVER | {"dataset", "recorder"},

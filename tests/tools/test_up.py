@@ -22,8 +22,9 @@ from seriatim.errors import ConfigError, NodeFailed
 from seriatim.gateways.fix.client import FixClient
 from seriatim.metrics._activity import Activity
 from seriatim.metrics.counters import node_counts
-from seriatim.tools.cluster.local import LeaderActivity, open_cluster
-from seriatim.venue.components import STOP_TIMEOUT_S, Component, stop_component, supervise
+from seriatim.tools.output.components import supervise
+from seriatim.venue.components import STOP_TIMEOUT_S, Component, stop_component
+from seriatim.venue.local_cluster import LeaderActivity, open_cluster
 from seriatim.venue.plan import plan_components
 from seriatim.venue.settings_files import api_key
 from seriatim.venue.supervisor.cluster import SupervisedCluster

@@ -20,6 +20,7 @@ from seriatim.engine.calendars import HOLIDAY
 from seriatim.errors import CommandRejected, ConfigError, LogonRefused
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.http.keys import hash_of, new_secret
+from seriatim.tools.options.venue_file import command_named
 from seriatim.venue.file import VenueFile, read_venue_file
 from seriatim.venue.listing import InstrumentEntry, Listing, plan_steps
 from seriatim.venue.settings_files import SettingsFiles, create_keys, settings_files
@@ -43,7 +44,7 @@ def folder(tmp_path: Path) -> Path:
 
 def read(folder: Path, text: str, encoding: str = "utf-8") -> tuple[VenueFile, SettingsFiles]:
     (folder / "venue.toml").write_text(text, encoding)
-    venue = read_venue_file(folder)
+    venue = read_venue_file(folder, command_named)
     create_keys(folder, venue, None)
     return venue, settings_files(folder, venue, None, "driver")
 
@@ -118,7 +119,7 @@ def test_an_option_is_a_key_under_its_name_and_under_its_alias(folder: Path):
 def test_settings_that_would_be_ignored_are_refused(folder: Path):
     (folder / "venue.toml.txt").touch()
     with pytest.raises(ConfigError, match="rename it"):
-        read_venue_file(folder)
+        read_venue_file(folder, command_named)
     (folder / "fix.toml").touch()
     with pytest.raises(ConfigError, match=r"both .*fix\.toml and \[fix\]"):
         read(folder, EXAMPLE)

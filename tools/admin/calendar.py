@@ -12,13 +12,13 @@ from seriatim.client import administer, fetch_instruments
 from seriatim.config import ClientConfig
 from seriatim.engine import AssignCalendar, Calendar, Command, SetCalendar
 from seriatim.errors import CommandRejected, ConfigError
-from seriatim.tools.admin.calendar_file import read_calendars
 from seriatim.tools.admin.execution import Action, sends_command, warn_on_interrupt
 from seriatim.tools.admin.instrument_names import BySymbol, InstrumentName, resolve_terms
-from seriatim.tools.admin.param_types import Symbol
-from seriatim.tools.admin.shared_session import operator_client
 from seriatim.tools.options.shared import FILE, option, stacked
 from seriatim.tools.output.tables import print_line
+from seriatim.venue.calendar_file import read_calendars
+from seriatim.venue.operator_session import operator_client
+from seriatim.venue.values import Symbol
 
 NAME = click.argument("name", type=Symbol())
 INSTRUMENTS = stacked(

@@ -7,9 +7,9 @@ from typing import Any
 from seriatim.engine import Calendar
 from seriatim.engine.calendars import EPOCH, HOLIDAY, Hours
 from seriatim.engine.settings import Settings
-from seriatim.tools.admin.calendar_file import WEEKDAYS
 from seriatim.tools.admin.instrument_names import abbreviate
-from seriatim.tools.admin.result_text import phase_name
+from seriatim.venue.calendar_file import WEEKDAYS
+from seriatim.venue.values import phase_name
 
 CALENDAR = "calendar", "time zone", "instruments"
 HOURS = "hours of", "on", "phases, local time"

@@ -24,10 +24,10 @@ from seriatim.schemas import RejectReason
 from seriatim.tools.admin.instrument_names import resolve_symbol
 from seriatim.tools.admin.result_text import describe_result, session_warning
 from seriatim.tools.admin.session_status import SessionStatus, session_status
-from seriatim.tools.admin.shared_session import operator_client
 from seriatim.tools.options.param_types import Number
 from seriatim.tools.options.shared import client_options, driver_option, json_option, option, stacked
 from seriatim.tools.output.tables import print_line, stderr_console
+from seriatim.venue.operator_session import operator_client
 from seriatim.venue.runtime.signals import Terminated
 
 OUTCOME_UNKNOWN = (

@@ -14,20 +14,11 @@ from seriatim.errors import ConfigError
 from seriatim.tools.admin import life_cycle
 from seriatim.tools.admin.execution import Action, execute, sends_command
 from seriatim.tools.admin.instrument_names import BySymbol, InstrumentName, resolve_terms
-from seriatim.tools.admin.param_types import (
-    ID,
-    LOTS,
-    PhaseName,
-    Price,
-    Symbol,
-    Zone,
-    next_time_ns,
-    ticks,
-    ticks_times_lots,
-)
+from seriatim.tools.admin.param_types import ID, LOTS, PhaseName, Zone, next_time_ns, ticks, ticks_times_lots
 from seriatim.tools.admin.result_text import HOUR_NS
 from seriatim.tools.admin.targets import INSTRUMENT, instrument_or_all, require_settings
 from seriatim.tools.options.shared import option
+from seriatim.venue.values import Price, Symbol
 
 DAY_NS, WEEK_NS = 24 * HOUR_NS, 168 * HOUR_NS
 

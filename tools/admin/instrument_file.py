@@ -13,7 +13,7 @@ from seriatim.dataset.importing.csv_values import Numbers
 from seriatim.engine import Instrument, InstrumentTable
 from seriatim.engine.state.limits import EXPONENT_MAX, INSTRUMENTS_MAX
 from seriatim.errors import ConfigError
-from seriatim.tools.admin.param_types import SYMBOL_LENGTH_MAX
+from seriatim.venue.values import SYMBOL_LENGTH_MAX
 
 COLUMN_NAMES = {
     "symbol": ("symbol", "ticker", "tickersymbol"),

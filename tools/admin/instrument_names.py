@@ -10,7 +10,8 @@ from seriatim.client import fetch_instruments
 from seriatim.config import ClientConfig
 from seriatim.engine import Command, Instrument, InstrumentTable
 from seriatim.errors import ConfigError, NoRecorder
-from seriatim.tools.admin.param_types import ID, Symbol
+from seriatim.tools.admin.param_types import ID
+from seriatim.venue.values import Symbol
 
 LISTED_MAX = 8
 """Maximum number of symbols or IDs in an error message."""

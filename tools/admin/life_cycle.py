@@ -17,13 +17,14 @@ from seriatim.errors import CommandRejected, NoRecorder
 from seriatim.tools.admin.execution import Action, execute, plain, sends_command
 from seriatim.tools.admin.instrument_file import InstrumentRow, plan_listing, read_instruments, unused_columns
 from seriatim.tools.admin.instrument_names import BySymbol, resolve_terms
-from seriatim.tools.admin.param_types import ID, Price, Symbol
+from seriatim.tools.admin.param_types import ID
 from seriatim.tools.admin.result_text import describe_result
-from seriatim.tools.admin.shared_session import operator_client
 from seriatim.tools.admin.targets import INSTRUMENT
 from seriatim.tools.options.param_types import NonEmptyPath
 from seriatim.tools.options.shared import option
 from seriatim.tools.output.tables import print_line
+from seriatim.venue.operator_session import operator_client
+from seriatim.venue.values import Price, Symbol
 
 NEW_ID = option("--new-id", type=ID, help="An unused ID above the current one. [default: above all IDs]")
 

@@ -2,7 +2,7 @@
 
 import re
 from datetime import UTC, date, datetime, time, timedelta, tzinfo
-from decimal import Decimal, InvalidOperation
+from decimal import Decimal
 from fractions import Fraction
 from typing import Any
 from zoneinfo import ZoneInfo
@@ -11,17 +11,12 @@ import click
 
 from seriatim._common.numbers import UNITS_NS
 from seriatim.engine import CancelOn, TradingPhase
-from seriatim.tools.admin.result_text import phase_name
 from seriatim.tools.options.param_types import Integer
+from seriatim.venue.values import INT64_MAX, PHASES
 
 ID_MAX = 2**32 - 2
 """Highest instrument, session or account ID. The next value is the schema's null."""
 COUNT_MAX = 2**32 - 2
-INT64_MAX = 2**63 - 1
-"""Upper bound of ticks, lots, values and nanoseconds."""
-DIGITS_MAX, EXPONENT_MIN, EXPONENT_MAX = 19, -128, 127
-"""Digits and exponent range of the schema's decimals."""
-SYMBOL_LENGTH_MAX = 16
 TIME_OF_DAY = re.compile(r"(\d\d(?:\d\d)?|\d?\d:\d\d(?::\d\d(?:[.,]\d+)?)?)(Z|[+-]\d\d:?\d\d)?", re.ASCII)
 """A time of day with an optional UTC offset."""
 OFFSET_MAX = timedelta(hours=14)
@@ -32,40 +27,7 @@ LOTS = Integer(1, INT64_MAX)
 VALUE = Integer(1, INT64_MAX)
 COUNT = Integer(0, COUNT_MAX)
 
-PHASES = {phase_name(phase): phase for phase in TradingPhase}
 CANCEL_ON = {event.name.lower(): event for event in (CancelOn.DISCONNECT, CancelOn.LOGOFF) if event.name}
-
-
-class Price(click.ParamType):
-    """A positive decimal: ticks, or a price if the tick size is given."""
-
-    name = "price"
-
-    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Decimal:
-        try:
-            number = Decimal(value)
-        except InvalidOperation:
-            self.fail(f"{value!r} is not a valid number.", param, ctx)
-        if not number.is_finite() or number <= 0:
-            self.fail(f"{value!r} is not a number above 0.", param, ctx)
-        _, digits, exponent = number.as_tuple()
-        assert isinstance(exponent, int)
-        if not EXPONENT_MIN <= exponent <= EXPONENT_MAX or len(digits) > DIGITS_MAX:
-            self.fail(f"{value!r} is too large, too small or has too many digits.", param, ctx)
-        if int("".join(map(str, digits))) > INT64_MAX:
-            self.fail(f"{value!r} is too large.", param, ctx)
-        return number
-
-
-class Symbol(click.ParamType):
-    """An instrument symbol."""
-
-    name = "symbol"
-
-    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> str:
-        if not re.fullmatch(f"[!-~]{{1,{SYMBOL_LENGTH_MAX}}}", value):
-            self.fail(f"{value!r} is not 1 to {SYMBOL_LENGTH_MAX} printable ASCII characters.", param, ctx)
-        return value
 
 
 class PhaseName(click.Choice):

@@ -30,6 +30,7 @@ from seriatim.engine import (
 )
 from seriatim.tools.admin.session_status import SessionStatus
 from seriatim.tools.output.labels import utc
+from seriatim.venue.values import phase_name
 
 INSTRUMENTS_LISTED_MAX = 8
 """Maximum number of instruments listed individually; more are only counted."""
@@ -178,8 +179,3 @@ def join_or_none(parts: Iterable[str]) -> str:
 def owner_text(scope: int, owner: int) -> str:
     """A session or an account as text, such as "session 7"."""
     return f"{RiskScope(scope).name.lower()} {owner}"
-
-
-def phase_name(phase: int) -> str:
-    """A phase's name on the command line."""
-    return TradingPhase(phase).name.lower().replace("_", "-")

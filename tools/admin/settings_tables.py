@@ -17,10 +17,11 @@ from seriatim.schemas import AssignedKind, CancelOn
 from seriatim.sequencer.settings import SessionSettings, VenueSettings
 from seriatim.tools.admin.calendar_text import CALENDAR, HOURS, calendar_rows, hours_rows
 from seriatim.tools.admin.owner_names import OwnerNames
-from seriatim.tools.admin.result_text import HOUR_NS, owner_text, phase_name
+from seriatim.tools.admin.result_text import HOUR_NS, owner_text
 from seriatim.tools.admin.settings_limits import limit_rows
 from seriatim.tools.output.labels import utc
 from seriatim.tools.output.tables import plain_table
+from seriatim.venue.values import phase_name
 
 DIGITS = 80
 """Decimal precision that holds any product of ticks, lots and their sizes."""

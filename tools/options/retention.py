@@ -5,17 +5,13 @@ from typing import Any
 
 import click
 
-from seriatim.config import FIX_HOLD_NS, RetentionPolicy
-from seriatim.journal import SEGMENT_BYTES
-from seriatim.journal.storage.segment_size import target_segment_bytes
+from seriatim.config import FIX_HOLD_NS
 from seriatim.tools.options.param_types import NonEmptyPath, Number
 from seriatim.tools.options.shared import option, stacked
+from seriatim.venue.supervisor.retention import DAY_NS, GIB
 
-GIB, DAY_NS = 1 << 30, 24 * 3_600 * 1_000_000_000
 KEEP_GIB_MAX, KEEP_DAYS_MAX = 1 << 30, 100_000
 """Upper limits of the options, so that bytes and nanoseconds fit into 64 bits."""
-SEGMENTS_PER_LIMIT = 8
-"""Number of segments that a size limit should span, because truncation removes only whole segments."""
 
 
 def retention_options(log_name: str, default: str = "everything") -> Callable[[Any], Any]:
@@ -60,22 +56,6 @@ def fix_hold_option(command: Any) -> Any:
         metavar="DAYS",
         help="Keep reports that a FIX client has not confirmed for this many days, even beyond --keep and --keep-days.",
     )(command)
-
-
-def retention_arguments(policy: RetentionPolicy, name: str) -> tuple[str, ...]:
-    """The options that pass a policy to a child process, which archives to the subdirectory `name`."""
-    size_bytes = policy.keep_bytes
-    values = {
-        "--segment-mib": None if size_bytes is None else _segment_mib(size_bytes),
-        "--keep": None if size_bytes is None else size_bytes / GIB,
-        "--keep-days": None if policy.keep_ns is None else policy.keep_ns / DAY_NS,
-        "--archive": None if policy.archive is None else policy.archive / name,
-    }
-    return tuple(f"{flag}={value}" for flag, value in values.items() if value is not None)
-
-
-def _segment_mib(keep_bytes: int) -> int:
-    return target_segment_bytes(keep_bytes // SEGMENTS_PER_LIMIT, SEGMENT_BYTES) >> 20
 
 
 def _scaled_by(unit: int) -> Callable[[click.Context, click.Parameter, float | None], int | None]:

@@ -25,8 +25,8 @@ from seriatim.sequencer.replica import Replica, State
 from seriatim.simulator import FailoverVenue, InvariantViolation
 from seriatim.simulator.failover import MemberFault
 from seriatim.simulator.simulation import CLUSTER_SIZES
-from seriatim.tools.cluster.local import VENUE_TABLE
 from seriatim.tools.testing._network import LOOPBACK, Network
+from seriatim.venue.local_cluster import VENUE_TABLE
 from seriatim.venue.settings_files import CONFIG_FILE, FIX_FILE, api_key
 from seriatim.venue.supervisor.cluster import POLL_S, SupervisedCluster, SupervisedMember
 from seriatim.venue.supervisor.driver import fresh_aeron_dir

@@ -18,10 +18,10 @@ from seriatim.cluster.config import MemberConfig, load_cluster
 from seriatim.config import IPC, KEEP_ALL, ClientConfig, RetentionPolicy
 from seriatim.errors import NoAnswer, NodeFailed
 from seriatim.metrics.counters import node_counts
-from seriatim.tools.options.retention import retention_arguments
 from seriatim.venue.supervisor.driver import fresh_aeron_dir
 from seriatim.venue.supervisor.helpers import freeze
 from seriatim.venue.supervisor.process import SERIATIM, STOP_TIMEOUT_S, SupervisedProcess, start_together
+from seriatim.venue.supervisor.retention import retention_arguments
 
 POLL_S = 0.02
 

@@ -26,6 +26,7 @@ from seriatim.errors import ConfigError, Disconnected
 from seriatim.gateways.fix.client import FixClient
 from seriatim.recorder.follow import Follower, follow
 from seriatim.tools.keygen import write_tls_files
+from seriatim.tools.options.venue_file import command_named
 from seriatim.venue.file import read_venue_file
 from seriatim.venue.settings_files import create_keys, settings_files
 from seriatim.venue.supervisor.cluster import SupervisedCluster
@@ -394,7 +395,7 @@ def test_a_venue_file_is_refused_if_its_cluster_would_refuse_its_own_gateways_an
         tables = "[http.venue]", "[fix.venue]", '[sink.parquet]\nto = "tables"'
         text = '[recorder]\ntls-certificate = "tls/server.pem"\ntls-key = "tls/server.key"\nrequire-tls = true\n'
         (tmp_path / "venue.toml").write_text(text + "".join(f"{table}\n{setting}\n" for table in tables))
-        venue = read_venue_file(tmp_path)
+        venue = read_venue_file(tmp_path, command_named)
         create_keys(tmp_path, venue, None)
         settings_files(tmp_path, venue, None, "driver")
 

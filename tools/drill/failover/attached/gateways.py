@@ -7,8 +7,8 @@ from typing import NamedTuple
 
 from seriatim.cluster.admin.addresses import LOOPBACK
 from seriatim.gateways.http.keys import hash_of
-from seriatim.tools.cluster.local import VENUE_TABLE
 from seriatim.tools.drill.failover.site import Site
+from seriatim.venue.local_cluster import VENUE_TABLE
 from seriatim.venue.supervisor.driver import fresh_aeron_dir
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.process import SupervisedProcess

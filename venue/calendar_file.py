@@ -13,7 +13,7 @@ from seriatim.engine.calendars import HOLIDAY, OFFSET_YEARS, Hours
 from seriatim.engine.errors import FieldOutOfRangeError
 from seriatim.engine.state.limits import CALENDAR_ENTRIES_MAX, SCHEDULE_MAX
 from seriatim.errors import ConfigError
-from seriatim.tools.admin.param_types import PHASES
+from seriatim.venue.values import PHASES
 
 KEYS = {"timezone", "weekdays", "hours", "holidays", "half-days", "half-day-hours", "other-hours"}
 WEEKDAYS = {name: number for number, name in enumerate(("mon", "tue", "wed", "thu", "fri", "sat", "sun"), 1)}
