@@ -25,7 +25,7 @@ from seriatim.tools.options.param_types import NonEmptyPath
 from seriatim.tools.options.retention import retention_options
 from seriatim.tools.options.shared import FILE, driver_option, nodes_option, option
 from seriatim.tools.options.venue_file import command_named
-from seriatim.tools.output.components import POLL_S, supervise
+from seriatim.tools.output.components import supervise
 from seriatim.tools.output.logs import set_up_logs
 from seriatim.tools.output.tables import console, print_line
 from seriatim.venue.components import warn
@@ -42,6 +42,7 @@ from seriatim.venue.settings_files import (
     read_secret,
     settings_files,
 )
+from seriatim.venue.supervisor.venue import Stage, SupervisedVenue
 
 FIRST_INSTRUMENT = Instrument(1, "OAK", Decimal("0.01"), Decimal(1))
 """The default instrument, listed in a new venue that has no venue file."""
@@ -103,9 +104,10 @@ def command(
     if secret := read_secret(directory):
         check_key_listed(files.paths["http"], secret, aeron_dir)
     addresses = (http, http_market_data), (fix, fix_market_data)
-    components = list(plan_components(directory, *addresses, aeron_dir, cluster, retention=retention, files=files))
+    supervised = SupervisedVenue(directory, aeron_dir)
+    components = plan_components(supervised, *addresses, cluster, retention=retention, files=files)
     add_options(components, venue, files, is_cluster=cluster is not None)
-    running = RunningVenue(directory, aeron_dir, users_file, cluster, venue, files, components, command_named)
+    running = RunningVenue(supervised, users_file, venue, files, components, command_named)
     run(running, secret, is_new=is_new, as_json=as_json)
 
 
@@ -128,15 +130,15 @@ def top_level_settings(
 
 def run(running: RunningVenue, secret: str | None, *, is_new: bool, as_json: bool) -> None:
     """Start the venue, and supervise it until a stop signal."""
-    components, files = running.components, running.files
+    components, files, supervised = running.components, running.files, running.supervised
     sources = {f"generated {purpose}": files.paths[purpose] for purpose in files.generated}
-    sources["venue"] = running.directory / VENUE_FILE
-    if running.cluster:
-        sources["cluster"] = running.cluster.file
+    sources["venue"] = supervised.folder / VENUE_FILE
+    if supervised.cluster:
+        sources["cluster"] = supervised.cluster.file
     with notifying(), stop_signals() as stopped, ExitStack() as stack:
         stack.callback(running.stop)
         reloader = stack.enter_context(
-            Reloader("up", running.aeron_dir, lambda: running.reload(stopped), files=sources)
+            Reloader("up", supervised.aeron_dir, lambda: running.reload(stopped), files=sources)
         )
         start(running, stopped, is_new=is_new, as_json=as_json)
         if stopped.is_set():
@@ -152,28 +154,27 @@ def run(running: RunningVenue, secret: str | None, *, is_new: bool, as_json: boo
             running.poll()
             return stopped.wait(seconds)
 
-        activity = LeaderActivity(running.cluster) if running.cluster else Activity(running.aeron_dir)
+        activity = LeaderActivity(supervised.cluster) if supervised.cluster else Activity(supervised.aeron_dir)
         supervise(components, activity, poll_and_wait, live_view=not as_json and console.is_terminal)
 
 
 def start(running: RunningVenue, stopped: Event, *, is_new: bool, as_json: bool) -> None:
-    """Start the components in order, unless `stopped` is set meanwhile."""
-    components, listing = running.components, running.venue.listing
-    last_node = [component for component in components if component.supervised.subcommand == "node"][-1]
-    for component in components:
-        if stopped.is_set():
-            return
-        if component.name == "http":  # the recorders run, and no gateway accepts orders yet
-            running.send(running.plan(listing, None, stopped))
+    """Start the components, unless `stopped` is set meanwhile. Instruments are listed before a gateway opens."""
+
+    def start_through(stage: Stage) -> bool:
+        running.supervised.start(stage, on_spawn=show, stopped=stopped.is_set)
+        return not stopped.is_set()
+
+    def show(name: str) -> None:
         if not as_json:
-            print_line(f"starting {component.name} …")
-        component.supervised.spawn()
-        while not component.supervised.wait_ready(POLL_S):  # a node may have much to replay
-            if stopped.is_set():
-                return
-        if component is last_node and is_new and not running.venue.exists:
-            running.send([(FIRST_INSTRUMENT.symbol, FIRST_INSTRUMENT)])
-    running.update_sinks()
+            print_line(f"starting {name} …")
+
+    if start_through(Stage.NODES) and is_new and not running.venue.exists:
+        running.send([(FIRST_INSTRUMENT.symbol, FIRST_INSTRUMENT)])
+    if start_through(Stage.FOLLOWERS):
+        running.send(running.plan(running.venue.listing, None, stopped))
+    if start_through(Stage.GATEWAYS):
+        running.update_sinks()
 
 
 def print_locations(running: RunningVenue, secret: str | None) -> None:
@@ -182,12 +183,12 @@ def print_locations(running: RunningVenue, secret: str | None) -> None:
         print_line(f"{component.name}: {component.location}")
     page = next(component.page for component in running.components if component.page)
     print_line(f"Trading page: {page}" + (f", API key {secret}" if secret else ""))
-    if cluster := running.cluster:
+    if cluster := running.supervised.cluster:
         print_line(f"`seriatim admin` needs the options --cluster {cluster.file} --key-file {cluster.key_file}")
         print_line(f"`seriatim book` and `seriatim trades` need the option --cluster {cluster.file}")
     elif key_file := running.files.paths.get("key"):
         print_line(f"`seriatim admin` needs the option --key-file {key_file}")
-    stored = f"The key is stored in {running.directory / KEY_FILE}. " if secret else ""
+    stored = f"The key is stored in {running.supervised.folder / KEY_FILE}. " if secret else ""
     print_line(f"{stored}Press Ctrl-C to stop the venue.")
 
 

@@ -1,11 +1,10 @@
 """The command line of each process of a venue."""
 
-from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
 
 from seriatim.cluster.admin.init import CLUSTER_FILE
-from seriatim.config import KEEP_ALL, ClientConfig, RetentionPolicy
+from seriatim.config import IPC, KEEP_ALL, ClientConfig, RetentionPolicy
 from seriatim.errors import ConfigError
 from seriatim.gateways.fix.settings import MARKET_DATA, FixConfig
 from seriatim.gateways.fix.settings import read_config as read_fix_config
@@ -19,6 +18,7 @@ from seriatim.venue.settings_files import SettingsFiles, plain_files, venue_tabl
 from seriatim.venue.supervisor.cluster import SupervisedCluster
 from seriatim.venue.supervisor.process import SupervisedProcess
 from seriatim.venue.supervisor.retention import retention_arguments
+from seriatim.venue.supervisor.venue import SupervisedVenue
 
 Addresses = tuple[str | None, str | None]
 """The options for a gateway's order port and its market data port; None if not given."""
@@ -64,52 +64,47 @@ def fix_options(path: Path, addresses: Addresses, aeron_dir: str) -> tuple[list[
 
 
 def plan_components(
-    directory: Path,
+    venue: SupervisedVenue,
     http: Addresses,
     fix: Addresses,
-    aeron_dir: str,
     cluster: SupervisedCluster | None = None,
     *,
-    published: Path | None = None,
     retention: RetentionPolicy = KEEP_ALL,
     files: SettingsFiles | None = None,
-) -> Iterator[Component]:
-    """Yield all components in start order. Unless the cluster file names publishers, a single publisher reads the
-    journal `published` (default: the first node's). Raises ConfigError for invalid gateway settings.
+) -> list[Component]:
+    """Add the processes of `seriatim up` to a venue, except its sinks, and return them in start order. Raises
+    ConfigError for invalid gateway settings.
     """
-
-    def component(name: str, arguments: tuple[str, ...], location: str) -> Component:
-        return Component(name, SupervisedProcess((*arguments, "--aeron-dir", aeron_dir)), location)
-
-    files = files or plain_files(directory)
-    _check_gateways(directory, files, aeron_dir, cluster)
+    files, aeron_dir = files or plain_files(venue.folder), venue.aeron_dir
+    _check_gateways(venue.folder, files, aeron_dir, cluster)
     http_arguments = http_options(files.paths["http"], http, aeron_dir)
     fix_arguments, fix_location = fix_options(files.paths["fix"], fix, aeron_dir)
     key = ("--key-file", str(files.paths["key"])) if "key" in files.paths else ()
-    journal = str(published or (cluster.members[0].journal if cluster else directory / "journal"))
-    log = str(directory / "log")
-    yield component("driver", ("driver",), aeron_dir)
+    publisher = *key, *retention_arguments(retention, "public")
+    locations = {"driver": aeron_dir, "http": "", "fix": fix_location}
+    venue.add_driver()
     if cluster:
+        venue.add_cluster(cluster)
+        venue.add_recorders()
+        journal = cluster.members[0].journal
+        if not venue.add_publishers():  # the cluster file names none
+            arguments = "marketdata", str(journal), *publisher, "--aeron-dir", aeron_dir
+            venue.add("market data", SupervisedProcess(arguments))
         for member in cluster.members:
-            yield Component(f"member {member.id}", member, str(member.journal))
-        for member, recorder in zip(cluster.members, cluster.recorders().values(), strict=True):
-            yield Component(f"recorder {member.id}", recorder, str(member.event_log))
+            paths = {"member": member.journal, "recorder": member.event_log, "market data": member.public_log}
+            locations |= {f"{kind} {member.id}": str(path) for kind, path in paths.items()}
     else:
-        node = ("node", journal, "--external-driver", *key, *retention_arguments(retention, "journal"))
-        yield component("node", node, journal)
-        recorder = ("recorder", journal, log, *key, *retention_arguments(retention, "log"))
-        yield component("recorder", recorder, log)
-    publisher = ("marketdata", journal, *key, *retention_arguments(retention, "public"))
-    if cluster and (publishers := cluster.publishers()):
-        for member in (member for member in cluster.members if member.id in publishers):
-            yield Component(f"market data {member.id}", publishers[member.id], str(member.public_log))
-    else:
-        yield component("market data", publisher, f"{journal}-public")
-    yield component("http", ("gateway", "http", *http_arguments), "")
-    yield component("fix", ("gateway", "fix", *fix_arguments), fix_location)
+        journal = venue.journal
+        venue.add_node(*key, *retention_arguments(retention, "journal"))
+        venue.add_recorders(*key, *retention_arguments(retention, "log"))
+        venue.add_publishers(*publisher)
+    locations |= {"node": str(journal), "recorder": str(venue.log), "market data": f"{journal}-public"}
+    venue.add_gateway("http", *http_arguments, host=None)
+    venue.add_gateway("fix", *fix_arguments, host=None)
     if "grpc" in files.paths:
-        grpc = "gateway", "grpc", "--config", str(files.paths["grpc"])
-        yield component("grpc", grpc, "gateway started", files.configs["grpc"].listen)
+        venue.add_gateway("grpc", "--config", str(files.paths["grpc"]), host=None)
+        locations["grpc"] = files.configs["grpc"].listen
+    return [Component(name, process, locations[name]) for name, process in venue.processes.items()]
 
 
 def _check_gateways(directory: Path, files: SettingsFiles, aeron_dir: str, cluster: SupervisedCluster | None) -> None:
@@ -136,15 +131,6 @@ def add_options(components: list[Component], venue: VenueFile, files: SettingsFi
                     f"{VENUE_FILE}: the members of a cluster cannot share {key}; remove it from "
                     f"[{process.subcommand}]. Their channels are in {CLUSTER_FILE}"
                 )
-        process.command += options
+        process.command += [option for option in options if option != f"--ingress={IPC}"]  # a node has it already
         if "users" in files.paths and process.subcommand in ("node", "recorder"):
             process.command += ["--users", str(files.paths["users"])]
-
-
-def sink_component(
-    name: str, arguments: tuple[str, ...], directory: Path, aeron_dir: str, cluster: SupervisedCluster | None
-) -> Component:
-    """A sink of the venue file. It shows its kind instead of its address, which may hold a password."""
-    source = [f"--cluster={cluster.file}", f"--key-file={cluster.key_file}"] if cluster else [str(directory / "log")]
-    process = SupervisedProcess(("sink", *arguments, *source, "--aeron-dir", aeron_dir))
-    return Component(f"sink {name}", process, arguments[0])

@@ -1,6 +1,7 @@
 """Applies the venue file to the processes and the log of a running venue."""
 
 import time
+from contextlib import closing, suppress
 from dataclasses import dataclass, field
 from pathlib import Path
 from threading import Event
@@ -10,17 +11,16 @@ from seriatim._transport.control import local_processes
 from seriatim.client import administer, fetch_instruments
 from seriatim.config import ClientConfig
 from seriatim.engine import AssignCalendar
-from seriatim.errors import CommandRejected, ConfigError, NoAnswer
+from seriatim.errors import CommandRejected, ConfigError, NoAnswer, NodeFailed
 from seriatim.gateways.settings import check_gateway_reload
 from seriatim.metrics.counters import counts, node_counts
 from seriatim.schemas import RejectReason
-from seriatim.venue.components import Component, stop_component
+from seriatim.venue.components import STOP_TIMEOUT_S, Component, stop_component
 from seriatim.venue.file import PROCESSES, TOP_LEVEL, VENUE_FILE, CommandLookup, VenueFile, read_venue_file
 from seriatim.venue.listing import Listing, Step, plan_steps
 from seriatim.venue.operator_session import operator_client
-from seriatim.venue.plan import sink_component
 from seriatim.venue.settings_files import GATEWAYS, SettingsFiles, settings_files
-from seriatim.venue.supervisor.cluster import SupervisedCluster
+from seriatim.venue.supervisor.venue import SupervisedVenue
 
 log = Log("seriatim.up")
 
@@ -34,10 +34,8 @@ RELOADING = "node", "recorder", "gateway"
 class RunningVenue:
     """A venue's components, with the settings that they have accepted."""
 
-    directory: Path
-    aeron_dir: str
+    supervised: SupervisedVenue
     users_file: Path | None
-    cluster: SupervisedCluster | None
     venue: VenueFile
     files: SettingsFiles
     components: list[Component]
@@ -71,7 +69,8 @@ class RunningVenue:
                     ) from None
 
     def _operator(self) -> ClientConfig:
-        aeron_dir = self.cluster.leader().aeron_dir if self.cluster else self.aeron_dir
+        cluster = self.supervised.cluster
+        aeron_dir = cluster.leader().aeron_dir if cluster else self.supervised.aeron_dir
         return ClientConfig(aeron_dir=aeron_dir, key_file=self.files.paths.get("key"), timeout_s=TIMEOUT_S)
 
     def update_sinks(self) -> None:
@@ -79,22 +78,25 @@ class RunningVenue:
         for sink in self._sinks.keys() - self.venue.sinks.items():
             self.components.remove(component := self._sinks.pop(sink))
             stop_component(component)
+            del self.supervised.processes[component.name]
         for sink in self.venue.sinks.items():
             if sink not in self._sinks:
-                component = self._sinks[sink] = sink_component(*sink, self.directory, self.aeron_dir, self.cluster)
-                self.components.append(component)
-                component.supervised.spawn()
+                name, (kind, *options) = f"sink {sink[0]}", sink[1]
+                process = self.supervised.add_sink(name, kind, *options)
+                self._sinks[sink] = Component(name, process, kind)  # not its address, which may hold a password
+                self.components.append(self._sinks[sink])
+                process.spawn()
 
     def stop(self) -> None:
-        """Stop all components, in reverse start order."""
-        for component in reversed(self.components):
-            stop_component(component)
+        """Stop all components, in reverse start order. One that does not exit in time is killed."""
+        with closing(self.supervised), suppress(NodeFailed):
+            self.supervised.stop(STOP_TIMEOUT_S)
 
     def reload(self, stopped: Event) -> None:
         """Check the whole venue file, and then apply it. If a process refuses, all revert to the old settings."""
         try:
-            venue = read_venue_file(self.directory, self.command_named)
-            files = settings_files(self.directory, venue, self.users_file, self.aeron_dir)
+            venue = read_venue_file(self.supervised.folder, self.command_named)
+            files = settings_files(self.supervised.folder, venue, self.users_file, self.supervised.aeron_dir)
             self._check_reloadable(venue, files)
             steps = self.plan(venue.listing, self.venue.listing, stopped)
             files.write()
@@ -118,7 +120,7 @@ class RunningVenue:
             log.error("a process refused the reload", error=refusal)
 
     def _check_reloadable(self, venue: VenueFile, files: SettingsFiles) -> None:
-        source, old = self.directory / VENUE_FILE, self.venue
+        source, old = self.supervised.folder / VENUE_FILE, self.venue
         if venue.exists != old.exists or files.paths != self.files.paths:
             raise ConfigError(f"adding or removing {source}, [grpc] or a gateway's own file needs a restart")
         changed = [" or ".join(TOP_LEVEL)] if venue.top_level != old.top_level else []

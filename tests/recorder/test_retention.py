@@ -46,6 +46,7 @@ from seriatim.tools.output.tables import console
 from seriatim.tools.top import view
 from seriatim.venue.plan import plan_components
 from seriatim.venue.settings_files import api_key
+from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests.bus.bus_help import replayed
 from tests.bus.faults.test_full_disk import on_a_small_disk
 from tests.files import open_files
@@ -361,7 +362,8 @@ def test_an_archive_needs_a_limit_and_a_directory_of_its_own(tmp_path: Path):
 def test_up_passes_the_policy_to_each_writer(tmp_path: Path):
     api_key(tmp_path)
     policy = RetentionPolicy(1 << 29, 43_200 * 10**9, Path("old"))
-    components = plan_components(tmp_path, (None, None), (None, None), str(tmp_path / "driver"), retention=policy)
+    venue = SupervisedVenue(tmp_path, str(tmp_path / "driver"))
+    components = plan_components(venue, (None, None), (None, None), retention=policy)
     commands = {component.name: " ".join(component.supervised.command) for component in components}
     for name, archive in (("node", "journal"), ("recorder", "log"), ("market data", "public")):
         assert f"--segment-mib=64 --keep=0.5 --keep-days=0.5 --archive=old/{archive} " in commands[name]

@@ -112,7 +112,7 @@ class Operator(Reader):
         if program != "seriatim" or "skip" in args:  # only a process that crashes on a command can skip it
             self._run_to_completion(["bash", "-c", line])
         elif args[0] in self.venue.processes:
-            self.restart(self.venue.processes[args[0]], args + ["--outside-driver"] * (args[0] == "node"))
+            self.restart(self.venue.processes[args[0]], args + ["--external-driver"] * (args[0] == "node"))
         elif args[0] == "up":  # another venue
             super()._run_shell_line(line)
         else:

@@ -29,6 +29,7 @@ from seriatim.venue.plan import plan_components
 from seriatim.venue.settings_files import api_key
 from seriatim.venue.supervisor.cluster import SupervisedCluster
 from seriatim.venue.supervisor.process import SupervisedProcess
+from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests.command_line import SERIATIM
 from tests.gateways.deployment import self_signed
 from tests.gateways.http_venue import KEYS, HttpClient
@@ -133,7 +134,7 @@ def test_a_cluster_is_refused_for_a_single_nodes_directory_or_gateway_settings(t
         open_cluster(tmp_path / "single", 3)
     api_key(tmp_path)
     with pytest.raises(ConfigError, match=r"http\.toml does not name the venue's cluster"):
-        list(plan_components(tmp_path, (None, None), (None, None), "unused", open_cluster(tmp_path, 3)))
+        plan_components(SupervisedVenue(tmp_path, "unused"), (None, None), (None, None), open_cluster(tmp_path, 3))
 
 
 def test_ctrl_c_ends_a_venue_whose_node_does_not_come_back(tmp_path: Path):

@@ -132,7 +132,7 @@ class SupervisedCluster:
     def check_running(self) -> None:
         """Raise NodeFailed if a member has exited, unless it was killed."""
         for member in self.members:
-            if member.process is not None and member.process.poll() not in (None, -signal.SIGKILL):
+            if member.process is not None and not member.is_running and not member.was_killed:
                 raise NodeFailed(f"member {member.id} has exited: {member.exit_reason()}\n{member.log_tail()}")
 
     def log_tails(self) -> str:

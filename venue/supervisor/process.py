@@ -7,6 +7,7 @@ import signal
 import subprocess
 import sys
 import threading
+import time
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
@@ -17,6 +18,7 @@ from seriatim.errors import NoAnswer, NodeFailed
 from seriatim.venue.runtime.readiness import PIPE_VARIABLE, READY, SERVING, SOCKET_VARIABLE
 
 READY_TIMEOUT_S = 120.0
+READY_POLL_S = 0.1
 STOP_TIMEOUT_S = 60.0
 LOG_LINES_KEPT = 200
 LOG_TAIL_LINES = 8
@@ -60,6 +62,11 @@ class SupervisedProcess:
     def is_running(self) -> bool:
         """True if the process exists, even if it is still starting or is paused."""
         return self.process is not None and self.process.poll() is None
+
+    @property
+    def was_killed(self) -> bool:
+        """True if SIGKILL has ended the process."""
+        return self.process is not None and self.process.poll() == -signal.SIGKILL
 
     @property
     def is_ready(self) -> bool:
@@ -171,12 +178,12 @@ class SupervisedProcess:
         """The kept log lines as plain text, with their times. A line that is not a log event gets the time of the
         previous event, or the current time if there is none.
         """
-        entries, time = [], datetime.now(UTC)
+        entries, at = [], datetime.now(UTC)
         for line in list(self.log):
             timestamp, _, text = (plain := _plain_text(line)).partition(" ")
             if plain != line:
-                time = datetime.fromisoformat(timestamp)
-            entries.append((time, line if plain == line else text))
+                at = datetime.fromisoformat(timestamp)
+            entries.append((at, line if plain == line else text))
         return entries
 
     def __enter__(self) -> Self:
@@ -247,14 +254,19 @@ class _LineReader:
         return [line.decode(errors="replace").strip() for line in lines]
 
 
-def start_together(processes: Iterable[SupervisedProcess]) -> None:
-    """Start the processes at the same time, and wait until each is ready. Raises NodeFailed or NoAnswer."""
-    started = list(processes)
-    for process in started:
+def start_together(processes: Iterable[SupervisedProcess], stopped: Callable[[], bool] | None = None) -> None:
+    """Start the processes at the same time, and wait until each is ready. With `stopped` it waits without a timeout,
+    and returns early once that is true. Raises NodeFailed or NoAnswer.
+    """
+    pending = list(processes)
+    for process in pending:
         process.spawn()
-    for process in started:
-        if not process.wait_ready(READY_TIMEOUT_S):
-            raise NoAnswer(f"a process was not ready within {READY_TIMEOUT_S} s: {process.last_log_line()}")
+    deadline = time.monotonic() + READY_TIMEOUT_S
+    while pending := [process for process in pending if not process.wait_ready(READY_POLL_S)]:
+        if stopped is None and time.monotonic() > deadline:
+            raise NoAnswer(f"a process was not ready within {READY_TIMEOUT_S} s: {pending[0].last_log_line()}")
+        if stopped is not None and stopped():
+            return
 
 
 def _plain_text(line: str) -> str:

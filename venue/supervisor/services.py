@@ -10,6 +10,8 @@ from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.process import SupervisedProcess
 
 TRUNCATION_TIMEOUT_S = 90.0
+SMALL_LOG = "--segment-mib", "4", "--snapshot-every", "1"
+"""A recorder's options for small segments and the most frequent snapshots."""
 
 
 class PublisherProcess(SupervisedProcess):
@@ -22,7 +24,7 @@ class PublisherProcess(SupervisedProcess):
 
 
 class RecorderProcess(SupervisedProcess):
-    """`seriatim recorder`, with small segments and the most frequent snapshots."""
+    """`seriatim recorder`, with `SMALL_LOG`. Without `aeron_dir` it only records."""
 
     def __init__(
         self,
@@ -33,21 +35,23 @@ class RecorderProcess(SupervisedProcess):
         aeron_dir: str | None = None,
         options: Sequence[str] = (),
     ) -> None:
-        arguments = ("recorder", str(journal), str(log), "--segment-mib", "4", "--snapshot-every", "1", *options)
+        arguments = ("recorder", str(journal), str(log), *SMALL_LOG, *options)
         driver = "--aeron-dir", aeron_dir or str(log / "no-driver")
         super().__init__((*arguments, *driver), environment=environment, runs_alone=not aeron_dir)
 
 
 class GatewayProcess(SupervisedProcess):
-    """`seriatim gateway PROTOCOL`, on a free port that it keeps across restarts."""
+    """`seriatim gateway PROTOCOL`, on a free port of `host` that it keeps across restarts. If `host` is None, the
+    options or the settings file choose the address.
+    """
 
-    def __init__(self, aeron_dir: str, *options: str, protocol: str = "fix", host: str = "127.0.0.1") -> None:
-        self.port = free_port()
-        listen = ("--listen", f"{host}:{self.port}")
+    def __init__(self, aeron_dir: str, *options: str, protocol: str = "fix", host: str | None = "127.0.0.1") -> None:
+        self.port = free_port() if host else 0
+        listen = ("--listen", f"{host}:{self.port}") if host else ()
         super().__init__(("gateway", protocol, *listen, "--aeron-dir", aeron_dir, *options))
 
 
-def await_truncated(journal: Path, recorder: RecorderProcess) -> None:
+def await_truncated(journal: Path, recorder: SupervisedProcess) -> None:
     """Wait until the node has removed a journal segment. Raises NoAnswer on timeout."""
     deadline = time.monotonic() + TRUNCATION_TIMEOUT_S
     while journal_start(journal) == 1:
