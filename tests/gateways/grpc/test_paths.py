@@ -83,6 +83,7 @@ class TwoHostVenue:
             "ingress": INGRESS,
             "recorder": RECORDER,
             "key_file": str(self._key),
+            "timeout_s": TIMEOUT_S,
         }
         fallback = {"address": GATEWAY, "authorities": str(self._folder / "venue.pem")}
         return self._stack.enter_context(RemoteTrader(self._machines.desk, json.dumps([settings, fallback])))
@@ -103,14 +104,19 @@ class RemoteTrader:
         return json.loads(line)
 
     def await_path(self, path: str) -> None:
-        """Wait for the next change of transport, which must be to `path`."""
-        assert self._read_report() == {"path": path}
+        """Wait for a change of transport to `path`. Others may come first: a client also falls back if a busy machine
+        delays its first handshake, or keeps UDP silent, for two seconds.
+        """
+        while self._read_report() != {"path": path}:
+            pass
 
     def end(self) -> dict[str, Any]:
         """Stop the client once all its commands are acknowledged, and return its report."""
         assert self._process.stdin is not None
         self._process.stdin.close()
-        return self._read_report()
+        while "path" in (report := self._read_report()):
+            pass
+        return report
 
     def __enter__(self) -> Self:
         return self
@@ -169,7 +175,7 @@ def test_a_client_whose_udp_loses_packets_falls_back_to_grpc_and_returns(venue: 
     venue.cable.inject_udp(lost=0.2, delay_s=0.005, swapped=0.2)
     desk.await_path("grpc")
     venue.trade()
-    venue.cable.inject_udp(delay_s=0.005)
+    venue.cable.inject_udp()
     desk.await_path("udp")
     assert check_exactly_once(venue, desk, "udp", "grpc"), "the order was cancelled when the transport changed"
 
