@@ -31,6 +31,9 @@ from seriatim.venue.supervisor.process import SupervisedProcess
 from tests.waiting import TIMEOUT_S
 
 SMALL_SEGMENTS = ("--segment-mib", "2")
+NO_IDLE_TICKS = ("--tick-interval", "86400")
+NO_IDLE_TICKS_NS = 86_400 * 10**9
+"""A node's options, or its `tick_interval_ns`, for a test of exact seqs. Such a node does not expire sessions."""
 MID_TICKS = 10_000
 COMMAND_HEADER = struct.Struct("<8xQ8xI12x")
 """Unpacks the number and session of a `Command`. The generated decoder is too slow for large journals."""

@@ -42,7 +42,7 @@ from seriatim.sequencer.recovery.replay import remaining_blocks, replay
 from seriatim.sequencer.recovery.snapshot_store import restore_replica
 from seriatim.sequencer.replica import Replica
 from seriatim.venue.supervisor.helpers import freeze
-from tests.bus.bus_help import flow, instrument, send_all
+from tests.bus.bus_help import NO_IDLE_TICKS_NS, flow, instrument, send_all
 from tests.cluster.cluster_help import wait_queried
 from tests.journal.member_wal import MemberWal
 from tests.waiting import TIMEOUT_S, wait_for
@@ -128,7 +128,7 @@ def log(tmp_path_factory: pytest.TempPathFactory) -> list[bytes]:
         journal=folder / "journal",
         aeron_dir=str(folder / "aeron"),
         segment_bytes=SEGMENT_BYTES,
-        tick_interval_ns=3_600 * 10**9,
+        tick_interval_ns=NO_IDLE_TICKS_NS,
     )
     with Node(config), Client(ClientConfig(aeron_dir=config.aeron_dir)) as client:
         client.call(instrument())

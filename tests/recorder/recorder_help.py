@@ -28,7 +28,16 @@ from seriatim.recorder.replica import RecordingReplica
 from seriatim.sequencer.node import Node
 from seriatim.tools.drill.orders import noise
 from seriatim.venue.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, counters, external_driver, flow, instrument, send_all, small_config
+from tests.bus.bus_help import (
+    NO_IDLE_TICKS_NS,
+    SMALL_SEGMENTS,
+    counters,
+    external_driver,
+    flow,
+    instrument,
+    send_all,
+    small_config,
+)
 from tests.command_line import SERIATIM, output_of, run_main
 from tests.files import flip_all
 from tests.waiting import wait_for
@@ -192,7 +201,7 @@ def node_without_ticks(journal: Path) -> Iterator[Client]:
     with (
         external_driver(client_liveness_timeout_ns=DRIVER_SETTINGS["client_liveness_timeout_ns"]) as aeron_dir,
         ExitStack() as stack,  # closes the client after the node, so that the journal ends with its last command
-        Node(small_config(journal, aeron_dir, tick_interval_ns=60_000_000_000)),
+        Node(small_config(journal, aeron_dir, tick_interval_ns=NO_IDLE_TICKS_NS)),
     ):
         yield stack.enter_context(Client(ClientConfig(aeron_dir=aeron_dir, timeout_s=30.0)))
 

@@ -17,7 +17,16 @@ from seriatim.recorder.event_log.layout import segments
 from seriatim.recorder.follow import Follower, SequencedCommand
 from seriatim.schemas import NewOrder, OpenEpoch
 from seriatim.venue.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, external_driver, flow, instrument, order, send_all, stamped
+from tests.bus.bus_help import (
+    NO_IDLE_TICKS_NS,
+    SMALL_SEGMENTS,
+    external_driver,
+    flow,
+    instrument,
+    order,
+    send_all,
+    stamped,
+)
 from tests.recorder.recorder_help import RecorderProcess, remove_segments, replayed_events, running, take_until
 from tests.waiting import TIMEOUT_S
 
@@ -192,7 +201,7 @@ def test_invalid_arguments_are_refused():
 
 def test_commands_can_be_followed_from_a_new_journal(tmp_path: Path, aeron_dir: str):
     with (
-        running(tmp_path, aeron_dir, is_recorded=False, tick_interval_ns=60_000_000_000),
+        running(tmp_path, aeron_dir, is_recorded=False, tick_interval_ns=NO_IDLE_TICKS_NS),
         start(tmp_path, "order") as follow,
         Client(ClientConfig(aeron_dir=aeron_dir)) as client,
     ):

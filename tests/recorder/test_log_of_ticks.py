@@ -14,7 +14,7 @@ from seriatim.recorder.event_log import EventLog
 from seriatim.schemas import Side
 from seriatim.tools.main import cli
 from seriatim.venue.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, instrument, order, replayed
+from tests.bus.bus_help import NO_IDLE_TICKS, SMALL_SEGMENTS, instrument, order, replayed
 from tests.recorder.recorder_help import record_once, replayed_events
 from tests.waiting import wait_for
 
@@ -34,7 +34,7 @@ def recorded_auction(tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, in
     two other sessions traded, and then scheduled a halt.
     """
     folder = tmp_path_factory.mktemp("auction")
-    with SupervisedNode(folder / "journal", options=SMALL_SEGMENTS) as venue:
+    with SupervisedNode(folder / "journal", options=(*SMALL_SEGMENTS, *NO_IDLE_TICKS)) as venue:
         clients = [Client(venue.client_config()) for _ in range(3)]
         for client in clients:
             client.connect()

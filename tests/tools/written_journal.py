@@ -10,6 +10,7 @@ from seriatim.client import Client
 from seriatim.engine import COMMAND, CommandKind
 from seriatim.schemas import Decimal, DefineInstrument, OrdType, Side, TimeInForce
 from seriatim.venue.supervisor.node import SupervisedNode
+from tests.bus.bus_help import NO_IDLE_TICKS
 from tests.waiting import TIMEOUT_S
 
 
@@ -23,7 +24,7 @@ class Written:
 
 def write_journal(folder: Path) -> Written:
     """Write a journal with one instrument, 100 sells at 100 ticks, and a buy that fills 50 of them."""
-    with SupervisedNode(folder, options=("--segment-mib", "16")) as venue:
+    with SupervisedNode(folder, options=("--segment-mib", "16", *NO_IDLE_TICKS)) as venue:
         with Client(venue.client_config(timeout_s=TIMEOUT_S)) as client:
             one = Decimal(mantissa=1, exponent=0)
             client.call(DefineInstrument(instrument=1, symbol="OAK", tick_size=one, lot_size=one))

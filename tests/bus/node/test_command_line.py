@@ -20,6 +20,7 @@ from seriatim.sequencer.node.resources import NodeResources
 from seriatim.tools.main import COMMANDS as TOP_LEVEL_COMMANDS
 from seriatim.tools.main import cli
 from tests.bus.bus_help import (
+    NO_IDLE_TICKS_NS,
     SMALL_SEGMENTS,
     counters,
     external_driver,
@@ -223,7 +224,7 @@ def written_journal(tmp_path_factory: pytest.TempPathFactory) -> Path:
     journal = tmp_path_factory.mktemp("written") / "journal"
     with (
         external_driver() as driver,
-        Node(small_config(journal, driver, tick_interval_ns=60_000_000_000)),
+        Node(small_config(journal, driver, tick_interval_ns=NO_IDLE_TICKS_NS)),
         Client(ClientConfig(aeron_dir=driver)) as client,
     ):
         client.call(instrument())

@@ -14,7 +14,7 @@ from seriatim.engine import EventKind
 from seriatim.schemas import Side
 from seriatim.sequencer.node import Node
 from seriatim.sequencer.node import resources as node
-from tests.bus.bus_help import instrument, order, small_config
+from tests.bus.bus_help import NO_IDLE_TICKS_NS, instrument, order, small_config
 
 PARK_MAX_S = 20.0
 """Maximum park time of the node in these tests; the default is 1 ms."""
@@ -30,7 +30,7 @@ def parking_node(
     journal: Path, aeron_dir: str, durability: str = "fsync", park_max_s: float = PARK_MAX_S
 ) -> Iterator[ClientConfig]:
     """Run a node that parks for a long time when idle, and yield its client settings."""
-    timing = {"park_max_ns": round(park_max_s * 1e9), "tick_interval_ns": 60_000_000_000}  # a tick would end a park
+    timing = {"park_max_ns": round(park_max_s * 1e9), "tick_interval_ns": NO_IDLE_TICKS_NS}  # a tick would end a park
     with Node(small_config(journal, aeron_dir, durability=durability, **timing)):
         yield ClientConfig(aeron_dir=aeron_dir)
 

@@ -35,8 +35,8 @@ from seriatim.engine import (
 from seriatim.journal import JournalReader
 from seriatim.recorder.replica import RecordingReplica
 from seriatim.venue.supervisor.node import SupervisedNode
-from tests.bus.bus_help import MID_TICKS, instrument, order, replayed, send_all, small_node, stamped
-from tests.waiting import wait_for
+from tests.bus.bus_help import MID_TICKS, NO_IDLE_TICKS, instrument, order, replayed, send_all, small_node, stamped
+from tests.waiting import TIMEOUT_S, wait_for
 
 ORDERS_PER_FRAME = 256
 """Number of orders that a mass cancel examines per frame."""
@@ -85,19 +85,17 @@ def test_every_command_gets_the_expected_response_kind(client: Client):
     assert {command: client.call(command)["kind"][0] for command in expected} == expected
 
 
-def test_an_expired_order_is_reported_unsolicited(client: Client):
-    delays_ns = []
-    for number in (1, 2, 3):
-        expiry_ns = time.time_ns() + 3_500_000_000  # halfway between two idle ticks
-        order = NewOrder(
-            number, 1, Side.BUY, 10, 8_000, time_in_force=TimeInForce.GOOD_TILL_DATE, expire_time_ns=expiry_ns
-        )
+def test_an_expired_order_is_reported_unsolicited(journal: Path):
+    """The node has no idle ticks, so the expiry cannot wait for one."""
+    with small_node(journal, None, *NO_IDLE_TICKS) as node, node.client(timeout_s=TIMEOUT_S) as client:
+        client.call(instrument())
+        expiry_ns = time.time_ns() + 3_500_000_000
+        order = NewOrder(1, 1, Side.BUY, 10, 8_000, time_in_force=TimeInForce.GOOD_TILL_DATE, expire_time_ns=expiry_ns)
         (accepted,) = client.call(order)
         (cancelled,) = poll_until(client, EventKind.CANCELLED)
         assert (cancelled["order_id"], cancelled["reason"]) == (accepted["order_id"], CancelReason.EXPIRED)
         assert (cancelled["number"], cancelled["session"]) == (0, client.session)
-        delays_ns.append(int(cancelled["time_ns"]) - expiry_ns)
-    assert 0 <= min(delays_ns) < 250_000_000, "expiry must not wait for the next idle tick"
+        assert cancelled["time_ns"] >= expiry_ns
 
 
 def test_a_large_mass_cancel_is_acknowledged_at_once_and_completes_in_the_background(client: Client):

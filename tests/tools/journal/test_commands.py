@@ -28,11 +28,6 @@ def dumped(folder: Path, *arguments: object) -> list[dict[str, Any]]:
     return [json.loads(line) for line in run("dump", folder, "--json", *arguments).splitlines()]
 
 
-def seqs_without_ticks(folder: Path) -> list[int]:
-    """A node that is idle for a second writes a tick, which shifts all later seqs."""
-    return [message["seq"] for message in dumped(folder) if message["body"]["message"] != "Tick"]
-
-
 def test_state_gives_the_hashes_that_the_node_gave_when_it_stopped(written: Written):
     state = json.loads(run("state", written.folder, "--json"))
     assert {key: state[key] for key in STATE_KEYS} == {key: written.state[key] for key in STATE_KEYS}
@@ -81,7 +76,7 @@ def test_dump_names_every_message_and_its_fields(written: Written):
     messages = dumped(written.folder)
     assert [message["seq"] for message in messages] == list(range(1, written.state["seq"] + 1))
     names = [message["body"]["message"] for message in messages]
-    assert [name for name in names if name != "Tick"][:3] == ["OpenEpoch", "OpenSession", "DefineInstrument"]
+    assert names[:3] == ["OpenEpoch", "OpenSession", "DefineInstrument"]
     assert names.count("NewOrder") == 101
     buy = next(message["body"] for message in messages if message["body"]["fields"].get("side") == "BUY")
     assert (buy["session"], buy["number"]) == (1, 102)
@@ -107,7 +102,7 @@ def test_dump_reports_where_it_stopped_and_how_to_continue(written: Written):
     def stderr(*arguments: object) -> str:
         return CliRunner().invoke(command, ["dump", str(written.folder), *map(str, arguments)]).stderr
 
-    last_seq, stop_seq = written.state["seq"], seqs_without_ticks(written.folder)[49]
+    last_seq, stop_seq = written.state["seq"], 50
     hint = f"continue with --from-seq {stop_seq + 1}, or raise --count"
     assert stderr() == f"stopped after 50 messages, at seq {stop_seq} of {last_seq}: {hint}\n"
     assert stderr("--from-seq", last_seq - 49) == ""  # the last 50
@@ -139,7 +134,7 @@ def test_dump_names_the_roles_of_the_operator_and_of_a_user(written: Written, tm
 
 
 def test_dump_as_text_has_one_message_per_line(written: Written):
-    seq = seqs_without_ticks(written.folder)[2]
+    seq = 3
     header, line = run("dump", written.folder, "--from-seq", seq, "--count", 1).splitlines()
     assert header.split() == ["seq", "time,", "UTC", "message", "[block", "and", "frame]"]
     message, _, frame = line.partition("  [")
@@ -150,7 +145,7 @@ def test_dump_as_text_has_one_message_per_line(written: Written):
 
 
 def test_dump_raw_gives_the_bytes(written: Written):
-    seq = seqs_without_ticks(written.folder)[2]
+    seq = 3
     raw = bytes.fromhex(dumped(written.folder, "--raw", "--from-seq", seq, "--count", 1)[0]["body"])
     assert DefineInstrument.wrap(raw, Command.wrap(raw).encoded_length).symbol == "OAK"
 
