@@ -29,14 +29,13 @@ def test_the_fastest_receiver_sets_the_pace_unless_flow_control_is_min(
 
         def is_past_window_or_stalled() -> bool:
             """True once the publication is beyond the idle receiver's window, or has stalled although the active
-            receiver reads. If progress is expected, only a longer pause counts as a stall.
+            receiver reads. If progress is expected, no pause counts as a stall.
             """
             nonlocal last_progress_s
             if publication.offer(MESSAGE) > 0 or active.poll(lambda *_: None, 100):
                 last_progress_s = time.monotonic()
-            return publication.position > 4 * TERM_BYTES or time.monotonic() - last_progress_s > (
-                5.0 if continues else 0.5
-            )
+            has_stalled = not continues and time.monotonic() - last_progress_s > 0.5
+            return publication.position > 4 * TERM_BYTES or has_stalled
 
         wait_for(is_past_window_or_stalled)
         assert (publication.position > 4 * TERM_BYTES) == continues

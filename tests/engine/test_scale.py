@@ -13,7 +13,7 @@ ORDERS = 1 << 17
 
 
 def median_tick_s(sessions: int) -> float:
-    """Return the median seconds per tick while an account's kill switch cancels orders among this many sessions."""
+    """Return the median CPU seconds per tick while an account's kill switch cancels orders among this many sessions."""
     engine = Engine(room=ORDERS)
     engine.define_instrument(1, "OAK", tick_size=Decimal("0.01"), lot_size=Decimal(1))
     index, orders = np.arange(ORDERS), np.zeros(ORDERS, COMMAND)
@@ -25,9 +25,9 @@ def median_tick_s(sessions: int) -> float:
     engine.apply(9, SetKillSwitch(RiskScope.ACCOUNT, 7))
     times = []
     for _ in range(200):
-        started_at = time.perf_counter()
+        started_at = time.thread_time()
         engine._engine.tick()
-        times.append(time.perf_counter() - started_at)
+        times.append(time.thread_time() - started_at)
     return median(times)
 
 

@@ -24,7 +24,7 @@ from tests.recorder.recorder_help import (
 )
 from tests.waiting import wait_for
 
-TIMEOUT_S = 5.0
+ATTEMPT_S = 5.0
 """A call that blocked on the recorder would take at least this long."""
 
 
@@ -45,14 +45,14 @@ def poll_until_lost(follow: Follower, durations_s: list[float]) -> None:
 def test_a_poll_never_waits_for_a_recorder_and_gives_up_in_time(recorded: Path, tmp_path: Path, aeron_dir: str):
     with (
         caught_up(recorded / "journal", tmp_path / "log", aeron_dir) as recorder,
-        seriatim.follow(1, "events", channel=IPC, aeron_dir=aeron_dir, timeout_s=TIMEOUT_S, reconnect_s=3.0) as follow,
+        seriatim.follow(1, "events", channel=IPC, aeron_dir=aeron_dir, timeout_s=ATTEMPT_S, reconnect_s=3.0) as follow,
     ):
         take_until(follow, 100)
         recorder.kill()
         durations_s: list[float] = []
         with pytest.raises(Disconnected, match="cannot reconnect"):
             poll_until_lost(follow, durations_s)
-        assert max(durations_s) < TIMEOUT_S / 2
+        assert max(durations_s) < ATTEMPT_S / 2
         resume_seq = follow.next_seq
         recorder.start()
         recorder.wait_for("found the media driver")

@@ -2,9 +2,9 @@
 
 import os
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Literal
+from typing import Any, Literal
 
 import numpy as np
 import pytest
@@ -172,12 +172,6 @@ def test_a_peer_without_a_proof_or_with_malformed_messages_gets_no_data(serving:
         assert received == [21, 73]  # Challenge, FollowEnded
 
 
-def timed(take: Callable[[], np.ndarray]) -> tuple[np.ndarray, float]:
-    """The result of `take`, and its duration in seconds."""
-    started_at = time.monotonic()
-    return take(), time.monotonic() - started_at
-
-
 @pytest.mark.serial
 def test_a_slow_consumer_blocks_no_other_follower_and_resumes_later(tmp_path: Path, aeron_dir: str):
     journal = tmp_path / "journal"
@@ -189,12 +183,18 @@ def test_a_slow_consumer_blocks_no_other_follower_and_resumes_later(tmp_path: Pa
             seriatim.follow(1, "events", channel=IPC, aeron_dir=aeron_dir) as fast,
         ):
             wait_for(lambda: slow.poll() is not None)
-            first, contended_s = timed(lambda: take_until(fast, end))
-            eviction = recorder.wait_for("slow follower disconnected")
-            assert 1 < eviction["next_seq"] < end
-            with seriatim.follow(1, "events", channel=IPC, aeron_dir=aeron_dir) as uncontended:
-                all_events, alone_s = timed(lambda: take_until(uncontended, end))
-            assert contended_s < 3 * alone_s + 3, "the fast follower waited for the slow one's eviction after 10 s"
+            batches: list[np.ndarray] = []
+
+            def read_until_eviction() -> list[dict[str, Any]]:
+                evictions = recorder.logged("slow follower disconnected")
+                if not evictions and (events := fast.poll()) is not None:
+                    batches.append(events.rows)
+                return evictions
+
+            stalled_seq = wait_for(read_until_eviction)[0]["next_seq"]
+            assert 1 < stalled_seq < end
+            assert fast.next_seq > min(2 * stalled_seq, end), "the fast follower waited for the slow one's eviction"
+            first, all_events = take_until(fast, end, earlier=batches), replayed_events(journal)
             resume_seq = slow.next_seq
             rest = take_until(slow, end)
         assert np.array_equal(first, all_events)

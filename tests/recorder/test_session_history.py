@@ -28,12 +28,13 @@ from seriatim.recorder.replay.session import TIME_SLICE_S
 from seriatim.recorder.replay.session_source import SessionSource
 from seriatim.recorder.truncation.truncate import truncate
 from seriatim.schemas import Boolean, FollowEnd, Roles, SetNumbers, Side
+from seriatim.sequencer.service.quota import SendQuota
 from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, order
 from tests.files import flip_all
-from tests.recorder.recorder_help import RecorderProcess, node_without_ticks, record_once, running
-from tests.waiting import wait_for
+from tests.recorder.recorder_help import RecorderProcess, node_without_ticks, record_once, recording, running
+from tests.waiting import TIMEOUT_S, wait_for
 
 COMMAND_HEADER = struct.Struct("<QII")
 """The header of a command body: its seq, its length, and padding."""
@@ -314,15 +315,18 @@ def test_a_history_query_without_permission_or_recorder_raises(tmp_path: Path, a
 
 
 @pytest.mark.serial
-def test_a_response_is_exempt_from_the_followers_rate_limit(copied: Path, aeron_dir: str):
+def test_a_response_is_exempt_from_the_followers_rate_limit(
+    copied: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
+):
     with EventLog(copied / "log") as log:
         last = 0
         while received := log.session_events(1, last + 1):
             last = received.next_event - 1
-    with RecorderProcess(copied / "journal", copied / "log", aeron_dir, "--follower-mib-per-s", "1") as recorder:
-        recorder.wait_for("recorder found the media driver")
-        started_at = time.monotonic()
-        read(ClientConfig(aeron_dir=aeron_dir, recorder=IPC), 1, 1, last)
-    rate_limited_s = last * EVENT.itemsize / (1 << 20)
-    assert rate_limited_s > 3
-    assert time.monotonic() - started_at < rate_limited_s / 2
+    bytes_per_s = 1 << 10
+    assert last * EVENT.itemsize / bytes_per_s > 10 * TIMEOUT_S, "at this rate the response would time out"
+    source = {"journal": copied / "journal", "log": copied / "log", "aeron_dir": aeron_dir}
+    monkeypatch.setattr(
+        "seriatim.recorder.replay.session.SendQuota", lambda _, stalled_s: SendQuota(bytes_per_s, stalled_s)
+    )
+    with recording(RecorderConfig(**source)):
+        read(ClientConfig(aeron_dir=aeron_dir, recorder=IPC, timeout_s=TIMEOUT_S), 1, 1, last)

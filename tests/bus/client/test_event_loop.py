@@ -6,6 +6,7 @@ import select
 import subprocess
 import sys
 import time
+from collections.abc import Callable
 from pathlib import Path
 
 import numpy as np
@@ -18,7 +19,18 @@ from tests.bus.bus_help import instrument, order, small_node, suspended
 from tests.waiting import TIMEOUT_S, wait_for
 
 NON_BLOCKING_S = 0.2
-"""Time limit for a non-blocking call: too short to wait for a node, but long enough for a busy machine."""
+"""Time limit for a non-blocking call: too short to wait for a node."""
+
+
+def fastest_failure_s(call: Callable[[], object], error: type[Exception]) -> float:
+    """Return the shortest of several times that a call takes to raise. A busy machine does not delay them all."""
+    durations_s = []
+    for _ in range(5):
+        start_s = time.monotonic()
+        with pytest.raises(error):
+            call()
+        durations_s.append(time.monotonic() - start_s)
+    return min(durations_s)
 
 
 def open_sessions(link: Link, count: int) -> list[LinkSession]:
@@ -71,11 +83,8 @@ def test_no_call_blocks_while_the_node_is_down_and_all_sessions_reconnect(journa
         venue.kill()
         with pytest.raises(Disconnected):
             wait_for(lambda: link.ready() and None)
-        start_s = time.monotonic()
         for call in (link.ready, sessions[1].poll, lambda: sessions[2].submit(order(1, price=1))):
-            with pytest.raises(Disconnected):
-                call()
-        assert time.monotonic() - start_s < NON_BLOCKING_S
+            assert fastest_failure_s(call, Disconnected) < NON_BLOCKING_S
         venue.start()
         assert link.wait_connected() == []
         sessions[2].submit(order(1, price=1))
@@ -101,14 +110,13 @@ def test_a_full_window_raises_at_once(venue: SupervisedNode):
     with Link(venue.client_config(), waits=False) as link:
         session = open_sessions(link, 1)[0]
         for _ in range(session.window + 1):
-            start_s = time.monotonic()
             try:
                 session.submit(order(1, price=1))
             except NoAnswer:
                 break
         else:
             pytest.fail("the window never filled")
-        assert time.monotonic() - start_s < NON_BLOCKING_S
+        assert fastest_failure_s(lambda: session.submit(order(1, price=1)), NoAnswer) < NON_BLOCKING_S
 
 
 def test_a_program_that_does_not_close_its_link_exits_cleanly(venue: SupervisedNode):

@@ -87,7 +87,7 @@ def test_every_command_gets_the_expected_response_kind(client: Client):
 
 def test_an_expired_order_is_reported_unsolicited(journal: Path):
     """The node has no idle ticks, so the expiry cannot wait for one."""
-    with small_node(journal, None, *NO_IDLE_TICKS) as node, node.client(timeout_s=TIMEOUT_S) as client:
+    with small_node(journal, None, *NO_IDLE_TICKS) as node, Client(node.client_config(timeout_s=TIMEOUT_S)) as client:
         client.call(instrument())
         expiry_ns = time.time_ns() + 3_500_000_000
         order = NewOrder(1, 1, Side.BUY, 10, 8_000, time_in_force=TimeInForce.GOOD_TILL_DATE, expire_time_ns=expiry_ns)
