@@ -7,4 +7,4 @@ from typing import Any
 
 def has_reason(reason: Enum) -> Callable[[Any], bool]:
     """Return a `check` for `pytest.raises`."""
-    return lambda error: error.reason is reason
+    return lambda error: error.reason == reason
