@@ -3,15 +3,11 @@
 import json
 from pathlib import Path
 from typing import Any
-from unittest.mock import Mock
 
-import numpy as np
 import pytest
 
-from seriatim.tools.demo.cli import verdicts_of, watch
+from seriatim.tools.demo.cli import verdicts_of
 from seriatim.tools.demo.proof import verify_cluster
-from seriatim.tools.demo.stats import STATS
-from seriatim.tools.demo.venues import ClusterVenue
 from seriatim.tools.drill.journal_checker import read_history
 from seriatim.tools.journal.state import journal_state
 from seriatim.tools.output.labels import field_rows
@@ -31,12 +27,14 @@ def test_the_demo_kills_the_leader_and_its_proof_would_detect_a_lost_order(tmp_p
     options = "--nodes", "3", "--seconds", "3", "--sessions", "1", "--rate", "500", "--segment-mib", "2"
     summary = result_of(tmp_path, "demo", *options, "--journal", "kept")
     assert summary["killed_member"] in (1, 2, 3)
+    assert summary["longest_wait_ms"]["failover"] > 0
     assert summary["orders_sent"] == summary["acknowledged"] > 100
     assert (summary["lost"], summary["repeated"], summary["hashes_agree"]) == (0, 0, True)
     assert len(summary["state_hashes"]) == 3
     assert len(set(summary["state_hashes"].values())) == 1
 
     journals = {member_id: tmp_path / f"kept/member-{member_id}/journal" for member_id in (1, 2, 3)}
+    assert 0 < summary["journal_bytes"] < sum(path.stat().st_size for path in journals[1].iterdir()) / 10
     states = {member_id: journal_state(journal) for member_id, journal in journals.items()}
     session, last_number = max(read_history(journals[1]).commands, key=lambda command: command[1])
     assert last_number == summary["acknowledged"]
@@ -70,10 +68,3 @@ def test_a_cluster_refuses_relaxed_durability(
 ):
     monkeypatch.chdir(tmp_path)
     assert "--durability" in error_of(*command, "--nodes", "3", "--durability", "relaxed", code=2)
-
-
-def test_the_demo_kills_a_leader_that_is_elected_only_after_the_time_is_up(tmp_path: Path):
-    venue, leader = ClusterVenue(tmp_path, 3, 2), Mock()
-    venue.cluster = Mock(current_leader=Mock(side_effect=[None, leader, leader]))
-    watch(Mock(venue=venue, stats=np.zeros(1, STATS)), 0.01, quiet=True)
-    leader.kill.assert_called_once()

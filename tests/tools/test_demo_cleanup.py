@@ -11,17 +11,18 @@ from urllib.request import urlopen
 
 import pytest
 
+from seriatim.venue.runtime.readiness import PIPE_VARIABLE
 from seriatim.venue.runtime.scratch import LOCK, scratch_folder
 from tests.command_line import SERIATIM
 from tests.tools.processes import children, driver_folders
-from tests.waiting import wait_for
+from tests.waiting import TIMEOUT_S, wait_for
 
-MUTE_NODE = """
+MUTE_NODE = f"""
 import os, sys
 if "node" in sys.orig_argv:
-    sys.stderr = open(os.devnull, "w")
+    del os.environ["{PIPE_VARIABLE}"]
 """
-"""A `sitecustomize` module that discards the node's log, so that the demo keeps waiting for the node's start."""
+"""A `sitecustomize` module that keeps the node from reporting its readiness, so that the demo keeps waiting."""
 
 
 @pytest.fixture
@@ -61,7 +62,7 @@ def test_a_demo_that_is_ended_while_its_node_starts_leaves_nothing(
         wait_for(lambda: list(temp.glob("*/journal")))
         nodes = children(process.pid)
         process.send_signal(number)
-        assert process.wait(30) == 128 + number
+        assert process.wait(TIMEOUT_S) == 128 + number
     assert nodes
     assert not any(Path(f"/proc/{pid}").exists() for pid in nodes)
     assert driver_folders(process.pid) == []
@@ -73,20 +74,32 @@ def test_a_demo_stopped_while_trading_verifies_its_journal_and_leaves_nothing(te
         wait_until_trading(process)
         assert list((tmp_path / "here").iterdir()) == []
         process.send_signal(signal.SIGTERM)
-        assert process.wait(60) == 0
+        assert process.wait(TIMEOUT_S) == 0
     assert list(temp.iterdir()) == list((tmp_path / "here").iterdir()) == []
 
 
 def test_a_demo_serves_its_web_page_and_leaves_nothing(temp: Path, tmp_path: Path):
     with demo(tmp_path / "here", "--page") as process:
         assert process.stdout is not None
-        address = next(line for line in process.stdout if "page" in line).split()[2].rstrip(",")
-        with urlopen(address, timeout=30) as response:
+        address = next(line for line in process.stdout if "page" in line).split()[2]
+        with urlopen(address, timeout=TIMEOUT_S) as response:
             assert b"<title>Seriatim</title>" in response.read()
         wait_until_trading(process)
         process.send_signal(signal.SIGTERM)
-        assert process.wait(90) == 0
+        assert process.wait(TIMEOUT_S) == 0
     assert list(temp.iterdir()) == list((tmp_path / "here").iterdir()) == []
+
+
+def test_a_demo_on_a_terminal_shows_the_book_until_ctrl_c(temp: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setenv("FORCE_COLOR", "1")
+    monkeypatch.setenv("TERM", "xterm")
+    with demo(tmp_path / "here") as process:
+        assert process.stdout is not None
+        assert any("█" in line for line in process.stdout)  # a price level
+        process.send_signal(signal.SIGINT)
+        _, errors = process.communicate(timeout=TIMEOUT_S)
+        assert (process.returncode, errors) == (0, "")
+    assert list(temp.iterdir()) == []
 
 
 def test_a_killed_demos_processes_and_files_are_cleaned_up(temp: Path, tmp_path: Path):

@@ -11,11 +11,6 @@ from rich.console import Console
 
 from seriatim.tools.bench import engine_curves, engine_flow
 from seriatim.tools.bench.journal import commits_table, read_sizes, reads_table
-from seriatim.tools.demo.cli import RATE_FIELDS
-from seriatim.tools.demo.run import DemoRun
-from seriatim.tools.demo.stats import percentiles_us
-from seriatim.tools.demo.table import render
-from seriatim.tools.demo.venues import NodeVenue
 from seriatim.tools.main import cli
 from seriatim.tools.output import emit
 from seriatim.tools.output.labels import LABELS, field_rows, human, size
@@ -118,10 +113,10 @@ def test_a_wrapped_problem_is_left_aligned(written: Written, tmp_path: Path):
 
 
 def test_the_demo_in_a_pipe_prints_its_status_at_once_and_fits_80_columns(tmp_path: Path):
-    lines = run_in_a_pipe("demo", "--seconds", "6", "--rate", "1000", "--sessions", "2", folder=tmp_path)
-    assert lines[0] == "Starting a node with a journal, and 2 traders …"
-    assert lines[1].split()[:2] == ["s", "left"]
-    assert re.fullmatch(r"( +[\d,]+){6}", lines[2])
+    lines = run_in_a_pipe("demo", "--seconds", "2", "--rate", "1000", "--sessions", "2", folder=tmp_path)
+    header = next(index for index, line in enumerate(lines) if line.split()[:2] == ["s", "left"])
+    assert "2,000 orders/s" in lines[header - 1]
+    assert re.fullmatch(r"( +([\d,]+|-)){7}", lines[header + 1])
     assert any(line.split()[:2] == ["journal", "size"] for line in lines)
     assert_readable("\n".join(line.replace(" …", "") for line in lines))
 
@@ -132,24 +127,6 @@ def run_in_a_pipe(*arguments: str, folder: Path) -> list[str]:
     completed = run_process(*arguments, env=environment, cwd=folder)
     assert completed.returncode == 0, completed.stderr
     return completed.stdout.splitlines()
-
-
-def test_the_demos_live_view_fits_a_terminal_of_80_columns_and_24_lines(
-    tmp_path: Path, capsys: pytest.CaptureFixture[str]
-):
-    console = Console(width=COLUMNS)
-    with DemoRun(NodeVenue(tmp_path / "journal", "fsync"), tmp_path / "stats", sessions=2, rate=1_000) as demo:
-        book, used_bytes = demo.follow(), demo.journal_bytes()
-        rates: dict[str, float] = dict.fromkeys(RATE_FIELDS, 12_345_678.0)
-        console.print(render(demo.stats, rates, demo.venue.counters(), book=book, journal_bytes=used_bytes, left_s=12))
-        assert percentiles_us(demo.stats)
-        preallocated = sum(path.stat().st_size for path in demo.venue.journal.iterdir())
-        assert 0 < used_bytes < preallocated / 10
-        demo.stop_traders()
-    lines = capsys.readouterr().out.splitlines()
-    assert max(map(len, lines)) <= COLUMNS
-    assert len(lines) < 24
-    assert "book of OAK" in lines[0]
 
 
 def test_the_journals_tables_fit_80_columns_on_a_slow_disk_and_on_a_fast_one(capsys: pytest.CaptureFixture[str]):

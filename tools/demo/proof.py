@@ -7,18 +7,23 @@ from typing import Any
 import numpy as np
 
 from seriatim.journal import JournalReader
+from seriatim.journal.format.layout import scan, segment_path
+from seriatim.journal.storage.meta_pages import used_bytes
 from seriatim.recorder.replica import RecordingReplica
 from seriatim.sequencer.recovery.replay import remaining_blocks, replay
 from seriatim.sequencer.replica import Replica
 from seriatim.tools.journal.replicas import compare_replicas
-from seriatim.tools.output import progress
+
+
+def journal_bytes(journal: Path) -> int:
+    """Bytes of the journal that are in use. The files are larger because they are preallocated."""
+    return sum(used_bytes(segment_path(journal, first)) for first, _ in scan(journal).ranges())
 
 
 def verify_replay(journal: Path, state: Mapping[str, Any]) -> dict[str, Any]:
     """Replay the journal from its start and compare the result with the node's final state."""
-    progress_bar = progress("replaying the journal", state["seq"])
-    with Replica() as replica, JournalReader(journal) as reader, progress_bar as advance_to:
-        replayed = replay(remaining_blocks(reader), replica, lambda _, seq: advance_to(seq))
+    with Replica() as replica, JournalReader(journal) as reader:
+        replayed = replay(remaining_blocks(reader), replica)
         replayed_state = replica.state.as_dict()
     names = ("seq", "outcome_hash", "state_hash")
     return {

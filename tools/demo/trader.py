@@ -21,7 +21,9 @@ from seriatim.tools.demo import stats as demo_stats
 from seriatim.tools.synthetic import random_orders
 from seriatim.venue.runtime.signals import stop_signals
 
-BATCHES_PER_S = 100
+BATCH_ORDERS = 100
+BATCHES_PER_S_MIN, BATCHES_PER_S_MAX = 10, 100
+"""A batch wakes every process of the venue, so the processor time depends more on batches than on orders."""
 CANCEL_SHARE = 0.35
 LIVE_MAX = 2_000
 
@@ -31,18 +33,22 @@ class Trader:
 
     def __init__(self, client: Client, stats: np.ndarray, seed: int, instruments: int, rate: int) -> None:
         self._instruments, self._rate = instruments, rate
+        self.batches_per_s = min(max(rate // BATCH_ORDERS, BATCHES_PER_S_MIN), BATCHES_PER_S_MAX)
         self._client = client
         self._stats = stats
         self._rng = np.random.default_rng(seed)
         self._next_id = 1
+        self._rate_remainder = 0
         self._live: OrderedDict[int, None] = OrderedDict()
         """The client order ids of the resting orders, oldest first."""
-        self._in_flight: deque[tuple[int, int, float]] = deque()
+        self._in_flight: deque[tuple[int, int, int]] = deque()
+        """The last command number, the size and the sending time of each unacknowledged batch."""
 
     def duty_cycle(self) -> None:
         """Send one batch and poll for events."""
         capacity = self._client.window - (self._client.next_number - 1 - self._client.answered)
-        count = min(max(self._rate // BATCHES_PER_S, 1), capacity)
+        due, self._rate_remainder = divmod(self._rate_remainder + self._rate, self.batches_per_s)
+        count = min(due, capacity)
         if count:
             self._send(self._commands(count))
         self.receive()
@@ -50,13 +56,12 @@ class Trader:
     def receive(self) -> None:
         """Poll for events, and record the latency of the commands that they acknowledge."""
         events = self._client.poll()
-        now, acked_through = time.perf_counter(), self._client.answered
+        now_ns, acked_through = time.monotonic_ns(), self._client.answered
         if len(events):
             self._count(events)
         while self._in_flight and self._in_flight[0][0] <= acked_through:
-            _, count, sent_at = self._in_flight.popleft()
-            demo_stats.add_latencies(self._stats, (now - sent_at) * 1e9, count)
-            self._stats["answered"] += count
+            _, count, sent_at_ns = self._in_flight.popleft()
+            demo_stats.record_response(self._stats, count, sent_at_ns, now_ns)
 
     @property
     def has_in_flight(self) -> bool:
@@ -64,9 +69,9 @@ class Trader:
         return bool(self._in_flight)
 
     def _send(self, commands: np.ndarray) -> None:
-        sent_at = time.perf_counter()
+        sent_at_ns = time.monotonic_ns()
         sent_count = self._client.send(commands)
-        self._in_flight.append((self._client.next_number - 1, sent_count, sent_at))
+        self._in_flight.append((self._client.next_number - 1, sent_count, sent_at_ns))
         self._stats["sent"] += sent_count
 
     def _commands(self, count: int) -> np.ndarray:
@@ -103,22 +108,28 @@ class Trader:
 def main(
     *, connection: dict[str, Any], stats_file: str, index: int, instruments: int, rate: int, parent_pid: int
 ) -> None:
-    """Trade until a stop signal, then wait for the outstanding responses. `index` selects a row of `stats_file`."""
-    stats = demo_stats.attach(Path(stats_file))[index : index + 1]
+    """Log on, trade while `may_trade` is set, and after a stop signal wait for the outstanding responses. `index`
+    selects a row of `stats_file`.
+    """
+    rows = demo_stats.attach(Path(stats_file))
+    stats = rows[index : index + 1]
     config = venue_config(**connection, timeout_s=30)
     with stop_signals() as stopped, Client(config) as client:
         stats["session"] = client.session
         trader = Trader(client, stats, index, instruments, rate)
-        next_batch_at = time.perf_counter()
+        interval_s = 1 / trader.batches_per_s
+        # The monotonic clock is the same for all traders, so they take turns.
+        next_batch_at = (time.monotonic() // interval_s + index / len(rows)) * interval_s
         while not stopped.is_set() and os.getppid() == parent_pid:
-            trader.duty_cycle()
-            next_batch_at = max(next_batch_at + 1 / BATCHES_PER_S, time.perf_counter() - 0.1)
-            while (remaining_s := next_batch_at - time.perf_counter()) > 0:
+            if stats["may_trade"][0]:
+                trader.duty_cycle()
+            next_batch_at = max(next_batch_at + interval_s, time.monotonic() - 0.1)
+            while (remaining_s := next_batch_at - time.monotonic()) > 0:
                 if client.wait(remaining_s):
                     trader.receive()
         deadline = time.monotonic() + config.timeout_s
         while trader.has_in_flight and time.monotonic() < deadline:
-            client.wait(1 / BATCHES_PER_S)
+            client.wait(interval_s)
             trader.receive()
 
 
