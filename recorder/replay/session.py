@@ -32,6 +32,10 @@ STALLED_S = 10.0
 it reads again.
 """
 CONNECT_TIMEOUT_S = 5.0
+CYCLE_COUNTED_S_MAX = 0.5
+"""The most that one duty cycle counts towards CONNECT_TIMEOUT_S. While the service is held up, as by opening other
+sessions' streams, it reads no request; closing those sessions would make their peers open new ones.
+"""
 PIECE_ROWS = 256 * 1024 // EVENT.itemsize
 READ_ERRORS = (SeriatimError, OSError)
 
@@ -53,7 +57,7 @@ class ReplaySession:
         self._quota = SendQuota(bytes_per_s, STALLED_S)
         self._source: ServedSource | Response | None = None
         self._queue: deque[bytes] = deque()
-        self._idle_since = time.monotonic()
+        self._idle_s, self._checked_at = 0.0, time.monotonic()
         self._position_sent_at = 0.0
         self._was_connected = False
         self._read_seq = 0  # last seq read; the requested start may lie beyond the end of the log
@@ -184,7 +188,7 @@ class ReplaySession:
         """Finish a response. Another query may follow."""
         if self._source is not None:
             self._source.close()
-        self._source, self._idle_since = None, time.monotonic()
+        self._source, self._idle_s = None, 0.0
         self.send(FollowEnded(correlation_id=self.correlation_id, seq=0, reason=FollowEnd.COMPLETE).encode())
 
     def _end_with(self, error: Exception) -> None:
@@ -203,7 +207,9 @@ class ReplaySession:
     def _check_liveness(self, now: float, sent: int) -> None:
         if sent or not self._queue:
             self._quota.progress_at = now
-        request_timed_out = not self.is_following and now - self._idle_since > CONNECT_TIMEOUT_S
+        self._idle_s += min(now - self._checked_at, CYCLE_COUNTED_S_MAX)
+        self._checked_at = now
+        request_timed_out = not self.is_following and self._idle_s > CONNECT_TIMEOUT_S
         if (self._ending and not self._queue) or request_timed_out or self._has_disconnected():
             self.ended = True
         elif self._queue and self._quota.is_stalled(now):

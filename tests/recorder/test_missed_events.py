@@ -404,8 +404,9 @@ def test_many_sessions_of_a_link_catch_up(venue: SupervisedNode, tmp_path: Path,
         with Link(venue.client_config()) as link:
             sessions = [session.session for session in link.sessions(count) if len(session.call(order(1, price=100)))]
         taker.call(order(1, Side.SELL, 100, 10 * count))
-        # An explicitly configured recorder is waited for.
-        with Link(venue.client_config(recorder=IPC if is_recorded else None, timeout_s=TIMEOUT_S)) as link:
+        # An explicitly configured recorder is waited for, for `reconnect_s`.
+        long_timeouts = {"timeout_s": TIMEOUT_S, "reconnect_s": TIMEOUT_S}
+        with Link(venue.client_config(recorder=IPC if is_recorded else None, **long_timeouts)) as link:
             missing = {session: link.session(session, last_event=1) for session in sessions}
             received_at: list[float] = []
 

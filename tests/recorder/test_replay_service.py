@@ -4,19 +4,22 @@ import os
 import time
 from collections.abc import Iterator
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any, Literal
+from unittest.mock import Mock
 
 import numpy as np
 import pytest
 
 import seriatim
-from seriatim.aeron import Aeron
+from seriatim.aeron import Aeron, ExclusivePublication
 from seriatim.auth._follow_proof import PROTOCOL_VERSION
 from seriatim.config import FOLLOW_STREAM, IPC, RecorderConfig
 from seriatim.engine.events import InstrumentDefined
 from seriatim.errors import ConfigError, FollowRefused, LogRewound, NoAnswer, PositionGone
 from seriatim.journal.storage.bounds import first_after_epoch, journal_end, journal_start
 from seriatim.recorder.event_log import SequencedEvent
+from seriatim.recorder.replay.session import CONNECT_TIMEOUT_S, ReplaySession
 from seriatim.schemas import Connect, FollowContent, FollowEnd, FollowRequest
 from seriatim.venue.supervisor.helpers import free_port
 from tests.bus.bus_help import external_driver
@@ -199,6 +202,21 @@ def test_a_slow_consumer_blocks_no_other_follower_and_resumes_later(tmp_path: Pa
             rest = take_until(slow, end)
         assert np.array_equal(first, all_events)
         assert np.array_equal(rest[rest["seq"] > resume_seq], all_events[all_events["seq"] > resume_seq])
+
+
+def test_a_session_without_a_request_times_out_but_not_because_the_service_was_held_up(monkeypatch: pytest.MonkeyPatch):
+    clock = SimpleNamespace(now_s=0.0, monotonic=lambda: clock.now_s)
+    monkeypatch.setattr("seriatim.recorder.replay.session.time", clock)
+    session = ReplaySession(Mock(ExclusivePublication), None, 1 << 20)
+
+    def has_ended_after(cycles: int, cycle_s: float) -> bool:
+        for _ in range(cycles):
+            clock.now_s += cycle_s
+            session.do_work(end_seq=0)
+        return session.ended
+
+    assert not has_ended_after(1, 2 * CONNECT_TIMEOUT_S)
+    assert has_ended_after(100, CONNECT_TIMEOUT_S / 100)
 
 
 def test_one_follower_is_sent_no_more_than_its_rate(recorded: Path, tmp_path: Path, aeron_dir: str):
