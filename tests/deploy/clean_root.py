@@ -18,6 +18,7 @@ import tempfile
 from pathlib import Path
 
 from tests.root.page_reader import BLOCK
+from tests.waiting import TIMEOUT_S
 
 ROOT = Path(__file__).parents[2]
 SUITE = "bookworm"
@@ -157,7 +158,7 @@ def main() -> None:
             announcement = json.loads(venue.stdout.readline())
             print("the image runs", ", ".join(announcement.keys() - {"key"}))
             venue.send_signal(signal.SIGTERM)
-            assert venue.wait(60) == 0
+            assert venue.wait(TIMEOUT_S) == 0
         page = (ROOT / "docs/operations/running.md").read_text()
         install, check = [block[2] for block in BLOCK.finditer(page) if block[1] == "bash"][:2]
         stages["wheel"].run("apt-get install --yes --no-install-recommends dbus systemd systemd-sysv >/dev/null")

@@ -9,6 +9,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 from seriatim.venue.supervisor.helpers import free_port
+from tests.waiting import TIMEOUT_S
 
 HERE = Path(__file__).parent
 VERSIONS = {"FIX.4.2": {}, "FIX.4.4": {}, "FIXT.1.1": {"DefaultApplVerID": "FIX.5.0SP2"}}
@@ -37,7 +38,7 @@ def compile_loopback_library(folder: Path) -> Path:
     """Compile the preload library that binds the acceptor to the loopback interface."""
     library = folder / "on_loopback.so"
     command = ["cc", "-O1", "-Wall", "-Werror", "-fPIC", "-shared", "-o", str(library)]
-    subprocess.run([*command, str(HERE / "on_loopback.c"), "-ldl"], check=True, timeout=60)
+    subprocess.run([*command, str(HERE / "on_loopback.c"), "-ldl"], check=True, timeout=TIMEOUT_S)
     return library
 
 

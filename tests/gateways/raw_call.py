@@ -28,6 +28,7 @@ from seriatim.schemas import (
 )
 from tests.bus.bus_help import order
 from tests.bus.raw_connection import frame
+from tests.waiting import TIMEOUT_S
 
 M = TypeVar("M")
 
@@ -37,7 +38,7 @@ class RawCall:
 
     def __init__(self, channel: grpc.Channel, protocol_version: int) -> None:
         self._requests: queue.Queue[bytes | None] = queue.Queue()
-        self.call = channel.stream_stream(METHOD)(iter(self._requests.get, None), timeout=60)
+        self.call = channel.stream_stream(METHOD)(iter(self._requests.get, None), timeout=TIMEOUT_S)
         self.messages = (message for data in self.call for message in unpack(data))
         self.frames = (decode(message, offset) for message in self.messages for offset in frame_offsets(message))
         connect = Connect(correlation_id=7, response_stream=1, protocol_version=protocol_version, response_channel="")

@@ -49,6 +49,7 @@ from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.tools.journal.state import journal_state
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.golden import addressed, day, halts, numbered, owned
+from tests.waiting import TIMEOUT_S
 
 HERE = Path(__file__).parent
 KEY = b"golden"
@@ -68,7 +69,7 @@ MID_TICKS = 10_000
 
 
 def config(venue: SupervisedNode) -> ClientConfig:
-    return venue.client_config(key=KEY, timeout_s=30.0)
+    return venue.client_config(key=KEY, timeout_s=TIMEOUT_S)
 
 
 def instrument(number: int, symbol: str) -> DefineInstrument:
@@ -159,7 +160,7 @@ def write_fsync(venue: SupervisedNode) -> None:
         trade(third, 5)
         third.submit(new_order(POISON_ID))
         assert venue.process is not None
-        assert venue.process.wait(30) == 1, "the injected fault did not fire"
+        assert venue.process.wait(TIMEOUT_S) == 1, "the injected fault did not fire"
         skip(venue.journal, int(venue.last_log_line().split("journal skip ")[1].split()[0]))
         venue.start()
         third.wait_all()
@@ -225,7 +226,7 @@ def write_owned(venue: SupervisedNode) -> int:
     venue.stop()
     venue.command += ["--users", str(owned.write_users(venue.journal.parent, {}))]
     venue.start()
-    users = [venue.client_config(user=user, key=key, timeout_s=30.0) for user, key in owned.USERS.items()]
+    users = [venue.client_config(user=user, key=key, timeout_s=TIMEOUT_S) for user, key in owned.USERS.items()]
     with Client(config(venue)) as operator, Client(users[0]) as desk, Client(users[1]) as other:
         for number, symbol in ((1, "OAK"), (2, "ELM")):
             operator.call(instrument(number, symbol))
@@ -324,7 +325,7 @@ def write_addressed(venue: SupervisedNode) -> int:
         addressed.under_version_6(operator, ann, bob)
     venue.stop()
     restart(venue, logic_version=7)
-    desk = Client(venue.client_config(user="desk", key=owned.USERS["desk"], timeout_s=30.0), name="desk")
+    desk = Client(venue.client_config(user="desk", key=owned.USERS["desk"], timeout_s=TIMEOUT_S), name="desk")
     with operator, ann, bob:
         addressed.tenants(ann, bob)
         addressed.symbols(operator)
@@ -379,7 +380,7 @@ def skip(journal: Path, seq: int) -> None:
         key_file.flush()
         command = [sys.executable, "-m", "seriatim", "journal", "skip", str(seq), str(journal)]
         environment = {**os.environ, **FAULT_ENVIRONMENT}
-        subprocess.run([*command, "--key-file", key_file.name], env=environment, check=True, timeout=60)
+        subprocess.run([*command, "--key-file", key_file.name], env=environment, check=True, timeout=TIMEOUT_S)
 
 
 def pack(journal: Path, target: Path) -> None:

@@ -16,6 +16,7 @@ from seriatim.engine import (
     SetNumbers,
     Side,
 )
+from tests.waiting import TIMEOUT_S
 
 GRACE_NS = 2_500_000_000
 """Longer than the node's maximum interval between ticks."""
@@ -50,7 +51,7 @@ def grace_periods(first: Client, second: Client) -> int:
     second.call(NewOrder(41, 1, Side.BUY, 5, 50))
     second.close()
     while True:
-        first.wait(30.0)
+        first.wait(TIMEOUT_S)
         delivered = first.poll()
         cancels = delivered[(delivered["kind"] == EventKind.CANCELLED) & (delivered["session"] == second.session)]
         if len(cancels):

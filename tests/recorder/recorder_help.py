@@ -40,7 +40,7 @@ from tests.bus.bus_help import (
 )
 from tests.command_line import SERIATIM, output_of, run_main
 from tests.files import flip_all
-from tests.waiting import wait_for
+from tests.waiting import TIMEOUT_S, wait_for
 
 COMMANDS_PER_BLOCK = 1_000
 """Upper bound for journals made here: small blocks yield many records and segments."""
@@ -88,14 +88,14 @@ class RecorderProcess:
     def wait(self) -> dict[str, Any]:
         """Wait for the recorder to exit successfully, and return its printed result."""
         assert self.process.stdout is not None
-        self.process.wait(60)
+        self.process.wait(TIMEOUT_S)
         self._listener.join()
         assert self.process.returncode == 0, self.log_lines
         return json.loads(self.process.stdout.read().splitlines()[-1])
 
     def failure(self) -> str:
         """Wait for the recorder to exit with an error, and return its last log line."""
-        assert self.process.wait(60) == 1, self.log_lines
+        assert self.process.wait(TIMEOUT_S) == 1, self.log_lines
         self._listener.join()
         return self.log_lines[-1]["event"]
 
@@ -203,7 +203,7 @@ def node_without_ticks(journal: Path) -> Iterator[Client]:
         ExitStack() as stack,  # closes the client after the node, so that the journal ends with its last command
         Node(small_config(journal, aeron_dir, tick_interval_ns=NO_IDLE_TICKS_NS)),
     ):
-        yield stack.enter_context(Client(ClientConfig(aeron_dir=aeron_dir, timeout_s=30.0)))
+        yield stack.enter_context(Client(ClientConfig(aeron_dir=aeron_dir, timeout_s=TIMEOUT_S)))
 
 
 def make_journal(journal: Path, commands: int = 20_000, starts: int = 1, noise_commands: int = 0) -> None:

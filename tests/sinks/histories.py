@@ -24,6 +24,7 @@ from seriatim.journal.storage.meta import Meta
 from seriatim.schemas import Side
 from tests.bus.bus_help import flow, instrument, order, replayed, run_command, send_all, small_config
 from tests.recorder.recorder_help import remove_segments
+from tests.waiting import TIMEOUT_S
 
 ORDERS = 60
 
@@ -117,7 +118,7 @@ class Histories:
             yield
 
     def _client(self) -> Client:
-        return Client(ClientConfig(aeron_dir=self._aeron_dir, timeout_s=60))
+        return Client(ClientConfig(aeron_dir=self._aeron_dir, timeout_s=TIMEOUT_S))
 
 
 def _trade_ids(events: np.ndarray) -> list[int]:
