@@ -1,15 +1,14 @@
-"""A relay between a test's client and its server, which captures both directions and can alter a datagram."""
+"""A relay between a test's client and its server, which captures both directions and can alter an Aeron frame."""
 
-import select
-import socket
+import asyncio
 import struct
 import threading
 from collections.abc import Callable
-from typing import Any, Self
+from typing import Self
 
+from seriatim.tools.network.loopback import LOOPBACK, Relay
 from seriatim.venue.supervisor.helpers import free_port
 
-LOOPBACK = "127.0.0.1"
 FRAME = struct.Struct("<iBBH")
 """The start of an Aeron frame: length, version, flags and type."""
 HEADER_BYTES, DATA_FRAME = 32, 1
@@ -27,25 +26,18 @@ class Direction:
     """Forwards one Aeron stream to a port, and relays its status messages back to the sender."""
 
     def __init__(self, target_port: int) -> None:
-        self.socket = socket.socket(type=socket.SOCK_DGRAM)
-        self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 21)
-        self.socket.bind((LOOPBACK, free_port()))
-        self.channel, self.target = udp(self.socket.getsockname()[1]), (LOOPBACK, target_port)
+        self.relay = Relay(target_port, self._tamper)
+        self.channel = udp(self.relay.port)
         self.captured = bytearray()
         self.alter: Alteration | None = None
         """Applied to new frames, and cleared once it has altered one."""
-        self._sender: Any = None
+        self.substitution = b"", b""
+        """Bytes to replace on the way to the target, and their replacement."""
         self._seen: set[bytes] = set()
 
-    def forward(self, old: bytes, new: bytes) -> None:
-        """Forward one datagram, replacing `old` with `new` if it is bound for the target."""
-        datagram, source = self.socket.recvfrom(1 << 16)
+    def _tamper(self, datagram: bytes, is_to_target: bool) -> bytes:
         self.captured += datagram
-        if source != self.target:
-            self._sender = source
-            self.socket.sendto(self._altered(datagram).replace(old, new), self.target)
-        elif self._sender is not None:
-            self.socket.sendto(datagram, self._sender)
+        return self._altered(datagram).replace(*self.substitution) if is_to_target else datagram
 
     def _altered(self, datagram: bytes) -> bytes:
         length, _, _, kind = FRAME.unpack_from(datagram)
@@ -66,16 +58,16 @@ class DatagramRelay:
     """
 
     def __init__(self, server_port: int) -> None:
-        self.requests, self.responses = Direction(server_port), Direction(free_port())
-        self.egress = udp(self.responses.target[1])
+        self.requests, self.responses = Direction(server_port), Direction(egress_port := free_port())
+        self.egress = udp(egress_port)
+        self.requests.substitution = self.egress.encode(), self.responses.channel.encode()
         assert len(self.egress) == len(self.responses.channel)
-        self._stopped, self._thread = threading.Event(), threading.Thread(target=self._run)
+        self._stopped, self._thread = threading.Event(), threading.Thread(target=lambda: asyncio.run(self._run()))
 
-    def _run(self) -> None:
-        directions = {direction.socket: direction for direction in (self.requests, self.responses)}
-        while not self._stopped.is_set():
-            for readable in select.select(list(directions), [], [], 0.05)[0]:
-                directions[readable].forward(self.egress.encode(), self.responses.channel.encode())
+    async def _run(self) -> None:
+        await self.requests.relay.start()
+        await self.responses.relay.start()
+        await asyncio.to_thread(self._stopped.wait)
 
     def __enter__(self) -> Self:
         self._thread.start()
@@ -84,5 +76,5 @@ class DatagramRelay:
     def __exit__(self, *_: object) -> None:
         self._stopped.set()
         self._thread.join()
-        self.requests.socket.close()
-        self.responses.socket.close()
+        self.requests.relay.close()
+        self.responses.relay.close()

@@ -2,7 +2,7 @@
 
 import shutil
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -12,10 +12,11 @@ from seriatim.client import Client, administer
 from seriatim.cluster.clients import client_config
 from seriatim.config import ClientConfig
 from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
-from seriatim.venue.supervisor.driver import fresh_aeron_dir
+from seriatim.venue.supervisor.driver import SupervisedDriver
 from seriatim.venue.supervisor.helpers import free_port
-from seriatim.venue.supervisor.process import SupervisedProcess, start_together
+from seriatim.venue.supervisor.process import SupervisedProcess
 from seriatim.venue.supervisor.services import GatewayProcess
+from seriatim.venue.supervisor.venue import Stage, SupervisedVenue
 from tests.bus.bus_help import instrument
 from tests.cluster.cluster_help import BOUND_S, journal_events, new_cluster
 from tests.gateways.http_venue import HttpClient, write_http_config
@@ -27,26 +28,22 @@ VENUE = '[venue]\ncluster = "cluster/cluster.toml"\nkey-file = "cluster/operator
 class Site:
     """The gateways of one machine, and their media driver."""
 
-    def __init__(self, folder: Path) -> None:
-        self.aeron_dir = fresh_aeron_dir()
-        self.driver = SupervisedProcess(("driver", "--aeron-dir", self.aeron_dir))
+    def __init__(self, venue: SupervisedVenue, name: str) -> None:
+        self.driver = venue.add(f"{name} driver", SupervisedDriver())
+        self.aeron_dir = self.driver.aeron_dir
         self.fix_market_port, self.http_market_port = free_port(), free_port()
-        self.fix = self._gateway("fix", folder, self.fix_market_port)
-        self.http = self._gateway("http", folder, self.http_market_port)
+        self.fix = venue.add(f"{name} fix", self._gateway("fix", venue.folder, self.fix_market_port))
+        self.http = venue.add(f"{name} http", self._gateway("http", venue.folder, self.http_market_port))
         self.processes = self.driver, self.fix, self.http
 
     def _gateway(self, protocol: str, folder: Path, market_port: int) -> GatewayProcess:
         options = "--config", str(folder / f"{protocol}.toml"), "--market-data", f"127.0.0.1:{market_port}"
         return GatewayProcess(self.aeron_dir, *options, protocol=protocol)
 
-    def close(self) -> None:
-        for process in self.processes:
-            process.close()
-        shutil.rmtree(self.aeron_dir, ignore_errors=True)
-
 
 @dataclass
 class GatewayVenue:
+    supervised: SupervisedVenue
     cluster: SupervisedCluster
     recorders: dict[int, SupervisedProcess]
     publishers: dict[int, SupervisedProcess]
@@ -56,10 +53,8 @@ class GatewayVenue:
 
     def start(self) -> None:
         """Start the processes that are not running, and wait until both sites reach the venue."""
-        drivers, gateways = [site.driver for site in self.sites], [p for s in self.sites for p in (s.fix, s.http)]
-        services = [*self.recorders.values(), *self.publishers.values(), *gateways]
-        for processes in ([*self.cluster.members, *drivers], services):
-            start_together(process for process in processes if not process.is_running)
+        for stage in (Stage.NODES, Stage.GATEWAYS):
+            self.supervised.start(stage)
             self.cluster.leader()
         for site in self.sites:
             wait_for(lambda site=site: HttpClient(site.http.port).request("GET", "/ready").status == 200)
@@ -79,18 +74,18 @@ class GatewayVenue:
 @contextmanager
 def gateway_venue(folder: Path, fix_clients: str) -> Iterator[GatewayVenue]:
     """Start a venue that trades OAK. `fix_clients` holds the `[client.NAME]` tables."""
-    with ExitStack() as stack:
+    with SupervisedVenue(folder) as supervised:
         cluster = new_cluster(folder, recorder_ports=[free_port() for _ in range(3)], with_publishers=True)
-        stack.callback(cluster.close)
+        supervised.add_cluster(cluster)
         write_http_config(folder, VENUE)
         (folder / "fix.toml").write_text(VENUE + fix_clients)
-        recorders, publishers = cluster.recorders(), cluster.publishers()
-        sites = Site(folder), Site(folder)
-        for part in (*recorders.values(), *publishers.values(), *sites):
-            stack.callback(part.close)
+        recorders, publishers = (
+            dict(enumerate(add(), 1)) for add in (supervised.add_recorders, supervised.add_publishers)
+        )
+        sites = Site(supervised, "first"), Site(supervised, "second")
         config = client_config(cluster.config, aeron_dir=sites[1].aeron_dir, key=cluster.key, timeout_s=BOUND_S)
-        venue = GatewayVenue(cluster, recorders, publishers, sites, config)
-        start_together([*cluster.members, *(site.driver for site in sites)])
+        venue = GatewayVenue(supervised, cluster, recorders, publishers, sites, config)
+        supervised.start(Stage.NODES)
         with Client(config) as operator:
             administer(operator, instrument())
         venue.start()

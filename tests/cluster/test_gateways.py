@@ -6,7 +6,7 @@ import shutil
 from collections import Counter
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, closing, contextmanager
+from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from pathlib import Path
 from threading import Event
@@ -23,8 +23,8 @@ from seriatim.errors import Disconnected
 from seriatim.gateways.fix.client import FixClient
 from seriatim.schemas import Side
 from seriatim.venue.supervisor.helpers import free_port
-from seriatim.venue.supervisor.process import start_together
 from seriatim.venue.supervisor.services import GatewayProcess
+from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests.bus.bus_help import has_logged, instrument, suspended
 from tests.bus.bus_help import order as bus_order
 from tests.cluster.cluster_help import followers
@@ -219,11 +219,11 @@ def test_gateways_reach_a_member_that_is_added_to_their_cluster_file(venue: Gate
     file.write_text(re.sub(rf"\[member\.{added.id}\](\n.+)+", "", text))
     for name in ("fix.toml", "http.toml", "cluster/operator.key"):
         shutil.copy(venue.cluster.file.parents[1] / name, tmp_path / name)
-    with closing(Site(tmp_path)) as site, Client(venue.config) as trader, ExitStack() as stack:
+    with SupervisedVenue(tmp_path) as machine, Client(venue.config) as trader, ExitStack() as stack:
+        site = Site(machine, "third")
         administer(trader, instrument(4))
         trader.call(bus_order(1, quantity=10, instrument=4))
-        site.driver.start()
-        start_together([site.fix, site.http])
+        machine.start()
         fix, web = stack.enter_context(fix_client(site, "LATE")), HttpClient(site.http.port)
         subscribers = [stack.enter_context(kind(site, "OAK4")) for kind in (FixSubscriber, WebSubscriber)]
         file.write_text(text)

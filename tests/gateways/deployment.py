@@ -20,7 +20,9 @@ from seriatim.schemas import Decimal, DefineInstrument
 from seriatim.tools.main import cli
 from seriatim.tools.testing import NodeProcess, node_process
 from seriatim.tools.testing.node_process import OPTIONS
-from seriatim.venue.supervisor.services import GatewayProcess, PublisherProcess, RecorderProcess
+from seriatim.venue.supervisor.process import SupervisedProcess
+from seriatim.venue.supervisor.services import SMALL_LOG, GatewayProcess, PublisherProcess
+from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests.waiting import wait_for
 
 CENT, ONE = Decimal(mantissa=1, exponent=-2), Decimal(mantissa=1, exponent=0)
@@ -53,7 +55,7 @@ class LongTimeoutClient(FixClient):
 class Deployment:
     """A running node, recorder and gateway."""
 
-    def __init__(self, node: NodeProcess, gateway: GatewayProcess, recorder: RecorderProcess) -> None:
+    def __init__(self, node: NodeProcess, gateway: GatewayProcess, recorder: SupervisedProcess) -> None:
         self.node, self.gateway, self.recorder = node, gateway, recorder
         assert node.venue is not None
         self.aeron_dir = node.venue.aeron_dir
@@ -124,12 +126,12 @@ def deployed(
     is_fix, node_options = protocol == "fix", (*OPTIONS, *pinned)
     with running_node(folder, *node_options) if is_fix else NodeProcess(folder, options=node_options) as node:
         assert node.venue is not None
-        aeron_dir = node.venue.aeron_dir
-        recorder = RecorderProcess(node.journal, folder / "log", aeron_dir=aeron_dir, options=recorder_options)
-        gateway = GatewayProcess(aeron_dir, *options, protocol=protocol)
-        if is_fix:
-            gateway.command[1:3] = "-c", LONG_LOOKUP_PROGRAM
-        with recorder, gateway:
+        with SupervisedVenue(folder, node.venue.aeron_dir) as services:
+            [recorder] = services.add_recorders(*SMALL_LOG, *recorder_options)
+            gateway = services.add_gateway(protocol, *options)
+            if is_fix:
+                gateway.command[1:3] = "-c", LONG_LOOKUP_PROGRAM
+            services.start()
             deployment = Deployment(node, gateway, recorder)
             deployment.define(1, "OAK")
             yield deployment

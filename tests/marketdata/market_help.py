@@ -17,6 +17,7 @@ from seriatim.marketdata.settings import MARKET_STREAM, SNAPSHOT_STREAM
 from seriatim.tools.drill.book_checker import digest_of_books, digest_of_engine
 from seriatim.venue.supervisor.node import SupervisedNode
 from seriatim.venue.supervisor.services import PublisherProcess
+from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests.bus.bus_help import SMALL_SEGMENTS, counters, flow, instrument, send_all
 from tests.waiting import wait_for
 
@@ -98,14 +99,18 @@ def market(folder: Path, aeron_dir: str | None, *options: str) -> Iterator[Publi
     with ExitStack() as stack:
         if aeron_dir is not None:
             wait_for_old_streams(aeron_dir)
-        venue = stack.enter_context(SupervisedNode(folder / "journal", aeron_dir=aeron_dir, options=SMALL_SEGMENTS))
-        client = stack.enter_context(Client(venue.client_config()))
+        venue = stack.enter_context(SupervisedVenue(folder, aeron_dir or ""))
+        node = venue.add_node(*SMALL_SEGMENTS)
+        venue.start()
+        client = stack.enter_context(Client(node.client_config()))
         client.call(instrument())
-        publisher = PublisherProcess(venue.journal, folder / "public", venue.aeron_dir, *options)
-        stack.enter_context(publisher)
+        publisher = venue.add(
+            "market data", PublisherProcess(node.journal, folder / "public", node.aeron_dir, *options)
+        )
+        publisher.start()
         engine = Engine()
         engine.execute_bytes(client.session, instrument().encode())
-        yield PublishingVenue(venue, publisher, client, engine)
+        yield PublishingVenue(node, publisher, client, engine)
 
 
 class Listener:

@@ -13,10 +13,11 @@ from seriatim.client import Client
 from seriatim.engine import Engine
 from seriatim.marketdata import Receiver
 from seriatim.recorder.follow import follow
+from seriatim.tools.network.namespaces import Network
 from seriatim.venue.supervisor.node import SupervisedNode
 from seriatim.venue.supervisor.services import PublisherProcess, RecorderProcess
 from tests.bus.bus_help import SMALL_SEGMENTS, external_driver, instrument
-from tests.gateways.networks import DESK, VENUE, Machines, inside, machines, run
+from tests.gateways.networks import DESK, DESK_HOST, VENUE, VENUE_HOST, machines
 from tests.marketdata.market_help import Listener, PublishingVenue
 from tests.recorder.recorder_help import take_until
 
@@ -44,21 +45,21 @@ class Remote:
 
 
 @pytest.fixture(scope="module")
-def network() -> Iterator[Machines]:
+def network() -> Iterator[Network]:
     with machines() as network:
-        run(*network.venue, "ip", "address", "add", f"{VENUE_V6}/64", "dev", "eth0", "nodad")
-        run(*network.desk, "ip", "address", "add", f"{DESK_V6}/64", "dev", "eth0", "nodad")
-        run(*network.desk, "ip", "address", "add", f"{DESK_SECOND}/24", "dev", "eth0")
+        network.ip(VENUE_HOST, [f"address add {VENUE_V6}/64 dev eth0 nodad"])
+        network.ip(DESK_HOST, [f"address add {DESK_V6}/64 dev eth0 nodad"])
+        network.ip(DESK_HOST, [f"address add {DESK_SECOND}/24 dev eth0"])
         yield network
 
 
 @pytest.fixture(scope="module")
-def remote(network: Machines, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Remote]:
+def remote(network: Network, tmp_path_factory: pytest.TempPathFactory) -> Iterator[Remote]:
     folder = tmp_path_factory.mktemp("remote")
     write_key(folder / "key")
     shared = "--key-file", str(folder / "key"), "--listen-beyond-loopback"
     with ExitStack() as stack:
-        with inside(network.venue):
+        with network.inside(VENUE_HOST):
             options = *shared, *SMALL_SEGMENTS, *on_all_hosts("--ingress", INGRESS_PORT)
             node = stack.enter_context(SupervisedNode(folder / "journal", options=options))
             options = *shared, *on_all_hosts("--serve", RECORDER_PORT)
@@ -67,7 +68,7 @@ def remote(network: Machines, tmp_path_factory: pytest.TempPathFactory) -> Itera
             )
             options = *shared, "--channel", FEED, *on_all_hosts("--requests", REQUEST_PORT)
             publisher = stack.enter_context(PublisherProcess(node.journal, folder / "public", node.aeron_dir, *options))
-        with inside(network.desk):
+        with network.inside(DESK_HOST):
             aeron_dir = stack.enter_context(external_driver())
         client = stack.enter_context(Client(node.client_config(key_file=folder / "key")))
         client.call(instrument())
@@ -88,17 +89,17 @@ def remote(network: Machines, tmp_path_factory: pytest.TempPathFactory) -> Itera
     ],
 )
 def test_the_response_address_is_the_source_address_of_the_requests(
-    network: Machines, request_channel: str, address: str
+    network: Network, request_channel: str, address: str
 ):
-    with inside(network.desk):
+    with network.inside(DESK_HOST):
         assert response_channel(request_channel) == udp(address, 0)
 
 
 @pytest.mark.parametrize("host", HOSTS)
-def test_a_remote_receiver_recovers_every_missed_message(network: Machines, remote: Remote, host: str):
+def test_a_remote_receiver_recovers_every_missed_message(network: Network, remote: Remote, host: str):
     """Each receiver has its own driver. On a shared one, the second might find the messages in the first's image."""
     requests = udp(host, REQUEST_PORT)
-    with inside(network.desk):
+    with network.inside(DESK_HOST):
         with external_driver() as driver, Receiver(FEED, requests=requests, aeron_dir=driver) as first:
             remote.market.check(first)
         remote.market.trade(200)
@@ -112,9 +113,9 @@ def test_a_remote_receiver_recovers_every_missed_message(network: Machines, remo
 
 
 @pytest.mark.parametrize("host", HOSTS)
-def test_a_remote_follower_sees_a_remote_clients_command(network: Machines, remote: Remote, host: str):
+def test_a_remote_follower_sees_a_remote_clients_command(network: Network, remote: Remote, host: str):
     settings = {"aeron_dir": remote.aeron_dir, "key_file": remote.key_file}
-    with inside(network.desk):
+    with network.inside(DESK_HOST):
         with Client(remote.market.venue.client_config(ingress=udp(host, INGRESS_PORT), **settings)) as client:
             seq, session = int(client.call(instrument())["seq"][-1]), client.session
         with follow(seq, channel=udp(host, RECORDER_PORT), **settings) as follower:

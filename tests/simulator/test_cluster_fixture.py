@@ -78,7 +78,7 @@ def test_fix(cluster):
         desk.send("D", {11: "first", 55: "OAK", 54: 1, 38: 10, 40: 2, 44: "50.25", 60: datetime.now(UTC)})
         assert desk.receive(60)[39] == "0"
     assert cluster.check().live_orders == 1
-    cluster._processes["recorder 2"].kill()
+    cluster._venue.processes["recorder 2"].kill()
     with pytest.raises(NodeFailed, match="recorder 2 has exited"):
         cluster.check()
 

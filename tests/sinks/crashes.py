@@ -25,14 +25,14 @@ import click
 from seriatim.client import administer
 from seriatim.recorder.event_log import EventLog
 from seriatim.tools.drill.options import seed_or_random
+from seriatim.tools.network.switch import ALL_UDP
 from seriatim.tools.options.param_types import Integer
 from seriatim.venue.runtime.scratch import scratch_folder
 from seriatim.venue.supervisor.process import SupervisedProcess
 from tests.bus.bus_help import instrument
 from tests.gateways.deployment import Deployment
-from tests.gateways.faulty_link import ALL_UDP
 from tests.gateways.http_venue import HttpClient
-from tests.gateways.networks import DESK, inside, machines
+from tests.gateways.networks import DESK, DESK_HOST, VENUE_HOST, machines
 from tests.sinks.postgres_server import PostgresServer
 from tests.sinks.redis_server import RedisServer
 from tests.sinks.split_venue import FaultyRoute, RemoteProcess, Victim, split_venue
@@ -148,9 +148,9 @@ def run_crash_test(folder: Path, seed: int, seconds: float) -> dict[str, Any]:
     log = folder / "log"
     with ExitStack() as stack:
         network = stack.enter_context(machines())
-        stack.enter_context(inside(network.venue))
-        deployment, web = stack.enter_context(split_venue(folder, network.desk))
-        with inside(network.desk):
+        stack.enter_context(network.inside(VENUE_HOST))
+        deployment, web = stack.enter_context(split_venue(folder, network))
+        with network.inside(DESK_HOST):
             postgres, redis = PostgresServer(DESK), RedisServer(host=DESK)
             stack.enter_context(postgres)
             stack.enter_context(redis)
@@ -160,10 +160,10 @@ def run_crash_test(folder: Path, seed: int, seconds: float) -> dict[str, Any]:
         victims: dict[str, Victim] = {
             "node": deployment.node,
             "recorder": deployment.recorder,
-            "PostgreSQL": RemoteProcess(postgres, network.desk),
-            "Redis": RemoteProcess(redis, network.desk),
-            **{f"network of {name}": FaultyRoute(network.cable, port, seed) for name, port in ports.items()},
-            "gateway": RemoteProcess(deployment.gateway, network.desk),
+            "PostgreSQL": RemoteProcess(postgres, network),
+            "Redis": RemoteProcess(redis, network),
+            **{f"network of {name}": FaultyRoute(network, port, seed) for name, port in ports.items()},
+            "gateway": deployment.gateway,
             **sinks,
         }
         traders = [Trader(web, who, seed + index) for index, who in enumerate(TRADERS)]

@@ -11,17 +11,19 @@ from pathlib import Path
 from typing import Protocol
 
 from seriatim.config import IPC
+from seriatim.tools.network.namespaces import Network
+from seriatim.tools.network.switch import ALL_UDP, PacketFault
 from seriatim.tools.testing import NodeProcess
 from seriatim.tools.testing.node_process import LIVENESS_S, OPTIONS
-from seriatim.venue.supervisor.driver import supervised_driver
-from seriatim.venue.supervisor.services import GatewayProcess, RecorderProcess
+from seriatim.venue.supervisor.driver import SupervisedDriver
+from seriatim.venue.supervisor.services import SMALL_LOG, GatewayProcess
+from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests.gateways.deployment import Deployment, self_signed
-from tests.gateways.faulty_link import ALL_UDP, Fault
 from tests.gateways.http_venue import HttpClient, write_http_config
-from tests.gateways.networks import DESK, VENUE, Cable, inside
+from tests.gateways.networks import DESK, DESK_HOST, VENUE
 
 INGRESS, RECORDER = (f"aeron:udp?endpoint={VENUE}:{port}" for port in (9301, 9302))
-CUT, DEGRADED, RESET = Fault(lost=1.0), Fault(lost=0.2, delay_s=0.01, swapped=0.2), Fault(reset=1.0)
+CUT, DEGRADED, RESET = PacketFault(lost=1.0), PacketFault(lost=0.2, delay_s=0.01, swapped=0.2), PacketFault(reset=1.0)
 OUTAGES_S = 0.1, 0.5, 2.0, 6.0
 
 
@@ -34,46 +36,47 @@ class Victim(Protocol):
 
 
 class RemoteProcess:
-    """A process that restarts in another network namespace."""
+    """A process that restarts on the desk's machine."""
 
-    def __init__(self, victim: Victim, machine: tuple[str, ...]) -> None:
-        self._victim, self._machine = victim, machine
+    def __init__(self, victim: Victim, network: Network) -> None:
+        self._victim, self._network = victim, network
 
     def kill(self) -> None:
         self._victim.kill()
 
     def start(self) -> None:
-        with inside(self._machine):
+        with self._network.inside(DESK_HOST):
             self._victim.start()
 
 
 class FaultyRoute:
     """The traffic to one TCP port, or all UDP traffic. `kill` cuts or degrades it, or resets its connections."""
 
-    def __init__(self, cable: Cable, port: int, seed: int) -> None:
-        self._cable, self._port, self._random = cable, port, random.Random(seed)
+    def __init__(self, network: Network, port: int, seed: int) -> None:
+        self._network, self._port, self._random = network, port, random.Random(seed)
         self._faults = (CUT, DEGRADED) if port == ALL_UDP else (CUT, DEGRADED, RESET)
 
     def kill(self) -> None:
-        self._cable.inject(self._port, self._random.choice(self._faults))
+        self._network.inject(self._port, self._random.choice(self._faults))
 
     def start(self) -> None:
         """Restore the link after a random outage."""
         time.sleep(self._random.choice(OUTAGES_S))
-        self._cable.inject(self._port, Fault())
+        self._network.inject(self._port, PacketFault())
 
 
 @contextmanager
-def split_venue(folder: Path, other: tuple[str, ...]) -> Iterator[tuple[Deployment, HttpClient]]:
-    """Run a venue with the instrument OAK in this thread's network namespace, and its gateway in `other`."""
+def split_venue(folder: Path, network: Network) -> Iterator[tuple[Deployment, HttpClient]]:
+    """Run a venue with the instrument OAK in this thread's network namespace, and its gateway at the desk."""
     allow_remote = "--listen-beyond-loopback"
     with ExitStack() as stack:
         node = stack.enter_context(NodeProcess(folder, options=(*OPTIONS, "--ingress", INGRESS, allow_remote)))
         assert node.venue is not None
-        aeron_dir, key = node.venue.aeron_dir, str(node.venue.key_file)
-        options = "--serve", IPC, "--serve", RECORDER, allow_remote, "--key-file", key
-        recorder = RecorderProcess(node.journal, folder / "log", aeron_dir=aeron_dir, options=options)
-        stack.enter_context(recorder)
+        key = str(node.venue.key_file)
+        venue = stack.enter_context(SupervisedVenue(folder, node.venue.aeron_dir))
+        [recorder] = venue.add_recorders(
+            *SMALL_LOG, "--serve", IPC, "--serve", RECORDER, allow_remote, "--key-file", key
+        )
         self_signed(folder, "gateway", DESK)
         config = write_http_config(
             folder,
@@ -87,10 +90,11 @@ def split_venue(folder: Path, other: tuple[str, ...]) -> Iterator[tuple[Deployme
             key-file = "{key}"
             """,
         )
-        with inside(other):
-            driver = stack.enter_context(supervised_driver(liveness_s=LIVENESS_S))
-            gateway = GatewayProcess(driver, "--config", str(config), protocol="http", host=DESK)
-            stack.enter_context(gateway)
+        launcher = network.launcher(DESK_HOST)
+        driver = venue.add("desk's driver", SupervisedDriver(liveness_s=LIVENESS_S), launcher)
+        gateway = GatewayProcess(driver.aeron_dir, "--config", str(config), protocol="http", host=DESK)
+        venue.add("http", gateway, launcher)
+        venue.start()
         deployment = Deployment(node, gateway, recorder)
         deployment.define(1, "OAK")
         yield deployment, HttpClient(gateway.port, DESK, ssl.create_default_context(cafile=folder / "gateway.pem"))

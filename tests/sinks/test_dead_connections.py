@@ -10,11 +10,12 @@ import pytest
 from seriatim.sinks.postgres import PostgresStore
 from seriatim.sinks.postgres_connection import SET_TIMEOUTS
 from seriatim.sinks.store import Checkpoint
+from seriatim.tools.network.namespaces import Network
+from seriatim.tools.network.switch import PacketFault
 from seriatim.tools.testing import NodeProcess
 from seriatim.venue.supervisor.services import RecorderProcess
 from tests.bus.bus_help import instrument, order
-from tests.gateways.faulty_link import Fault
-from tests.gateways.networks import DESK, Machines, inside, machines
+from tests.gateways.networks import DESK, DESK_HOST, VENUE_HOST, machines
 from tests.sinks.crashes import SinkProcess
 from tests.sinks.postgres_server import PostgresServer
 from tests.sinks.redis_server import RedisServer
@@ -23,60 +24,60 @@ from tests.waiting import wait_for
 
 DETECTION_S = 60.0
 """The time allowed for detecting a dead connection. With Linux's TCP defaults it would take 15 minutes or more."""
-CUT = Fault(lost=1.0)
+CUT = PacketFault(lost=1.0)
 T = TypeVar("T")
 
 pytestmark = pytest.mark.timeout(180)
 
 
 @pytest.fixture
-def network() -> Iterator[Machines]:
+def network() -> Iterator[Network]:
     """Two network namespaces; the test runs in the venue's."""
-    with machines() as hosts, inside(hosts.venue):
+    with machines() as hosts, hosts.inside(VENUE_HOST):
         yield hosts
 
 
 @contextmanager
-def remote_server(network: Machines, make: Callable[[], AbstractContextManager[T]]) -> Iterator[T]:
-    """Run a server in the other namespace, `network.desk`, whose address is `DESK`."""
+def remote_server(network: Network, make: Callable[[], AbstractContextManager[T]]) -> Iterator[T]:
+    """Run a server in the other namespace, whose address is `DESK`."""
     with ExitStack() as stack:
-        with inside(network.desk):
+        with network.inside(DESK_HOST):
             server = stack.enter_context(make())
         yield server
 
 
 @pytest.fixture
-def postgres(network: Machines) -> Iterator[PostgresServer]:
+def postgres(network: Network) -> Iterator[PostgresServer]:
     with remote_server(network, lambda: PostgresServer(DESK)) as server:
         yield server
 
 
 @pytest.fixture
-def redis(network: Machines) -> Iterator[RedisServer]:
+def redis(network: Network) -> Iterator[RedisServer]:
     with remote_server(network, lambda: RedisServer(host=DESK)) as server:
         yield server
 
 
-def check_reconnects(folder: Path, network: Machines, store: StoreReader, port: Callable[[], int]) -> None:
+def check_reconnects(folder: Path, network: Network, store: StoreReader, port: Callable[[], int]) -> None:
     """Cut the sink's connection and check that it reconnects. `port` returns the connection's local port."""
     with NodeProcess(folder) as node, RecorderProcess(node.journal, folder / "log"), node.client() as client:
         client.call(instrument())
         client.call(order(1))
         with SinkProcess(folder / "log", store):
             wait_for(lambda: len(store.contents().orders) == 1)
-            network.cable.inject(port(), CUT)
+            network.inject(port(), CUT)
             client.call(order(2))
             wait_for(lambda: len(store.contents().orders) == 2)
 
 
-def test_a_sink_detects_a_dead_postgres_connection(tmp_path: Path, network: Machines, postgres: PostgresServer):
+def test_a_sink_detects_a_dead_postgres_connection(tmp_path: Path, network: Network, postgres: PostgresServer):
     query = "SELECT client_port FROM pg_stat_activity WHERE application_name = 'seriatim'"
     check_reconnects(
         tmp_path, network, PostgresReader(postgres, "venue"), lambda: postgres.fetch_all(query, "venue")[0][0]
     )
 
 
-def test_a_sink_detects_a_dead_redis_connection(tmp_path: Path, network: Machines, redis: RedisServer):
+def test_a_sink_detects_a_dead_redis_connection(tmp_path: Path, network: Network, redis: RedisServer):
     store = RedisReader(redis, 0)
 
     def port() -> int:
@@ -87,12 +88,12 @@ def test_a_sink_detects_a_dead_redis_connection(tmp_path: Path, network: Machine
     check_reconnects(tmp_path, network, store, port)
 
 
-def test_a_sink_that_vanishes_within_a_batch_does_not_block_its_successor(network: Machines, postgres: PostgresServer):
+def test_a_sink_that_vanishes_within_a_batch_does_not_block_its_successor(network: Network, postgres: PostgresServer):
     with PostgresStore(postgres.address, "a journal") as vanished:
         vanished._connection.execute("BEGIN")
         vanished._connection.execute(SET_TIMEOUTS.encode())
         vanished._advance_checkpoint(Checkpoint(7, 0))
         ((port,),) = vanished._connection.execute("SELECT inet_client_port()")
-        network.cable.inject(port, CUT)
+        network.inject(port, CUT)
         with PostgresStore(postgres.address, "a journal") as successor:
             assert successor.checkpoint == Checkpoint(1, 0)

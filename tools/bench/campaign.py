@@ -29,7 +29,8 @@ from seriatim.tools.options.shared import option
 from seriatim.tools.output import progress
 from seriatim.venue.supervisor.helpers import free_port, python_process
 from seriatim.venue.supervisor.node import SupervisedNode
-from seriatim.venue.supervisor.services import GatewayProcess, RecorderProcess
+from seriatim.venue.supervisor.services import SMALL_LOG
+from seriatim.venue.supervisor.venue import SupervisedVenue
 
 CONNECTIONS, MANY_CONNECTIONS = 10, 100
 WEBSOCKET_LOADS = {"websocket_singles": (1, 200), "websocket_lists": (500, 8)}
@@ -65,16 +66,18 @@ def measure(seconds: float, folder: Path) -> dict[str, Any]:
     """Run the benchmark with its journal in `folder`. Raises ConfigError if wrk is missing."""
     if shutil.which("wrk") is None:
         raise ConfigError("this benchmark needs wrk, an HTTP load generator; install it from Debian or conda-forge")
-    with progress("measuring", 5) as advance_to, SupervisedNode(folder / "journal") as venue:
+    with progress("measuring", 5) as advance_to, SupervisedVenue(folder) as venue:
+        node = venue.add_node()
+        venue.add_recorders(*SMALL_LOG)
+        venue.start()
         venue.administer(terms())
-        with RecorderProcess(venue.journal, folder / "log", aeron_dir=venue.aeron_dir):
-            result = {**_over_http(venue, folder, seconds, advance_to), **_over_aeron(venue, seconds / 6)}
+        result = {**_over_http(venue, folder, seconds, advance_to), **_over_aeron(node, seconds / 6)}
         advance_to(5)
     return {**result, "machine": machine()}
 
 
 def _over_http(
-    venue: SupervisedNode, folder: Path, seconds: float, advance_to: Callable[[int], None]
+    venue: SupervisedVenue, folder: Path, seconds: float, advance_to: Callable[[int], None]
 ) -> dict[str, Any]:
     secret = new_secret()
     config, script = folder / "http.toml", folder / "orders.lua"
@@ -83,7 +86,7 @@ def _over_http(
     result: dict[str, Any] = {}
     with (
         bare_server() as bare_port,
-        GatewayProcess(venue.aeron_dir, "--config", str(config), protocol="http") as gateway,
+        venue.add_gateway("http", "--config", str(config)) as gateway,
     ):
         assert gateway.process is not None
         wrk(gateway.port, CONNECTIONS, WARM_UP_S, script)

@@ -29,7 +29,8 @@ from seriatim.tools.options.shared import option
 from seriatim.tools.output import progress
 from seriatim.venue.supervisor.helpers import free_port, python_process
 from seriatim.venue.supervisor.node import SupervisedNode
-from seriatim.venue.supervisor.services import GatewayProcess, RecorderProcess
+from seriatim.venue.supervisor.services import SMALL_LOG
+from seriatim.venue.supervisor.venue import Stage, SupervisedVenue
 
 LATENCIES = 1 << 20
 PAIRS = 5
@@ -40,18 +41,17 @@ ACCEPTOR = Path(__file__).parent / "peers" / "quickfix_acceptor.py"
 def measure(window: int, seconds: float, with_peer: bool, with_crowd: bool, folder: Path) -> dict[str, Any]:
     """Run the benchmark with its journal in `folder`."""
     with progress("measuring", 4) as advance_to:
-        with SupervisedNode(folder / "journal") as venue:
+        with SupervisedVenue(folder) as venue:
+            node, [recorder], gateway = venue.add_node(), venue.add_recorders(*SMALL_LOG), venue.add_gateway("fix")
+            venue.start(Stage.NODES)
             venue.administer(terms())
-            with (
-                RecorderProcess(venue.journal, folder / "log", aeron_dir=venue.aeron_dir) as recorder,
-                GatewayProcess(venue.aeron_dir) as gateway,
-            ):
-                load(gateway.port, 1, 0.2)
-                recorder.kill()
-                wait_prepared(venue.journal)
-                own = _results(gateway.port, window, seconds)
-                own |= _gateway_overhead(venue, gateway.port, seconds / 2)
-                crowd = fix_crowd.measure(gateway.port, seconds / 2, load) if with_crowd else {}
+            venue.start()
+            load(gateway.port, 1, 0.2)
+            recorder.kill()
+            wait_prepared(venue.journal)
+            own = _results(gateway.port, window, seconds)
+            own |= _gateway_overhead(node, gateway.port, seconds / 2)
+            crowd = fix_crowd.measure(gateway.port, seconds / 2, load) if with_crowd else {}
         advance_to(2)
         result = {
             "window": window,

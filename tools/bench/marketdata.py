@@ -25,13 +25,11 @@ from seriatim.tools.bench.percentiles import percentiles_us
 from seriatim.tools.flow.run import run
 from seriatim.tools.options.param_types import Integer
 from seriatim.tools.options.shared import option
-from seriatim.venue.supervisor.driver import supervised_driver
 from seriatim.venue.supervisor.node import SupervisedNode
-from seriatim.venue.supervisor.services import PublisherProcess
+from seriatim.venue.supervisor.venue import SupervisedVenue
 
 PASSES = 3
 TIMEOUT_S = 5.0
-LIVENESS_S = 5.0
 NON_TRADE_EVENTS = {EventKind.ACCEPTED, EventKind.REJECTED, EventKind.CANCELLED}
 
 
@@ -110,13 +108,12 @@ def measure_latency(commands: np.ndarray, idle_mode: str, folder: Path) -> list[
     """Nanoseconds from each order's client event to its public update. Orders without an update are omitted."""
     samples = []
     folder.mkdir()
-    with (
-        supervised_driver(liveness_s=LIVENESS_S) as aeron_dir,
-        SupervisedNode(folder / "journal", aeron_dir=aeron_dir) as venue,
-    ):
-        flags = ("--low-latency",) if idle_mode == "hot" else ()
-        publisher = PublisherProcess(venue.journal, folder / "public", aeron_dir, *flags)
-        with Client(venue.client_config()) as client, publisher, Receiver(aeron_dir=aeron_dir) as receiver:
+    with SupervisedVenue(folder) as venue:
+        venue.add_driver()
+        node = venue.add_node()
+        venue.add_publishers(*(("--low-latency",) if idle_mode == "hot" else ()))
+        venue.start()
+        with Client(node.client_config()) as client, Receiver(aeron_dir=venue.aeron_dir) as receiver:
             administer(client, engine_flow.TERMS)
             receiver.wait_until_current()
             for index in range(len(commands)):

@@ -10,7 +10,7 @@ import signal
 import subprocess
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -18,7 +18,6 @@ from typing import Any
 import click
 import numpy as np
 
-from seriatim._common.limits import CLIENT_LIVENESS_NS
 from seriatim.aeron import CncFile
 from seriatim.client import Client, administer
 from seriatim.errors import NoAnswer
@@ -33,9 +32,8 @@ from seriatim.tools.output import progress
 from seriatim.tools.output.labels import LEAF_LABELS, human
 from seriatim.tools.output.tables import console, plain_table, print_line
 from seriatim.venue.runtime.scratch import scratch_folder
-from seriatim.venue.supervisor.driver import supervised_driver
 from seriatim.venue.supervisor.helpers import python_process
-from seriatim.venue.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.venue import SupervisedVenue
 
 DISCONNECT_TIMEOUT_S = 60.0
 POLL_S = 0.02
@@ -66,15 +64,12 @@ def measure(durability: str, seconds: float, idle_mode: str, folder: Path) -> di
     """Run the benchmark with its journal in `folder`, for `seconds` per neighbour."""
     alone: list[np.ndarray] = []
     by_neighbour: dict[str, np.ndarray] = {}
-    liveness_s = CLIENT_LIVENESS_NS / 1e9
-    with (
-        progress("measuring", len(NEIGHBOURS)) as advance_to,
-        supervised_driver(liveness_s=liveness_s) as aeron_dir,
-        SupervisedNode(
-            folder / "journal", durability=durability, low_latency=idle_mode == "hot", aeron_dir=aeron_dir
-        ) as venue,
-        Client(venue.client_config(timeout_s=30)) as client,
-    ):
+    with progress("measuring", len(NEIGHBOURS)) as advance_to, ExitStack() as stack:
+        venue = stack.enter_context(SupervisedVenue(folder))
+        aeron_dir = venue.add_driver().aeron_dir
+        node = venue.add_node(durability=durability, low_latency=idle_mode == "hot")
+        venue.start()
+        client = stack.enter_context(Client(node.client_config(timeout_s=30)))
         define_instruments(client)
         flow = trading()
         load(client, 1, WARM_UP_S, flow)
@@ -84,7 +79,7 @@ def measure(durability: str, seconds: float, idle_mode: str, folder: Path) -> di
                 by_neighbour[neighbour.name] = load(client, 1, seconds, flow).latencies_ns
             await_disconnected(aeron_dir)
             advance_to(done + 1)
-        state = venue.stop()
+        state = node.stop()
     return {
         "durability": durability,
         "idle_mode": idle_mode,

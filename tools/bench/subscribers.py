@@ -30,8 +30,8 @@ from seriatim.tools.options.param_types import Integer, Number
 from seriatim.tools.options.shared import option
 from seriatim.tools.output import progress
 from seriatim.venue.supervisor.helpers import free_port
-from seriatim.venue.supervisor.node import SupervisedNode
-from seriatim.venue.supervisor.services import GatewayProcess, PublisherProcess, RecorderProcess
+from seriatim.venue.supervisor.services import SMALL_LOG
+from seriatim.venue.supervisor.venue import Stage, SupervisedVenue
 
 FIRST_MESSAGE_TIMEOUT_S = 120.0
 POLL_S = 0.1
@@ -90,31 +90,31 @@ def measure(clients: int, slow_consumers: int, seconds: float, folder: Path) -> 
     config.write_text(f'[key.bench]\nhash = "{hash_of(key)}"\n')
     port = free_port()
     options = ("--config", str(config), "--market-data", f"127.0.0.1:{port}")
-    with progress("measuring", 4) as advance_to, SupervisedNode(folder / "journal") as venue:
-        with Client(venue.client_config()) as trader:
+    with progress("measuring", 4) as advance_to, SupervisedVenue(folder) as venue:
+        node, [recorder] = venue.add_node(), venue.add_recorders(*SMALL_LOG)
+        venue.add_publishers()
+        gateway = venue.add_gateway("http", *options)
+        venue.start(Stage.NODES)
+        with Client(node.client_config()) as trader:
             administer(trader, terms())
-            with (
-                RecorderProcess(venue.journal, folder / "log", aeron_dir=venue.aeron_dir) as recorder,
-                PublisherProcess(venue.journal, folder / "public", venue.aeron_dir),
-                GatewayProcess(venue.aeron_dir, *options, protocol="http") as gateway,
-            ):
-                recorder.kill()
-                wait_prepared(venue.journal)
-                assert gateway.process is not None
-                process, flow = gateway.process.pid, trading()
-                load(trader, 1, seconds / 10, flow)
-                before_bytes = resident_bytes(process)
-                alone = [load(trader, 1, seconds / 4, flow)]
-                advance_to(1)
-                with run_subscribers(port, key, clients, slow_consumers) as subscribers:
-                    first_sample = subscribers.lines[-1]
-                    with_subscribers = load(trader, 1, seconds, flow)
-                    last_sample, bytes_per_subscriber = (
-                        subscribers.lines[-1],
-                        (resident_bytes(process) - before_bytes) / clients,
-                    )
-                advance_to(3)
-                alone.append(load(trader, 1, seconds / 4, flow))
+            venue.start()
+            recorder.kill()
+            wait_prepared(venue.journal)
+            assert gateway.process is not None
+            process, flow = gateway.process.pid, trading()
+            load(trader, 1, seconds / 10, flow)
+            before_bytes = resident_bytes(process)
+            alone = [load(trader, 1, seconds / 4, flow)]
+            advance_to(1)
+            with run_subscribers(port, key, clients, slow_consumers) as subscribers:
+                first_sample = subscribers.lines[-1]
+                with_subscribers = load(trader, 1, seconds, flow)
+                last_sample, bytes_per_subscriber = (
+                    subscribers.lines[-1],
+                    (resident_bytes(process) - before_bytes) / clients,
+                )
+            advance_to(3)
+            alone.append(load(trader, 1, seconds / 4, flow))
         advance_to(4)
     alone_ns = np.concatenate([run.latencies_ns for run in alone])
     alone_us, with_subscribers_us = percentiles_us(alone_ns), percentiles_us(with_subscribers.latencies_ns)

@@ -24,7 +24,7 @@ from seriatim.tools.drill.power import BATCHES, ERRORS_SHOWN, RESPONSE_TIMEOUT_S
 from seriatim.tools.drill.trace import Acknowledgements, RecordKind, TraceRecord, read_trace
 from seriatim.tools.journal.replicas import compare_replicas
 from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
-from seriatim.venue.supervisor.driver import supervised_driver
+from seriatim.venue.supervisor.venue import SupervisedVenue
 
 SEGMENT_MIB = 2
 WAL_BYTES = 20 << 20
@@ -59,12 +59,13 @@ def trace_cluster(nodes: int, seed: int, folder: Path, batches: int = BATCHES) -
     ]
     with ExitStack() as stack:
         acknowledgements = stack.enter_context(Acknowledgements(trace))
-        connection = cluster.connection(stack.enter_context(supervised_driver()))
-        config = venue_config(**connection, timeout_s=RESPONSE_TIMEOUT_S)
-        stack.callback(cluster.close)
+        venue = stack.enter_context(SupervisedVenue(folder))
+        venue.add_driver()
+        venue.add_cluster(cluster)
+        config = venue_config(**cluster.connection(venue.aeron_dir), timeout_s=RESPONSE_TIMEOUT_S)
 
         def start() -> None:
-            cluster.start()
+            venue.start()
             member_ids.update({member.process.pid: member.id for member in cluster.members if member.process})
 
         start()

@@ -7,7 +7,6 @@ once more and asked to resend every message.
 import random
 import time
 from collections.abc import Callable, Sequence
-from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -26,9 +25,10 @@ from seriatim.tools.options.param_types import Integer
 from seriatim.tools.options.shared import option
 from seriatim.tools.output import progress
 from seriatim.tools.synthetic import definition
-from seriatim.venue.supervisor.driver import supervised_driver
 from seriatim.venue.supervisor.node import SupervisedNode
-from seriatim.venue.supervisor.services import GatewayProcess, RecorderProcess
+from seriatim.venue.supervisor.process import SupervisedProcess
+from seriatim.venue.supervisor.services import SMALL_LOG, GatewayProcess
+from seriatim.venue.supervisor.venue import Stage, SupervisedVenue
 
 GATEWAY, NODE, RECORDER = "gateway", "node", "recorder"
 VICTIMS = (GATEWAY,), (NODE,), (RECORDER,), (NODE, GATEWAY), (RECORDER, GATEWAY)
@@ -66,7 +66,7 @@ class FixRun:
 
     node: SupervisedNode
     gateway: GatewayProcess
-    recorder: RecorderProcess
+    recorder: SupervisedProcess
     traders: Sequence[FixTrader]
 
     def kill(self, victims: Sequence[str]) -> None:
@@ -90,13 +90,13 @@ def trade(
     options: FixDrillOptions, folder: Path, on_progress: Callable[[int], None] = lambda _: None
 ) -> tuple[list[SessionRecord], dict[str, int]]:
     """Trade through the kills. Returns each client's session record, and the kill and logon counts."""
-    journal, log = folder / "journal", folder / "log"
-    with ExitStack() as stack:
-        aeron_dir = stack.enter_context(supervised_driver(liveness_s=options.liveness_s))
-        node = stack.enter_context(SupervisedNode(journal, aeron_dir=aeron_dir, options=("--segment-mib", "16")))
-        node.administer(definition(1, SYMBOL, tick_exponent=-2))
-        recorder = stack.enter_context(RecorderProcess(journal, log, aeron_dir=aeron_dir))
-        gateway = stack.enter_context(GatewayProcess(aeron_dir))
+    with SupervisedVenue(folder) as venue:
+        venue.add_driver(liveness_s=options.liveness_s)
+        node, [recorder] = venue.add_node("--segment-mib", "16"), venue.add_recorders(*SMALL_LOG)
+        gateway, log = venue.add_gateway("fix"), venue.log
+        venue.start(Stage.NODES)
+        venue.administer(definition(1, SYMBOL, tick_exponent=-2))
+        venue.start()
         traders = [
             FixTrader(index, gateway.port, options.seed + index, options.rate) for index in range(options.clients)
         ]
@@ -111,7 +111,7 @@ def trade(
         run.kill([GATEWAY])
         resent = [trader.request_full_resend(RESEND_TIMEOUT_S) for trader in traders]
         node.stop()
-        _await_log(journal, log)
+        _await_log(node.journal, log)
     records = [
         SessionRecord(trader.name, trader.requests, trader.received, messages, _session_events(log, messages))
         for trader, messages in zip(traders, resent, strict=True)

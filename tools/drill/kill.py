@@ -30,10 +30,10 @@ from seriatim.tools.options.param_types import Integer, Number
 from seriatim.tools.options.shared import option
 from seriatim.tools.output import progress
 from seriatim.tools.synthetic import definition
-from seriatim.venue.supervisor.driver import supervised_driver
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.node import UDP_INGRESS, SupervisedNode
 from seriatim.venue.supervisor.services import RecorderProcess, await_truncated
+from seriatim.venue.supervisor.venue import SupervisedVenue
 
 EARLY_KILL_SHARE = 0.2
 """Fraction of kills that do not wait until every client has had a response again."""
@@ -73,22 +73,21 @@ def kill_drill(
     """Run the drill in the empty directory `folder` and check the result. Raises NodeFailed if it cannot continue."""
     ipc_and_udp = (IPC, UDP_INGRESS.format(port=free_port()))
     with ExitStack() as stack:
-        driver = supervised_driver(liveness_s=options.liveness_s, loss=options.loss, seed=options.seed)
-        aeron_dir = stack.enter_context(driver)
-        flags = ("--ingress", ipc_and_udp[1], "--segment-mib", str(SEGMENT_MIB))
-        archive = folder / "archive"
-        flags += ("--keep", "0", "--archive", str(archive))
-        venue = stack.enter_context(SupervisedNode(folder / "journal", aeron_dir=aeron_dir, options=flags))
+        venue, archive = stack.enter_context(SupervisedVenue(folder)), folder / "archive"
+        venue.add_driver(liveness_s=options.liveness_s, loss=options.loss, seed=options.seed)
+        retention = "--keep", "0", "--archive", str(archive)
+        node = venue.add_node("--ingress", ipc_and_udp[1], "--segment-mib", str(SEGMENT_MIB), *retention)
+        recorder = venue.add("recorder", RecorderProcess(venue.journal, venue.log))
+        venue.start()
         venue.administer(definition(1, "OAK"))
-        recorder = stack.enter_context(RecorderProcess(venue.journal, folder / "log"))
-        run = KillRun(venue, Traders(stack, folder, venue.last_log_line))
-        _start_traders(run.traders, options, venue, ipc_and_udp)
+        run = KillRun(node, Traders(stack, folder, node.last_log_line))
+        _start_traders(run.traders, options, node, ipc_and_udp)
         run.traders.await_responses()
         _await_second_segment(run)
         _kill_repeatedly(run, options, on_progress)
         await_truncated(venue.journal, recorder)
         received = np.concatenate([record.responses for record in run.traders.finish()])
-        state = venue.stop()
+        state = node.stop()
     backup(venue.journal, archive)  # completes the archive, which has the truncated segments
     return _check_run(options, run, state, received, archive)
 

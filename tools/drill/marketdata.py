@@ -31,9 +31,7 @@ from seriatim.tools.flow import lobster
 from seriatim.tools.options.param_types import Integer, NonEmptyPath, Number
 from seriatim.tools.options.shared import option
 from seriatim.tools.output import progress
-from seriatim.venue.supervisor.driver import supervised_driver
-from seriatim.venue.supervisor.node import SupervisedNode
-from seriatim.venue.supervisor.services import PublisherProcess
+from seriatim.venue.supervisor.venue import SupervisedVenue
 
 CHANNELS = ("multicast", "udp", "ipc")
 SNAPSHOT_INTERVAL_S = 0.05
@@ -203,11 +201,13 @@ def marketdata_drill(
     loss = None if on_network else PacketDropper(options.loss, options.seed)
     with ExitStack() as stack:
         network_loss = options.loss if on_network else 0.0
-        aeron_dir = stack.enter_context(supervised_driver(liveness_s=5.0, loss=network_loss, seed=options.seed))
-        venue = stack.enter_context(SupervisedNode(folder / "journal", aeron_dir=aeron_dir))
+        processes = stack.enter_context(SupervisedVenue(folder))
+        aeron_dir = processes.add_driver(loss=network_loss, seed=options.seed).aeron_dir
+        venue = processes.add_node()
         flags = ("--channel", channels.publish, "--requests", channels.requests, *channels.flags)
         flags += ("--snapshot-interval", str(SNAPSHOT_INTERVAL_S))
-        stack.enter_context(PublisherProcess(venue.journal, folder / "public", aeron_dir, *flags))
+        processes.add_publishers("--log", str(folder / "public"), *flags)
+        processes.start()
         aeron = stack.enter_context(Aeron(aeron_dir, driver_timeout_ms=DRIVER_TIMEOUT_MS))
         books = SampledBooks(terms.instrument, loss)
         receiver = Receiver(

@@ -25,12 +25,13 @@ from seriatim.sequencer.replica import Replica, State
 from seriatim.simulator import FailoverVenue, InvariantViolation
 from seriatim.simulator.failover import MemberFault
 from seriatim.simulator.simulation import CLUSTER_SIZES
-from seriatim.tools.testing._network import LOOPBACK, Network
+from seriatim.tools.network.loopback import LOOPBACK, LoopbackNetwork
 from seriatim.venue.local_cluster import VENUE_TABLE
 from seriatim.venue.settings_files import CONFIG_FILE, FIX_FILE, api_key
 from seriatim.venue.supervisor.cluster import POLL_S, SupervisedCluster, SupervisedMember
 from seriatim.venue.supervisor.driver import fresh_aeron_dir
 from seriatim.venue.supervisor.process import LOG_TAIL_LINES, SupervisedProcess, start_together
+from seriatim.venue.supervisor.venue import SupervisedVenue
 
 TIMEOUT_S = 60.0
 """Timeout of every wait, including those of clients. It is long, because a test machine may be busy."""
@@ -67,7 +68,7 @@ class ClusterProcesses(FailoverVenue):
         """The directory of a media driver for clients, which no fault affects."""
         self._stack = ExitStack()
         self._supervised: SupervisedCluster | None = None
-        self._processes: dict[str, SupervisedProcess] = {}
+        self._venue = SupervisedVenue(self.folder, self.aeron_dir)
         self._clients: list[_LoggedOnClient] = []
         self._relay_ports: dict[tuple[int, int], int] = {}
         self._killed: set[SupervisedProcess] = set()
@@ -75,12 +76,12 @@ class ClusterProcesses(FailoverVenue):
         self._actions: list[tuple[datetime, str, str]] = []
 
     def __enter__(self) -> Self:
-        if self._processes:
+        if self._venue.processes:
             raise ConfigError("this cluster was already started; create another, in a new folder")
         try:
             self._start()
         except BaseException as error:
-            if isinstance(error, SeriatimError) and self._processes:
+            if isinstance(error, SeriatimError) and self._venue.processes:
                 error.add_note("\n".join(self.timeline()))
             self.__exit__()
             raise
@@ -158,11 +159,11 @@ class ClusterProcesses(FailoverVenue):
     def timeline(self) -> list[str]:
         """Return the test's faults and the last log lines of each process, sorted by UTC time."""
         entries = list(self._actions)
-        for name, process in self._processes.items():
+        for name, process in self._venue.processes.items():
             lines = MEMBER_LOG_LINES if isinstance(process, SupervisedMember) else LOG_TAIL_LINES
             entries += [(at, name, text) for at, text in process.timed_log()[-lines:]]
         entries.sort(key=lambda entry: entry[0])
-        return [f"{at.time().isoformat('milliseconds')}  {name:<12} {text}" for at, name, text in entries]
+        return [f"{at.time().isoformat('milliseconds')}  {name:<13} {text}" for at, name, text in entries]
 
     @property
     def _cluster(self) -> SupervisedCluster:
@@ -171,7 +172,8 @@ class ClusterProcesses(FailoverVenue):
         return self._supervised
 
     def _start(self) -> None:
-        self._network = self._stack.enter_context(Network())
+        self._network = self._stack.enter_context(LoopbackNetwork())
+        self._stack.enter_context(self._venue)
         sizes: dict[str, Any] = {"segment_bytes": SEGMENT_MIB << 20, "wal_bytes": MEMBER_WAL_BYTES_MIN}
         init_cluster(self.folder, len(self.members), with_recorders=True, with_publishers=True, **sizes)
         cluster = self._supervised = SupervisedCluster(self.cluster_file, (*SMALL_SEGMENTS, "--external-driver"))
@@ -183,8 +185,9 @@ class ClusterProcesses(FailoverVenue):
             member.command[member.command.index(str(self.cluster_file))] = str(
                 self._write_member_cluster_file(member.id)
             )
-        recorders = {f"recorder {n}": recorder for n, recorder in cluster.recorders(*SMALL_SEGMENTS).items()}
-        self._run({f"member {member.id}": member for member in cluster.members} | recorders)
+        self._venue.add_cluster(cluster)
+        self._venue.add_recorders(*SMALL_SEGMENTS)
+        self._venue.start()
         self._await_converged()
         self.running.append(self)
         self._stack.callback(self.running.remove, self)
@@ -197,15 +200,10 @@ class ClusterProcesses(FailoverVenue):
         file.write_text("\n".join(relays.get(line, line) for line in text.splitlines()))
         return file
 
-    def _run(self, processes: dict[str, SupervisedProcess]) -> None:
-        for process in processes.values():
-            self._stack.callback(process.close)
-        self._processes |= processes
-        start_together(processes.values())
-
     def _start_publishers(self) -> None:
-        if "publisher 1" not in self._processes:
-            self._run({f"publisher {n}": it for n, it in self._cluster.publishers(*SMALL_SEGMENTS).items()})
+        _ = self._cluster  # raises if the cluster is not running
+        if "market data 1" not in self._venue.processes:
+            start_together(self._venue.add_publishers(*SMALL_SEGMENTS))  # a killed member stays down
 
     @cached_property
     def _fix_gateway(self) -> dict[str, Any]:
@@ -218,13 +216,13 @@ class ClusterProcesses(FailoverVenue):
         return self._start_gateway("http", CONFIG_FILE)
 
     def _start_gateway(self, protocol: str, settings_file: str) -> dict[str, Any]:
-        """Start a gateway and return the fields of its ready event."""
+        """Start a gateway and return its addresses."""
+        self._check_running()
         self.leader()
         self._start_publishers()
-        arguments = ["gateway", protocol, "--config", str(self.folder / settings_file), "--aeron-dir", self.aeron_dir]
-        arguments += ["--listen", f"{LOOPBACK}:0", "--market-data", f"{LOOPBACK}:0"]
-        gateway = SupervisedProcess(arguments)
-        self._run({f"{protocol} gateway": gateway})
+        any_ports = "--listen", f"{LOOPBACK}:0", "--market-data", f"{LOOPBACK}:0"
+        gateway = self._venue.add_gateway(protocol, "--config", str(self.folder / settings_file), *any_ports, host=None)
+        gateway.start()
         return gateway.ready_fields
 
     def _current_leader(self) -> int | None:
@@ -301,9 +299,7 @@ class ClusterProcesses(FailoverVenue):
 
     def _check_running(self) -> None:
         _ = self._cluster  # raises if the cluster is not running
-        for name, process in self._processes.items():
-            if not process.is_running and process not in self._killed and process not in self._paused_at:
-                raise NodeFailed(f"{name} has exited: {process.exit_reason()}\n{process.log_tail()}")
+        self._venue.check_running(excused={*self._killed, *self._paused_at})
 
     def _record_action(self, action: str) -> None:
         self._actions.append((datetime.now(UTC), "the test", action))

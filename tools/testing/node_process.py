@@ -9,9 +9,9 @@ from typing import Any, Self
 
 from seriatim.client import Client
 from seriatim.errors import ConfigError, NodeFailed
-from seriatim.venue.supervisor.driver import supervised_driver
 from seriatim.venue.supervisor.helpers import freeze
 from seriatim.venue.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.venue import SupervisedVenue
 
 LIVENESS_S = 2.0
 OPTIONS = ("--segment-mib", "4")
@@ -41,12 +41,10 @@ class NodeProcess:
         if self.venue is not None:
             raise ConfigError("this node was already entered; `kill` or `stop` it, then `start` it again")
         try:
-            aeron_dir = self._stack.enter_context(supervised_driver(liveness_s=LIVENESS_S))
-            self.venue = SupervisedNode(
-                self.journal, durability=self._durability, aeron_dir=aeron_dir, options=self._options
-            )
-            self._stack.callback(self.venue.close)
-            self.venue.start()
+            processes = self._stack.enter_context(SupervisedVenue(self.folder))
+            processes.add_driver(liveness_s=LIVENESS_S)
+            self.venue = processes.add_node(*self._options, durability=self._durability)
+            processes.start()
         except BaseException:
             self._close()
             raise

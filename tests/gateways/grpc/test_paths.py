@@ -1,7 +1,6 @@
 """A remote client trades through UDP faults: it falls back to gRPC, returns to UDP, and gets one outcome per order."""
 
 import json
-import shutil
 import subprocess
 import sys
 import time
@@ -15,12 +14,13 @@ import pytest
 
 from seriatim.auth.keys import write_key
 from seriatim.client import Client
-from seriatim.venue.supervisor.driver import fresh_aeron_dir
-from seriatim.venue.supervisor.node import SupervisedNode
-from seriatim.venue.supervisor.process import SupervisedProcess
+from seriatim.tools.network.namespaces import Network
+from seriatim.tools.network.switch import ALL_UDP, PacketFault
+from seriatim.venue.supervisor.driver import SupervisedDriver
+from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests.bus.bus_help import SMALL_SEGMENTS, counters, instrument, numbers_by_session, stamped
 from tests.gateways.deployment import self_signed
-from tests.gateways.networks import VENUE, Machines, machines
+from tests.gateways.networks import DESK_HOST, VENUE, VENUE_HOST, machines
 from tests.gateways.remote_trader import rows
 from tests.waiting import TIMEOUT_S, wait_for
 
@@ -34,25 +34,23 @@ ORDERS = 200
 class TwoHostVenue:
     """Node, recorder and gateway on the venue's machine, with a client on another."""
 
-    def __init__(self, folder: Path, machines: Machines, stack: ExitStack) -> None:
-        self.cable = machines.cable
-        self._machines, self._folder, self._stack = machines, folder, stack
+    def __init__(self, folder: Path, network: Network, stack: ExitStack) -> None:
+        self.network, self._folder, self._stack = network, folder, stack
         self._key = folder / "key"
         write_key(self._key)
         self_signed(folder, "venue", VENUE)
-        self.aeron_dir = self._driver(machines.venue)
-        options = ("--ingress", INGRESS, "--listen-beyond-loopback", "--key-file", str(self._key), *SMALL_SEGMENTS)
-        self.node = SupervisedNode(folder / "journal", aeron_dir=self.aeron_dir, options=options)
-        self.node.command[:0] = machines.venue
-        stack.enter_context(self.node)
-        serve = ("--serve", "aeron:ipc", "--serve", RECORDER, "--listen-beyond-loopback", "--key-file", str(self._key))
-        recorder = ("recorder", str(self.node.journal), str(folder / "log"), *serve, "--aeron-dir", self.aeron_dir)
-        self._supervise(machines.venue, recorder)
         config = folder / "grpc.toml"
         tls = "[tls]\ncertificate = 'venue.pem'\nkey = 'venue.key'"
         config.write_text(f"listen = '{GATEWAY}'\nlisten-beyond-loopback = true\n{tls}")
-        gateway = ("gateway", "grpc", "--config", str(config), "--aeron-dir", self.aeron_dir)
-        self.gateway = self._supervise(machines.venue, gateway)
+        venue = stack.enter_context(SupervisedVenue(folder))
+        shared = "--listen-beyond-loopback", "--key-file", str(self._key)
+        self.aeron_dir = venue.add_driver().aeron_dir
+        self.node = venue.add_node("--ingress", INGRESS, *shared, *SMALL_SEGMENTS)
+        venue.add_recorders("--serve", "aeron:ipc", "--serve", RECORDER, *shared)
+        self.gateway = venue.add_gateway("grpc", "--config", str(config), host=None)
+        for process in venue.processes.values():
+            process.command[:0] = network.launcher(VENUE_HOST)
+        venue.start()
         with self.client() as operator:
             operator.call(instrument())
 
@@ -65,34 +63,24 @@ class TwoHostVenue:
         target_seq = counters(self.aeron_dir)["executed seq"] + ORDERS
         wait_for(lambda: counters(self.aeron_dir)["executed seq"] > target_seq)
 
-    def _supervise(self, machine: tuple[str, ...], arguments: tuple[str, ...]) -> SupervisedProcess:
-        process = SupervisedProcess(arguments)
-        process.command[:0] = machine
-        return self._stack.enter_context(process)
-
-    def _driver(self, machine: tuple[str, ...]) -> str:
-        folder = fresh_aeron_dir()
-        self._stack.callback(shutil.rmtree, folder, ignore_errors=True)  # a killed driver leaves its directory
-        self._supervise(machine, ("driver", "--aeron-dir", folder))
-        return folder
-
     def desk(self) -> "RemoteTrader":
         """Start the remote client."""
+        launcher = self.network.launcher(DESK_HOST)
         settings = {
-            "aeron_dir": self._driver(self._machines.desk),
+            "aeron_dir": self._stack.enter_context(SupervisedDriver(launcher=launcher)).aeron_dir,
             "ingress": INGRESS,
             "recorder": RECORDER,
             "key_file": str(self._key),
             "timeout_s": TIMEOUT_S,
         }
         fallback = {"address": GATEWAY, "authorities": str(self._folder / "venue.pem")}
-        return self._stack.enter_context(RemoteTrader(self._machines.desk, json.dumps([settings, fallback])))
+        return self._stack.enter_context(RemoteTrader(launcher, json.dumps([settings, fallback])))
 
 
 class RemoteTrader:
     """The process of `remote_trader.py` on its machine."""
 
-    def __init__(self, machine: tuple[str, ...], settings: str) -> None:
+    def __init__(self, machine: list[str], settings: str) -> None:
         command = (*machine, sys.executable, "-m", "tests.gateways.remote_trader", settings)
         self._process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
         self.session = self._read_report()["session"]
@@ -160,10 +148,10 @@ def test_a_client_whose_udp_is_blocked_falls_back_to_grpc_and_returns(venue: Two
     desk = venue.desk()
     desk.await_path("udp")
     venue.trade()
-    venue.cable.inject_udp(lost=1.0)
+    venue.network.inject(ALL_UDP, PacketFault(lost=1.0))
     desk.await_path("grpc")
     venue.trade()
-    venue.cable.inject_udp()
+    venue.network.inject(ALL_UDP, PacketFault())
     desk.await_path("udp")
     assert check_exactly_once(venue, desk, "udp", "grpc"), "the order was cancelled when the transport changed"
 
@@ -172,16 +160,16 @@ def test_a_client_whose_udp_loses_packets_falls_back_to_grpc_and_returns(venue: 
     desk = venue.desk()
     desk.await_path("udp")
     venue.trade()
-    venue.cable.inject_udp(lost=0.2, delay_s=0.005, swapped=0.2)
+    venue.network.inject(ALL_UDP, PacketFault(lost=0.2, delay_s=0.005, swapped=0.2))
     desk.await_path("grpc")
     venue.trade()
-    venue.cable.inject_udp()
+    venue.network.inject(ALL_UDP, PacketFault())
     desk.await_path("udp")
     assert check_exactly_once(venue, desk, "udp", "grpc"), "the order was cancelled when the transport changed"
 
 
 def test_gateway_and_node_may_be_killed_while_a_client_uses_grpc(venue: TwoHostVenue):
-    venue.cable.inject_udp(lost=1.0)
+    venue.network.inject(ALL_UDP, PacketFault(lost=1.0))
     desk = venue.desk()
     desk.await_path("grpc")
     for server in (venue.gateway, venue.node):

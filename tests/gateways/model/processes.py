@@ -2,20 +2,19 @@
 
 import signal
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from pathlib import Path
 
 from seriatim import Client, administer
-from seriatim._common.limits import CLIENT_LIVENESS_NS
 from seriatim.engine import Instrument, SetPhase, TradingPhase
 from seriatim.marketdata import JournalBooks
 from seriatim.schemas import Side
-from seriatim.venue.supervisor.driver import supervised_driver
 from seriatim.venue.supervisor.node import SupervisedNode
-from seriatim.venue.supervisor.services import GatewayProcess, RecorderProcess
+from seriatim.venue.supervisor.services import SMALL_LOG, GatewayProcess
+from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests.gateways.http_venue import write_http_config
 from tests.gateways.model.book import TICK_SIZES
 from tests.gateways.model.history import TIMEOUT_S
@@ -86,20 +85,20 @@ def define_instrument(node: SupervisedNode, instrument: int, symbol: str) -> Non
 @contextmanager
 def running_venue(folder: Path, has_duplicate: bool) -> Iterator[Processes]:
     """Start a venue. With `has_duplicate` its journal has two instruments for ELM, from the old logic version."""
-    with ExitStack() as stack:
-        aeron_dir = stack.enter_context(supervised_driver(liveness_s=CLIENT_LIVENESS_NS / 1e9))
-        journal, options = folder / "journal", ("--segment-mib", "4")
-        node = stack.enter_context(SupervisedNode(journal, aeron_dir=aeron_dir, options=(*options, *OLD_LOGIC)))
+    with SupervisedVenue(folder) as venue:
+        venue.add_driver()
+        node = venue.add_node("--segment-mib", "4")
+        node.command += OLD_LOGIC
+        venue.start()
         if has_duplicate:
             define_instrument(node, DUPLICATE_ID, "ELM")
         for symbol, instrument in INSTRUMENT_IDS.items():
             define_instrument(node, instrument, symbol)
         node.stop()
-        node = stack.enter_context(SupervisedNode(journal, aeron_dir=aeron_dir, options=options))
-        stack.enter_context(RecorderProcess(journal, folder / "log", aeron_dir=aeron_dir))
+        del node.command[-len(OLD_LOGIC) :]
         (fix_config := folder / "fix.toml").write_text(FIX_CLIENTS)
-        fix = stack.enter_context(GatewayProcess(aeron_dir, "--config", str(fix_config)))
-        http = stack.enter_context(
-            GatewayProcess(aeron_dir, "--config", str(write_http_config(folder)), protocol="http")
-        )
-        yield Processes(node, fix, http, fix_config, aeron_dir)
+        venue.add_recorders(*SMALL_LOG)
+        fix = venue.add_gateway("fix", "--config", str(fix_config))
+        http = venue.add_gateway("http", "--config", str(write_http_config(folder)))
+        venue.start()
+        yield Processes(node, fix, http, fix_config, venue.aeron_dir)

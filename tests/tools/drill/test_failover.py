@@ -24,13 +24,15 @@ from seriatim.tools.drill.failover.run import FailoverRecord, run_faults
 from seriatim.tools.drill.failover.settings import FailoverSettings, Fault
 from seriatim.tools.drill.failover.timeline import Latencies, Timeline, explain_elections
 from seriatim.tools.drill.failover.verdict import check_record
-from seriatim.tools.drill.network import CLIENTS, Impairment, Network
 from seriatim.tools.drill.trace import DURABLE_WHEN_DONE, RecordKind
 from seriatim.tools.journal.state import journal_state
+from seriatim.tools.network.namespaces import CLIENTS, Network
+from seriatim.tools.network.switch import PacketFault
 from seriatim.tools.output.labels import field_rows
 from seriatim.venue.supervisor.helpers import python_process
+from tests.gateways.networks import DESK_HOST, VENUE, VENUE_HOST, machines
 from tests.recorder.recorder_help import make_journal
-from tests.waiting import wait_for
+from tests.waiting import TIMEOUT_S, wait_for
 
 MS = 1_000_000
 
@@ -220,18 +222,33 @@ def test_an_impaired_network_delays_every_packet_and_drops_its_share():
 
     with ExitStack() as stack:
         try:
-            network = Network(stack, (1, 2), Impairment(delay_ms=20, loss=0.1, seed=1))
+            network = Network(stack, (1, 2), PacketFault(lost=0.1, delay_s=0.02))
         except ConfigError as error:
             pytest.skip(str(error))
         echo = stack.enter_context(python_process("-Sc", ECHO, launcher=network.launcher(2), stdout=subprocess.PIPE))
         assert echo.stdout is not None
         echo.stdout.readline()
         network.run_on(1, ping)
-        wait_for(lambda: network.impairment_counts()["forwarded"] > packets)
-        counts = network.impairment_counts()
+        wait_for(lambda: network.packet_counts()["forwarded"] > packets)
+        counts = network.packet_counts()
     assert min(round_trips_s) >= 0.04
     assert counts["mean_delay_ms"] >= 20
     assert 0.05 < counts["dropped"] / (counts["dropped"] + counts["forwarded"]) < 0.25
+
+
+def test_the_fault_of_a_tcp_port_resets_its_connections_and_no_others():
+    with machines() as network, ExitStack() as stack:
+        with network.inside(VENUE_HOST):
+            servers = [stack.enter_context(socket.create_server((VENUE, port))) for port in (7, 8)]
+        with network.inside(DESK_HOST):
+            clients = [stack.enter_context(socket.create_connection((VENUE, port), TIMEOUT_S)) for port in (7, 8)]
+        faulty, intact = (stack.enter_context(server.accept()[0]) for server in servers)
+        network.inject(7, PacketFault(reset=1.0))
+        for connection in (faulty, intact):
+            connection.send(b"x")
+        with pytest.raises(ConnectionResetError):
+            clients[0].recv(1)
+        assert clients[1].recv(1) == b"x"
 
 
 def test_a_network_that_cannot_be_made_gives_the_reason(monkeypatch: pytest.MonkeyPatch, tmp_path: Path):

@@ -23,9 +23,10 @@ from seriatim.tools.bench.percentiles import percentiles_us
 from seriatim.tools.keygen import write_tls_files
 from seriatim.venue.runtime.scratch import scratch_folder
 from seriatim.venue.supervisor.cluster import SupervisedCluster
-from seriatim.venue.supervisor.driver import supervised_driver
+from seriatim.venue.supervisor.driver import SupervisedDriver
 from seriatim.venue.supervisor.helpers import free_port
-from seriatim.venue.supervisor.node import UDP_INGRESS, SupervisedNode
+from seriatim.venue.supervisor.node import UDP_INGRESS
+from seriatim.venue.supervisor.venue import SupervisedVenue
 
 TIMEOUT_S = 30.0
 WARM_UP_S = 0.2
@@ -148,18 +149,19 @@ def udp_venue(settings: PathSettings, folder: Path) -> Iterator[OwnVenue]:
         if settings.transport == "udp-tls":
             tls = write_tls_files(scratch / "tls")
             options, client["tls_ca_file"] = (*options, *tls.server_options, "--require-tls"), tls.ca
-        aeron_dir = stack.enter_context(supervised_driver(environment=environment))
+        venue = stack.enter_context(SupervisedVenue(scratch))
+        aeron_dir = venue.add("client's driver", SupervisedDriver(environment=environment)).aeron_dir
         if settings.nodes == 1:
             ingress = UDP_INGRESS.format(port=free_port())
-            node = SupervisedNode(
-                scratch / "journal", durability=durability, ingress=ingress, options=options, environment=environment
-            )
-            cluster, nodes = None, [stack.enter_context(node)]
-            config = node.client_config(aeron_dir=aeron_dir, **client)
+            node = venue.add_node(*options, durability=durability, ingress=ingress, environment=environment)
+            cluster, nodes, config = None, [node], node.client_config(aeron_dir=aeron_dir, **client)
         else:
             file = init_cluster(scratch / "cluster", settings.nodes)
-            cluster = stack.enter_context(SupervisedCluster(file, options, environment))
+            cluster = venue.add_cluster(SupervisedCluster(file, options, environment))
             nodes, config = cluster.members, venue_config(**cluster.connection(aeron_dir), **client)
+        venue.start()
+        if cluster:
+            cluster.leader()
         for each in nodes:
             wait_prepared(each.journal)
         yield OwnVenue(stack.enter_context(Client(config)), settings, cluster)

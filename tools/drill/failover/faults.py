@@ -10,7 +10,7 @@ from typing import NamedTuple
 from seriatim.errors import ConfigError
 from seriatim.tools.drill.failover.settings import FailoverSettings, Fault
 from seriatim.tools.drill.failover.site import NAMESPACES, Site
-from seriatim.tools.drill.network import CLIENTS, Link
+from seriatim.tools.network.namespaces import CLIENTS, Link
 from seriatim.venue.supervisor.cluster import SupervisedMember
 
 KILL_CYCLE = (

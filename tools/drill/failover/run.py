@@ -14,10 +14,9 @@ from seriatim.tools.drill.failover.attached import AttachedReaders
 from seriatim.tools.drill.failover.faults import FaultInjector, Outage, plan_faults
 from seriatim.tools.drill.failover.settings import FailoverSettings, Fault
 from seriatim.tools.drill.failover.site import Site
-from seriatim.tools.drill.network import CLIENTS
 from seriatim.tools.drill.traders import Traders
+from seriatim.tools.network.namespaces import CLIENTS
 from seriatim.tools.synthetic import definition
-from seriatim.venue.supervisor.driver import supervised_driver
 
 BASELINE_S = 2.0
 """Time before the first fault."""
@@ -62,8 +61,8 @@ def run_faults(
         cluster, faults = site.cluster, plan_faults(settings, rng, site.network_problem)
         site.repair()
         cluster.administer(definition(1, "OAK"))
-        aeron_dir = stack.enter_context(supervised_driver(launcher=site.launcher(CLIENTS)))
-        attached = AttachedReaders(stack, folder, settings, site, aeron_dir)
+        aeron_dir = site.venue.aeron_dir
+        attached = AttachedReaders(stack, folder, settings, site)
         traders = Traders(stack, folder, lambda: f"the members' logs:\n{cluster.log_tails()}")
         for index in range(settings.clients):
             flow = {"seed": settings.seed + index, "rate": settings.rate, "sessions": settings.sessions_of(index)}
@@ -84,10 +83,10 @@ def run_faults(
         cluster.await_caught_up()
         end_ns, records = time.monotonic_ns(), traders.finish()
         readers = attached.finish()
-        impairment_counts = site.network.impairment_counts() if site.network else {}
+        impairment_counts = site.network.packet_counts() if site.network else {}
         cluster.await_caught_up()
         site.repair()
-        for recorder in site.recorders.values():
+        for recorder in site.recorders:
             recorder.stop()  # raises if it has found that its member diverged
         final_states = cluster.stop()
     if len(final_states) < len(cluster.members):

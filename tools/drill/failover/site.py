@@ -1,22 +1,22 @@
 """The drill's cluster: one machine per member, each with the member and the services that run beside it."""
 
 import json
-import signal
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, nullcontext
 from functools import partial
-from itertools import chain
 from pathlib import Path
 from typing import Any
 
 from seriatim.cluster.admin.init import init_cluster
 from seriatim.cluster.admin.operations import transfer
-from seriatim.errors import ConfigError, NodeFailed
+from seriatim.errors import ConfigError
 from seriatim.tools.drill.failover.settings import FailoverSettings
-from seriatim.tools.drill.network import CLIENTS, Impairment, Network
+from seriatim.tools.network.namespaces import CLIENTS, Network
+from seriatim.tools.network.switch import PacketFault
 from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.venue.supervisor.helpers import freeze
-from seriatim.venue.supervisor.process import SupervisedProcess, start_together
+from seriatim.venue.supervisor.process import SupervisedProcess
+from seriatim.venue.supervisor.venue import SupervisedVenue
 
 SEGMENT_MIB = 2
 SNAPSHOT_EVERY = 20_000
@@ -36,11 +36,11 @@ class Site:
         self.network_problem: str | None = None
         """The reason why there is no `network`."""
         is_impaired = settings.delay_ms or settings.loss_percent
-        impairment = Impairment(settings.delay_ms, settings.loss_percent / 100, settings.seed) if is_impaired else None
+        fault = PacketFault(settings.loss_percent / 100, settings.delay_ms / 1e3) if is_impaired else None
         try:
-            self.network = Network(stack, ids, impairment)
+            self.network = Network(stack, ids, fault, settings.seed)
         except ConfigError as error:
-            if impairment:
+            if is_impaired:
                 raise ConfigError(f"delay and loss need {NAMESPACES} ({error})") from None
             self.network_problem = str(error)
         self.listen_options = ("--listen-beyond-loopback",) if self.network else ()
@@ -50,41 +50,34 @@ class Site:
             options["election_timeout_ms"] = settings.election_timeout_ms
         hosts = [self.network.address(member_id) for member_id in ids] if self.network else []
         file = init_cluster(folder / "cluster", settings.nodes, hosts=hosts, **options)
+        self.venue = stack.enter_context(SupervisedVenue(folder))
+        self.venue.add_driver(launcher=self.launcher(CLIENTS))
         self.cluster = SupervisedCluster(file, ["--segment-mib", str(SEGMENT_MIB), *self.listen_options])
+        self.venue.add_cluster(self.cluster)
         self.leaders: dict[int, int] = {}
         """The leader's id by term, as of the last `repair`."""
-        self._stack = stack
-        self._services: dict[int, list[SupervisedProcess]] = {member_id: [] for member_id in ids}
-        self._stages: tuple[list[SupervisedProcess], ...] = [], []
-        stack.callback(self.cluster.close)
-        for member in self.cluster.members:
-            member.command[:0] = self.launcher(member.id)
-        recorder_options = "--segment-mib", "4", "--snapshot-every", str(SNAPSHOT_EVERY), *self.listen_options
-        self.recorders = self.cluster.recorders(*recorder_options)
-        for member_id, recorder in self.recorders.items():
-            self.add_service(member_id, recorder)
+        self._machines: dict[int, list[SupervisedProcess]] = {member_id: [] for member_id in ids}
+        self.recorders = self.venue.add_recorders(
+            "--segment-mib", "4", "--snapshot-every", str(SNAPSHOT_EVERY), *self.listen_options
+        )
+        for member, recorder in zip(self.cluster.members, self.recorders, strict=True):
+            self.place(member.id, member, recorder)
 
     def launcher(self, host: int) -> list[str]:
         """The prefix that runs a command on a member's machine, or on the clients' machine if `host` is `CLIENTS`."""
         return self.network.launcher(host) if self.network else []
 
-    def add_service(self, member_id: int, service: SupervisedProcess, *, needs_services: bool = False) -> None:
-        """Add a process to a member's machine, for `repair` to start. Processes with `needs_services` start last."""
-        service.command[:0] = self.launcher(member_id)
-        self._stack.callback(service.close)
-        self._services[member_id].append(service)
-        self._stages[needs_services].append(service)
+    def place(self, member_id: int, *processes: SupervisedProcess) -> None:
+        """Put processes of the venue on a member's machine."""
+        for process in processes:
+            process.command[:0] = self.launcher(member_id)
+        self._machines[member_id] += processes
 
     def repair(self) -> None:
         """Start the processes that are not running. Raises NodeFailed if one has exited by itself."""
-        self.cluster.check_running()
+        self.venue.check_running(excused=[process for process in self.venue.processes.values() if process.was_killed])
         self._record_leaders()
-        for service in chain(*self._stages):
-            if service.process is not None and service.process.poll() not in (None, -signal.SIGKILL):
-                raise NodeFailed(f"a service has exited: {service.exit_reason()}\n{service.log_tail()}")
-        self.cluster.start()
-        for stage in self._stages:
-            start_together(service for service in stage if not service.is_running)
+        self.venue.start()
 
     def transfer(self) -> None:
         """Move the leadership, as an operator on the clients' machine would."""
@@ -97,7 +90,7 @@ class Site:
     @contextmanager
     def powered_off(self, member: SupervisedMember) -> Iterator[None]:
         """Freeze everything on a member's machine, and cut it off. The processes are killed when the context ends."""
-        processes = member, *self._services[member.id]
+        processes = self._machines[member.id]
         for supervised in processes:
             assert supervised.process is not None
             freeze(supervised.process)

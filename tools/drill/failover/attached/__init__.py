@@ -19,7 +19,7 @@ from seriatim.tools.drill.failover.attached.gateways import add_gateways
 from seriatim.tools.drill.failover.executions import IDENTITY, JournalTrades, executions_of, read_trades, tally
 from seriatim.tools.drill.failover.settings import FailoverSettings
 from seriatim.tools.drill.failover.site import Site
-from seriatim.tools.drill.network import CLIENTS
+from seriatim.tools.network.namespaces import CLIENTS
 from seriatim.tools.synthetic import definition
 from seriatim.venue.supervisor.process import SupervisedProcess
 
@@ -49,26 +49,27 @@ def check_attachable(settings: FailoverSettings) -> None:
 
 
 class AttachedReaders:
-    """Starts the readers that `settings` ask for, before anything trades. `aeron_dir` is the clients' media driver."""
+    """Starts the readers that `settings` ask for, before anything trades."""
 
-    def __init__(self, stack: ExitStack, folder: Path, settings: FailoverSettings, site: Site, aeron_dir: str) -> None:
+    def __init__(self, stack: ExitStack, folder: Path, settings: FailoverSettings, site: Site) -> None:
         self._site, self._cluster, self._postgres = site, site.cluster, settings.postgres
         self._traders: dict[str, Child] = {}
         self._receiver: Child | None = None
         self._sink: SupervisedProcess | None = None
         launcher = site.launcher(CLIENTS)
         if settings.postgres is not None:
-            self._sink = postgres.sink(settings.postgres, self._cluster, aeron_dir)
+            self._sink = site.venue.add_sink("sink", "postgres", "--to", settings.postgres)
             self._sink.command[:0] = launcher
-            stack.enter_context(self._sink)
+            self._sink.start()
         if not settings.attach:
             return
         self._cluster.administer(definition(INSTRUMENT, SYMBOL))
-        for member_id, publisher in self._cluster.publishers("--segment-mib", "16", *site.listen_options).items():
-            site.add_service(member_id, publisher)
-        access = add_gateways(stack, site)
+        publishers = site.venue.add_publishers("--segment-mib", "16", *site.listen_options)
+        for member, publisher in zip(self._cluster.members, publishers, strict=True):
+            site.place(member.id, publisher)
+        access = add_gateways(site)
         site.repair()
-        feed = {"cluster_file": str(self._cluster.file), "aeron_dir": aeron_dir}
+        feed = {"cluster_file": str(self._cluster.file), "aeron_dir": site.venue.aeron_dir}
         self._receiver = Child(stack, "receiver", folder, launcher, **feed)
         self._receiver.wait_for(Line.CONNECTED)
         settings_by_client = {

@@ -1,17 +1,14 @@
 """Puts a FIX and an HTTP gateway on each machine of the drill's cluster, with a media driver of their own."""
 
 import secrets
-import shutil
-from contextlib import ExitStack
 from typing import NamedTuple
 
 from seriatim.cluster.admin.addresses import LOOPBACK
 from seriatim.gateways.http.keys import hash_of
 from seriatim.tools.drill.failover.site import Site
 from seriatim.venue.local_cluster import VENUE_TABLE
-from seriatim.venue.supervisor.driver import fresh_aeron_dir
+from seriatim.venue.supervisor.driver import SupervisedDriver
 from seriatim.venue.supervisor.helpers import free_port
-from seriatim.venue.supervisor.process import SupervisedProcess
 from seriatim.venue.supervisor.services import GatewayProcess
 
 FIX_SETTINGS = """listen-beyond-loopback = true
@@ -39,19 +36,19 @@ class GatewayAccess(NamedTuple):
     secret: str
 
 
-def add_gateways(stack: ExitStack, site: Site) -> GatewayAccess:
-    """Add the gateways to the site's services."""
+def add_gateways(site: Site) -> GatewayAccess:
+    """Add the gateways to the site's venue."""
     cluster, access = site.cluster, GatewayAccess([], [], secrets.token_hex())
     leader = cluster.leader()
     for member in sorted(cluster.config.members, key=lambda member: member.id != leader.id):
-        host, aeron_dir = site.network.address(member.id) if site.network else LOOPBACK, fresh_aeron_dir()
-        stack.callback(shutil.rmtree, aeron_dir, ignore_errors=True)
-        site.add_service(member.id, SupervisedProcess(("driver", "--aeron-dir", aeron_dir)))
+        host = site.network.address(member.id) if site.network else LOOPBACK
+        driver = site.venue.add(f"driver {member.id}", SupervisedDriver())
+        site.place(member.id, driver)
         values = {"venue": VENUE_TABLE, "secret": access.secret, "hash": hash_of(access.secret), "id": member.id}
         for protocol, text, addresses in (("fix", FIX_SETTINGS, access.fix), ("http", HTTP_SETTINGS, access.http)):
             file = cluster.file.with_name(f"{protocol}-{member.id}.toml")
             file.write_text(text.format(**values, member=member, market_port=free_port()))
-            gateway = GatewayProcess(aeron_dir, "--config", str(file), protocol=protocol, host=host)
-            site.add_service(member.id, gateway, needs_services=True)
+            gateway = GatewayProcess(driver.aeron_dir, "--config", str(file), protocol=protocol, host=host)
+            site.place(member.id, site.venue.add(f"{protocol} {member.id}", gateway))
             addresses.append((host, gateway.port))
     return access

@@ -2,8 +2,6 @@
 
 from seriatim.errors import ConfigError
 from seriatim.sinks.passwords import redact
-from seriatim.venue.supervisor.cluster import SupervisedCluster
-from seriatim.venue.supervisor.process import SupervisedProcess
 
 HAS_TABLES = "SELECT to_regclass('seriatim.trades') IS NOT NULL"
 
@@ -26,12 +24,6 @@ def check_database(address: str) -> None:
         )
     if is_used:
         raise ConfigError("the database already contains sink tables; give --postgres an empty database")
-
-
-def sink(address: str, cluster: SupervisedCluster, aeron_dir: str) -> SupervisedProcess:
-    """The sink, not started yet."""
-    source = "--cluster", str(cluster.file), "--key-file", str(cluster.key_file), "--aeron-dir", aeron_dir
-    return SupervisedProcess(("sink", "postgres", *source, "--to", address))
 
 
 def read_executions(address: str) -> list[tuple[int, ...]]:

@@ -1,7 +1,7 @@
 """A private network that can be partitioned: one network namespace per member, and one with a bridge for the clients.
 
-With delay or loss, `switch.py` takes the place of the bridge. The network has no link to the machine's own network,
-and vanishes with the processes in it.
+For faults of single packets, `switch.py` takes the place of the bridge. The network has no link to the machine's own
+network, and vanishes with the processes in it.
 """
 
 import ctypes
@@ -11,9 +11,9 @@ import subprocess
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
-from typing import NamedTuple
 
 from seriatim.errors import ConfigError
+from seriatim.tools.network.switch import ALL_PACKETS, PacketFault
 from seriatim.venue.supervisor.helpers import python_process
 
 CLIENTS = 0
@@ -27,34 +27,30 @@ Link = tuple[int, int]
 """A sending and a receiving host."""
 
 
-class Impairment(NamedTuple):
-    """The one-way delay and the fraction of lost packets, between any two hosts."""
-
-    delay_ms: float
-    loss: float
-    seed: int
-
-
 class Network:
     """The namespaces of `CLIENTS` and `member_ids`, which last as long as `stack`. Raises ConfigError if they cannot be
-    made, for example without CAP_SYS_ADMIN.
+    made, for example without CAP_SYS_ADMIN. With a `fault` for all packets, even an empty one, it has a switch.
     """
 
-    def __init__(self, stack: ExitStack, member_ids: Iterable[int], impairment: Impairment | None = None) -> None:
+    def __init__(
+        self, stack: ExitStack, member_ids: Iterable[int], fault: PacketFault | None = None, seed: int = 1
+    ) -> None:
         self._pids = {host: _hold_namespace(stack) for host in (CLIENTS, *member_ids)}
-        self._switch = self._start_switch(stack, impairment) if impairment else None
+        self._switch = None if fault is None else self._start_switch(stack, seed)
         for host, pid in self._pids.items():
             device = f"name eth0 address {_mac(host)}"
-            if impairment:
-                self._ip(CLIENTS, [f"link set port{host} netns {pid}"])
-                self._ip(host, [f"link set port{host} {device} txqueuelen {TAP_QUEUE_PACKETS}"])
+            if self._switch:
+                self.ip(CLIENTS, [f"link set port{host} netns {pid}"])
+                self.ip(host, [f"link set port{host} {device} txqueuelen {TAP_QUEUE_PACKETS}"])
             elif host == CLIENTS:
-                self._ip(host, [f"link add {device} type bridge"])
+                self.ip(host, [f"link add {device} type bridge"])
             else:
                 pair = f"link add name port{host} type veth peer {device} netns {pid}"
-                self._ip(CLIENTS, [pair, f"link set port{host} master eth0 up"])
+                self.ip(CLIENTS, [pair, f"link set port{host} master eth0 up"])
             setup = ["link set lo up", f"address add {self.address(host)}/24 dev eth0", "link set eth0 up"]
-            self._ip(host, setup + [self._neighbour(other, _mac(other)) for other in self._pids if other != host])
+            self.ip(host, setup + [self._neighbour(other, _mac(other)) for other in self._pids if other != host])
+        if fault is not None:
+            self.inject(ALL_PACKETS, fault)
 
     @staticmethod
     def address(host: int) -> str:
@@ -65,13 +61,25 @@ class Network:
         """The prefix that runs a command on a host, without changing its PID."""
         return ["nsenter", f"--net=/proc/{self._pids[host]}/ns/net"]
 
+    @contextmanager
+    def inside(self, host: int) -> Iterator[None]:
+        """Move this thread to a host, so that the sockets and processes that it creates belong there. Raises
+        ConfigError if it could not return, as in a user namespace; `run_on` works there too.
+        """
+        with open("/proc/thread-self/ns/net", "rb") as own, open(f"/proc/{self._pids[host]}/ns/net", "rb") as target:
+            _enter(own.fileno())
+            _enter(target.fileno())
+            try:
+                yield
+            finally:
+                _enter(own.fileno())
+
     def run_on(self, host: int, function: Callable[[], object]) -> None:
         """Call `function` in a thread that has entered the host's network namespace."""
 
         def enter_and_call() -> None:
             with open(f"/proc/{self._pids[host]}/ns/net", "rb") as namespace:
-                if ctypes.CDLL(None, use_errno=True).setns(namespace.fileno(), CLONE_NEWNET):
-                    raise ConfigError(f"cannot enter a network namespace: {os.strerror(ctypes.get_errno())}")
+                _enter(namespace.fileno())
             function()
 
         with ThreadPoolExecutor(1) as thread:
@@ -82,20 +90,26 @@ class Network:
         """Drop all packets on these links until the context ends."""
         with ExitStack() as heal:
             for sender, receiver in links:
-                self._ip(sender, [self._neighbour(receiver, NO_SUCH_MAC)])
-                heal.callback(self._ip, sender, [self._neighbour(receiver, _mac(receiver))])
+                self.ip(sender, [self._neighbour(receiver, NO_SUCH_MAC)])
+                heal.callback(self.ip, sender, [self._neighbour(receiver, _mac(receiver))])
             yield
 
-    def impairment_counts(self) -> dict[str, float]:
-        """The packets that were `forwarded` and `dropped`, and their `mean_delay_ms`; empty without an impairment."""
-        if self._switch is None:
-            return {}
+    def inject(self, port: int, fault: PacketFault) -> None:
+        """Set the fault of the packets to or from a TCP port, or of `ALL_UDP` or `ALL_PACKETS`. Needs the switch."""
+        self._request([(port, fault)])
+
+    def packet_counts(self) -> dict[str, float]:
+        """The packets that were `forwarded` and `dropped`, and their `mean_delay_ms`; empty without the switch."""
+        return self._request([]) if self._switch else {}
+
+    def _request(self, faults: list[tuple[int, PacketFault]]) -> dict[str, float]:
+        assert self._switch is not None
         assert self._switch.stdout is not None
-        print(file=self._switch.stdin, flush=True)
+        print(json.dumps(faults), file=self._switch.stdin, flush=True)
         return json.loads(self._switch.stdout.readline())
 
-    def _start_switch(self, stack: ExitStack, impairment: Impairment) -> subprocess.Popen[str]:
-        arguments, pipe = ("-m", "seriatim.tools.drill.switch", *impairment, *self._pids), subprocess.PIPE
+    def _start_switch(self, stack: ExitStack, seed: int) -> subprocess.Popen[str]:
+        arguments, pipe = ("-m", "seriatim.tools.network.switch", seed, *self._pids), subprocess.PIPE
         options = {"stdin": pipe, "stdout": pipe, "stderr": pipe, "start_new_session": True}
         switch = stack.enter_context(python_process(*arguments, launcher=self.launcher(CLIENTS), **options))
         assert switch.stdout is not None
@@ -106,7 +120,8 @@ class Network:
     def _neighbour(self, host: int, mac: str) -> str:
         return f"neighbour replace {self.address(host)} dev eth0 nud permanent lladdr {mac}"
 
-    def _ip(self, host: int, commands: list[str]) -> None:
+    def ip(self, host: int, commands: list[str]) -> None:
+        """Run commands of ip(8) on a host. Raises ConfigError."""
         command = [*self.launcher(host), "ip", "-batch", "-"]
         try:
             result = subprocess.run(command, input="\n".join(commands), capture_output=True, text=True, check=False)
@@ -114,6 +129,11 @@ class Network:
             raise ConfigError("nsenter is not installed") from None
         if result.returncode:
             raise ConfigError(f"`ip` failed: {' '.join(result.stderr.split())}")
+
+
+def _enter(namespace: int) -> None:
+    if ctypes.CDLL(None, use_errno=True).setns(namespace, CLONE_NEWNET):
+        raise ConfigError(f"cannot enter a network namespace: {os.strerror(ctypes.get_errno())}")
 
 
 def _mac(host: int) -> str:

@@ -1,5 +1,5 @@
-"""The network of a test's cluster, in one child process: its media drivers, and a relay for each direction between two
-members. A partition stops relays, so it needs no privileges.
+"""Relays on loopback, and the network of a test's cluster that is made of them, in one child process: its media
+drivers, and a relay for each direction between two members. A partition stops relays, so it needs no privileges.
 
 The child reads one JSON request per line and responds to each with a line. At the end of its input it removes the
 drivers' directories and exits, so it also cleans up after a test that was killed.
@@ -10,7 +10,7 @@ import json
 import socket
 import subprocess
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import ExitStack, suppress
 from typing import Any
 
@@ -26,7 +26,7 @@ BIND_ATTEMPTS = 100
 STOP_TIMEOUT_S = 30.0
 
 
-class Network(Closeable):
+class LoopbackNetwork(Closeable):
     """Controls the child process from the test. Its methods raise NodeFailed if the child has failed."""
 
     def __init__(self) -> None:
@@ -72,10 +72,12 @@ class Network(Closeable):
 
 
 class Relay:
-    """Forwards datagrams and connections to one port, and the responses back."""
+    """Forwards datagrams and connections to one port, and the responses back. It forwards what `tamper` returns for a
+    datagram and its direction, which is True towards that port.
+    """
 
-    def __init__(self, target_port: int) -> None:
-        self._target = LOOPBACK, target_port
+    def __init__(self, target_port: int, tamper: Callable[[bytes, bool], bytes] = lambda datagram, _: datagram) -> None:
+        self._target, self._tamper = (LOOPBACK, target_port), tamper
         self._listener, self._udp = _bind_both()
         self.port: int = self._udp.getsockname()[1]
         self._is_open = asyncio.Event()
@@ -95,12 +97,18 @@ class Relay:
         else:
             self._is_open.set()
 
+    def close(self) -> None:
+        """Close the sockets, after the event loop has ended."""
+        for each in (self._listener, self._udp, *self._upstreams.values()):
+            each.close()
+
     def _forward_datagrams(self, source: socket.socket, requester: Any) -> None:
         with suppress(OSError):  # nothing more to read, or no space to send
             while True:
                 datagram, sender = source.recvfrom(DATAGRAM_BYTES_MAX)
                 if not self._is_open.is_set():
                     continue
+                datagram = self._tamper(datagram, requester is None)
                 if requester is None:
                     self._upstream(sender).sendto(datagram, self._target)
                 else:
