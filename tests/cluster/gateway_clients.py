@@ -5,11 +5,9 @@ They only buy, and each order has a unique quantity. A seller on the bus fills t
 
 import itertools
 import json
-from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager, suppress
-from http.client import HTTPException
 from pathlib import Path
 from threading import Event
 from typing import Any, Self
@@ -22,6 +20,7 @@ from seriatim.client import Client
 from seriatim.engine import EventKind
 from seriatim.gateways.fix.client import FixClient
 from seriatim.schemas import Side, TimeInForce
+from seriatim.tools.drill.retrying_http import RetryingHttpClient
 from tests.bus.bus_help import order
 from tests.cluster.cluster_help import BOUND_S
 from tests.cluster.gateway_venue import GatewayVenue, Site
@@ -30,7 +29,7 @@ from tests.gateways.firms import QuickFixThreaded
 from tests.gateways.fix.test_market_data import entries
 from tests.gateways.http_venue import KEYS, HttpClient
 from tests.gateways.market_venue import open_socket
-from tests.waiting import wait_for
+from tests.waiting import TIMEOUT_S, wait_for
 
 PAUSE_S = 0.02
 PRICE, PRICE_TICKS = "100", 10_000
@@ -93,38 +92,29 @@ class HttpBuyer:
     """Sends one request at a time. After a failure it retries at the other gateway, and moves its stream there."""
 
     def __init__(self, ports: Sequence[int], timeout_s: float = BOUND_S) -> None:
-        self._ports, self._timeout_s = itertools.cycle(ports), timeout_s
-        self.port = next(self._ports)
+        self._timeout_s, gateways = timeout_s, [("127.0.0.1", port) for port in ports]
+        self._client = RetryingHttpClient(gateways, KEYS["alice"], timeout_s=timeout_s, retry_for_s=TIMEOUT_S)
         self.sent: list[int] = []
         self.ids: dict[int, int] = {}
-        self.failures: Counter[int | str] = Counter()
-        """Failed requests, by HTTP status or exception name."""
+        self.failures = self._client.failures
         self.fills: list[Fill] = []
         self.streams = 0
         self.has_snapshot = False
+
+    @property
+    def port(self) -> int:
+        return self._client.port
 
     def acknowledged(self) -> int:
         return len(self.ids)
 
     def trade(self, stopped: Event) -> None:
         while not stopped.wait(PAUSE_S):
-            self.sent.append(next(_quantities))
-            wait_for(lambda: self._place(self.sent[-1]))
-
-    def _place(self, quantity: int) -> bool:
-        client = HttpClient(self.port, timeout_s=self._timeout_s)
-        try:
-            response = client.order("buy", quantity, PRICE, headers={"Idempotency-Key": str(quantity)})
-        except (OSError, HTTPException) as error:
-            self.failures[type(error).__name__] += 1
-        else:
-            if response.status == 201:
-                self.ids[quantity] = response.body["id"]
-                return True
-            assert response.status in (503, 504), response
-            self.failures[response.status] += 1
-        self.port = next(self._ports)
-        return False
+            self.sent.append(quantity := next(_quantities))
+            body = {"instrument": "OAK", "side": "buy", "quantity": quantity, "price": PRICE}
+            reply = self._client.request("POST", "/orders", body, str(quantity))
+            assert reply.status == 201, reply
+            self.ids[quantity] = reply.body["id"]
 
     def listen(self, stopped: Event) -> None:
         query, headers = "", {"Authorization": f"Bearer {KEYS['alice']}"}

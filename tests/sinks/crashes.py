@@ -6,9 +6,9 @@ In the end each store must hold exactly the orders and executions that the trade
 Needs root, to create two network namespaces.
 """
 
-import http.client
 import json
 import random
+import ssl
 import sys
 import threading
 import time
@@ -25,13 +25,14 @@ import click
 from seriatim.client import administer
 from seriatim.recorder.event_log import EventLog
 from seriatim.tools.drill.options import seed_or_random
+from seriatim.tools.drill.retrying_http import OUTAGE, RetryingHttpClient
 from seriatim.tools.network.switch import ALL_UDP
 from seriatim.tools.options.param_types import Integer
 from seriatim.venue.runtime.scratch import scratch_folder
 from seriatim.venue.supervisor.process import SupervisedProcess
 from tests.bus.bus_help import instrument
 from tests.gateways.deployment import Deployment
-from tests.gateways.http_venue import HttpClient
+from tests.gateways.http_venue import KEYS
 from tests.gateways.networks import DESK, DESK_HOST, VENUE_HOST, machines
 from tests.sinks.postgres_server import PostgresServer
 from tests.sinks.redis_server import RedisServer
@@ -74,12 +75,17 @@ class SinkProcess(SupervisedProcess):
 class Trader(threading.Thread):
     """Sends batches of orders, retrying each with its idempotency key, and reads its executions."""
 
-    def __init__(self, web: HttpClient, who: str, seed: int) -> None:
+    def __init__(self, port: int, tls: ssl.SSLContext, who: str, seed: int) -> None:
         super().__init__(name=who, daemon=True)
         self.orders: list[int] = []
         self._executions: dict[int, dict[str, Any]] = {}
-        self.retries = 0
-        self._web, self._random, self._stop_requested = web, random.Random(seed), threading.Event()
+        self._client = RetryingHttpClient([(DESK, port)], KEYS[who], timeout_s=30, retried={*OUTAGE, 429}, tls=tls)
+        self._random, self._stop_requested, self._repeated_batches = random.Random(seed), threading.Event(), 0
+
+    @property
+    def retries(self) -> int:
+        """The number of repeated requests."""
+        return self._client.failures.total() + self._repeated_batches
 
     def run(self) -> None:
         """Trade until `finish` is called."""
@@ -119,26 +125,17 @@ class Trader(threading.Thread):
 
     def _send(self, orders: list[dict[str, Any]], key: str) -> None:
         while True:
-            outcomes = self._request("POST", "/orders", orders, {"Idempotency-Key": key})
+            outcomes = self._request("POST", "/orders", orders, key)
             if all(outcome["status"] in FINAL_STATUSES for outcome in outcomes):
                 self.orders += [outcome["order"]["id"] for outcome in outcomes if outcome["status"] == 201]
                 return
-            self._wait()
+            self._repeated_batches += 1
+            time.sleep(RETRY_S)
 
-    def _request(self, method: str, path: str, body: Any = None, headers: dict[str, str] | None = None) -> Any:
-        while True:
-            try:
-                response = self._web.request(method, path, body, who=self.name, headers=headers)
-                if response.status in (200, 201):
-                    return response.body
-                assert response.status in (429, 503, 504), response
-            except (OSError, http.client.HTTPException):
-                pass  # the gateway is down, or died during the request
-            self._wait()
-
-    def _wait(self) -> None:
-        self.retries += 1
-        time.sleep(RETRY_S)
+    def _request(self, method: str, path: str, body: Any = None, key: str | None = None) -> Any:
+        reply = self._client.request(method, path, body, key)
+        assert reply.status in (200, 201), reply
+        return reply.body
 
 
 def run_crash_test(folder: Path, seed: int, seconds: float) -> dict[str, Any]:
@@ -149,14 +146,14 @@ def run_crash_test(folder: Path, seed: int, seconds: float) -> dict[str, Any]:
     with ExitStack() as stack:
         network = stack.enter_context(machines())
         stack.enter_context(network.inside(VENUE_HOST))
-        deployment, web = stack.enter_context(split_venue(folder, network))
+        deployment, tls = stack.enter_context(split_venue(folder, network))
         with network.inside(DESK_HOST):
             postgres, redis = PostgresServer(DESK), RedisServer(host=DESK)
             stack.enter_context(postgres)
             stack.enter_context(redis)
         stores = [PostgresReader(postgres, "crashes"), RedisReader(redis, 0), ParquetReader(folder / "tables")]
         sinks = {f"sink {store.arguments[0]}": stack.enter_context(SinkProcess(log, store)) for store in stores}
-        ports = {"clients": web.port, "venue": ALL_UDP, "PostgreSQL": postgres.port, "Redis": redis.port}
+        ports = {"clients": deployment.gateway.port, "venue": ALL_UDP, "PostgreSQL": postgres.port, "Redis": redis.port}
         victims: dict[str, Victim] = {
             "node": deployment.node,
             "recorder": deployment.recorder,
@@ -166,7 +163,7 @@ def run_crash_test(folder: Path, seed: int, seconds: float) -> dict[str, Any]:
             "gateway": deployment.gateway,
             **sinks,
         }
-        traders = [Trader(web, who, seed + index) for index, who in enumerate(TRADERS)]
+        traders = [Trader(deployment.gateway.port, tls, who, seed + index) for index, who in enumerate(TRADERS)]
         for trader in traders:
             trader.start()
         processes = {"recorder": deployment.recorder, "gateway": deployment.gateway, **sinks}

@@ -19,7 +19,7 @@ from seriatim.venue.supervisor.driver import SupervisedDriver
 from seriatim.venue.supervisor.services import SMALL_LOG, GatewayProcess
 from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests.gateways.deployment import Deployment, self_signed
-from tests.gateways.http_venue import HttpClient, write_http_config
+from tests.gateways.http_venue import write_http_config
 from tests.gateways.networks import DESK, DESK_HOST, VENUE
 
 INGRESS, RECORDER = (f"aeron:udp?endpoint={VENUE}:{port}" for port in (9301, 9302))
@@ -66,8 +66,10 @@ class FaultyRoute:
 
 
 @contextmanager
-def split_venue(folder: Path, network: Network) -> Iterator[tuple[Deployment, HttpClient]]:
-    """Run a venue with the instrument OAK in this thread's network namespace, and its gateway at the desk."""
+def split_venue(folder: Path, network: Network) -> Iterator[tuple[Deployment, ssl.SSLContext]]:
+    """Run a venue with the instrument OAK in this thread's network namespace, and its gateway at the desk. Yield
+    it with the TLS context for that gateway's clients.
+    """
     allow_remote = "--listen-beyond-loopback"
     with ExitStack() as stack:
         node = stack.enter_context(NodeProcess(folder, options=(*OPTIONS, "--ingress", INGRESS, allow_remote)))
@@ -97,4 +99,4 @@ def split_venue(folder: Path, network: Network) -> Iterator[tuple[Deployment, Ht
         venue.start()
         deployment = Deployment(node, gateway, recorder)
         deployment.define(1, "OAK")
-        yield deployment, HttpClient(gateway.port, DESK, ssl.create_default_context(cafile=folder / "gateway.pem"))
+        yield deployment, ssl.create_default_context(cafile=folder / "gateway.pem")

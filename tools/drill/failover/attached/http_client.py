@@ -1,16 +1,13 @@
-"""An HTTP gateway client, built on `http.client`, that sends orders one by one, and polls for its executions.
-
-As the guide describes, it retries a failed request at the next gateway, with the same Idempotency-Key.
-"""
+"""An HTTP gateway client that sends orders one by one, and polls for its executions."""
 
 import json
 import random
 import ssl
 import threading
 import time
+from functools import partial
 from http import HTTPStatus
-from http.client import HTTPException, HTTPSConnection
-from itertools import count, cycle
+from itertools import count
 from typing import Any
 from urllib.parse import urlencode
 
@@ -22,48 +19,10 @@ from seriatim.tools.drill.failover.attached.child import (
     random_order,
     run_child,
 )
+from seriatim.tools.drill.retrying_http import RetryingHttpClient
 
 TIMEOUT_S = 3.0
-"""Initial request timeout. It doubles on each expiry, so that the session does not bounce between slow gateways."""
-RETRIED = HTTPStatus.SERVICE_UNAVAILABLE, HTTPStatus.GATEWAY_TIMEOUT
-
-
-class Gateways:
-    """One connection at a time, to any of the gateways."""
-
-    def __init__(self, write_line: LineWriter, addresses: list[tuple[str, int]], secret: str, ca: str) -> None:
-        tls = ssl.create_default_context(cafile=ca)
-        tls.check_hostname = False  # the gateways have their members' certificates, which name no address
-        self._connections = cycle([HTTPSConnection(*address, timeout=TIMEOUT_S, context=tls) for address in addresses])
-        self._connection, self._is_new = next(self._connections), True
-        self._write_line, self._headers = write_line, {"Authorization": f"Bearer {secret}"}
-
-    def request(self, method: str, path: str, body: object = None, key: str | None = None) -> Any:
-        """Retry a request until it gets a final response. Return the JSON body, or None if the request was refused."""
-        headers = self._headers | ({"Idempotency-Key": key} if key else {})
-        timeout_s = TIMEOUT_S
-        while True:
-            try:
-                self._connection.request(method, path, None if body is None else json.dumps(body), headers)
-                response = self._connection.getresponse()
-                content = response.read()
-                if response.status not in RETRIED:
-                    break
-            except (OSError, HTTPException) as error:
-                timeout_s *= 2 if isinstance(error, TimeoutError) else 1
-            self._connection.close()
-            self._connection, self._is_new = next(self._connections), True
-            self._connection.timeout = timeout_s
-            time.sleep(ORDER_INTERVAL_S)
-        if self._is_new:
-            self._write_line(Line.CONNECTED)
-            if self._connection.sock:
-                self._connection.sock.settimeout(TIMEOUT_S)
-            self._is_new = False
-        if response.status < HTTPStatus.BAD_REQUEST:
-            return json.loads(content)
-        self._write_line(Line.REFUSED, method, path, response.status, content.decode())
-        return None
+"""Initial request timeout."""
 
 
 def main(
@@ -77,7 +36,22 @@ def main(
     ca: str,
 ) -> None:
     """Trade until `stopped`, and then only poll."""
-    client, rng, numbers, query = Gateways(write_line, gateways, secret, ca), random.Random(seed), count(1), ""
+    tls = ssl.create_default_context(cafile=ca)
+    tls.check_hostname = False  # the gateways have their members' certificates, which name no address
+    on_connected = partial(write_line, Line.CONNECTED)
+    client = RetryingHttpClient(
+        gateways, secret, timeout_s=TIMEOUT_S, tls=tls, keeps_alive=True, on_connected=on_connected
+    )
+
+    def request(method: str, path: str, body: object = None, key: str | None = None) -> Any:
+        """Return the body of the final response, or None if the request was refused."""
+        status, content = client.request(method, path, body, key)
+        if status < HTTPStatus.BAD_REQUEST:
+            return content
+        write_line(Line.REFUSED, method, path, status, json.dumps(content))
+        return None
+
+    rng, numbers, query = random.Random(seed), count(1), ""
     while True:
         if stopped.is_set():
             write_line(Line.STOPPED)
@@ -86,9 +60,9 @@ def main(
             body = {"instrument": SYMBOL, "account": account, "quantity": order.quantity, "price": order.price}
             body |= {"side": "buy" if order.is_buy else "sell", "time_in_force": "ioc" if order.is_immediate else "gtc"}
             write_line(Line.SENT, number, time.monotonic_ns())
-            if accepted := client.request("POST", "/orders", body, str(number)):
+            if accepted := request("POST", "/orders", body, str(number)):
                 write_line(Line.ACCEPTED, number, time.monotonic_ns(), accepted["id"])
-        for execution in client.request("GET", f"/executions{query}") or ():
+        for execution in request("GET", f"/executions{query}") or ():
             write_line(Line.EXECUTION, execution["trade_id"], execution["order_id"], execution["quantity"])
             query = f"?{urlencode({'cursor': execution['cursor']})}"
         time.sleep(ORDER_INTERVAL_S)

@@ -1,21 +1,18 @@
 """An HTTP client that polls for its executions."""
 
-import json
-import time
 from collections.abc import Container
-from contextlib import closing
 from decimal import Decimal
 from http import HTTPStatus
-from http.client import HTTPConnection, HTTPException
+from http.client import HTTPException
 from typing import Any
 from urllib.parse import urlencode
 
 from seriatim.engine import TimeInForce
 from seriatim.errors import NodeFailed
+from seriatim.tools.drill.retrying_http import RetryingHttpClient
 from seriatim.tools.drill.years.checker import Holdings, YearsChecker
 from seriatim.tools.drill.years.traders.base import (
     BARRIER,
-    RETRY_S,
     SYMBOL,
     TIMEOUT_S,
     Fill,
@@ -36,7 +33,13 @@ class HttpTrader(Trader):
 
     def __init__(self, account: int, checker: YearsChecker, port: int) -> None:
         super().__init__(account, checker)
-        self._port = port
+        self._client = RetryingHttpClient(
+            [("127.0.0.1", port)],
+            self.name,
+            timeout_s=TIMEOUT_S,
+            retried=[HTTPStatus.SERVICE_UNAVAILABLE],
+            retry_for_s=TIMEOUT_S,
+        )
         self._cursor: str | None = None
 
     def log_on(self) -> None:
@@ -102,22 +105,10 @@ class HttpTrader(Trader):
 
     def _request(self, method: str, path: str, body: object = None, *, expected_errors: Container[str] = ()) -> Any:
         """Return the decoded response. Status 503 means that nothing was executed, so the request is repeated."""
-        deadline = time.monotonic() + TIMEOUT_S
-        while (response := self._send(method, path, body))[0] == HTTPStatus.SERVICE_UNAVAILABLE:
-            if time.monotonic() > deadline:
-                break
-            time.sleep(RETRY_S)
-        status, content = response
+        try:
+            status, content = self._client.request(method, path, body)
+        except (OSError, HTTPException, ValueError) as error:
+            raise NodeFailed(f"{self.name}: {method} {path} failed: {error}") from error
         if status >= HTTPStatus.BAD_REQUEST and content["error"] not in expected_errors:
             raise NodeFailed(f"{self.name}: {method} {path} failed with {status}: {content['message']}")
         return content
-
-    def _send(self, method: str, path: str, body: object) -> tuple[int, Any]:
-        payload = None if body is None else json.dumps(body)
-        try:
-            with closing(HTTPConnection("127.0.0.1", self._port, timeout=TIMEOUT_S)) as connection:
-                connection.request(method, path, payload, {"Authorization": f"Bearer {self.name}"})
-                response = connection.getresponse()
-                return response.status, json.load(response)
-        except (OSError, HTTPException, ValueError) as error:
-            raise NodeFailed(f"{self.name}: {method} {path} failed: {error}") from error
