@@ -25,13 +25,12 @@ from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.process import SupervisedProcess
 from tests.bus.bus_help import COMMAND_HEADER, SMALL_SEGMENTS, flow, instrument, order, popen
 from tests.command_line import output_of, run_main, run_process
-from tests.waiting import wait_for
+from tests.waiting import TIMEOUT_S, wait_for
 
 T = TypeVar("T")
 
 WAL_BYTES = 20 << 20
 """A small WAL size. The record limit, an eighth of the WAL, still fits two maximum-size blocks."""
-BOUND_S = 60.0
 STABLE_TIMEOUT_MS = 4_000
 """Election timeout for tests in which the leader must not change, even if a member stalls for seconds."""
 QUERY_INTERVAL_S = 0.1
@@ -53,13 +52,13 @@ def standby_process(cluster: SupervisedCluster, *options: str) -> SupervisedProc
 
 def client_of(cluster: SupervisedCluster, member: SupervisedMember, **settings: Any) -> Client:
     """A client of one member, over that member's media driver."""
-    return Client(ClientConfig(aeron_dir=member.aeron_dir, key=cluster.key, **{"timeout_s": BOUND_S} | settings))
+    return Client(ClientConfig(aeron_dir=member.aeron_dir, key=cluster.key, **{"timeout_s": TIMEOUT_S} | settings))
 
 
 def cluster_client(cluster: SupervisedCluster) -> Client:
     """A client that follows any change of leader. It uses the current leader's media driver."""
     members = tuple(member.ingress[0] for member in cluster.members)
-    return client_of(cluster, cluster.leader(), members=members, reconnect_s=BOUND_S)
+    return client_of(cluster, cluster.leader(), members=members, reconnect_s=TIMEOUT_S)
 
 
 def wait_queried(query: Callable[[], T | None]) -> T:
@@ -103,7 +102,9 @@ def catch_up_with_a_full_disk(cluster: SupervisedCluster, member: SupervisedMemb
         for pid in peer_services:
             os.kill(pid, signal.SIGSTOP)
         member.start()
-        wait_queried(lambda: query_members(cluster.config, [member.id], tls, BOUND_S)[0].get("state") == "catching up")
+        wait_queried(
+            lambda: query_members(cluster.config, [member.id], tls, TIMEOUT_S)[0].get("state") == "catching up"
+        )
         limits = resource.prlimit(popen(member).pid, resource.RLIMIT_FSIZE, (limit_bytes, resource.RLIM_INFINITY))
     finally:
         for pid in peer_services:
@@ -167,4 +168,4 @@ def check_journals_agree(cluster: SupervisedCluster, seq: int) -> None:
 
 def seriatim(*arguments: object) -> subprocess.CompletedProcess[str]:
     """Run the command in a child process."""
-    return run_process(*arguments, timeout=BOUND_S)
+    return run_process(*arguments, timeout=TIMEOUT_S)

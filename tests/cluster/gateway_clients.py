@@ -22,7 +22,6 @@ from seriatim.gateways.fix.client import FixClient
 from seriatim.schemas import Side, TimeInForce
 from seriatim.tools.drill.retrying_http import RetryingHttpClient
 from tests.bus.bus_help import order
-from tests.cluster.cluster_help import BOUND_S
 from tests.cluster.gateway_venue import GatewayVenue, Site
 from tests.gateways.deployment import order as fix_order
 from tests.gateways.firms import QuickFixThreaded
@@ -91,7 +90,7 @@ class FixBuyer:
 class HttpBuyer:
     """Sends one request at a time. After a failure it retries at the other gateway, and moves its stream there."""
 
-    def __init__(self, ports: Sequence[int], timeout_s: float = BOUND_S) -> None:
+    def __init__(self, ports: Sequence[int], timeout_s: float = TIMEOUT_S) -> None:
         self._timeout_s, gateways = timeout_s, [("127.0.0.1", port) for port in ports]
         self._client = RetryingHttpClient(gateways, KEYS["alice"], timeout_s=timeout_s, retry_for_s=TIMEOUT_S)
         self.sent: list[int] = []
@@ -149,21 +148,21 @@ class FixSubscriber(FixClient):
     """Collects the quantities of an instrument's trades."""
 
     def __init__(self, site: Site, symbol: str) -> None:
-        super().__init__("127.0.0.1", site.fix_market_port, sender="WATCHER", target="SERIATIM", timeout_s=BOUND_S)
+        super().__init__("127.0.0.1", site.fix_market_port, sender="WATCHER", target="SERIATIM", timeout_s=TIMEOUT_S)
         self._request = [(262, 1), (263, 1), (264, 0), (265, 1), (267, 2), (269, 0), (269, 2), (146, 1), (55, symbol)]
         self.trades: list[int] = []
 
     def __enter__(self) -> Self:
         self.log_on()
         self.send("V", self._request)
-        while (message := self.receive(BOUND_S)).get(269) != "0":
+        while (message := self.receive(TIMEOUT_S)).get(269) != "0":
             if message.kind == "Y":  # the feed has yet to list the instrument
                 self.send("V", self._request)
         return self
 
     def read_until(self, quantity: int) -> None:
         while quantity not in self.trades:
-            if (message := self.receive(BOUND_S)).kind == "X":
+            if (message := self.receive(TIMEOUT_S)).kind == "X":
                 self.trades += [int(entry[271]) for entry in entries(message) if entry[269] == "2"]
 
 
@@ -181,7 +180,7 @@ class WebSubscriber(ExitStack):
         assert self._receive()["whole"]
 
     def _receive(self) -> dict[str, Any]:
-        message = json.loads(self._socket.recv(BOUND_S))
+        message = json.loads(self._socket.recv(TIMEOUT_S))
         self.trades += [int(trade["quantity"]) for trade in message.get("trades", [])]
         self.numbers += [trade["number"] for trade in message.get("trades", [])]
         return message

@@ -18,9 +18,9 @@ from seriatim.venue.supervisor.process import SupervisedProcess
 from seriatim.venue.supervisor.services import GatewayProcess
 from seriatim.venue.supervisor.venue import Stage, SupervisedVenue
 from tests.bus.bus_help import instrument
-from tests.cluster.cluster_help import BOUND_S, journal_events, new_cluster
+from tests.cluster.cluster_help import journal_events, new_cluster
 from tests.gateways.http_venue import HttpClient, write_http_config
-from tests.waiting import wait_for
+from tests.waiting import TIMEOUT_S, wait_for
 
 VENUE = '[venue]\ncluster = "cluster/cluster.toml"\nkey-file = "cluster/operator.key"\n'
 
@@ -83,7 +83,7 @@ def gateway_venue(folder: Path, fix_clients: str) -> Iterator[GatewayVenue]:
             dict(enumerate(add(), 1)) for add in (supervised.add_recorders, supervised.add_publishers)
         )
         sites = Site(supervised, "first"), Site(supervised, "second")
-        config = client_config(cluster.config, aeron_dir=sites[1].aeron_dir, key=cluster.key, timeout_s=BOUND_S)
+        config = client_config(cluster.config, aeron_dir=sites[1].aeron_dir, key=cluster.key, timeout_s=TIMEOUT_S)
         venue = GatewayVenue(supervised, cluster, recorders, publishers, sites, config)
         supervised.start(Stage.NODES)
         with Client(config) as operator:

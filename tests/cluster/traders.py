@@ -19,6 +19,7 @@ from seriatim.gateways.fix.client import FixClient
 from tests.bus.bus_help import order
 from tests.gateways.deployment import order as fix_order
 from tests.gateways.http_venue import HttpClient
+from tests.waiting import TIMEOUT_S
 
 IN_FLIGHT = 20
 POLL_S = 0.02
@@ -111,7 +112,7 @@ class LinkTrader(Trader):
 class FixTrader(Trader):
     def __init__(self, port: int, sender: str, **options: Any) -> None:
         super().__init__()
-        self._client = FixClient("127.0.0.1", port, sender=sender, target="SERIATIM", timeout_s=60, **options)
+        self._client = FixClient("127.0.0.1", port, sender=sender, target="SERIATIM", timeout_s=TIMEOUT_S, **options)
         self._client.log_on()
 
     def _send(self, quantity: int) -> None:
@@ -133,7 +134,7 @@ class HttpTrader(Trader):
 
     def __init__(self, port: int, tls: ssl.SSLContext | None = None) -> None:
         super().__init__()
-        self._client = HttpClient(port, tls=tls, timeout_s=60)
+        self._client = HttpClient(port, tls=tls, timeout_s=TIMEOUT_S)
 
     def _send(self, quantity: int) -> None:
         pass

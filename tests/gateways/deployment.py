@@ -23,13 +23,12 @@ from seriatim.tools.testing.node_process import OPTIONS
 from seriatim.venue.supervisor.process import SupervisedProcess
 from seriatim.venue.supervisor.services import SMALL_LOG, GatewayProcess, PublisherProcess
 from seriatim.venue.supervisor.venue import SupervisedVenue
-from tests.waiting import wait_for
+from tests.waiting import TIMEOUT_S, wait_for
 
 CENT, ONE = Decimal(mantissa=1, exponent=-2), Decimal(mantissa=1, exponent=0)
 BUY, SELL = 1, 2
 TIME = "20261224-10:00:00"
 """TransactTime (60) of every order."""
-TIMEOUT_S = 30.0
 LONG_LOOKUP_PROGRAM = (
     "import gc; gc.disable(); from seriatim.gateways.fix import instrument_lookup; "
     f"instrument_lookup.TIMEOUT_S = {TIMEOUT_S}; from seriatim.__main__ import main; main()"
@@ -97,11 +96,11 @@ class Deployment:
 
     def buy(self, price: str) -> None:
         """Buy one lot as the firm BUYER, and log out to confirm receipt of the reports."""
-        with self.client("BUYER", timeout_s=60) as buyer:
+        with self.client("BUYER", timeout_s=TIMEOUT_S) as buyer:
             buyer.send("D", order("buys", BUY, 1, price))
-            while buyer.receive(60).get(39) != "2":
+            while buyer.receive(TIMEOUT_S).get(39) != "2":
                 pass
-            buyer.log_out(60)
+            buyer.log_out(TIMEOUT_S)
 
 
 @contextmanager
@@ -143,7 +142,7 @@ def order(cl_ord_id: str, side: int, quantity: int, price: str, symbol: str = "O
 
 def request(client: FixClient, kind: str, fields: dict[int, Any]) -> Message:
     client.send(kind, fields)
-    return client.receive(60)
+    return client.receive(TIMEOUT_S)
 
 
 def self_signed(folder: Path, name: str, address: str = "127.0.0.1") -> None:
@@ -153,12 +152,12 @@ def self_signed(folder: Path, name: str, address: str = "127.0.0.1") -> None:
     arguments = ["-out", f"{name}.pem", "-subj", f"/CN={name}"]
     for extension in (f"subjectAltName={kind}:{address}", "basicConstraints=critical,CA:FALSE"):
         arguments += ["-addext", extension]
-    subprocess.run([*command, *arguments], cwd=folder, check=True, capture_output=True, timeout=60)
+    subprocess.run([*command, *arguments], cwd=folder, check=True, capture_output=True, timeout=TIMEOUT_S)
 
 
 def log_on(client: FixClient) -> None:
     """Log on, with retries: the node takes a few seconds to notice that the previous gateway is gone."""
-    deadline = time.monotonic() + 30
+    deadline = time.monotonic() + TIMEOUT_S
     while True:
         try:
             return client.log_on()

@@ -21,9 +21,8 @@ import quickfix as fix
 from seriatim.gateways.fix.message import Fields, Message, pairs, pop_message
 from tests import java_programs
 from tests.gateways.quickfix_help import VERSIONS, settings
-from tests.waiting import wait_for
+from tests.waiting import TIMEOUT_S, wait_for
 
-BOUND_S = 30.0
 SPECS = os.environ.get("SERIATIM_FIX_SPECS", "")
 """The directory of QuickFIX's dictionaries, which its wheel lacks. With them QuickFIX validates inbound messages."""
 Groups = Sequence[tuple[int, Fields]]
@@ -227,7 +226,7 @@ def quickfixj_port() -> int:
     """Start the JVM that runs all of this process's QuickFIX/J firms, and return its control port."""
     command = ["java", "-Xmx256m", "-cp", quickfixj_class_path(), "Firm"]
     jvm = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
-    atexit.register(jvm.communicate, timeout=BOUND_S)
+    atexit.register(jvm.communicate, timeout=TIMEOUT_S)
     assert jvm.stdout is not None
     return int(jvm.stdout.readline())
 
@@ -257,7 +256,7 @@ class QuickFixJ(Firm):
     def close(self) -> None:
         with self._control:
             self._control.shutdown(socket.SHUT_WR)
-            self._listener.join(BOUND_S)
+            self._listener.join(TIMEOUT_S)
         assert not self._listener.is_alive(), "the initiator has not stopped"
 
     def renumber(self, next_out: int = 0, next_in: int = 0) -> None:
@@ -279,7 +278,7 @@ def quickfixgo() -> tuple[Path, str]:
 
     def go(*arguments: str) -> str:
         folder = Path(__file__).with_name("quickfixgo")
-        return subprocess.check_output(["go", *arguments], cwd=folder, text=True, timeout=600).strip()
+        return subprocess.check_output(["go", *arguments], cwd=folder, text=True).strip()
 
     program = Path(__file__).parents[2] / "build" / "quickfixgo-firm"
     go("build", "-buildvcs=false", "-o", str(program))
@@ -308,7 +307,7 @@ class QuickFixGo(Firm):
         with self._process as process:
             assert process.stdin is not None
             process.stdin.close()
-            self._listener.join(BOUND_S)
+            self._listener.join(TIMEOUT_S)
             process.kill()
 
     def renumber(self, next_out: int = 0, next_in: int = 0) -> None:

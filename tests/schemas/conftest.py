@@ -56,7 +56,7 @@ def sbe_java(sbe_jar: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterato
     sources = [str(path) for path in folder.rglob("*.java")]
     classes = folder / "classes"
     compiler = ["javac", "-nowarn", "-cp", str(sbe_jar), "-d", str(classes), str(HERE / "SbeJava.java"), *sources]
-    subprocess.run(compiler, check=True, timeout=600, capture_output=True)
+    subprocess.run(compiler, check=True, capture_output=True)
     command = ["java", "-XX:+UseSerialGC", "--add-opens", "java.base/jdk.internal.misc=ALL-UNNAMED", "-cp"]
     command += [f"{sbe_jar}:{classes}", "-Dfile.encoding=UTF-8", "-Dsun.stdout.encoding=UTF-8", "SbeJava"]
     with ExitStack() as stack:

@@ -57,6 +57,8 @@ KILL_INTERVAL_S_MAX = 1.0
 """The longest time between two kills, not counting restarts."""
 VICTIMS_PER_ROUND = 1, 1, 2, 3
 """The number of victims per round is drawn from these."""
+ATTEMPT_S = 30.0
+"""Time after which a trader repeats a request that the network may have dropped."""
 FINISH_S = 120.0
 """The timeout of each wait at the end of a run."""
 
@@ -79,7 +81,9 @@ class Trader(threading.Thread):
         super().__init__(name=who, daemon=True)
         self.orders: list[int] = []
         self._executions: dict[int, dict[str, Any]] = {}
-        self._client = RetryingHttpClient([(DESK, port)], KEYS[who], timeout_s=30, retried={*OUTAGE, 429}, tls=tls)
+        self._client = RetryingHttpClient(
+            [(DESK, port)], KEYS[who], timeout_s=ATTEMPT_S, retried={*OUTAGE, 429}, tls=tls
+        )
         self._random, self._stop_requested, self._repeated_batches = random.Random(seed), threading.Event(), 0
 
     @property

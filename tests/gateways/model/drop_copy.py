@@ -9,7 +9,8 @@ from seriatim.gateways.fix.message import Message
 from tests.gateways.deployment import log_on
 from tests.gateways.model.choices import Choices
 from tests.gateways.model.fix_trader import ENVELOPE, FixTrader, PipeliningClient
-from tests.gateways.model.history import TIMEOUT_S, History, Mismatch
+from tests.gateways.model.history import History, Mismatch
+from tests.waiting import TIMEOUT_S
 
 COMMON_TAGS = 1, 6, 11, 14, 17, 31, 32, 37, 38, 41, 44, 54, 55, 60, 151
 """The fields that are the same in every FIX version."""

@@ -13,7 +13,8 @@ from seriatim.gateways.fix.message import Message
 from tests.gateways.model.book import Book, Order
 from tests.gateways.model.choices import Choices
 from tests.gateways.model.fix_model import CANCEL, NEW, REPLACE, SIDES, STATUS, Expected, FixModel, Request
-from tests.gateways.model.history import RETRY_S, TIMEOUT_S, History, Mismatch
+from tests.gateways.model.history import RETRY_S, History, Mismatch
+from tests.waiting import TIMEOUT_S
 
 IDS_REUSED = 20
 """A reused ClOrdID is drawn from this many most recent ones."""

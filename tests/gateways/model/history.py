@@ -3,8 +3,6 @@
 from collections import Counter
 from collections.abc import Collection
 
-TIMEOUT_S = 60.0
-"""The timeout of every wait. No check depends on speed, so it is far above what a busy machine needs."""
 RETRY_S = 0.02
 LINES_SHOWN = 24
 

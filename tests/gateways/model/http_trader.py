@@ -17,8 +17,9 @@ from tests.gateways.http_venue import KEYS
 from tests.gateways.market_venue import open_socket
 from tests.gateways.model.book import TICK_SIZES, Book, Order
 from tests.gateways.model.choices import MID_PRICE, RECENT, Choices
-from tests.gateways.model.history import RETRY_S, TIMEOUT_S, History, Mismatch, Stalled
+from tests.gateways.model.history import RETRY_S, History, Mismatch, Stalled
 from tests.gateways.model.http_model import HttpModel, Request, contains, serial_order, view
+from tests.waiting import TIMEOUT_S
 
 Response = tuple[int, Any]
 QUOTES = 60

@@ -17,8 +17,7 @@ from seriatim.venue.supervisor.services import SMALL_LOG, GatewayProcess
 from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests.gateways.http_venue import write_http_config
 from tests.gateways.model.book import TICK_SIZES
-from tests.gateways.model.history import TIMEOUT_S
-from tests.waiting import wait_for
+from tests.waiting import TIMEOUT_S, wait_for
 
 INSTRUMENT_IDS = {"OAK": 5, "ELM": 6}
 DUPLICATE_ID = 9
