@@ -23,11 +23,10 @@ import pyarrow.parquet as pq
 from seriatim._common.closeable import Closeable
 from seriatim.errors import ConfigError
 from seriatim.journal.format.layout import LOST_AND_FOUND
+from seriatim.sinks.formats import PARQUET_FORMAT
 from seriatim.sinks.store import StoreUnavailable
 
 MANIFEST, STAGED, REPLACED = "place.json", "staged", "staged/replaced"
-FORMAT = 2
-"""Format 1 has no `format`, `epochs`, `commit` or `removals` in its manifest."""
 COMPRESSION = "zstd"
 _AT_FDCWD, _RENAME_EXCHANGE = -100, 2
 
@@ -40,7 +39,7 @@ class ParquetDirectory(Closeable):
         self.folder, self._fd = folder, _lock(folder)
         try:
             self.manifest = self._read_manifest() or self._initialize(initial)
-            if self.manifest.get("format", 1) > FORMAT:
+            if self.manifest.get("format", 1) > PARQUET_FORMAT:
                 raise ConfigError(f"{folder} was written by a later release; use that release's `seriatim sink`")
             os.fsync(self._fd)  # the last writer may have stopped before its manifest was durable
             self._complete()
@@ -74,7 +73,7 @@ class ParquetDirectory(Closeable):
             moves.append(path)
         # This also syncs the previous commit's moves, which the new manifest no longer lists.
         self._sync()
-        steps = {"format": FORMAT, "commit": number, "moves": moves, "removals": list(removals)}
+        steps = {"format": PARQUET_FORMAT, "commit": number, "moves": moves, "removals": list(removals)}
         self.manifest = self._write_manifest({**self.manifest, **changes, **steps})
         self._complete()
 
@@ -103,7 +102,7 @@ class ParquetDirectory(Closeable):
     def _initialize(self, initial: Mapping[str, Any]) -> dict[str, Any]:
         if set(os.listdir(self.folder)) - {f"{MANIFEST}.new", LOST_AND_FOUND}:
             raise ConfigError(f"{self.folder} contains other files; use a new directory")
-        return self._write_manifest({**initial, "format": FORMAT, "commit": 0, "moves": []})
+        return self._write_manifest({**initial, "format": PARQUET_FORMAT, "commit": 0, "moves": []})
 
     def _read_manifest(self) -> dict[str, Any] | None:
         try:

@@ -24,6 +24,7 @@ from seriatim.errors import ConfigError
 from seriatim.recorder.event_log import Events
 from seriatim.sinks import history
 from seriatim.sinks import redis_values as values
+from seriatim.sinks.formats import REDIS_FORMAT
 from seriatim.sinks.redis_connection import Node, cluster_nodes, connect, location_of, translated_errors
 from seriatim.sinks.redis_script import execute_as_script
 from seriatim.sinks.redis_values import Entry, Order
@@ -48,8 +49,6 @@ CHECKPOINT, INSTRUMENTS, POSITIONS, ORDER_KEY_PREFIX = (
 )
 STREAMS = {PREFIX + name: columns_of for name, columns_of in history.TABLES.items()}
 ORDERS = PREFIX + "orders"
-FORMAT = 2
-"""Format 1 has no `format`, `epochs`, `restores` or `taking_back` field in `CHECKPOINT`."""
 IDS_PER_RESTORE = 10**15
 """More seqs than a journal reaches in 30 years at a million per second."""
 CHUNK = 1_000
@@ -95,7 +94,7 @@ class RedisStore(Closeable):
         fields = self._redis.hgetall(CHECKPOINT)
         if fields.get("journal", self._journal) != self._journal:
             raise ConfigError("this Redis database belongs to another journal: use another server or database")
-        if int(fields.get("format", 1)) > FORMAT:
+        if int(fields.get("format", 1)) > REDIS_FORMAT:
             raise ConfigError("this Redis database was written by a later release; use that release's `seriatim sink`")
         self.checkpoint, self._restores = _checkpoint_of(fields), int(fields.get("restores", 0))
         self._instruments = values.parse_instruments(self._redis.hgetall(INSTRUMENTS))
@@ -235,7 +234,7 @@ class RedisStore(Closeable):
         return self._restores * IDS_PER_RESTORE + seq, event
 
     def _set_checkpoint(self, pipe: Any, checkpoint: Checkpoint) -> None:
-        pipe.hset(CHECKPOINT, mapping={"format": FORMAT, "journal": self._journal, **checkpoint._asdict()})
+        pipe.hset(CHECKPOINT, mapping={"format": REDIS_FORMAT, "journal": self._journal, **checkpoint._asdict()})
 
     def reset(self, baseline: Baseline) -> None:
         """Remove the entries from the baseline's seq on, and replace all hashes. Repeatable after a crash.
@@ -309,7 +308,7 @@ class RedisStore(Closeable):
             pipe.multi()
             for name in STREAMS:
                 pipe.xadd(name, {"what": "restored", "last_seq": last_seq}, id=f"{first_part}-0")
-            pipe.hset(CHECKPOINT, mapping={"format": FORMAT, "restores": restores, "taking_back": first_lost_seq})
+            pipe.hset(CHECKPOINT, mapping={"format": REDIS_FORMAT, "restores": restores, "taking_back": first_lost_seq})
             pipe.execute()
         self._restores = restores
 

@@ -11,6 +11,7 @@ from seriatim.engine.state import snapshot
 from seriatim.journal.format import layout as journal
 from seriatim.recorder.event_log import layout as event_log
 from seriatim.schemas.messages import SCHEMA
+from seriatim.sinks.formats import PARQUET_FORMAT, REDIS_FORMAT
 from seriatim.sinks.postgres_schema import MIGRATIONS
 
 SOURCE_ROOT = Path(__file__).parents[1]
@@ -45,5 +46,7 @@ def _format_versions() -> dict[str, int]:
         "seal": seal.VERSION,
         "schema": SCHEMA.version,
         "logic": LOGIC_VERSION,
+        "Parquet": PARQUET_FORMAT,
+        "Redis": REDIS_FORMAT,
         "PostgreSQL migrations": len(MIGRATIONS),
     }
