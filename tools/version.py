@@ -5,9 +5,9 @@ from importlib.metadata import version
 from pathlib import Path
 
 from seriatim import _build
+from seriatim._core import formats
 from seriatim.dataset.seal import statement as seal
 from seriatim.engine import LOGIC_VERSION
-from seriatim.engine.state import snapshot
 from seriatim.journal.format import layout as journal
 from seriatim.recorder.event_log import layout as event_log
 from seriatim.schemas.messages import SCHEMA
@@ -41,11 +41,15 @@ def _format_versions() -> dict[str, int]:
     """The newest version of each format."""
     return {
         "journal": journal.NEWEST_FORMAT,
+        "write-ahead log": formats.WRITE_AHEAD_LOG,
         "event log": event_log.FORMAT,
-        "snapshots": max(snapshot.FORMAT_VERSIONS),
+        "snapshots": formats.SNAPSHOT,
+        "publisher snapshots": formats.PUBLISHER_SNAPSHOT,
+        "checkpoints": formats.CHECKPOINT,
         "seal": seal.VERSION,
         "schema": SCHEMA.version,
         "logic": LOGIC_VERSION,
+        "peer wire": formats.PEER_WIRE,
         "Parquet": PARQUET_FORMAT,
         "Redis": REDIS_FORMAT,
         "PostgreSQL migrations": len(MIGRATIONS),

@@ -11,6 +11,8 @@ pub const HEADER_BYTES: usize = 128;
 pub const PREFIX_BYTES: usize = size_of::<u32>();
 
 const MAGIC: &[u8; 16] = b"seriatim wal 1\0\0";
+/// The format version, which is the digit in the magic bytes.
+pub const FORMAT_VERSION: u8 = MAGIC["seriatim wal ".len()] - b'0';
 const FILE_HEADER_BYTES: usize = 36;
 const MEMBERSHIP_OFFSET: usize = 64;
 const PARTICIPANTS_OFFSET: usize = MEMBERSHIP_OFFSET + MEMBERSHIP_BYTES;

@@ -41,7 +41,7 @@ pub use history::{HistorySnapshot, PriceHistory};
 pub use listing::{Listing, Terms};
 pub use message::{EventPosition, Indication, Message, Statistics};
 pub use packet::Packetizer;
-pub use publisher_state::{load, save};
+pub use publisher_state::{FORMAT_VERSION as SNAPSHOT_FORMAT_VERSION, load, save};
 pub use receiver::{Gap, Receiver};
 pub use snapshot::snapshot;
 pub use update::Update;

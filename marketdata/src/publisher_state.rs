@@ -17,7 +17,8 @@ use engine::snapshot::{Reader, Sections, SnapshotError, Writer};
 
 /// Magic bytes of a publisher's snapshot.
 pub const MAGIC: [u8; 8] = *b"SRTMPUBL";
-const FORMAT_VERSION: u32 = 2;
+/// The format version of a new snapshot.
+pub const FORMAT_VERSION: u32 = 2;
 
 const NUMBERS: [u8; 4] = *b"NUMB";
 const BOOKS: [u8; 4] = *b"BOOK";

@@ -9,6 +9,8 @@ use std::collections::BTreeMap;
 /// The versions of the encoding.
 const WITHOUT_COSTS: u8 = 1;
 const WITH_COSTS: u8 = 2;
+/// The newest version of the encoding.
+pub const FORMAT_VERSION: u8 = WITH_COSTS;
 
 /// Maximum executions per checkpoint: enough that a polling client can resume after a restore.
 pub const EXECUTIONS_KEPT: usize = 100;

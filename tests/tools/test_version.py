@@ -46,8 +46,7 @@ def test_the_upgrade_page_lists_the_formats_of_this_release():
     header, _, *rows = ([cell.strip() for cell in line.strip("|").split("|")] for line in table.splitlines())
     listed = {row[0]: row[header.index(RELEASE)] for row in rows}
     formats = {name: value for name, value in details().items() if name not in ("commit", "profile")}
-    assert formats
-    assert formats.items() <= listed.items()
+    assert formats == listed
 
 
 @pytest.mark.parametrize(("built", "shown"), [("0123abc", "0123abc"), ("", "unknown")])

@@ -14,6 +14,7 @@ mod dump;
 mod engine;
 pub mod error;
 mod fix;
+mod formats;
 mod http_market;
 mod http_orders;
 mod importing;
@@ -56,6 +57,8 @@ mod seriatim_core {
     use super::engine::engine;
     #[pymodule_export]
     use super::fix::fix;
+    #[pymodule_export]
+    use super::formats::formats;
     #[pymodule_export]
     use super::http_market::http_market;
     #[pymodule_export]

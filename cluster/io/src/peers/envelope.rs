@@ -6,9 +6,10 @@ use cluster::ports::Lane;
 
 /// Length of an envelope.
 pub const ENVELOPE_BYTES: usize = 48;
-/// The protocol's name and version.
+/// The protocol's name.
 const MAGIC: [u8; 6] = *b"SRPEER";
-const VERSION: u8 = 1;
+/// The protocol's version.
+pub const VERSION: u8 = 1;
 const BLOCKS_FLAG: u8 = 1;
 const REPLY_FLAG: u8 = 2;
 
