@@ -8,6 +8,9 @@ find_program(CARGO cargo REQUIRED)
 # The profiles are those of Cargo.toml; pyproject.toml selects one.
 if (SERIATIM_PROFILE STREQUAL "quick")
     set(CMAKE_C_FLAGS_RELEASE "-O1 -DNDEBUG")
+    set_source_files_properties(${CMAKE_BINARY_DIR}/_native.c PROPERTIES COMPILE_OPTIONS -O0)
+    # As in tests/cargo.py. The build backend sets CC, and Cargo compiles ring and its dependents again if it changes.
+    set(CARGO ${CMAKE_COMMAND} -E env --unset=CC ${CARGO})
 elseif (NOT SERIATIM_PROFILE STREQUAL "release")
     message(FATAL_ERROR "SERIATIM_PROFILE is '${SERIATIM_PROFILE}'; set it to quick or release")
 endif ()
@@ -62,7 +65,11 @@ target_link_options(_native PRIVATE -Wl,--exclude-libs,ALL -Wl,--gc-sections)
 set_property(TARGET _native APPEND PROPERTY LINK_DEPENDS ${RUST_LIBRARY})
 install(TARGETS _native DESTINATION seriatim)
 
-file(CONFIGURE OUTPUT _build.py CONTENT "PROFILE = \"${SERIATIM_PROFILE}\"\n")
+if (EXISTS ${CMAKE_SOURCE_DIR}/.git) # an unpacked source distribution may lie in another project's repository
+    execute_process(COMMAND git rev-parse --short HEAD WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}
+        OUTPUT_VARIABLE COMMIT OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET)
+endif ()
+file(CONFIGURE OUTPUT _build.py CONTENT "PROFILE = \"${SERIATIM_PROFILE}\"\nCOMMIT = \"${COMMIT}\"\n")
 install(FILES ${CMAKE_BINARY_DIR}/_build.py DESTINATION seriatim)
 
 # --- The library that `seriatim drill power` preloads into a node ----------------------------------------------------

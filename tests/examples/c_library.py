@@ -1,6 +1,5 @@
 """Builds the Rust and C clients, and calls the C library through its header."""
 
-import json
 import os
 import re
 import subprocess
@@ -11,24 +10,16 @@ import cffi
 import numpy as np
 
 from seriatim.engine import COMMAND, EVENT
+from tests import cargo
 
 ROOT = Path(__file__).parents[2]
 INCLUDE = ROOT / "client/c/include"
 
 
 def build() -> tuple[Path, Path]:
-    """Build the Rust example and the C library, and return their paths.
-
-    The options select the same crate features as `test_cargo.py`, so that each crate is compiled once for both.
-    """
-    command = ["cargo", "build", "--locked", "--workspace", "--example=trade", "--test=header"]
-    command.append("--message-format=json-render-diagnostics")
-    environment = {**os.environ, "CARGO_INCREMENTAL": "0"}
-    result = subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True, check=False)
-    assert result.returncode == 0, result.stderr
-    files = [Path(name) for line in result.stdout.splitlines() for name in json.loads(line).get("filenames", ())]
-    by_name = {file.name: file for file in files}
-    return by_name["trade"], by_name["libseriatim_c.so"]
+    """Build the Rust example and the C library, and return their paths."""
+    files = cargo.build("--example=trade", "--lib")
+    return files["trade"], files["libseriatim_c.so"]
 
 
 class Failure(Exception):

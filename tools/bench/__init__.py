@@ -4,6 +4,7 @@ from pathlib import Path
 
 import click
 
+from seriatim._build import PROFILE
 from seriatim.tools.bench import (
     aeron,
     campaign,
@@ -62,6 +63,14 @@ def command(
             headline.show(headline.measure(seconds, scratch, core, with_peers), as_json)
     elif core is not None or with_peers:
         raise click.UsageError(f"options of {context.invoked_subcommand} must come after its name")
+
+
+@command.result_callback()
+def warn_of_profile(_result: object, **_options: object) -> None:
+    """Say below the figures that they are not those of a wheel."""
+    if PROFILE != "release":
+        click.echo(f"These figures are from a slower build, with the profile `{PROFILE}`.", err=True)
+        click.echo("To compare or publish figures, run `make setup PROFILE=release` first.", err=True)
 
 
 for benchmark in (

@@ -5,15 +5,18 @@ import platform
 from pathlib import Path
 from typing import Any
 
+from seriatim._build import PROFILE
+
 
 def machine() -> dict[str, Any]:
-    """Cores, processor, memory, kernel, Python and load of this machine."""
+    """Cores, processor, memory, kernel, Python, build profile and load of this machine."""
     return {
         "cores": os.cpu_count(),
         "processor": _proc_field("/proc/cpuinfo", "model name") or platform.machine(),
         "memory_gib": round(os.sysconf("SC_PAGE_SIZE") * os.sysconf("SC_PHYS_PAGES") / 2**30, 1),
         "kernel": platform.release(),
         "python": platform.python_version(),
+        "profile": PROFILE,
         "load_1min": round(os.getloadavg()[0], 2),
     }
 

@@ -473,6 +473,7 @@ LABELS = {
     "machine.memory_gib": Label("machine: memory", "GiB"),
     "machine.kernel": Label("machine: kernel"),
     "machine.python": Label("machine: Python"),
+    "machine.profile": Label("machine: build profile"),
     "machine.load_1min": Label("machine: load over 1 minute"),
 }
 

@@ -146,7 +146,7 @@ fn check_assigned(rows: &[AssignedRange], logic_version: u32) -> Result<Vec<Assi
 
 fn allocation_error(orders: u32) -> Error {
     let message =
-        format!("cannot allocate {orders} live orders of at least 64 bytes each; ask for fewer (--room-orders)");
+        format!("cannot allocate {orders} live orders of at least 64 bytes each; ask for fewer (--preallocate-orders)");
     Error::new(Code::InvalidArgument, message)
 }
 

@@ -21,7 +21,6 @@ from tests.gateways.model.run import QUICK_STEPS
 ROOT = Path(__file__).resolve().parents[3]
 BUILD = ROOT / "build" / "model-mutants"
 VARIABLE = "SERIATIM_MUTANT"
-QUICK_PROFILE = {"LTO": "off", "CODEGEN_UNITS": "64", "INCREMENTAL": "true", "OPT_LEVEL": "1", "DEBUG": "0"}
 FAILURE = re.compile(r"^seed \d+, step (\d+);", re.MULTILINE)
 
 
@@ -51,9 +50,7 @@ def build() -> None:
     (packages,) = (BUILD / "venv").glob("lib/*/site-packages")
     (packages / "dependencies.pth").write_text(sysconfig.get_path("purelib"))
     command = [sys.executable, "-m", "pip", "install", "--quiet", "--no-deps", "--target", str(packages), str(source)]
-    command += ["--config-settings", "cmake.build-type=Debug"]
-    profile = {f"CARGO_PROFILE_RELEASE_{name}": value for name, value in QUICK_PROFILE.items()}
-    subprocess.run(command, env={**os.environ, **profile}, check=True)
+    subprocess.run(command, env={**os.environ, "SERIATIM_PROFILE": "quick"}, check=True)
 
 
 def first_failure(mutant: str, seed: int) -> str | None:
