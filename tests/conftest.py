@@ -15,6 +15,7 @@ from xdist.scheduler import LoadFileScheduling
 from seriatim._common.log import Log, emit_to_structlog
 from seriatim.venue.supervisor.process import SupervisedProcess
 from tests.bus.bus_help import external_driver
+from tests.fork_server import ForkServer
 
 CLUSTER_TESTS = "tests/cluster/"
 FIXED_PORT_TESTS = (
@@ -50,6 +51,7 @@ def pytest_configure() -> None:
     for number, handler in ((signal.SIGHUP, lambda *_: None), (signal.SIGINT, signal.default_int_handler)):
         if signal.getsignal(number) is signal.SIG_IGN:
             signal.signal(number, handler)
+    ForkServer().install()
 
 
 def pytest_sessionstart(session: pytest.Session) -> None:

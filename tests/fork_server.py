@@ -1,0 +1,179 @@
+"""Starts supervised `seriatim` processes by forking an interpreter that has already imported them.
+
+Imports take most of the processor time of a short-lived node, and the tests start thousands. A forked process is an
+ordinary child of its caller, with its own command line, environment and streams. Any other command line, and any
+setting that a new interpreter would read at its start, gets a new interpreter.
+"""
+
+import ctypes
+import gc
+import inspect
+import json
+import os
+import resource
+import runpy
+import socket
+import subprocess
+import sys
+import threading
+import time
+from importlib import import_module
+from pathlib import Path
+from typing import Any
+
+PRELOADED = (
+    *(f"seriatim.tools.{name}" for name in ("main", "node", "driver", "recorder", "marketdata", "gateway", "sink")),
+    *(f"seriatim.gateways.{name}" for name in ("fix.gateway", "http.server")),
+    "seriatim.cluster.member",
+    "seriatim.sinks.runner",
+)
+READ_AT_START = "LD_", "GLIBC_", "MALLOC_", "PYTHON", "AERON_DIR", "LANG", "LC_", "TZ"
+"""Prefixes of the environment variables that the loader, the interpreter or an import reads."""
+LIMITS = sorted({value for name, value in vars(resource).items() if name.startswith("RLIMIT_")})
+COMMAND_LINE_BYTES = 4096
+REQUEST_BYTES = 1 << 17
+PR_SET_CHILD_SUBREAPER = 36
+
+execute_child = subprocess.Popen._execute_child  # type: ignore[attr-defined]
+
+
+def inherited_state(environment: dict[str, str]) -> object:
+    """The settings that a new process would take from its caller, and that a forked one takes from the server."""
+    variables = {name: value for name, value in environment.items() if name.startswith(READ_AT_START)}
+    umask = next(line for line in Path("/proc/self/status").read_text().splitlines() if line.startswith("Umask"))
+    namespaces = [os.readlink(f"/proc/thread-self/ns/{name}") for name in ("net", "mnt", "ipc", "uts")]
+    limits = [*map(resource.getrlimit, LIMITS)]
+    return variables, namespaces, limits, os.sched_getaffinity(0), os.nice(0), os.geteuid(), umask
+
+
+class ForkServer:
+    """The caller's side. The server starts with the first request, and exits when its caller does."""
+
+    def __init__(self, connection: socket.socket | None = None) -> None:
+        self._connection, self._pid, self._lock = connection, os.getpid(), threading.Lock()
+        self._state = inherited_state(dict(os.environ))
+
+    def install(self) -> None:
+        """Serve this process's calls of `subprocess.Popen`."""
+        signature = inspect.signature(execute_child)
+
+        def execute(process: Any, *arguments: Any) -> None:
+            call = signature.bind(process, *arguments).arguments
+            if not self._can_fork(call):
+                return execute_child(process, *arguments)
+            sys.audit("subprocess.Popen", sys.executable, call["args"], call["cwd"], call["env"])
+            process.pid, process._child_created = self._fork(call), True
+            ends = "p2cread", "p2cwrite", "c2pread", "c2pwrite", "errread", "errwrite"
+            return process._close_pipe_fds(*(call[name] for name in ends))
+
+        subprocess.Popen._execute_child = execute  # type: ignore[attr-defined]
+
+    def _can_fork(self, call: dict[str, Any]) -> bool:
+        command = call["args"]
+        if call["shell"] or not isinstance(command, list | tuple) or [*command[:2]] != [sys.executable, "-m"]:
+            return False
+        is_supervised = command[2].startswith("seriatim.") or (command[2] == "seriatim" and "--with-parent" in command)
+        is_plain = [call[name] for name in ("preexec_fn", "uid", "gid", "umask")] == [None, None, None, -1]
+        state = inherited_state(call["env"] or dict(os.environ))
+        return is_supervised and is_plain and self._pid == os.getpid() and state == self._state
+
+    def _fork(self, call: dict[str, Any]) -> int:
+        streams = enumerate(call[name] for name in ("p2cread", "c2pwrite", "errwrite"))
+        files = {number: number if given == -1 else given for number, given in streams}
+        files |= {number: number for number in call["pass_fds"]}
+        request = {
+            "command": [*map(os.fsdecode, call["args"])],
+            "environment": call["env"] or dict(os.environ),
+            "directory": os.path.abspath(call["cwd"] or "."),
+            "new_session": call["start_new_session"],
+            "group": call["process_group"],
+            "descriptors": [*files],
+        }
+        with self._lock:
+            self._connection = self._connection or self._start()
+            # The server forks twice, and this process adopts the orphan; see prctl(2).
+            ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 1)
+            try:
+                socket.send_fds(self._connection, [json.dumps(request).encode()], [*files.values()])
+                return int(self._connection.recv(32))
+            except BaseException:  # such as an interrupt, after which the next request would get this one's response
+                self._connection.close()
+                self._connection = None
+                raise
+            finally:
+                ctypes.CDLL(None).prctl(PR_SET_CHILD_SUBREAPER, 0)
+
+    def _start(self) -> socket.socket:
+        ours, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
+        with theirs:
+            command = [sys.executable, "-P", __file__, str(theirs.fileno()), " " * COMMAND_LINE_BYTES]
+            streams = {"stdin": subprocess.DEVNULL, "stdout": subprocess.DEVNULL}
+            self._server = subprocess.Popen(command, pass_fds=[theirs.fileno()], **streams)
+        return ours
+
+
+def serve(connection: socket.socket) -> list[str]:
+    """Fork a process for each request. Returns only in those, with the command line to run."""
+    while True:
+        message, received, _, _ = socket.recv_fds(connection, REQUEST_BYTES, 16)
+        if not message:
+            os._exit(0)
+        if not (intermediate := os.fork()):
+            intermediate = os.getpid()
+            if os.fork():
+                os._exit(0)
+            while os.getppid() == intermediate:
+                time.sleep(0.0002)
+            return become(json.loads(message), received, connection)
+        os.waitpid(intermediate, 0)
+        for descriptor in received:
+            os.close(descriptor)
+
+
+def become(request: dict[str, Any], received: list[int], connection: socket.socket) -> list[str]:
+    """Take on the requested settings, and report this process to its new parent."""
+    if request["new_session"]:
+        os.setsid()
+    elif request["group"] >= 0:
+        os.setpgid(0, request["group"])
+    os.chdir(request["directory"])
+    os.environ.clear()
+    os.environ.update(request["environment"])
+    start, end = map(int, Path("/proc/self/stat").read_text().rpartition(")")[2].split()[45:47])
+    title = b"\0".join(map(os.fsencode, request["command"]))[: end - start - 1]
+    ctypes.memmove(start, title.ljust(end - start, b"\0"), end - start)  # what /proc/PID/cmdline shows
+    with connection:
+        connection.send(str(os.getpid()).encode())
+    spare = max(*received, *request["descriptors"]) + 1  # first out of each other's way
+    for index, descriptor in enumerate(received):
+        os.dup2(descriptor, spare + index)
+        os.close(descriptor)
+    for index, descriptor in enumerate(request["descriptors"]):
+        os.dup2(spare + index, descriptor)
+        os.close(spare + index)
+    return request["command"]
+
+
+def main() -> None:
+    gc.disable()
+    for name in PRELOADED:
+        import_module(name)
+    gc.freeze()
+    gc.enable()
+    command = serve(socket.socket(fileno=int(sys.argv[1])))
+    if "--member" in command:  # a member starts its peer service, and can only adopt its own descendants
+        ours, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
+        if os.fork():
+            theirs.close()
+            ForkServer(ours).install()
+        else:
+            ours.close()
+            for stream in (0, 1, 2):
+                os.dup2(os.open(os.devnull, os.O_RDWR), stream)
+            command = serve(theirs)
+    sys.argv = command[2:]
+    runpy.run_module(command[2], run_name="__main__", alter_sys=True)
+
+
+if __name__ == "__main__":
+    main()
