@@ -6,6 +6,8 @@ import pytest
 
 from seriatim.tools.bench import aeron as bench
 
+pytestmark = pytest.mark.soak
+
 
 def test_the_benchmark_reports_python_beside_native_for_ipc_and_udp(capsys: pytest.CaptureFixture[str]) -> None:
     bench.main(seconds=0.8, json=True)

@@ -37,6 +37,7 @@ with driver, Aeron(driver, driver_timeout_ms=5_000, keepalive_interval_ms=10) as
 """
 
 
+@pytest.mark.smoke
 @needs_libfaketime
 @pytest.mark.parametrize("mode", ["SHARED", "DEDICATED"])
 def test_a_driver_and_a_client_survive_any_step_and_keep_wall_clock_heartbeats(tmp_path: Path, mode: str):
@@ -78,6 +79,7 @@ with driver, CncFile(driver.dir) as file:
 """
 
 
+@pytest.mark.smoke
 @needs_libfaketime
 def test_a_client_waits_for_a_driver_that_applies_a_step_late_but_not_for_a_dead_one(tmp_path: Path):
     run(LATE_DRIVER_PROGRAM, tmp_path)

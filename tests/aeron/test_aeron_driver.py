@@ -88,6 +88,7 @@ with MediaDriver() as driver, Aeron(driver) as aeron:
 """
 
 
+@pytest.mark.system
 def test_an_idle_driver_and_client_park() -> None:
     with subprocess.Popen(
         [sys.executable, "-c", IDLE_PROGRAM], stdin=subprocess.PIPE, stdout=subprocess.PIPE

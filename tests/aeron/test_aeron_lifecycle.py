@@ -201,6 +201,7 @@ wait_for(lambda: rounds[0] > 1000)
 """)
 
 
+@pytest.mark.system
 def test_closing_while_other_threads_are_in_a_call_is_safe() -> None:
     check("""
 with MediaDriver(ipc_term_length_bytes=65536) as driver:
@@ -236,6 +237,7 @@ with MediaDriver(ipc_term_length_bytes=65536) as driver:
 """)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("target", ["subscription", "publication", "aeron", "driver"])
 def test_a_handler_may_close_any_object(target: str) -> None:
     check(f"""

@@ -78,6 +78,7 @@ with Aeron(sys.argv[1], driver_timeout_ms=2_000) as aeron:
 """
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("first", ["driver", "client"])
 def test_driver_and_client_survive_a_paused_machine(tmp_path: Path, first: str) -> None:
     """The pause exceeds both liveness timeouts, as when a virtual machine is migrated."""

@@ -65,6 +65,7 @@ def transfer_in_namespace(mtu: int, sender_offloads: bool, receiver_offloads: bo
     return json.loads(result.stdout)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("receiver_offloads", [True, False])
 def test_runs_of_datagrams_cross_the_stack_as_one_packet(receiver_offloads: bool):
     counts = transfer_in_namespace(1_500, True, receiver_offloads)

@@ -1,6 +1,9 @@
 """A subscription that several threads use."""
 
+import pytest
 from aeron_help import run_program
+
+pytestmark = pytest.mark.system
 
 PUBLICATIONS_COME_AND_GO = """
 import threading, time

@@ -38,6 +38,7 @@ def test_a_channel_can_be_reused_while_the_driver_is_still_closing_it(driver: Me
             other.add_subscription(channel, 1).close()
 
 
+@pytest.mark.system
 def test_messages_flow_while_the_driver_allocates_a_log_buffer() -> None:
     large = f"aeron:ipc?term-length={256 << 20}|sparse=false"
     with MediaDriver() as driver, Aeron(driver) as aeron, Aeron(driver, driver_timeout_ms=120_000) as other:
@@ -81,8 +82,9 @@ with MediaDriver(os.environ["FOLDER"]) as driver, Aeron(driver, driver_timeout_m
 """
 
 
+@pytest.mark.system
 def test_a_driver_accepts_more_connections_at_once_than_its_conductor_can_queue(tmp_path: Path) -> None:
-    result = run_program(CONNECTION_BURST, 120, FOLDER=str(tmp_path / "driver"))  # a deadlocked driver cannot be closed
+    result = run_program(CONNECTION_BURST, FOLDER=str(tmp_path / "driver"))  # a deadlocked driver cannot be closed
     assert result.returncode == 0, result.stderr
 
 

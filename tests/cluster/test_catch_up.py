@@ -164,6 +164,7 @@ def corrupt(members: Members, member: int, index: int) -> bytes:
     return bytes(data)
 
 
+@pytest.mark.system
 def test_packed_blocks_and_signed_skips_are_copied_from_a_follower(members: Members, events: list[str]):
     members.store(1, 5)
     for member in (2, 3):
@@ -185,6 +186,7 @@ def test_packed_blocks_and_signed_skips_are_copied_from_a_follower(members: Memb
         assert meta.skips() == {50: skips[50]}
 
 
+@pytest.mark.system
 def test_a_block_is_never_stored_without_its_skip_even_if_the_source_is_copying_too(
     members: Members, monkeypatch: pytest.MonkeyPatch
 ):
@@ -210,6 +212,7 @@ def test_a_block_is_never_stored_without_its_skip_even_if_the_source_is_copying_
     recover_replica(members.config(1), None)[0].close()
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("fault", ["corrupt", "behind", "stalled", "truncated"])
 def test_another_source_is_used_if_the_follower_cannot_supply_the_blocks(
     members: Members, fault: str, events: list[str], monkeypatch: pytest.MonkeyPatch
@@ -282,6 +285,7 @@ def resume(members: Members, state: Path) -> None:
     members.catch_up()
 
 
+@pytest.mark.system
 def test_catch_up_from_the_newest_valid_snapshot_survives_a_crash_at_any_step(members: Members):
     members.store(1, 15)
     members.store(2, BLOCKS)
@@ -322,6 +326,7 @@ def test_repair_of_damaged_and_missing_segments_survives_a_crash_at_any_step(mem
         members.assert_recovers()
 
 
+@pytest.mark.system
 def test_repair_of_the_last_segments_reaches_the_write_ahead_log_although_the_first_source_lags(members: Members):
     for member, last_index in ((1, 10), (2, 20), (3, BLOCKS)):
         members.store(member, last_index)
@@ -335,6 +340,7 @@ def test_repair_of_the_last_segments_reaches_the_write_ahead_log_although_the_fi
     members.assert_recovers()
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(
     ("own_blocks", "lost", "snapshot", "first_index"),
     [(40, [11], 35, 21), (40, [1, 11, 21], 20, 21), (40, [11, 21, 31], 35, 35), (30, [11], 35, 35)],
@@ -352,6 +358,7 @@ def test_blocks_that_no_member_has_are_replaced_by_a_snapshot(
     members.assert_recovers(first_index)
 
 
+@pytest.mark.system
 def test_claims_follow_the_peers_and_are_alive_only_while_they_are_connected(members: Members):
     service = members.serve(1)
 
@@ -417,6 +424,7 @@ def accept_hello(listener: socket.socket) -> socket.socket | None:
     return connection if connection.recv(1 << 16) else connection.close()
 
 
+@pytest.mark.system
 def test_the_service_has_low_priority_is_restarted_and_ends_with_its_parent(members: Members, events: list[str]):
     program = (
         "import sys; from seriatim.cluster.peer_service.service import PeerService;"
@@ -439,6 +447,7 @@ def test_the_service_has_low_priority_is_restarted_and_ends_with_its_parent(memb
     wait_queried(lambda: cluster_status(members.cluster)["members"][0].get("state") == "new")
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(("role", "timeout_s"), [("follower", 2.0), ("candidate", 3600.0)])
 def test_a_catch_up_gives_up_on_unavailable_blocks_after_a_timeout_or_at_once_without_a_leader(
     members: Members, monkeypatch: pytest.MonkeyPatch, role: str, timeout_s: float
@@ -452,6 +461,7 @@ def test_a_catch_up_gives_up_on_unavailable_blocks_after_a_timeout_or_at_once_wi
     assert (reported[0], reported[-1]) == (0, 20)
 
 
+@pytest.mark.system
 def test_a_catch_up_waits_for_a_restarting_source_before_it_uses_a_snapshot(
     members: Members, monkeypatch: pytest.MonkeyPatch
 ):
@@ -471,6 +481,7 @@ def test_a_catch_up_waits_for_a_restarting_source_before_it_uses_a_snapshot(
     members.assert_recovers()
 
 
+@pytest.mark.system
 def test_a_current_members_address_is_kept_if_an_outdated_file_lacks_it(members: Members):
     """`service.cluster` supplies the addresses for replication, failure detection, catch-up and repair."""
     service, original = members.serve(1), members.file.read_text()

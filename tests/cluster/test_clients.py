@@ -45,6 +45,8 @@ from tests.gateways.http_venue import HttpClient, write_http_config
 from tests.recorder.recorder_help import take_until
 from tests.waiting import TIMEOUT_S, wait_for
 
+pytestmark = pytest.mark.system
+
 FAILOVER_BOUND_S = 20.0
 """Time limit for a failover; generous, to allow for a loaded machine."""
 

@@ -16,7 +16,7 @@ from tests.bus.failing_disk import failing_disk
 from tests.cluster.cluster_help import followers, new_cluster
 from tests.waiting import TIMEOUT_S, wait_for
 
-pytestmark = pytest.mark.serial
+pytestmark = [pytest.mark.system, pytest.mark.serial]
 
 STALL_S = 2.5
 """Duration of a stall: five default election timeouts, and more than twice the stall timeout."""

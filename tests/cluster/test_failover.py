@@ -43,6 +43,8 @@ from tests.cluster.traders import ClientTrader
 from tests.files import open_files
 from tests.waiting import TIMEOUT_S, wait_for
 
+pytestmark = pytest.mark.system
+
 ELECTION_TIMEOUT_S = 4.0
 """Long enough to distinguish an early election from an ordinary one on a loaded machine."""
 

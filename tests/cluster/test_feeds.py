@@ -30,6 +30,8 @@ from tests.sinks.redis_server import RedisServer
 from tests.sinks.store_readers import ParquetReader, PostgresReader, RedisReader, StoreReader, expected_contents
 from tests.waiting import TIMEOUT_S, wait_for
 
+pytestmark = pytest.mark.system
+
 POLL_S = 0.02
 
 
@@ -176,7 +178,6 @@ def check_rows(rows: dict[str, list[np.ndarray]], journal: Path, seq: int) -> No
 
 
 @pytest.mark.timeout(900)
-@pytest.mark.proof
 def test_every_consumer_gets_each_event_once_while_machines_fail_in_turn(tmp_path: Path):
     """Followers and sinks begin at member 1's recorder, and each fault hits the recorder that they are using. They
     must catch up while the fault lasts.

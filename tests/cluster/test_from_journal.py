@@ -67,6 +67,7 @@ def crash_at_each_step(command: str, folder: Path, every: int) -> int:
     return int(done.stdout.split()[0])
 
 
+@pytest.mark.system
 def test_a_cluster_made_from_a_truncated_journal_survives_losing_its_first_member(tmp_path: Path):
     """The converted node trades as the only voter. Once the other members vote, the cluster survives its loss."""
     journal = tmp_path / "journal"
@@ -102,6 +103,7 @@ def test_a_cluster_made_from_a_truncated_journal_survives_losing_its_first_membe
             assert (meta.cluster_id, meta.created_ns) == identity
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("name", ["fsync", "tight"])
 def test_a_journal_of_an_earlier_release_is_copied_whole_and_keeps_its_rules(name: str, tmp_path: Path):
     journal, key_file = golden.unpacked(name, tmp_path), tmp_path / "venue.key"
@@ -170,6 +172,7 @@ def test_a_refused_conversion_leaves_the_journal_usable_and_creates_no_files(tmp
     assert "already belongs" in refusal()
 
 
+@pytest.mark.system
 def test_the_command_completes_after_a_crash_at_any_step(tmp_path: Path):
     run_node(journal := tmp_path / "venue/journal")
     skip(journal, stamped(journal)[10].seq, b"")

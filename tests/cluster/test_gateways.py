@@ -44,6 +44,8 @@ from tests.gateways.http_venue import HttpClient
 from tests.gateways.market_venue import open_socket
 from tests.waiting import TIMEOUT_S, wait_for
 
+pytestmark = pytest.mark.system
+
 FIX_CLIENTS = """
 [client.STAYS]
 cancel-on-disconnect = "0s"
@@ -265,7 +267,6 @@ def test_an_abandoned_request_does_not_take_the_session_back(venue: GatewayVenue
         assert json.loads(stream.recv(TIMEOUT_S))["orders"][0]["status"] == "cancelled"
 
 
-@pytest.mark.proof
 def test_partitioned_gateways_disconnect_their_clients(venue: GatewayVenue, tmp_path: Path):
     """Without its media driver a gateway reaches its clients, but no member."""
     first, second = (HttpClient(site.http.port) for site in venue.sites)
@@ -295,7 +296,6 @@ def test_partitioned_gateways_disconnect_their_clients(venue: GatewayVenue, tmp_
 
 
 @pytest.mark.parametrize("role", ["LEADER", "FOLLOWER"])
-@pytest.mark.proof
 def test_clients_continue_at_another_gateway_when_a_machine_dies(venue: GatewayVenue, tmp_path: Path, role: str):
     fix, http = buyers(venue, tmp_path, role)
     with drop_copy(venue, tmp_path, role, fix), trading(venue, fix, http):

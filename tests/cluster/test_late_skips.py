@@ -105,6 +105,7 @@ def plain_replay(members: Members) -> Iterator[Step]:
 READERS = running_publisher, running_recorder, follower, books, plain_replay
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("reader", READERS)
 def test_a_reader_of_an_empty_journal_applies_the_skip_that_a_catch_up_copies(members: Members, reader: Reader):
     members.store(2, BLOCKS)
@@ -117,6 +118,7 @@ def test_a_reader_of_an_empty_journal_applies_the_skip_that_a_catch_up_copies(me
         assert advance(step) == state_with_skip(members)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("reader", READERS)
 def test_a_lagging_reader_applies_a_skip_that_is_stored_after_its_block(members: Members, reader: Reader):
     members.store(1, 10)
@@ -129,6 +131,7 @@ def test_a_lagging_reader_applies_a_skip_that_is_stored_after_its_block(members:
         assert advance(step) == state_with_skip(members)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("reader", READERS)
 def test_a_reader_that_has_executed_a_command_stops_at_its_skip_and_applies_it_after_a_restart(
     members: Members, reader: Reader
@@ -144,6 +147,7 @@ def test_a_reader_that_has_executed_a_command_stops_at_its_skip_and_applies_it_a
         assert advance(step) == state_with_skip(members)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("reader", READERS)
 def test_a_running_reader_refuses_a_skip_with_another_key(members: Members, reader: Reader):
     with reader(members) as step:
@@ -153,6 +157,7 @@ def test_a_running_reader_refuses_a_skip_with_another_key(members: Members, read
             advance(step)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("reader", READERS)
 def test_a_running_reader_continues_when_its_skip_is_signed_again_with_a_new_key(members: Members, reader: Reader):
     members.store(1, 20)
@@ -164,6 +169,7 @@ def test_a_running_reader_continues_when_its_skip_is_signed_again_with_a_new_key
         assert advance(step) == state_with_skip(members)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("reader", [follower, books])
 def test_a_reader_applies_the_skips_of_a_journal_that_replaces_its_own(members: Members, reader: Reader):
     members.store(1, 10)
@@ -204,6 +210,7 @@ def test_a_publisher_applies_a_skip_that_is_stored_while_it_waits_for_another_me
             assert market.state == state_with_skip(members, 20)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(("snapshot_index", "step"), [(0, "write_segment"), (25, "start_journal_at")])
 def test_a_repair_stores_a_skip_before_its_block_or_a_later_snapshot_is_in_use(
     members: Members, monkeypatch: pytest.MonkeyPatch, snapshot_index: int, step: str

@@ -38,6 +38,7 @@ from tests.command_line import error_of, run_main
 from tests.waiting import TIMEOUT_S, wait_for
 
 
+@pytest.mark.smoke
 def test_acknowledged_orders_survive_a_killed_leader_and_a_crash_of_all_members(cluster: SupervisedCluster):
     before_kill = trade(cluster, 1)
     first_leader = cluster.leader()
@@ -112,6 +113,7 @@ def test_a_second_stop_waits_for_the_agent_if_the_first_was_interrupted(
     assert had_ended == [True]
 
 
+@pytest.mark.system
 def test_five_members_continue_without_two_but_acknowledge_nothing_without_three(tmp_path: Path):
     with new_cluster(tmp_path, 5, election_timeout_ms=STABLE_TIMEOUT_MS) as cluster:
         trade(cluster, 1)
@@ -131,6 +133,7 @@ def test_five_members_continue_without_two_but_acknowledge_nothing_without_three
         check_journals_agree(cluster, seq)
 
 
+@pytest.mark.system
 def test_a_leader_that_gets_sigterm_hands_over_without_an_election_timeout(tmp_path: Path):
     with new_cluster(tmp_path, election_timeout_ms=8_000) as cluster:
         seq = trade(cluster, 1)
@@ -144,6 +147,7 @@ def test_a_leader_that_gets_sigterm_hands_over_without_an_election_timeout(tmp_p
         assert cluster.leader().counters()["term"] == term + 1
 
 
+@pytest.mark.system
 def test_a_leader_whose_journal_is_moved_hands_over(cluster: SupervisedCluster):
     leader = cluster.leader()
     term, moved = leader.counters()["term"], leader.journal.with_name("moved")
@@ -153,6 +157,7 @@ def test_a_leader_whose_journal_is_moved_hands_over(cluster: SupervisedCluster):
     check_journals_agree(cluster, trade(cluster, 1))
 
 
+@pytest.mark.system
 def test_a_lagging_member_copies_old_blocks_once_its_disk_has_space(cluster: SupervisedCluster):
     absent = followers(cluster)[0]
     others = [member for member in cluster.members if member is not absent]
@@ -164,6 +169,7 @@ def test_a_lagging_member_copies_old_blocks_once_its_disk_has_space(cluster: Sup
     check_journals_agree(cluster, trade(cluster, 100_000))
 
 
+@pytest.mark.system
 def test_a_member_that_was_rolled_back_stops_and_harms_nothing(stable_cluster: SupervisedCluster, tmp_path: Path):
     cluster = stable_cluster  # only the leader that got the acknowledgements can detect the loss
     cluster.await_caught_up()  # a copy from before the member has joined would count as wiped
@@ -185,6 +191,7 @@ def test_a_member_that_was_rolled_back_stops_and_harms_nothing(stable_cluster: S
         member.start()
 
 
+@pytest.mark.system
 def test_pem_files_may_come_from_a_windows_editor_and_an_error_names_the_faulty_one(tmp_path: Path):
     cluster = new_cluster(tmp_path)
     files = cluster.config.member(1)
@@ -201,6 +208,7 @@ def replace_journal(member: SupervisedMember, source: Path) -> None:
     shutil.copytree(source, member.journal)
 
 
+@pytest.mark.system
 def test_a_wiped_member_is_refused_by_a_restarted_peer_and_harms_nothing(tmp_path: Path):
     cluster = new_cluster(tmp_path)
     first, wiped, third = cluster.members
@@ -218,6 +226,7 @@ def test_a_wiped_member_is_refused_by_a_restarted_peer_and_harms_nothing(tmp_pat
         assert trade(cluster, 10_000) > seq
 
 
+@pytest.mark.system
 def test_a_member_starts_only_on_its_own_intact_journal(tmp_path: Path):
     cluster, other = new_cluster(tmp_path / "ours"), new_cluster(tmp_path / "theirs")
     first, second, third = cluster.members

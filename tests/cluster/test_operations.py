@@ -110,7 +110,7 @@ def under_load(cluster: SupervisedCluster) -> Iterator[None]:
     assert journal_state(cluster.members[-1].journal, key=cluster.key)["live_orders"] == len(trader.sent)
 
 
-@pytest.mark.proof
+@pytest.mark.system
 def test_members_are_replaced_added_and_removed_while_a_client_trades(cluster: SupervisedCluster):
     with under_load(cluster):
         lost = followers(cluster)[0]
@@ -151,6 +151,7 @@ def is_disconnected(cluster: SupervisedCluster, member_id: int) -> bool:
     return not any(peer["connected"] for peer in reports if peer["id"] == member_id)
 
 
+@pytest.mark.system
 def test_an_interrupted_addition_is_completed_and_a_mistaken_one_changes_nothing(
     cluster: SupervisedCluster, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):
@@ -186,6 +187,7 @@ def test_an_interrupted_addition_is_completed_and_a_mistaken_one_changes_nothing
     check_journals_agree(cluster, seq)
 
 
+@pytest.mark.system
 def test_a_command_whose_request_or_response_is_lost_reports_only_what_it_knows(
     cluster: SupervisedCluster, monkeypatch: pytest.MonkeyPatch
 ):
@@ -229,6 +231,7 @@ def test_a_command_whose_request_or_response_is_lost_reports_only_what_it_knows(
     assert operate(cluster, "replace", lost.id)["id"] == 6
 
 
+@pytest.mark.system
 def test_a_cluster_shrinks_to_one_member_which_reports_damage_that_nobody_can_repair(cluster: SupervisedCluster):
     trade(cluster, 1)
     for member in followers(cluster):
@@ -247,6 +250,7 @@ def test_a_cluster_shrinks_to_one_member_which_reports_damage_that_nobody_can_re
     assert "missing" in last.exit_reason()
 
 
+@pytest.mark.system
 def test_the_logic_version_is_raised_once_all_members_have_been_restarted(tmp_path: Path):
     older = ["--logic-version", "6"]
     with new_cluster(tmp_path, options=tuple(older)) as cluster:

@@ -37,6 +37,7 @@ def skip(cluster: SupervisedCluster, member: SupervisedMember) -> None:
     assert done.returncode == 0, done.stderr
 
 
+@pytest.mark.system
 def test_each_member_that_stops_can_skip_the_command_and_an_absent_one_copies_the_skip(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):

@@ -11,6 +11,8 @@ from seriatim.marketdata import MarketReplica, Publisher, PublisherConfig
 from seriatim.marketdata.settings import feed_of
 from tests.cluster.test_catch_up import BLOCKS, KEY, Members, log, members
 
+pytestmark = pytest.mark.system
+
 __all__ = ["log", "members"]  # fixtures
 
 

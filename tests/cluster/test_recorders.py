@@ -20,6 +20,8 @@ from tests.bus.bus_help import flow, instrument, order, send_all
 from tests.cluster.cluster_help import cluster_client, followers, new_cluster, wait_executed
 from tests.waiting import wait_for
 
+pytestmark = pytest.mark.system
+
 
 @pytest.fixture(scope="module")
 def journals(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Path, Path]]:

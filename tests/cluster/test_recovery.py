@@ -46,6 +46,8 @@ from tests.cluster.test_from_journal import crash_at_each_step, wait_all_vote
 from tests.command_line import error_of, output_of, run_main
 from tests.waiting import TIMEOUT_S, wait_for
 
+pytestmark = pytest.mark.system
+
 LONG_TIMEOUT = "--timeout", TIMEOUT_S
 """Options that keep a slow-starting survivor from being counted as lost on a loaded machine."""
 

@@ -38,6 +38,8 @@ from tests.command_line import output_of, run_main
 from tests.gateways.http_venue import KEYS, HttpClient, write_http_config
 from tests.waiting import TIMEOUT_S, wait_for
 
+pytestmark = pytest.mark.system
+
 PAUSE_S = 0.05
 TLS = '[tls]\ncertificate = "server.pem"\nkey = "server.key"\nauthorities = "firms.pem"\n'
 
@@ -262,7 +264,6 @@ def trade_during_changes(venue: Venue, traders: list[Trader]) -> None:
 
 
 @pytest.mark.timeout(900)
-@pytest.mark.proof
 def test_no_change_disconnects_another_client_or_loses_an_order(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.chdir(tmp_path)
     with ExitStack() as stack:

@@ -15,6 +15,8 @@ from tests.cluster.test_catch_up import BLOCKS, KEY, Members, log, members
 from tests.cluster.test_publisher_state import config, name_publishers, publish, state_from_the_start
 from tests.waiting import wait_for
 
+pytestmark = pytest.mark.system
+
 __all__ = ["log", "members", "name_publishers"]  # fixtures
 
 SNAPSHOT_INDEX = 25

@@ -45,6 +45,7 @@ def standby_status(file: Path) -> dict[str, Any]:
     return cluster_status(load_cluster(file), TIMEOUT_S)["standbys"][0]
 
 
+@pytest.mark.system
 def test_a_standby_and_its_recorder_follow_through_failures_and_report_the_lag(tmp_path: Path):
     cluster = new_cluster(tmp_path)
     aeron_dir, journal = str(tmp_path / "no-driver"), cluster.file.parent / "standby-101/journal"
@@ -131,6 +132,7 @@ def wait_copied(members: Members, last_index: int = BLOCKS) -> None:
     wait_queried(lambda: standby_status(members.file).get("last_index") == last_index)
 
 
+@pytest.mark.system
 def test_a_standby_leaves_a_member_that_responds_but_is_cut_off(members: Members):
     with running_standby(members, start_source(members, 1, 20), start_source(members, 3, BLOCKS)):
         wait_copied(members)
@@ -138,6 +140,7 @@ def test_a_standby_leaves_a_member_that_responds_but_is_cut_off(members: Members
     members.assert_recovers()
 
 
+@pytest.mark.system
 def test_a_standby_shows_its_source_before_it_has_caught_up(members: Members, monkeypatch: pytest.MonkeyPatch):
     shown, blocks = threading.Event(), Source.blocks
     monkeypatch.setattr(Source, "blocks", lambda source, first: shown.wait() and blocks(source, first))
@@ -148,6 +151,7 @@ def test_a_standby_shows_its_source_before_it_has_caught_up(members: Members, mo
             shown.set()
 
 
+@pytest.mark.system
 def test_a_standby_continues_from_a_snapshot_with_the_journal_s_age_schemas_and_skips(members: Members):
     source = start_source(members, 2, BLOCKS)
     members.truncate(2, 21, 25)
@@ -163,6 +167,7 @@ def test_a_standby_continues_from_a_snapshot_with_the_journal_s_age_schemas_and_
         assert (meta.created_ns, meta.schemas(), meta.skips()) == (4711, schemas, {3: skip})
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("is_block_first", [False, True])
 def test_a_running_recorder_applies_the_skip_that_its_standby_copies(members: Members, is_block_first: bool):
     source = start_source(members, 2, BLOCKS)
@@ -176,6 +181,7 @@ def test_a_running_recorder_applies_the_skip_that_its_standby_copies(members: Me
         assert advance(step) == state_with_skip(members)
 
 
+@pytest.mark.system
 def test_a_standby_claims_its_next_blocks_on_every_member_and_repairs_its_own(members: Members):
     services = start_source(members, 2, BLOCKS), start_source(members, 3, BLOCKS)
 
@@ -198,6 +204,7 @@ def test_a_standby_claims_its_next_blocks_on_every_member_and_repairs_its_own(me
     members.assert_recovers()
 
 
+@pytest.mark.system
 def test_a_standby_follows_a_changed_cluster_file_and_ignores_a_broken_one(members: Members):
     services = start_source(members, 1, 20), start_source(members, 3, BLOCKS)
     text = members.file.read_text()

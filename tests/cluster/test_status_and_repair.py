@@ -4,6 +4,8 @@ import json
 import shutil
 from subprocess import CompletedProcess
 
+import pytest
+
 from seriatim.cluster.status import cluster_status
 from seriatim.journal import JournalReader, Meta
 from seriatim.journal.format.layout import scan, segment_path, snapshot_path
@@ -26,6 +28,8 @@ from tests.cluster.cluster_help import (
 )
 from tests.command_line import error_of, run_main
 from tests.waiting import TIMEOUT_S, wait_for
+
+pytestmark = pytest.mark.system
 
 
 def test_status_shows_roles_and_lags_and_exits_with_3_without_a_leader(stable_cluster: SupervisedCluster):

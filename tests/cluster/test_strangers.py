@@ -6,6 +6,8 @@ import socket
 from contextlib import ExitStack
 from pathlib import Path
 
+import pytest
+
 from seriatim.aeron import Aeron
 from seriatim.cluster.certificates import generate
 from seriatim.cluster.config import load_cluster
@@ -13,6 +15,8 @@ from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMembe
 from seriatim.venue.supervisor.helpers import free_port
 from tests.cluster.cluster_help import STABLE_TIMEOUT_MS, new_cluster, trade, wait_logged
 from tests.waiting import TIMEOUT_S, wait_for
+
+pytestmark = pytest.mark.system
 
 STREAMS = (106, 107)
 """The Aeron stream ids on which a member receives from its peers."""

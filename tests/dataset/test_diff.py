@@ -166,6 +166,7 @@ def test_commands_that_name_shifted_ids_reach_the_same_orders_and_trades(tmp_pat
     assert [bytes(frame.body[40:]) for frame in cancel] == [command_body(CancelOrder(order_id=1))]
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("name", NAMES)
 def test_any_command_of_an_earlier_release_can_be_left_out(name: str, tmp_path: Path):
     folder = unpacked(name, tmp_path)
@@ -199,6 +200,7 @@ def another_day(entries: list[Entry], *, session_shift: int = 0) -> list[Entry]:
     return [entry._replace(time_ns=entry.time_ns + 86_400 * SECOND) for entry in later]
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("session_shift", [0, 3])
 def test_a_diff_ignores_shifted_seqs_times_and_ids(session_shift: int, folder: Path, tmp_path: Path):
     journal = open_journal(folder)

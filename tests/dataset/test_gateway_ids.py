@@ -2,10 +2,14 @@
 
 from pathlib import Path
 
+import pytest
+
 from seriatim import open_journal
 from tests.gateways.deployment import BUY, SELL, TIME, order, request
 from tests.gateways.http_venue import KEYS, http_venue
 from tests.waiting import TIMEOUT_S, wait_for
+
+pytestmark = pytest.mark.system
 
 COLUMNS = "kind", "order_id", "client_order_id", "orig_client_order_id", "request_id", "symbol", "reason"
 

@@ -203,6 +203,7 @@ def long_file(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return save(tmp_path_factory.mktemp("long"), "".join(lines))
 
 
+@pytest.mark.system
 def test_a_node_continues_from_the_last_of_several_snapshots(
     tmp_path: Path, long_file: Path, monkeypatch: pytest.MonkeyPatch
 ):
@@ -272,6 +273,7 @@ def test_an_interrupt_leaves_nothing_and_a_second_import_is_refused_meanwhile(tm
     assert not list(tmp_path.iterdir())
 
 
+@pytest.mark.smoke
 def test_a_killed_import_leaves_no_journal_and_can_be_repeated(tmp_path: Path, long_file: Path):
     huge_file = save(tmp_path, gzip.compress(b"1,3,1,5,100,1\n" * 100_000) * 1_000)
     with subprocess.Popen([*SERIATIM, "journal", "import", huge_file, tmp_path / "journal"]) as process:
@@ -284,6 +286,7 @@ def test_a_killed_import_leaves_no_journal_and_can_be_repeated(tmp_path: Path, l
     assert not (tmp_path / ".journal.importing").exists()
 
 
+@pytest.mark.system
 @needs_data
 def test_the_aapl_hour_has_the_exchanges_best_prices_at_a_quarter_past_ten(tmp_path: Path):
     report = import_file(AAPL, tmp_path / "aapl")
@@ -295,6 +298,7 @@ def test_the_aapl_hour_has_the_exchanges_best_prices_at_a_quarter_past_ten(tmp_p
     assert best == [[(123, 5_860_200)], [(46, 5_861_900)]]
 
 
+@pytest.mark.system
 @needs_data
 def test_the_samples_of_itch_dbn_and_bitstamp_are_read_whole(tmp_path: Path):
     report = import_file(DATA / "itch/ex20101224.TEST_ITCH_50.gz", tmp_path / "itch")

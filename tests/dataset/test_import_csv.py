@@ -36,6 +36,7 @@ FORMS = {
 }
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("form", FORMS)
 def test_every_unambiguous_form_gives_the_same_order(tmp_path: Path, form: str):
     imported = Imported(tmp_path, FORMS[form])

@@ -81,6 +81,7 @@ def json_lines(*arguments: object) -> list[dict]:
     return list(map(json.loads, output_of(*arguments, "--json").splitlines()))
 
 
+@pytest.mark.system
 def test_after_every_command_the_state_is_that_of_the_reference_engine(folder: Path):
     journal, reference, accounts, positions = open_journal(folder), ReferenceReplica(set()), {}, Counter()
     for frame in timed.frames_of(ENTRIES):
@@ -120,6 +121,7 @@ def test_after_every_command_the_state_is_that_of_the_reference_engine(folder: P
     assert f"{state.state_hash:016x}" == journal_state(folder)["state_hash"]
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("name", NAMES)
 def test_journals_of_earlier_releases_give_the_reference_state(name: str, tmp_path: Path):
     folder = unpacked(name, tmp_path)
@@ -136,6 +138,7 @@ def test_journals_of_earlier_releases_give_the_reference_state(name: str, tmp_pa
     assert not any(sum(it.quantity for it in last.positions if it.symbol == each.symbol) for each in last.instruments)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("name", NAMES)
 def test_historical_statistics_match_the_public_feed(name: str, tmp_path: Path):
     folder = unpacked(name, tmp_path)
@@ -144,6 +147,7 @@ def test_historical_statistics_match_the_public_feed(name: str, tmp_path: Path):
     check_statistics(source, tmp_path / "key", range(source.last_seq, 0, -1 - source.last_seq // 5))
 
 
+@pytest.mark.system
 def test_the_volume_of_a_moment_is_that_of_its_trading_day_without_busts(tmp_path: Path):
     def trade(lots: int) -> list[tuple[int, NewOrder]]:
         return [(2, NewOrder(lots, OAK.id, Side.SELL, lots, 100)), (4, NewOrder(lots, OAK.id, Side.BUY, lots, 100))]
@@ -177,6 +181,7 @@ def check_statistics(source: JournalRange, key_file: Path | None, seqs: range) -
     return volumes
 
 
+@pytest.mark.system
 def test_a_time_means_the_last_command_at_or_before_it(folder: Path):
     source, times = JournalRange(folder), [entry.time_ns for entry in ENTRIES]
     for time_ns in sorted({time_ns + offset for time_ns in times[::23] for offset in (-1, 0, 1)})[1:]:
@@ -293,6 +298,7 @@ def test_a_truncation_does_not_silently_shorten_the_tables_of_an_open_journal(co
     assert (later.trades.to_arrow(), journal.instruments.to_arrow()) == (trades, instruments)
 
 
+@pytest.mark.system
 def test_a_journal_keeps_a_history_of_snapshots_which_does_not_hold_back_truncation(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):
@@ -330,6 +336,7 @@ def test_a_snapshot_of_a_lost_tail_is_not_kept_as_history(tmp_path: Path, monkey
     assert not stale.exists()
 
 
+@pytest.mark.system
 def test_a_truncated_journal_serves_retained_moments_and_reports_earlier_ones_as_gone(folder: Path, copy: Path):
     opened_before, whole = open_journal(copy), open_journal(folder)
     output_of("journal", "truncate", copy, "--archive", copy.with_name("archive"))
@@ -452,6 +459,7 @@ with journal.source.reader() as reader, environment.open_environment(reader.meta
 """
 
 
+@pytest.mark.system
 def test_forked_workers_read_a_journal_that_their_parent_is_scanning(folder: Path):
     result = subprocess.run([sys.executable, "-c", FORKING, folder], capture_output=True, text=True, check=False)
     assert (result.returncode, "start method 'spawn'" in result.stdout) == (0, True), result.stderr
@@ -468,6 +476,7 @@ def test_the_engine_of_a_moment_is_a_copy(tmp_path: Path):
     assert repr(state.book("OAK")).splitlines()[-1].split() == ["100.25", "5", "1"]
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("seq", [57, 250, 333])
 def test_the_at_option_matches_a_journal_that_ends_at_that_seq(seq: int, folder: Path, tmp_path: Path):
     ended = tmp_path / "ended"
@@ -524,6 +533,7 @@ def test_the_empty_blocks_of_a_cluster_are_skipped(tmp_path: Path):
     assert member.without(30).at(61).state_hash == single.without(30).at(61).state_hash
 
 
+@pytest.mark.system
 def test_a_journal_whose_node_was_killed_ends_with_the_last_acknowledged_command(tmp_path: Path):
     with SupervisedNode(tmp_path / "journal", options=("--segment-mib", "2")) as venue:
         with Client(venue.client_config(timeout_s=TIMEOUT_S)) as client:

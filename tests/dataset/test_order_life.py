@@ -15,6 +15,7 @@ from tests.command_line import error_of, output_of, run_main
 from tests.dataset.scripted_day import OPERATOR, Script, trading_day
 
 
+@pytest.mark.system
 def test_every_queue_position_of_a_day_is_that_of_the_reference_engine(tmp_path: Path):
     expected: dict[int, list[tuple]] = defaultdict(list)
 
@@ -129,6 +130,7 @@ def test_the_command_prints_a_json_line_for_each_order(folder: Path):
     assert "4 orders" in run_main("journal", "order", folder, "A").stderr
 
 
+@pytest.mark.system
 def test_a_request_that_came_too_late_is_part_of_the_order_s_life(tmp_path: Path):
     script = Script()
     bob, eve = script.log_on("bob", "DESKB"), script.log_on("eve")
@@ -159,6 +161,7 @@ def test_a_request_that_came_too_late_is_part_of_the_order_s_life(tmp_path: Path
     assert "ClOrdID B, request late, unknown_order" in output_of("journal", "order", tmp_path, "A")
 
 
+@pytest.mark.system
 def test_the_commands_show_a_changed_stop_price_and_the_finest_ticks(tmp_path: Path):
     script = Script()
     script.send(OPERATOR, Instrument(2, "SHIB", Decimal("1e-12"), Decimal(1)))

@@ -107,6 +107,7 @@ def trades(journal: Path, first_seq: int, id_field: str) -> list[tuple[int, ...]
     return fills
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("seed", [6, 36, 57])
 def test_a_venue_with_every_kind_of_order_and_rule_is_repeated_exactly(tmp_path: Path, seed: int):
     journal = write_random_venue(tmp_path / "recorded", seed)
@@ -118,6 +119,7 @@ def test_a_venue_with_every_kind_of_order_and_rule_is_repeated_exactly(tmp_path:
     assert len(expected) > 100
 
 
+@pytest.mark.system
 def test_a_later_start_sets_up_the_book_and_replaces_the_previous_run(node: SupervisedNode, tmp_path: Path):
     journal = tmp_path / "recorded"
     import_file(save(tmp_path, as_itch(random_day(1, 600, ("BAY", "BOX")))), journal)
@@ -155,6 +157,7 @@ def test_a_strategy_fills_recorded_orders_and_takes_their_fills(node: Supervised
     assert result["seconds"] >= 0.5
 
 
+@pytest.mark.system
 def test_ctrl_c_cancels_the_orders_and_a_second_player_needs_its_own_session(node: SupervisedNode, tmp_path: Path):
     journal = import_rows(tmp_path, *(f"1,FIR,{order},add,buy,10,1" for order in range(1, 601)), "9000,FIR,1,delete,,,")
     command = [*SERIATIM, "journal", "play", journal, "--aeron-dir", node.aeron_dir, "--session", "fir", "--json"]
@@ -169,6 +172,7 @@ def test_ctrl_c_cancels_the_orders_and_a_second_player_needs_its_own_session(nod
     assert books(up_to_date_journal(node))["FIR"][:2] == [[], []]
 
 
+@pytest.mark.system
 def test_converting_tick_and_lot_sizes_requires_a_recorder(tmp_path: Path):
     journal = import_rows(
         tmp_path, "1,OAK,1,add,buy,10.5,3", "1,OAK,2,add,buy,10.4,3", "1,OAK,2,delete,,,", "1,ELM,3,add,buy,1,1"
@@ -199,6 +203,7 @@ def test_a_truncated_journal_starts_with_the_book_of_its_snapshot(node: Supervis
     assert "was truncated" in error_of("journal", "play", venue.folder, "--since", 2, "--aeron-dir", node.aeron_dir)
 
 
+@pytest.mark.system
 def test_a_user_who_cannot_set_phases_is_stopped_before_a_crossed_book_trades(tmp_path: Path):
     orders = itch_add(1, OPEN_NS, 1, "B", 5, "OAK", 101) + itch_add(1, OPEN_NS + 1, 2, "S", 5, "OAK", 100)
     import_file(save(tmp_path, orders), journal := tmp_path / "recorded")

@@ -65,6 +65,7 @@ def small_batches(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(tables, "BATCH_BYTES", 50_000)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("library", LIBRARIES)
 def test_each_library_reads_every_table_directly(library: str, folder: Path):
     journal = open_journal(folder)
@@ -85,6 +86,7 @@ def test_duckdb_finds_a_table_by_its_variable_and_scans_it_twice(folder: Path):
     assert trades.error is None
 
 
+@pytest.mark.system
 def test_scans_run_concurrently_and_move_between_threads(folder: Path):
     events = open_journal(folder).order_events
     expected, batches = events.to_arrow(), events.batches()
@@ -121,6 +123,7 @@ def damaged(folder: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
     return copy
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("library", LIBRARIES)
 def test_damage_in_mid_stream_reaches_the_library(library: str, damaged: Path):
     trades = open_journal(damaged).trades
@@ -152,6 +155,7 @@ def test_ctrl_c_ends_a_scan(library: str, folder: Path):
     assert not open_files(folder)
 
 
+@pytest.mark.system
 def test_a_program_exits_with_scans_unfinished(folder: Path):
     program = """if True:
         import sys, duckdb, pyarrow, seriatim
@@ -165,6 +169,7 @@ def test_a_program_exits_with_scans_unfinished(folder: Path):
     assert (result.returncode, result.stdout, result.stderr) == (0, "1 True\n", "")
 
 
+@pytest.mark.system
 def test_without_pyarrow_the_error_names_the_extra(folder: Path):
     program = "import sys, seriatim; sys.modules['pyarrow'] = None; seriatim.open_journal(sys.argv[1]).trades"
     result = subprocess.run(

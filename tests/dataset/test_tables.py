@@ -84,6 +84,7 @@ def test_random_venues_match_the_reference_engine(venues: list[Path]):
         assert {"filled", "replaced", "cancelled", "busted", "replace_rejected"} <= kinds
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("golden", NAMES)
 def test_released_journals_match_the_reference_engine(golden: str, tmp_path: Path):
     assert assert_matches_the_reference(unpacked(golden, tmp_path)).trades
@@ -140,6 +141,7 @@ def between(table: pa.Table, since: int, until: int) -> list[dict[str, Any]]:
     return rows_of(table.filter((pc.field("seq") >= since) & (pc.field("seq") <= until)))
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("snapshots", ["none", "with a ledger", "without a ledger"])
 def test_a_range_matches_the_same_slice_of_the_whole_table(snapshots: str, venues: list[Path], tmp_path: Path):
     folder = Path(shutil.copytree(venues[1], tmp_path / "journal"))

@@ -141,6 +141,7 @@ def test_every_alert_has_a_fault_that_raises_it():
     assert tested == set(re.findall(r"alert: (\w+)", ALERTS.read_text()))
 
 
+@pytest.mark.system
 @needs_promtool
 @pytest.mark.parametrize(("scrape_s", "evaluation_s"), [(5, 30), (60, 15), (60, 59)])
 def test_no_alert_fires_before_a_fault_and_only_its_own_after_it(scrape_s: int, evaluation_s: int, tmp_path: Path):

@@ -25,6 +25,8 @@ from tests.gateways.http_venue import http_venue
 from tests.sinks.postgres_server import PostgresServer
 from tests.waiting import TIMEOUT_S, wait_for
 
+pytestmark = pytest.mark.system
+
 DEPLOY = Path(__file__).parents[2] / "deploy"
 ALERTS, DASHBOARD = DEPLOY / "prometheus/alerts.yml", DEPLOY / "grafana/seriatim.json"
 PROMETHEUS = shutil.which("prometheus")

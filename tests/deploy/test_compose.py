@@ -24,6 +24,8 @@ from tests.gateways.deployment import order as fix_order
 from tests.root.page_reader import parse
 from tests.waiting import TIMEOUT_S, wait_for
 
+pytestmark = pytest.mark.system
+
 DEPLOY = Path(__file__).parents[2] / "deploy"
 FILE = DEPLOY / "compose.yaml"
 SERVICES = yaml.safe_load(FILE.read_text())["services"]
@@ -80,7 +82,6 @@ def http(port: int, path: str, key: str = "", body: object = None) -> Any:
 
 
 @pytest.mark.timeout(900)
-@pytest.mark.proof
 def test_the_compose_cluster_keeps_trading_after_the_leader_is_killed(tmp_path: Path):
     """Runs the commands without Docker, as processes that share files, network and /dev/shm like the containers."""
     path = f"{Path(sys.executable).parent}:{os.environ['PATH']}"

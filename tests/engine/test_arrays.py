@@ -60,6 +60,7 @@ def test_an_order_that_does_not_fit_a_row_is_not_packed(fields: dict[str, Any]):
     assert not pack_plain(NewOrder(1, 2, BUY, 3, **fields), bytearray(COMMAND.itemsize))
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("capacity", [None, 1, 7, 100_000])
 def test_an_array_gives_the_same_events_as_single_commands(capacity):
     flow = random_flow(seed=2, count=3_000)
@@ -176,6 +177,7 @@ def test_threads_that_share_an_engine_are_serialised():
     assert engine.live_orders == 2_000
 
 
+@pytest.mark.system
 def test_the_outcome_is_the_same_in_every_process():
     program = (
         "from tests.engine.test_arrays import *\n"

@@ -13,6 +13,7 @@ from seriatim.tools.output.labels import field_rows
 pytestmark = pytest.mark.slow
 
 
+@pytest.mark.soak
 def test_the_published_flow_gives_the_published_totals():
     commands = engine_flow.generate(engine_flow.OPERATIONS, lambda _done: None)
     totals = bench.check_totals(commands)
@@ -31,6 +32,7 @@ def test_totals_that_are_wrong_stop_the_benchmark():
         bench.check_totals(flow)
 
 
+@pytest.mark.system
 def test_the_report_is_one_json_object_with_the_documented_keys(capsys, monkeypatch):
     monkeypatch.setattr(engine_curves, "RESTING", (10, 1_000))
     monkeypatch.setattr(engine_curves, "INSTRUMENTS", (1, 100))

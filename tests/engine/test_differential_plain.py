@@ -131,7 +131,7 @@ class BothEngines(RuleBasedStateMachine):
 BothEngines.TestCase.settings = settings(
     max_examples=150, stateful_step_count=80, deadline=None, suppress_health_check=[HealthCheck.too_slow]
 )
-TestAnyCommandsGiveTheSameEventsAndHash = BothEngines.TestCase
+TestAnyCommandsGiveTheSameEventsAndHash = pytest.mark.system(BothEngines.TestCase)
 
 
 def message_of(template: int, block: int, fields: bytes, schema: int = 5301) -> bytes:
@@ -150,6 +150,7 @@ MALFORMED_MESSAGES = st.sampled_from(sorted(TEMPLATES)).flatmap(
 )
 
 
+@pytest.mark.system
 @settings(max_examples=500, deadline=None)
 @given(st.lists(st.tuples(SESSIONS, st.one_of(st.binary(max_size=64), MALFORMED_MESSAGES)), max_size=20))
 def test_any_bytes_give_the_same_events_and_hash(messages):

@@ -6,6 +6,7 @@ import random
 import struct
 from typing import Any
 
+import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
@@ -86,6 +87,7 @@ BODIES = st.sampled_from(sorted(BLOCK_LENGTHS)).flatmap(
 )
 
 
+@pytest.mark.system
 @settings(max_examples=500, deadline=None)
 @given(st.lists(st.builds(Step, BODIES, st.sampled_from([7, 8])), max_size=20))
 def test_the_engines_agree_on_any_bytes(steps):

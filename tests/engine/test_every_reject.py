@@ -203,6 +203,7 @@ def test_an_invalid_command_is_rejected_and_changes_nothing(harness, case):
     assert (harness.engine.live_orders, harness.engine.last_order_id) == (live_orders, last_order_id)
 
 
+@pytest.mark.system
 def test_a_full_venue_and_a_full_risk_table_reject_more_entries(new_harness):
     harness = new_harness(orders_max=0)
     assert harness.do(VALID) == [f"rejected: {R.BOOK_FULL.name}"]
@@ -216,6 +217,7 @@ def test_a_full_venue_and_a_full_risk_table_reject_more_entries(new_harness):
     assert harness.do(SetPosition(RiskScope.ACCOUNT, 9, 1, 1)) == ["done: 67 for 9"]
 
 
+@pytest.mark.system
 def test_session_created_risk_entries_leave_capacity_for_operators(new_harness):
     harness = new_harness()
     for session in range(1, 40_000):

@@ -115,6 +115,7 @@ def test_before_version_5_unfinished_tasks_run_first(new_harness):
     assert events[-3:] == ["mass cancelled 300", "301 cancelled 1: EXPIRED", "instrument 1: HALT"]
 
 
+@pytest.mark.system
 def test_a_large_mass_cancel_does_not_starve_other_tasks(harness):
     rest_orders(harness, range(1, 2001), ME)
     rest_orders(harness, range(2001, 2301), OTHER)
@@ -133,6 +134,7 @@ def test_expiries_leave_half_of_a_tick_to_unfinished_tasks(harness):
     assert [event.endswith("EXPIRED") for event in events] == [True] * 128 + [False] * 128
 
 
+@pytest.mark.system
 def test_a_phase_change_of_all_instruments_has_priority_and_a_scheduled_one_supersedes_it(new_harness):
     harness = new_harness()
     for instrument in range(3, 601):

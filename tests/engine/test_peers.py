@@ -10,7 +10,7 @@ import pytest
 from seriatim.tools.bench import engine as bench
 from seriatim.tools.bench import engine_flow, peers
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.system, pytest.mark.slow]
 
 OPERATIONS = 20_000
 

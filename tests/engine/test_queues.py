@@ -67,6 +67,7 @@ def test_a_long_queue_is_returned_completely():
     assert engine.queue_position(ME, 501) == QueuePosition(1, Side.BUY, 100, 501, 500, 125_250)
 
 
+@pytest.mark.system
 def test_both_engines_show_the_same_queues_and_positions():
     native, reference = engine_pair()
     for step, (session, command) in enumerate(random_flow(seed=5, count=3_000)):

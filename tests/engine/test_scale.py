@@ -9,6 +9,8 @@ import pytest
 
 from seriatim.engine import COMMAND, CommandKind, Engine, OrdType, RiskScope, SetKillSwitch, Side, TimeInForce
 
+pytestmark = pytest.mark.system
+
 ORDERS = 1 << 17
 
 
@@ -31,6 +33,5 @@ def median_tick_s(sessions: int) -> float:
     return median(times)
 
 
-@pytest.mark.serial
 def test_a_kill_switch_of_an_account_takes_no_longer_among_many_sessions():
     assert median_tick_s(ORDERS) < 10 * median_tick_s(1 << 8)

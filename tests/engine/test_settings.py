@@ -299,6 +299,7 @@ def assert_settings_agree(native: Engine, reference: ReferenceEngine) -> None:
     assert settings_of(reference.snapshot()) == expected
 
 
+@pytest.mark.system
 @hypothesis_settings(
     max_examples=100, deadline=None, suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large]
 )
@@ -310,6 +311,7 @@ def test_both_engines_have_the_same_settings_after_any_steps(steps):
     assert_settings_agree(checker.subject, checker.reference)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("admin_ratio", ADMIN_RATIOS)
 def test_both_engines_have_the_same_settings_throughout_long_sessions(admin_ratio):
     chooser, checker = SeededChooser(random.Random(admin_ratio)), DifferentialChecker()

@@ -31,6 +31,7 @@ def test_engines_that_repeatedly_exchange_snapshots_agree(admin_ratio):
         assert checker.step(step(chooser, admin_ratio)) is None, index
 
 
+@pytest.mark.system
 def test_random_runs_fill_every_section():
     chooser, checker, filled = SeededChooser(random.Random(39)), DifferentialChecker(save_every=1), set()
     for _ in range(700):
@@ -86,6 +87,7 @@ def start_long_tasks(harness: EngineHarness) -> None:
     harness.do(SetKillSwitch(RiskScope.SESSION, 9))
 
 
+@pytest.mark.system
 def test_every_kind_of_unfinished_task_is_saved():
     pair = harnesses()
     for harness in pair:
@@ -149,6 +151,7 @@ def random_snapshot(seed: int) -> bytes:
     return checker.subject.snapshot()
 
 
+@pytest.mark.system
 def test_both_engines_refuse_a_corrupt_snapshot():
     rng = random.Random(1)
     for seed in range(5):
@@ -185,6 +188,7 @@ def is_loadable(engine: type[AnyEngine], snapshot: bytes) -> bool:
     return True
 
 
+@pytest.mark.system
 def test_both_engines_agree_on_the_validity_of_a_forged_snapshot():
     rng = random.Random(2)
     with_tasks = harnesses()[0]

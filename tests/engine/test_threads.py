@@ -72,6 +72,7 @@ while time.monotonic() < end_s:
 """
 
 
+@pytest.mark.system
 def test_a_child_forked_while_threads_use_an_engine_gets_a_consistent_copy():
     result = subprocess.run(
         [sys.executable, "-c", FORKING_PROGRAM], capture_output=True, text=True, timeout=TIMEOUT_S, check=False

@@ -6,6 +6,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 from seriatim.engine import NewOrder, Side
 from seriatim.marketdata import Receiver
 from tests.marketdata.market_help import market
@@ -18,6 +20,7 @@ def test_it_has_under_60_lines():
     assert len(PROGRAM.read_text().splitlines()) < 60
 
 
+@pytest.mark.system
 def test_it_quotes_requotes_and_leaves_no_order(tmp_path: Path, aeron_dir: str):
     def wait_for_book(bids: list[tuple[int, int]], asks: list[tuple[int, int]]) -> None:
         def book() -> list[list[tuple[int, int]]]:

@@ -46,11 +46,13 @@ def test_a_bid_is_filled_only_from_the_front(hour):
     assert all(position.orders_ahead == 0 for position in partly_filled)
 
 
+@pytest.mark.system
 @needs_file
 def test_the_same_hour_gives_the_same_outcome(hour):
     assert backtest(FILE).engine.outcome_hash == hour.engine.outcome_hash
 
 
+@pytest.mark.system
 def test_without_a_file_it_prints_its_usage():
     command = [sys.executable, "-m", "tests.examples.queue_backtest"]
     result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False, timeout=TIMEOUT_S)

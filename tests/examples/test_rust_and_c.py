@@ -2,7 +2,6 @@
 
 import os
 import re
-import shutil
 import signal
 import subprocess
 from collections.abc import Callable, Iterator
@@ -27,10 +26,7 @@ from tests.examples.c_library import INCLUDE, ROOT, CClient, Failure, Library, b
 from tests.recorder.recorder_help import RecorderProcess
 from tests.waiting import TIMEOUT_S
 
-pytestmark = [
-    pytest.mark.timeout(2_400),  # the build may wait for test_cargo.py's build
-    pytest.mark.skipif(shutil.which("cargo") is None, reason="cargo is not installed"),
-]
+pytestmark = [pytest.mark.system, pytest.mark.timeout(2_400)]  # a plain `pytest` may have to compile the clients
 SECOND_NS = 10**9
 Connect = Callable[..., CClient]
 

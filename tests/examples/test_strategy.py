@@ -78,6 +78,7 @@ def test_a_quoter_has_two_orders_in_the_book_under_any_fault(simulated_venue):
     assert simulated_venue.check().live_orders == 2
 
 
+@pytest.mark.system
 def test_a_quoter_continues_after_its_node_was_killed(node_process):
     with node_process.client(timeout_s=TIMEOUT_S) as client:
         client.call(TERMS)
@@ -93,6 +94,7 @@ def test_a_quoter_continues_after_its_node_was_killed(node_process):
     assert state["live_orders"] == 2
 
 
+@pytest.mark.system
 def test_a_quoter_continues_after_a_full_disk_is_freed(node_process):
     with node_process.client(timeout_s=TIMEOUT_S) as client:
         client.call(TERMS)

@@ -76,6 +76,7 @@ def mypy(project: Path) -> list[tuple[str, int, str]]:
     return [(error["file"], error["line"], error["message"]) for error in errors]
 
 
+@pytest.mark.system
 @pytest.mark.slow
 @pytest.mark.parametrize("checker", [pyright, mypy])
 def test_a_type_checker_finds_every_mistake_and_nothing_else(project: Path, checker):

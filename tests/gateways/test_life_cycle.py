@@ -15,6 +15,8 @@ from tests.gateways.deployment import SELL, order, request
 from tests.gateways.market_venue import MarketVenue, market
 from tests.waiting import TIMEOUT_S, wait_for
 
+pytestmark = pytest.mark.system
+
 TRADES_REQUEST = [(262, "trades"), (263, 1), (264, 0), (265, 1), (267, 1), (269, 2), (146, 1), (55, "OAK")]
 IDS = map(str, count())
 

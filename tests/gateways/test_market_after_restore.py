@@ -16,6 +16,8 @@ from seriatim.venue.supervisor.services import PublisherProcess
 from tests.gateways.market_venue import market
 from tests.waiting import TIMEOUT_S, wait_for
 
+pytestmark = pytest.mark.system
+
 TRADES_REQUEST = [(262, "trades"), (263, 1), (264, 0), (265, 1), (267, 1), (269, 2), (146, 1), (55, "OAK")]
 
 

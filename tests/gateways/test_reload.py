@@ -180,11 +180,13 @@ def assert_open(websockets: list[ClientConnection]) -> None:
     assert all(websocket.ping().wait(TIMEOUT_S) for websocket in websockets)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("firm", ACCEPTED + REFUSED)
 def test_a_certificate_is_accepted_on_all_ports_or_on_none(venue: Venue, firm: str):
     assert set(venue.shown_certificates(firm)) == set(venue.ports if firm in ACCEPTED else ())
 
 
+@pytest.mark.system
 def test_a_native_port_sends_close_notify_and_no_session_ticket(venue: Venue):
     """A ticket can make a client with a reader thread lose its first request."""
     plain = socket.create_connection(("127.0.0.1", venue.ports["http market"]), TIMEOUT_S)
@@ -219,6 +221,7 @@ def test_a_renewal_applies_to_all_ports_once_it_is_complete_and_its_expiry_is_re
     assert not has_logged(venue.gateways["http"], "expires soon", "firms.pem")
 
 
+@pytest.mark.system
 def test_a_removed_authority_closes_only_its_connections(venue: Venue):
     with ExitStack() as stack:
         stack.callback(venue.admin, "reload")

@@ -30,6 +30,8 @@ from tests.gateways.http_venue import KEYS, HttpClient
 from tests.refusals import has_reason
 from tests.waiting import TIMEOUT_S, wait_for
 
+pytestmark = pytest.mark.system
+
 ROLES = {
     "gateway": '["gateway", "trade", "administer"]',
     "firm": '["trade", "observe"]',

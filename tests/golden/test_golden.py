@@ -114,6 +114,7 @@ def reference(name: str, tmp_path_factory: pytest.TempPathFactory) -> ReferenceR
     return replica
 
 
+@pytest.mark.system
 def test_the_reference_engine_reproduces_the_outcome_hash(name: str, reference: ReferenceReplica):
     assert f"{reference.engine.outcome_hash:016x}" == recorded_results(name)["outcome_hash"]
 
@@ -198,6 +199,7 @@ def test_a_released_snapshot_is_reproduced_byte_for_byte_and_replays_to_the_same
     assert (tmp_path / "again").read_bytes() == snapshot.read_bytes()
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("released_snapshot", sorted(HERE.glob("*.snapshot.xz")), ids=lambda path: path.name)
 def test_the_reference_engine_reproduces_a_released_snapshot_and_continues_from_it(
     released_snapshot: Path, tmp_path: Path
@@ -232,6 +234,7 @@ def test_the_logic_version_of_a_journal_affects_its_outcome(tmp_path: Path):
         journal_state(journal, key=b"another")
 
 
+@pytest.mark.system
 def test_a_recorder_and_a_follower_produce_the_same_events(name: str, journal: Path, tmp_path: Path):
     key_file, log = tmp_path / "venue.key", tmp_path / "log"
     key_file.write_bytes(KEY)
@@ -252,6 +255,7 @@ def test_a_recorder_and_a_follower_produce_the_same_events(name: str, journal: P
             seriatim.follow(1, "events", journal=journal, key=b"another")
 
 
+@pytest.mark.system
 def test_a_current_node_continues_the_journal(name: str, journal: Path, tmp_path: Path):
     (tmp_path / "venue.key").write_bytes(KEY)
     options = ("--segment-mib", "2", "--key-file", str(tmp_path / "venue.key"))

@@ -16,6 +16,8 @@ from seriatim.venue.supervisor.helpers import free_port
 from tests import java_programs
 from tests.waiting import TIMEOUT_S, wait_for
 
+pytestmark = pytest.mark.system
+
 HERE = Path(__file__).parent
 OPENS = [
     f"--add-opens=java.base/{package}=ALL-UNNAMED" for package in ("jdk.internal.misc", "sun.nio.ch", "java.util.zip")

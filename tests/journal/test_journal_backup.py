@@ -12,6 +12,7 @@ from seriatim.journal.storage.bounds import journal_end
 from tests.journal.journal_chain import fill, open_writer, read_all, write_blocks
 
 
+@pytest.mark.system
 def test_a_backup_of_a_live_journal_is_valid_and_incremental(folder: Path, tmp_path: Path):
     copy = tmp_path / "copy"
     with open_writer(folder) as writer:

@@ -12,6 +12,8 @@ import pytest
 from seriatim.journal import verify
 from tests.journal.journal_chain import indices, open_writer
 
+pytestmark = pytest.mark.system
+
 WRITER = """
 import signal
 import sys

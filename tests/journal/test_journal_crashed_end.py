@@ -67,6 +67,7 @@ def test_a_failed_commit_is_not_recovered_if_its_page_is_misdirected_to_the_newe
     assert_lost_from(crashed, 4)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("zeroed_bytes", [8, 64], ids=["header", "and the earlier slots"])
 @pytest.mark.parametrize("first_lost", [3, 4])
 def test_a_slot_reveals_a_lost_record_if_the_header_of_the_index_is_corrupt(
@@ -79,6 +80,7 @@ def test_a_slot_reveals_a_lost_record_if_the_header_of_the_index_is_corrupt(
     assert_lost_from(crashed, first_lost)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("name", INDEXES)
 @pytest.mark.parametrize("offset", [0, 8, 15, 16, 24, 31, 76, 300])
 def test_a_corrupt_record_shows_that_the_one_before_it_was_not_torn(folder: Path, name: str, offset: int):

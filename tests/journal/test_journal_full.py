@@ -147,6 +147,7 @@ def run(disk: Path, scenario: str, *wrapper: str) -> None:
     assert result.returncode == 0, result.stderr
 
 
+@pytest.mark.system
 @pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")
 @pytest.mark.parametrize(
     ("scenario", "disk_mib"),
@@ -163,6 +164,7 @@ def test_a_full_disk_stops_appends_keeps_acknowledged_blocks_and_recovers(tmp_pa
     run(tmp_path, scenario, "unshare", "-m", "sh", "-c", mount, str(tmp_path))
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(
     ("messages", "limit_bytes"), [(50, 64 << 10), (2000, 400 << 10), (1, 64 << 10), (1, (64 << 10) + 100)]
 )

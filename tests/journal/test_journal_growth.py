@@ -32,6 +32,7 @@ def test_a_new_journal_takes_little_disk_space(folder: Path):
         assert sum(path.stat().st_blocks * 512 for path in folder.iterdir()) < 32 * MIB
 
 
+@pytest.mark.system
 def test_segments_and_spares_grow_with_the_log_up_to_the_maximum(folder: Path):
     with open_writer(folder, segment_bytes=LARGEST, spares=2) as writer:
         grow(writer, LARGEST)
@@ -59,6 +60,7 @@ def test_a_restart_sizes_segments_by_the_existing_log(folder: Path):
         assert [path.stat().st_size for path in scan(folder).spares] == [2 * MIB]
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("before", [0, 3])
 def test_a_block_that_is_too_large_for_a_small_segment_gets_a_large_one(folder: Path, before: int):
     with open_writer(folder, segment_bytes=LARGEST) as writer:

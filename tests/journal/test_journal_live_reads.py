@@ -74,6 +74,7 @@ def interrupted(read: Callable[[], None], action: Callable[[], None], call: int)
     return next(calls) > call
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("read", [read_from_start, salvage, seek_a_kept_block, copy_to_a_member, summarize])
 def test_a_truncation_at_any_moment_of_a_read_is_not_damage(folder: Path, tmp_path: Path, read: Callable[[Path], None]):
     for _ in range(4):

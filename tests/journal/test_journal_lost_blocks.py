@@ -87,6 +87,7 @@ def flip(folder: Path, index: int) -> None:
     path.write_bytes(path.read_bytes().replace(header, header[:-1] + bytes([header[-1] ^ 1])))
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("loss", LOSSES)
 def test_every_loss_is_detected_and_nothing_is_changed(crashed: Path, tmp_path: Path, loss: str):
     remaining = lose(crashed, loss)
@@ -109,6 +110,7 @@ def test_every_loss_is_detected_and_nothing_is_changed(crashed: Path, tmp_path: 
     assert file_contents(crashed) == before
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(
     ("loss", "snapshot", "copied"),
     [
@@ -143,6 +145,7 @@ def test_a_salvage_ends_before_a_flipped_bit_if_no_snapshot_matches_what_follows
     assert (indices(tmp_path / "copy"), scan(tmp_path / "copy").snapshots) == ([1, 2, 3, 4, 5], [2])
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("damaged", [1, 5, 6, 7, 8])
 def test_a_salvage_continues_after_a_flipped_bit(crashed: Path, tmp_path: Path, damaged: int):
     snapshots, copy = put_snapshot(crashed, 3) | put_snapshot(crashed, 9), tmp_path / "copy"

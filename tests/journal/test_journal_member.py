@@ -73,6 +73,7 @@ def test_readers_and_checkpoints_get_only_published_blocks(folder: Path, wal: Me
     assert verify(folder).is_intact
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(
     ("commit", "published", "expected"), [(0, 0, 0), (2, 0, 2), (2, 4, 4), (4, 1, 4), (2, None, 2)]
 )

@@ -45,6 +45,7 @@ def test_a_reader_follows_the_tail_of_a_running_writer(folder: Path):
         assert journal_end(folder) == blocks[-1].next_seq - 1
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(
     "tail_end",
     [END.pack(4, 8), END.pack(4, 7), END.pack(4, 1 << 40), None],

@@ -186,6 +186,7 @@ def test_a_block_is_packed_if_it_is_large_and_shrinks(folder: Path, commands: li
     assert read_all(folder) == [block] == [decode_as_documented(value)]
 
 
+@pytest.mark.system
 def test_seeks_and_runs_span_packed_and_plain_blocks_and_segments(folder: Path):
     blocks = write_packed(folder, map(orders, [50, 2, 100, 3_000, 40] * 20), segment_bytes=SEGMENT_BYTES_MIN)
     assert len(scan(folder).segments) > 1
@@ -208,6 +209,7 @@ def flipped(value: bytes, position: int, bit: int) -> bytes:
     return value[:position] + bytes([value[position] ^ 1 << bit]) + value[position + 1 :]
 
 
+@pytest.mark.system
 def test_a_block_with_a_flipped_bit_or_wrong_length_is_reported_as_damaged(folder: Path):
     blocks, value = write_packed(folder, [orders(35)] * 3, segment_bytes=SEGMENT_BYTES_MIN), values(folder)[1]
     damaged = [flipped(value, position, position % 8) for position in range(len(value))]
@@ -250,6 +252,7 @@ def after_a_power_cut(folder: Path, count: int, commands: list[bytes]) -> tuple[
     return crashed, blocks
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("messages", [40, 3_000], ids=["in a leaf", "in pages of its own"])
 @pytest.mark.parametrize("count", [1, 3])
 def test_a_packed_orphan_block_is_recovered(folder: Path, count: int, messages: int):
@@ -260,6 +263,7 @@ def test_a_packed_orphan_block_is_recovered(folder: Path, count: int, messages: 
     assert len(values(crashed)[-1]) < len(blocks[-1])
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("messages", [100, 500, 3_000])
 def test_an_orphan_block_at_the_end_of_a_full_segment_fits_again(folder: Path, messages: int):
     with packing_writer(folder.with_name("trial"), segment_bytes=SEGMENT_BYTES_MIN) as writer:
@@ -333,6 +337,7 @@ def test_blocks_are_packed_in_the_journals_format(folder: Path, newest: int):
     assert (values(folder)[0][88] == 0) == (newest == 3)
 
 
+@pytest.mark.system
 def test_a_backup_grows_for_blocks_that_the_newer_format_packs_worse(folder: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr("seriatim.journal.writer.NEWEST_FORMAT", 2)
     upper_halves = [struct.pack("<4xI", number) * 1_000 for number in range(100)]

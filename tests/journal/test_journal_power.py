@@ -32,6 +32,7 @@ def after_a_power_cut(folder: Path, before: int, size_bytes: int) -> tuple[Path,
     return crashed, last
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("size_bytes", [88, 1_500, 200_000])
 @pytest.mark.parametrize("before", [0, 1, 3])
 def test_the_orphan_block_is_recovered(folder: Path, before: int, size_bytes: int):

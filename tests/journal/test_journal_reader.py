@@ -194,6 +194,7 @@ print(seen)
 """
 
 
+@pytest.mark.system
 def test_processes_that_read_while_the_writer_is_under_load_miss_and_repeat_nothing(folder: Path):
     blocks = 800
     with open_writer(folder, segment_bytes=1 << 20, spares=2) as writer:
@@ -226,6 +227,7 @@ def test_a_journal_on_a_read_only_file_system_can_be_read_and_not_written(folder
     assert f"cannot write to {folder}" in output
 
 
+@pytest.mark.system
 def test_readers_that_were_killed_do_not_use_up_the_reader_slots(folder: Path):
     code = (
         "import os, sys, pathlib, seriatim.journal as j\n"

@@ -92,6 +92,7 @@ def read_as(*tasks: tuple[Path, int], prefix: tuple[str, ...] = ()) -> list[str]
     return subprocess.run(command, capture_output=True, text=True, check=True, timeout=TIMEOUT_S).stdout.splitlines()
 
 
+@pytest.mark.system
 def test_three_hundred_readers_can_each_hold_a_block(folder: Path):
     with open_writer(folder) as writer:
         writer.append(1, next(chain(1)).data)
@@ -123,6 +124,7 @@ def test_a_smaller_lock_file_keeps_its_size_while_it_is_open(folder: Path):
         assert lock.stat().st_size == 8192
 
 
+@pytest.mark.system
 @needs_root
 def test_a_node_and_its_readers_may_each_be_pid_1_of_a_container(folder: Path):
     container = ("unshare", "--pid", "--fork", "--kill-child")

@@ -3,6 +3,7 @@
 import tempfile
 from pathlib import Path
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -24,6 +25,7 @@ def test_blocks_round_trip_across_restarts_and_segments(folder: Path):
 RUNS = st.lists(st.lists(st.lists(st.binary(max_size=3000), max_size=40), max_size=8), min_size=1, max_size=4)
 
 
+@pytest.mark.system
 @given(RUNS, st.data())
 @settings(max_examples=15, deadline=None)
 def test_a_journal_is_a_list_of_blocks(runs: list[list[list[bytes]]], data: st.DataObject):

@@ -88,6 +88,7 @@ def test_a_reader_returns_the_intact_blocks_of_a_short_file_and_the_position_aft
     assert verify(folder).last_good_index == 17
 
 
+@pytest.mark.system
 def test_no_flipped_bit_in_the_structure_of_a_page_crashes_a_reader_or_hides_a_block(folder: Path):
     written = write_blocks(folder, 12, spares=0) + write_blocks(folder, 1, spares=0)
     path, found = segment_path(folder, 1), 0
@@ -272,6 +273,7 @@ def test_a_segment_with_larger_pages_is_read_and_salvaged(folder: Path, page_byt
     assert list(salvaged(folder).values()) == [bytes(block.data) for block in blocks]
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(("page_bytes", "depth"), [(4096, 3), (32768, 2)])
 def test_the_page_reader_agrees_with_lmdb_on_a_deep_tree(folder: Path, page_bytes: int, depth: int):
     with empty_segment(folder, page_bytes) as segment:

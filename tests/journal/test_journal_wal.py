@@ -98,6 +98,7 @@ def test_a_following_reader_misses_nothing_while_space_is_reused(folder: Path):
         assert seen == runs == list(range(1, writer.position.index + 1))
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("count", [1, WAL_BLOCKS, WAL_BLOCKS + 7])
 def test_a_restart_continues_after_the_wal_of_a_killed_writer(folder: Path, count: int):
     write_blocks(folder, 3)
@@ -209,6 +210,7 @@ def test_below_format_4_blocks_go_into_segments_where_older_releases_find_them(f
         assert (last_checkpointed(folder), indices(folder)) == (3, [1, 2, 3, 4, 5, 6])
 
 
+@pytest.mark.system
 def test_checkpoints_in_another_thread_and_a_reader_miss_nothing_while_the_index_wraps_around(folder: Path):
     first, count, is_done = (1 << 14) - 300, 600, threading.Event()
     with wal_writer(folder) as writer, JournalReader(folder) as reader:

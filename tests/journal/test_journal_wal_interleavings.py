@@ -104,6 +104,7 @@ def test_an_unpublished_block_that_recovery_has_found_survives_a_second_crash(fo
         assert writer.position.index == 4
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("is_late", [False, True])
 @pytest.mark.parametrize("closes", [False, True])
 @pytest.mark.parametrize("knows_the_block_before", [False, True])

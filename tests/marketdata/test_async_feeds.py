@@ -107,6 +107,7 @@ def test_a_follower_loses_no_command_to_cancellations(venue: PublishingVenue, so
     asyncio.run(main())
 
 
+@pytest.mark.system
 def test_a_receiver_reports_a_lost_driver_and_reconnects_off_the_loop(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     calls_on_loop, calls = [], []
 

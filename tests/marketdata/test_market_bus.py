@@ -61,6 +61,7 @@ def venue_and_receiver(name: str, folder: Path, aeron_dir: str) -> Iterator[tupl
         yield venue, receiver
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("name", ["ipc", "unicast", "mdc", "multicast"])
 def test_the_book_matches_the_engines_on_every_transport(name: str, tmp_path: Path, aeron_dir: str):
     with venue_and_receiver(name, tmp_path, aeron_dir) as (venue, receiver):
@@ -74,6 +75,7 @@ def test_the_book_matches_the_engines_on_every_transport(name: str, tmp_path: Pa
         assert receiver.instruments == [1]
 
 
+@pytest.mark.system
 def test_a_late_joiner_has_the_book_at_once_and_misses_nothing_after(tmp_path: Path, aeron_dir: str):
     with market(tmp_path, aeron_dir, "--snapshot-interval", "3600") as venue:
         venue.trade(3_000)
@@ -87,6 +89,7 @@ def test_a_late_joiner_has_the_book_at_once_and_misses_nothing_after(tmp_path: P
             assert receiver.feed_state.counts["gaps"] == 0
 
 
+@pytest.mark.system
 def test_an_auction_publishes_its_indicative_price_and_its_result(tmp_path: Path, aeron_dir: str):
     with market(tmp_path, aeron_dir) as venue, Receiver(aeron_dir=aeron_dir) as receiver:
         kinds: list[int] = []
@@ -120,6 +123,7 @@ def test_an_auction_publishes_its_indicative_price_and_its_result(tmp_path: Path
         assert receiver.orders(1, Side.SELL)["shown"].tolist() == [2]
 
 
+@pytest.mark.system
 def test_the_snapshot_cycle_suffices_without_a_request_channel(tmp_path: Path, aeron_dir: str):
     port = free_port()
     channel = f"aeron:udp?endpoint=127.0.0.1:{port}"
@@ -130,6 +134,7 @@ def test_the_snapshot_cycle_suffices_without_a_request_channel(tmp_path: Path, a
             assert receiver.requests_sent == 0
 
 
+@pytest.mark.smoke
 def test_a_publisher_that_is_killed_resumes_with_the_next_number(tmp_path: Path, aeron_dir: str):
     with market(tmp_path, aeron_dir) as venue, Receiver(aeron_dir=aeron_dir) as receiver:
         listener = Listener(receiver)
@@ -148,6 +153,7 @@ def test_a_publisher_that_is_killed_resumes_with_the_next_number(tmp_path: Path,
         assert receiver.feed_state.counts["skipped"] == 0
 
 
+@pytest.mark.system
 def test_a_publisher_without_its_log_rebuilds_it_with_the_same_numbers(tmp_path: Path, aeron_dir: str):
     with market(tmp_path, aeron_dir) as venue, Receiver(aeron_dir=aeron_dir) as receiver:
         venue.trade(2_000)
@@ -163,6 +169,7 @@ def test_a_publisher_without_its_log_rebuilds_it_with_the_same_numbers(tmp_path:
         assert receiver.feed_state.counts["skipped"] == 0
 
 
+@pytest.mark.system
 def test_a_slow_consumer_delays_no_other_receiver_and_recovers(tmp_path: Path, aeron_dir: str):
     with market(tmp_path, aeron_dir) as venue, ExitStack() as stack:
         slow, fast = (stack.enter_context(Receiver(aeron_dir=aeron_dir)) for _ in range(2))
@@ -189,6 +196,7 @@ def trade_until(venue: PublishingVenue, fast: Receiver, messages: int) -> None:
             fast.poll()
 
 
+@pytest.mark.system
 def test_garbage_and_endless_requests_harm_neither_publisher_nor_receivers(tmp_path: Path, aeron_dir: str):
     with market(tmp_path, aeron_dir) as venue, Receiver(aeron_dir=aeron_dir) as receiver, Aeron(aeron_dir) as aeron:
         receiver.wait_until_current()
@@ -224,6 +232,7 @@ def request(
     ).encode()
 
 
+@pytest.mark.system
 def test_wait_until_current_polls_even_if_already_current(
     tmp_path: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
 ):
@@ -239,6 +248,7 @@ def test_wait_until_current_polls_even_if_already_current(
         assert receiver.feed_state.next_number == number
 
 
+@pytest.mark.system
 def test_a_receiver_is_not_current_when_the_feed_is_silent(tmp_path: Path, aeron_dir: str):
     with ExitStack() as stack:
         venue = stack.enter_context(market(tmp_path, aeron_dir))
@@ -250,6 +260,7 @@ def test_a_receiver_is_not_current_when_the_feed_is_silent(tmp_path: Path, aeron
         assert not receiver.is_current
 
 
+@pytest.mark.system
 def test_a_receiver_raises_when_another_venues_feed_replaces_its_own(tmp_path: Path, aeron_dir: str):
     with market(tmp_path / "one", aeron_dir) as venue, Receiver(aeron_dir=aeron_dir) as receiver:
         venue.trade(100)
@@ -264,6 +275,7 @@ def test_a_receiver_raises_when_another_venues_feed_replaces_its_own(tmp_path: P
                 wait_for(lambda: len(receiver.poll()))
 
 
+@pytest.mark.system
 def test_without_a_publisher_nothing_becomes_current(aeron_dir: str):
     wait_for_old_streams(aeron_dir)
     message_pattern = r"^no market data was received on aeron:ipc \(waited 0.3 s\)$"
@@ -271,6 +283,7 @@ def test_without_a_publisher_nothing_becomes_current(aeron_dir: str):
         receiver.wait_until_current(0.3)
 
 
+@pytest.mark.system
 def test_a_second_publisher_on_a_channel_is_refused(tmp_path: Path, aeron_dir: str):
     with market(tmp_path, aeron_dir) as venue:
         second = PublisherProcess(venue.venue.journal, tmp_path / "second", aeron_dir)
@@ -286,6 +299,7 @@ def test_a_publisher_that_closes_stderr_after_an_error_does_not_count_as_started
         pass
 
 
+@pytest.mark.system
 def test_the_feed_uses_the_documented_stream_id(tmp_path: Path, aeron_dir: str):
     with market(tmp_path, aeron_dir), Aeron(aeron_dir) as aeron:
         subscription = aeron.add_subscription("aeron:ipc?tether=false", MARKET_STREAM)

@@ -39,6 +39,7 @@ def fail_with_full_disk(_writer: EventLogWriter) -> None:
     raise JournalFull("no space")
 
 
+@pytest.mark.system
 def test_books_are_not_current_while_a_full_disk_stops_publication(
     journal: Path, tmp_path: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
 ):

@@ -17,6 +17,8 @@ from seriatim.venue.supervisor.helpers import freeze
 from tests.marketdata.market_help import INSTRUMENT, Listener, market
 from tests.waiting import TIMEOUT_S, wait_for
 
+pytestmark = pytest.mark.system
+
 HEARTBEAT_TYPE_ID = 11
 """Type id of the counter with which Aeron's driver tracks a client's liveness."""
 

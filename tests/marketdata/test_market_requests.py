@@ -12,6 +12,8 @@ from seriatim.marketdata.line import Line
 from tests.marketdata.market_help import market, publisher_counters
 from tests.waiting import TIMEOUT_S, wait_for
 
+pytestmark = pytest.mark.system
+
 NO_SNAPSHOT_CYCLE = ("--snapshot-interval", "3600")
 REQUESTERS_MAX = 64
 

@@ -127,6 +127,7 @@ def test_a_truncated_journal_without_a_valid_snapshot_is_refused(days: Path, jou
             start()
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("logged", [None, "early", "copy"])
 def test_a_publisher_without_a_snapshot_begins_one_new_feed(days: Path, journal: Path, logged: str | None):
     if logged:
@@ -139,6 +140,7 @@ def test_a_publisher_without_a_snapshot_begins_one_new_feed(days: Path, journal:
     assert any(journal.with_name("public").glob("set-aside-*")) == (logged == "early")
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("is_truncated", [False, True])
 def test_messages_lost_in_a_restore_are_set_aside(days: Path, journal: Path, is_truncated: bool):
     replace_journal(days / "journal", journal)
@@ -152,6 +154,7 @@ def test_messages_lost_in_a_restore_are_set_aside(days: Path, journal: Path, is_
         assert (kept.first_seq, kept.next_seq, lost.next_number) == (1, lost.first_seq, old_number)
 
 
+@pytest.mark.system
 def test_a_new_feed_continues_without_its_log(days: Path, journal: Path):
     replace_journal(days / "journal", journal)
     publish_once(journal)
@@ -190,6 +193,7 @@ def test_a_request_for_removed_messages_is_refused_as_gone(days: Path, journal: 
         assert publisher._market.price_history() == history
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(("source", "commands"), [("backup", 200), ("copy", 100), ("copy", 200), ("copy", 400)])
 def test_a_receiver_learns_of_a_restore_although_the_public_log_is_lost(
     days: Path, journal: Path, aeron_dir: str, source: str, commands: int

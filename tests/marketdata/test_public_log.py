@@ -73,6 +73,7 @@ def cluster_of(journal: Path) -> bytes:
         return reader.meta.cluster_id
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("damage", ["flip", "cut", "delete", "all"])
 def test_any_damage_is_repaired_with_the_same_numbers(damage: str, journal: Path, tmp_path: Path):
     log = tmp_path / "log"
@@ -107,6 +108,7 @@ def test_each_reader_refuses_a_log_that_is_not_of_its_kind(journal: Path, tmp_pa
         PublicLog(tmp_path / "none")
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("has_log_json", [True, False], ids=["log.json", "no log.json"])
 def test_a_log_of_the_other_kind_is_refused_and_left_as_it_was(journal: Path, tmp_path: Path, has_log_json: bool):
     public, events = tmp_path / "public", tmp_path / "events"
@@ -128,6 +130,7 @@ def test_the_journal_may_be_the_current_directory(journal: Path, tmp_path: Path,
         assert len(log.packets(1, 2))
 
 
+@pytest.mark.system
 def test_a_publisher_resumes_from_its_snapshot_with_the_same_numbers(journal: Path, tmp_path: Path):
     growing, log, rebuilt_log = tmp_path / "journal", tmp_path / "log", tmp_path / "whole"
     shutil.copytree(journal, growing)

@@ -21,6 +21,8 @@ from tests.gateways.networks import DESK, DESK_HOST, VENUE, VENUE_HOST, machines
 from tests.marketdata.market_help import Listener, PublishingVenue
 from tests.recorder.recorder_help import take_until
 
+pytestmark = pytest.mark.system
+
 VENUE_V6, DESK_V6, DESK_SECOND = "fd00:99::1", "fd00:99::2", "10.98.0.2"
 HOSTS = VENUE, f"[{VENUE_V6}]"
 FEED = f"aeron:udp?endpoint={DESK}:9400"

@@ -92,6 +92,7 @@ def early_books(journal: Path) -> Books:
     return books
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("failing", [0, 1])
 @pytest.mark.parametrize("fault", ["refuses", "ignores"])
 def test_a_gap_is_filled_by_the_other_publisher_if_one_fails(
@@ -113,6 +114,7 @@ def test_a_gap_is_filled_by_the_other_publisher_if_one_fails(
         assert receiver.feed_state.counts["skipped"] == 0
 
 
+@pytest.mark.system
 def test_a_gap_is_kept_while_no_publisher_is_live(publishers: list[Publisher], journal: Path, aeron_dir: str):
     books, (first, second) = early_books(journal), channels_of(publishers)
     first_missing = books.feed_state.next_number
@@ -124,6 +126,7 @@ def test_a_gap_is_kept_while_no_publisher_is_live(publishers: list[Publisher], j
         assert numbers == list(range(first_missing, publishers[1].next_number))
 
 
+@pytest.mark.system
 def test_snapshots_and_bars_come_from_the_publisher_that_works(publishers: list[Publisher], aeron_dir: str):
     refused = PublisherChannels(f"aeron:udp?endpoint=127.0.0.1:{free_port()}|interface=127.0.0.1/99")
     with pytest.raises(ConfigError, match="cannot be received"):
@@ -134,6 +137,7 @@ def test_snapshots_and_bars_come_from_the_publisher_that_works(publishers: list[
         assert len(receiver.orders(1, Side.BUY))
 
 
+@pytest.mark.system
 def test_a_receiver_follows_its_cluster_file_to_another_publisher(
     publishers: list[Publisher], aeron_dir: str, tmp_path: Path
 ):
@@ -159,6 +163,7 @@ def test_a_receiver_follows_its_cluster_file_to_another_publisher(
         assert receiver.feed_state.counts["snapshots"] == 1
 
 
+@pytest.mark.system
 def test_a_publisher_of_another_feed_is_ignored_until_it_is_the_only_one(publishers: list[Publisher], aeron_dir: str):
     own, other = publishers
     other._market.begin_feed(time.time_ns())

@@ -172,6 +172,7 @@ def query_checkpoint(
         return wait_for(query.poll)
 
 
+@pytest.mark.system
 def test_every_stored_checkpoint_equals_a_replay_from_the_first_event(history: Path):
     assert_exact(history, history / "log", (ANNA, BERT, FIRM, BUSY))
     anna = Checkpoint.decode(max(stored(history / "log", ANNA).items())[1])
@@ -196,6 +197,7 @@ def test_a_busy_session_gets_checkpoints_within_a_segment(folder: Path, monkeypa
     assert stored(config.log, ANNA) == {}
 
 
+@pytest.mark.system
 def test_each_segment_suffices_without_the_earlier_ones(history: Path, folder: Path):
     first_seqs = segments(folder / "log")
     assert len(first_seqs) >= 3
@@ -252,6 +254,7 @@ def test_a_new_log_on_a_truncated_journal_begins_with_exact_checkpoints(history:
         assert venue_state(log).seq == log.first_seq - 1 > 0
 
 
+@pytest.mark.system
 def test_checkpoints_stay_exact_across_a_restore_beside_the_old_log_and_on_an_empty_disk(folder: Path, aeron_dir: str):
     remove_segments(folder / "backup", 2)
     shutil.rmtree(folder / "journal")
@@ -283,6 +286,7 @@ def test_checkpoints_stay_exact_across_a_restore_beside_the_old_log_and_on_an_em
             assert decoded == replace(last, gateway=decoded.gateway)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("has_ledgers", [True, False])
 def test_average_prices_need_no_events_and_are_never_guessed(
     history: Path, folder: Path, aeron_dir: str, has_ledgers: bool
@@ -306,6 +310,7 @@ def test_average_prices_need_no_events_and_are_never_guessed(
     assert any(expected.values()), "some live orders have trades"
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("is_truncated", [False, True])
 def test_a_snapshot_without_a_ledger_is_completed_from_the_journal_or_the_log(
     history: Path, folder: Path, is_truncated: bool
@@ -325,6 +330,7 @@ def test_a_snapshot_without_a_ledger_is_completed_from_the_journal_or_the_log(
         assert newest_snapshot(folder / "journal") == newest_snapshot(history / "journal")
 
 
+@pytest.mark.system
 def test_retention_spares_the_log_until_a_snapshot_holds_the_ledger(folder: Path):
     remove_ledgers(folder / "journal")
     remove_segments(folder / "journal", 2)
@@ -368,6 +374,7 @@ def test_a_damaged_checkpoint_is_found(folder: Path):
     assert "a checkpoint" in (examine(folder / "log")[-1].problem or "")
 
 
+@pytest.mark.system
 def test_a_recorder_serves_the_checkpoint_from_which_its_log_continues(
     history: Path, folder: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
 ):
@@ -405,6 +412,7 @@ def test_only_a_sessions_user_gets_its_checkpoint(tmp_path: Path, aeron_dir: str
                 query_checkpoint(config, client.session, SEQ_MAX)
 
 
+@pytest.mark.system
 def test_querying_a_recorder_of_an_earlier_release_returns_an_empty_checkpoint(
     folder: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
 ):

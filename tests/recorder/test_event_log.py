@@ -32,6 +32,7 @@ def test_the_log_holds_every_event_of_the_journal_in_order(recorded: Path):
     assert (np.diff(positions) > 0).all()
 
 
+@pytest.mark.system
 def test_of_command_returns_the_events_that_the_client_received(tmp_path: Path):
     journal, log = tmp_path / "journal", tmp_path / "log"
     with SupervisedNode(journal, options=SMALL_SEGMENTS) as venue, Client(venue.client_config()) as client:
@@ -76,6 +77,7 @@ def test_a_range_is_inclusive_and_objects_match_rows(recorded: Path):
     assert (second.seq, second.number, second.index) == (4, 2, 0)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("position", [0, -2, -1])
 def test_a_flipped_bit_is_detected_and_the_log_is_rebuilt_with_a_warning(copied: Path, position: int):
     log = copied / "log"
@@ -120,6 +122,7 @@ def test_the_log_of_another_journal_is_refused_and_left_alone(copied: Path, tmp_
     assert np.array_equal(logged(copied / "log"), before)
 
 
+@pytest.mark.system
 def test_the_recorder_ends_where_a_replay_does(recorded: Path, tmp_path: Path):
     result, _ = record_once(recorded / "journal", tmp_path / "log")
     state = replayed(recorded / "journal")

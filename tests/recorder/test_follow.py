@@ -45,6 +45,7 @@ def start(folder: Path, source: str, from_seq: int = 1, **settings: Any) -> Foll
     return seriatim.follow(from_seq, **arguments, **settings)
 
 
+@pytest.mark.system
 def test_followers_see_no_gaps_or_duplicates_under_load_and_crashes(tmp_path: Path):
     journal, log = tmp_path / "journal", tmp_path / "log"
     with external_driver() as aeron_dir:
@@ -119,6 +120,7 @@ def test_an_iteration_ends_when_it_is_stopped(recorded: Path):
         assert batch_count == 3
 
 
+@pytest.mark.system
 def test_following_can_start_within_a_commands_events(recorded: Path):
     all_events = replayed_events(recorded / "journal")
     position = all_events[all_events["index"] == 1][7]
@@ -169,6 +171,7 @@ def test_a_follower_beyond_the_end_of_a_crashed_epoch_must_rewind(recorded: Path
         assert take_until(follow, epoch_start + 50)["seq"][0] >= epoch_start + 5
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("source", ["order", "events of a replica"])
 def test_a_follower_waiting_beyond_the_end_must_rewind_when_the_new_epoch_begins(tmp_path: Path, source: str):
     with SupervisedNode(tmp_path / "journal", durability="relaxed", options=SMALL_SEGMENTS) as venue:

@@ -16,6 +16,8 @@ from seriatim.schemas import Challenge, Connect, FollowContent, FollowRequest, d
 from tests.recorder.recorder_help import RecorderProcess, caught_up, take_until
 from tests.waiting import wait_for
 
+pytestmark = pytest.mark.system
+
 _streams = count(777_002)
 """Each peer gets its own response stream, because responses to an earlier peer may arrive late."""
 

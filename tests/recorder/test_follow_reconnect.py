@@ -24,6 +24,8 @@ from tests.recorder.recorder_help import (
 )
 from tests.waiting import wait_for
 
+pytestmark = pytest.mark.system
+
 ATTEMPT_S = 5.0
 """A call that blocked on the recorder would take at least this long."""
 

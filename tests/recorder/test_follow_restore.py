@@ -91,6 +91,7 @@ def rewound_to(follower: Follower) -> int:
     return rewound.value.seq
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("restored", ["restored", "by hand"])
 def test_a_follower_ahead_of_a_restore_learns_where_the_histories_diverge(
     histories: tuple[Path, int], tmp_path: Path, driver: str, restored: str
@@ -156,6 +157,7 @@ def test_a_recorder_ignores_the_lingering_hash_of_a_node_that_was_killed_before_
         assert recorder.state.seq > lost.seq
 
 
+@pytest.mark.system
 def test_a_saved_position_continues_with_the_next_object_and_only_on_its_journal(copied: Path, driver: str):
     async def position_in_asyncio(settings: dict[str, Any]) -> LogPosition | None:
         async with seriatim.follow_async(**settings) as follower:

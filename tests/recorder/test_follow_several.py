@@ -19,6 +19,8 @@ from seriatim.venue.supervisor.helpers import free_port
 from tests.recorder.recorder_help import recording, remove_segments, replayed_events, take_until
 from tests.waiting import TIMEOUT_S, wait_for
 
+pytestmark = pytest.mark.system
+
 KEY = b"k" * 32
 
 

@@ -13,6 +13,8 @@ from seriatim.journal.storage.bounds import journal_end
 from seriatim.schemas import FollowEnd, Roles
 from tests.recorder.recorder_help import recording
 
+pytestmark = pytest.mark.system
+
 
 def test_one_observer_leaves_slots_for_others_and_the_operator(recorded: Path, tmp_path: Path, aeron_dir: str):
     users = tuple(User(name, name.encode(), Roles.OBSERVE) for name in ("eye", "ear"))

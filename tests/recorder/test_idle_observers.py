@@ -12,6 +12,8 @@ from tests.bus.bus_help import SMALL_SEGMENTS
 from tests.idling import idling
 from tests.recorder.recorder_help import RecorderProcess
 
+pytestmark = pytest.mark.system
+
 COUNTERS = 1_000
 
 

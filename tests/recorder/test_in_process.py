@@ -17,6 +17,7 @@ def config(copied: Path) -> RecorderConfig:
     return RecorderConfig(journal=copied / "journal", log=copied / "log", aeron_dir=str(copied / "no-driver"))
 
 
+@pytest.mark.system
 def test_a_second_catch_up_records_what_the_journal_has_gained(config: RecorderConfig):
     with Recorder(config) as recorder:
         recorder.catch_up()
@@ -37,6 +38,7 @@ def test_a_recorder_that_is_not_open_refuses_to_work(config: RecorderConfig):
         recorder.do_work()
 
 
+@pytest.mark.system
 def test_the_checks_of_journal_and_event_log_accept_a_path_as_text(recorded: Path):
     assert verify(str(recorded / "journal")).is_intact
     assert examine(str(recorded / "log")) == examine(recorded / "log") != []

@@ -68,6 +68,7 @@ def test_every_reader_refuses_an_incomplete_journal_and_changes_nothing(venue_fo
     assert file_contents(venue_folder) == before
 
 
+@pytest.mark.system
 @POSITIONS
 def test_a_salvage_shows_all_messages_that_are_left(venue_folder: Path, position: int):
     segments = json.loads(run_journal("info", venue_folder / "journal", "--json"))["segments"]
@@ -77,6 +78,7 @@ def test_a_salvage_shows_all_messages_that_are_left(venue_folder: Path, position
     assert [json.loads(line)["seq"] for line in lines] == remaining_seqs
 
 
+@pytest.mark.system
 def test_a_venue_continues_from_a_salvage_with_a_snapshot_after_the_gap(venue_folder: Path):
     intact_state = json.loads(run_journal("state", venue_folder / "journal", "--json"))
     run_journal("backup", lose_segment(venue_folder, 1), venue_folder / "copy", "--salvage")
@@ -93,6 +95,7 @@ def test_a_salvage_ignores_snapshots_that_do_not_load(venue_folder: Path):
     assert json.loads(run_journal("state", venue_folder / "copy", "--json"))["index"] == gap - 1
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("state", ["shorter", "another history", "shorter, and the log is damaged"])
 def test_after_a_restore_the_events_that_the_journal_lacks_are_set_aside(tmp_path: Path, state: str):
     path, log, restored = tmp_path / "journal", tmp_path / "log", tmp_path / "restored"
@@ -131,6 +134,7 @@ def test_a_log_that_begins_later_is_set_aside_even_if_the_journal_covers_it(venu
     assert np.array_equal(logged(log), replayed_events(archive))
 
 
+@pytest.mark.system
 def test_divergence_is_detected_after_a_snapshot_with_more_blocks_and_fewer_commands(tmp_path: Path):
     path, log, restored = tmp_path / "journal", tmp_path / "log", tmp_path / "restored"
     make_journal(path, 2_000)
@@ -151,6 +155,7 @@ def test_divergence_is_detected_after_a_snapshot_with_more_blocks_and_fewer_comm
     assert np.array_equal(logged(log / "set-aside-0001"), lost)
 
 
+@pytest.mark.system
 def test_after_a_restore_of_a_truncated_journal_only_the_lost_end_is_set_aside(venue_folder: Path):
     path, restored, log = venue_folder / "journal", venue_folder / "restored", venue_folder / "one segment"
     recover(path, log)

@@ -16,6 +16,7 @@ from tests.bus.bus_help import instrument
 from tests.recorder.recorder_help import running
 
 
+@pytest.mark.system
 def test_any_user_gets_all_instruments_including_one_just_defined(tmp_path: Path, aeron_dir: str):
     users = (User("desk", b"desk's", Roles.TRADE),)
     trader_config = ClientConfig(aeron_dir=aeron_dir, recorder=IPC, user="desk", key=b"desk's")
@@ -39,6 +40,7 @@ def test_any_user_gets_all_instruments_including_one_just_defined(tmp_path: Path
         assert refused.value.reason is FollowEnd.DENIED
 
 
+@pytest.mark.system
 @pytest.mark.usefixtures("long_discovery")
 def test_instruments_spanning_several_messages_arrive_complete(tmp_path: Path, aeron_dir: str):
     count = 5_000

@@ -16,6 +16,8 @@ from seriatim.schemas.dynamic import bundled_ir
 from tests.recorder.recorder_help import RecorderProcess, take_until
 from tests.waiting import wait_for
 
+pytestmark = pytest.mark.system
+
 
 def append(writer: JournalWriter, message: Message) -> None:
     """Append a block with one command as issued by the node itself."""

@@ -52,6 +52,7 @@ def test_a_client_gets_its_live_orders_as_the_venue_has_them(tmp_path: Path, aer
             assert rows(maker.orders().orders)[0] == (3, Side.SELL, 110, NO_PRICE, 18, 6, 110.0)
 
 
+@pytest.mark.system
 def test_a_query_includes_every_order_that_the_client_has_seen_accepted(tmp_path: Path, aeron_dir: str):
     """The recorder waits until it has caught up with the client."""
     with running(tmp_path, aeron_dir), Client(ClientConfig(aeron_dir=aeron_dir, recorder=IPC)) as client:
@@ -61,6 +62,7 @@ def test_a_query_includes_every_order_that_the_client_has_seen_accepted(tmp_path
             assert client.orders().orders["cl_ord_id"].tolist() == list(range(1, cl_ord_id + 1))
 
 
+@pytest.mark.system
 @pytest.mark.usefixtures("long_discovery")
 def test_orders_spanning_several_messages_arrive_complete(tmp_path: Path, aeron_dir: str):
     with running(tmp_path, aeron_dir), Client(ClientConfig(aeron_dir=aeron_dir)) as client:

@@ -73,6 +73,7 @@ def test_journal_segments_are_not_mistaken_for_event_log_segments(recorded: Path
     assert file_contents(other, "-lock") == before
 
 
+@pytest.mark.system
 def test_a_lost_log_json_is_recreated_and_the_segments_are_kept(copied: Path):
     first = segment_path(copied / "log", 1)
     before = first.stat().st_ino
@@ -131,6 +132,7 @@ def test_a_directory_that_cannot_be_created_is_named(tmp_path: Path):
         EventLogWriter(Path("/proc/nowhere"), cluster_id=b"a" * 16)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("damage", ["deleted", "replaced", "folder moved"])
 def test_removing_the_log_stops_a_running_recorder_with_a_clear_error(copied: Path, aeron_dir: str, damage: str):
     journal, log = copied / "journal", copied / "log"
@@ -169,6 +171,7 @@ def test_a_moved_log_is_reported_as_such_if_the_replay_service_notices_first(
         recorder.run(lambda: not config.log.exists())
 
 
+@pytest.mark.system
 def test_removing_the_journal_stops_a_running_recorder_with_a_clear_error(copied: Path, aeron_dir: str):
     with RecorderProcess(copied / "journal", copied / "log", aeron_dir) as recorder:
         recorder.wait_for("caught up")
@@ -176,6 +179,7 @@ def test_removing_the_journal_stops_a_running_recorder_with_a_clear_error(copied
         assert f"{copied / 'journal'} was moved or deleted" in recorder.failure()
 
 
+@pytest.mark.system
 def test_a_resuming_recorder_logs_only_json(copied: Path):
     with RecorderProcess(copied / "journal", copied / "log", str(copied / "no-driver"), "--once") as recorder:
         recorder.wait()

@@ -94,6 +94,7 @@ def rest_orders(venue: SupervisedNode) -> tuple[int, int]:
         return maker.session, maker.last_event.number
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("is_recorded", [True, False])
 def test_a_client_gets_each_event_once_across_a_pause_a_node_restart_and_a_kill(
     venue: SupervisedNode, tmp_path: Path, is_recorded: bool
@@ -240,6 +241,7 @@ def check_refused(config: ClientConfig, session: int) -> None:
         wait_for(history.poll)
 
 
+@pytest.mark.system
 def test_events_that_a_recorder_refuses_are_reported_as_missed(
     venue: SupervisedNode, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ):
@@ -335,6 +337,7 @@ def test_sequential_reads_open_each_segment_only_a_few_times(recorded: Path, mon
     assert len(opened) - forward_opens <= 3 * segment_count
 
 
+@pytest.mark.system
 def test_a_client_learns_the_number_of_its_first_rolled_back_event(tmp_path: Path):
     """The log has events 1 to 5 in epoch 1, and 6 to 10 in epoch 2. So an event 6 of epoch 1 was rolled back."""
     journal, log = tmp_path / "journal", tmp_path / "log"
@@ -393,6 +396,7 @@ def test_a_client_of_a_relaxed_node_continues_although_its_last_event_was_trunca
         assert gone.value.seq == first
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("is_recorded", [True, False])
 def test_many_sessions_of_a_link_catch_up(venue: SupervisedNode, tmp_path: Path, is_recorded: bool):
     count = 24
@@ -425,6 +429,7 @@ def test_many_sessions_of_a_link_catch_up(venue: SupervisedNode, tmp_path: Path,
             )
 
 
+@pytest.mark.system
 def test_a_client_tries_the_next_recorder_if_the_first_has_truncated_its_events(tmp_path: Path, aeron_dir: str):
     channels = tuple(f"aeron:udp?endpoint=127.0.0.1:{free_port()}" for _ in range(2))
     config = ClientConfig(aeron_dir=aeron_dir, key=b"venue", recorders=channels, timeout_s=TIMEOUT_S)

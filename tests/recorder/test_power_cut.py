@@ -3,6 +3,8 @@
 import os
 from pathlib import Path
 
+import pytest
+
 from seriatim.journal.format.layout import NEWEST_FORMAT, RUNNING_NAME, lock_path, scan, segment_path
 from seriatim.journal.storage.lock import WriterLock
 from seriatim.journal.storage.meta import Meta
@@ -12,6 +14,8 @@ from seriatim.journal.system.disk_space import reserve
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS
 from tests.recorder.recorder_help import RecorderProcess, record_once
+
+pytestmark = pytest.mark.system
 
 META_BYTES = 2 * os.sysconf("SC_PAGE_SIZE")
 

@@ -17,9 +17,12 @@ from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, replayed, send_
 from tests.recorder.recorder_help import RecorderProcess, logged, recorder_counters, replayed_events
 from tests.waiting import TIMEOUT_S, wait_for
 
+pytestmark = pytest.mark.system
+
 KILLS = 6
 
 
+@pytest.mark.smoke
 def test_the_log_matches_the_journal_however_often_the_recorder_is_killed(tmp_path: Path, aeron_dir: str):
     journal, log = tmp_path / "journal", tmp_path / "log"
     rng = random.Random(8)

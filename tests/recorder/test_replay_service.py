@@ -47,6 +47,7 @@ def serving(recorded: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterato
         yield folder
 
 
+@pytest.mark.system
 def test_events_and_commands_arrive_complete_from_any_position(serving: str, recorded: Path):
     aeron_dir = serving
     all_events, end = replayed_events(recorded / "journal"), journal_end(recorded / "journal")
@@ -86,6 +87,7 @@ def test_typed_errors_cross_the_wire(serving: str, recorded: Path):
         seriatim.follow(1, channel=IPC, aeron_dir=str(recorded / "no-driver"), timeout_s=0.2)
 
 
+@pytest.mark.system
 def test_truncation_is_reported_over_the_wire(copied: Path, aeron_dir: str):
     port = free_port()
     channel, key_file = f"aeron:udp?endpoint=127.0.0.1:{port}", copied / "key"
@@ -100,6 +102,7 @@ def test_truncation_is_reported_over_the_wire(copied: Path, aeron_dir: str):
             assert take_until(follow, 10)["seq"][0] == 3
 
 
+@pytest.mark.system
 def test_udp_needs_the_key(recorded: Path, tmp_path: Path, aeron_dir: str):
     channel = f"aeron:udp?endpoint=127.0.0.1:{free_port()}"
     with pytest.raises(ConfigError, match="needs a key"):
@@ -119,6 +122,7 @@ def test_udp_needs_the_key(recorded: Path, tmp_path: Path, aeron_dir: str):
             assert np.array_equal(take_until(follow, end), replayed_events(recorded / "journal"))
 
 
+@pytest.mark.system
 def test_only_users_with_the_observe_role_can_follow(copied: Path, aeron_dir: str):
     keys = {"desk": b"desk's", "control": b"control's", "": KEY}
     users = copied / "users.toml"
@@ -175,6 +179,7 @@ def test_a_peer_without_a_proof_or_with_malformed_messages_gets_no_data(serving:
         assert received == [21, 73]  # Challenge, FollowEnded
 
 
+@pytest.mark.system
 @pytest.mark.serial
 def test_a_slow_consumer_blocks_no_other_follower_and_resumes_later(tmp_path: Path, aeron_dir: str):
     journal = tmp_path / "journal"
@@ -219,6 +224,7 @@ def test_a_session_without_a_request_times_out_but_not_because_the_service_was_h
     assert has_ended_after(100, CONNECT_TIMEOUT_S / 100)
 
 
+@pytest.mark.system
 def test_one_follower_is_sent_no_more_than_its_rate(recorded: Path, tmp_path: Path, aeron_dir: str):
     size = replayed_events(recorded / "journal").nbytes
     with caught_up(recorded / "journal", tmp_path / "log", aeron_dir, "--follower-mib-per-s", "2"):
@@ -229,6 +235,7 @@ def test_one_follower_is_sent_no_more_than_its_rate(recorded: Path, tmp_path: Pa
     assert rate < 1.5 * (2 << 20)
 
 
+@pytest.mark.system
 def test_followers_resume_when_the_recorder_restarts(recorded: Path, tmp_path: Path, aeron_dir: str):
     all_events, end = replayed_events(recorded / "journal"), journal_end(recorded / "journal")
     with (

@@ -91,6 +91,7 @@ def record(folder: Path, kind: type[Recorder] = Recorder, **policy: Any) -> list
     return segments(folder / "small")
 
 
+@pytest.mark.system
 def test_a_log_is_truncated_when_either_limit_is_reached_and_is_not_rebuilt_on_restart(venue_folder: Path):
     folder, archive = venue_folder / "small", venue_folder / "archive"
     first_seqs = record(venue_folder)
@@ -109,6 +110,7 @@ def test_a_log_is_truncated_when_either_limit_is_reached_and_is_not_rebuilt_on_r
     assert truncate(venue_folder / "journal", log).removed  # although the log has lost these events
 
 
+@pytest.mark.system
 def test_the_public_log_has_the_same_policy(venue_folder: Path):
     with short_segments(3_000), Publisher(PublisherConfig(**settings(venue_folder))) as publisher:
         publisher.catch_up()
@@ -119,6 +121,7 @@ def test_the_public_log_has_the_same_policy(venue_folder: Path):
     assert segments(archive)
 
 
+@pytest.mark.system
 def test_claims_and_holds_keep_segments_until_they_are_released_or_lapse(
     venue_folder: Path, monkeypatch: pytest.MonkeyPatch
 ):
@@ -151,6 +154,7 @@ def test_a_claim_that_holds_nothing_back_does_not_lapse(venue_folder: Path, monk
     assert truncate(venue_folder / "journal", log).removed
 
 
+@pytest.mark.system
 def test_a_claim_holds_everything_after_a_restore_to_before_the_log(venue_folder: Path):
     """A stopped sink needs the state at the backup's end to undo the later events."""
     first_seqs, folder = record(venue_folder, keep_bytes=0), venue_folder / "small"
@@ -160,6 +164,7 @@ def test_a_claim_holds_everything_after_a_restore_to_before_the_log(venue_folder
     assert record(venue_folder, keep_bytes=0)[0] == 1
 
 
+@pytest.mark.system
 def test_top_and_the_metrics_name_the_holders(venue_folder: Path):
     first_seqs, folder, archive = record(venue_folder), venue_folder / "small", venue_folder / "archive"
     sizes = [used_bytes(segment_path(folder, first)) for first in first_seqs]
@@ -184,6 +189,7 @@ def test_top_and_the_metrics_name_the_holders(venue_folder: Path):
     assert activity.sample()["retention"] == {}
 
 
+@pytest.mark.system
 def test_a_reader_notices_segments_that_are_removed_after_its_scan(venue_folder: Path, monkeypatch: pytest.MonkeyPatch):
     first_seqs = record(venue_folder)
     with EventLog(venue_folder / "small") as events:
@@ -199,6 +205,7 @@ def open_removed_segments(folder: Path) -> list[str]:
     return [target for target in open_files(folder).values() if target.endswith("(deleted)")]
 
 
+@pytest.mark.system
 def test_a_sink_closes_removed_segments_while_its_store_is_down(venue_folder: Path):
     first_seqs, folder, tables = record(venue_folder), venue_folder / "small", venue_folder / "tables"
 
@@ -226,6 +233,7 @@ def test_a_new_snapshot_removes_abandoned_snapshot_files(venue_folder: Path):
     assert scan(journal).unfinished == [in_progress]
 
 
+@pytest.mark.system
 def test_a_recorder_closes_the_segments_that_it_removes(venue_folder: Path, aeron_dir: str):
     first_seqs, folder = record(venue_folder), venue_folder / "small"
     config = RecorderConfig(**settings(venue_folder, keep_bytes=0, aeron_dir=aeron_dir))
@@ -250,6 +258,7 @@ def test_archived_segments_are_set_aside_when_another_log_replaces_them(venue_fo
     assert np.array_equal(logged(archive), events[events["seq"] < segments(other)[1]])
 
 
+@pytest.mark.system
 def test_a_journal_is_truncated_by_age_and_its_archive_has_a_snapshot_per_segment(venue_folder: Path):
     journal, archive = venue_folder / "journal", venue_folder / "archive"
     first_indices = scan(journal).segments
@@ -290,6 +299,7 @@ def test_an_archive_that_another_process_writes_to_is_reported(venue_folder: Pat
     assert list(usage["held_bytes"]) == ["error"]
 
 
+@pytest.mark.system
 def test_a_restore_can_leave_out_the_beginning_of_its_backup(venue_folder: Path):
     journal, copy = venue_folder / "journal", venue_folder / "copy"
     backup(journal, copy)
@@ -331,6 +341,7 @@ with (
 """
 
 
+@pytest.mark.system
 def test_on_a_full_disk_a_log_is_truncated_and_copies_wait_for_space(venue_folder: Path):
     record(venue_folder)
     disk = venue_folder / "disk"

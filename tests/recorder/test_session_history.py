@@ -101,6 +101,7 @@ def trade(client: Client, other: Client) -> list[bytes]:
     return [b"", b"first", b"", b"", self_trade[1], *self_trade, *self_trade, b"said"]
 
 
+@pytest.mark.system
 def test_each_event_comes_with_its_command_even_after_truncation(tmp_path: Path):
     journal, log = tmp_path / "journal", tmp_path / "log"
     with SupervisedNode(journal, options=SMALL_SEGMENTS) as venue, Client(venue.client_config()) as client:
@@ -134,6 +135,7 @@ def test_each_event_comes_with_its_command_even_after_truncation(tmp_path: Path)
         assert raised.value.seq == last + 1, "a log that began later has nothing of this session"
 
 
+@pytest.mark.system
 def test_queries_reuse_one_connection_while_the_recorder_lives(
     tmp_path: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
 ):
@@ -160,6 +162,7 @@ def test_queries_reuse_one_connection_while_the_recorder_lives(
     pool.close()
 
 
+@pytest.mark.system
 def test_a_query_that_cannot_connect_in_time_takes_a_connection_that_has_become_idle(
     tmp_path: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
 ):
@@ -192,6 +195,7 @@ def test_a_query_that_cannot_connect_in_time_takes_a_connection_that_has_become_
             wait_for(query.poll)
 
 
+@pytest.mark.system
 def test_a_query_fails_if_the_row_sizes_differ(tmp_path: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr("seriatim.client.history.EVENT", np.dtype("V8"))
     monkeypatch.setattr("seriatim.client._session_orders.LIVE_ORDER", np.dtype("V8"))
@@ -204,6 +208,7 @@ def test_a_query_fails_if_the_row_sizes_differ(tmp_path: Path, aeron_dir: str, m
                     query()
 
 
+@pytest.mark.system
 def test_a_damaged_command_is_never_returned_and_is_rebuilt(tmp_path: Path):
     journal, log = tmp_path / "journal", tmp_path / "log"
     with SupervisedNode(journal, options=SMALL_SEGMENTS) as venue, Client(venue.client_config()) as client:
@@ -222,6 +227,7 @@ def test_a_damaged_command_is_never_returned_and_is_rebuilt(tmp_path: Path):
         assert b"unmistakable" in received.commands
 
 
+@pytest.mark.system
 def test_reading_a_quiet_session_skips_the_records_of_other_sessions(tmp_path: Path, aeron_dir: str):
     journal, folder = tmp_path / "journal", tmp_path / "log"
     with (
@@ -247,6 +253,7 @@ def test_reading_a_quiet_session_skips_the_records_of_other_sessions(tmp_path: P
     assert received.gateway_fields() == [b"1", b"2", b"3", b"4", b"5"]
 
 
+@pytest.mark.system
 def test_a_slow_recorder_gives_responses_as_much_time_as_its_other_work(
     copied: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
 ):
@@ -270,6 +277,7 @@ def test_a_slow_recorder_gives_responses_as_much_time_as_its_other_work(
         wait_for(has_read_twice)
 
 
+@pytest.mark.system
 def test_a_history_resumes_when_the_recorder_restarts(tmp_path: Path, aeron_dir: str):
     count = 6_000  # more than fit in one message
     with SupervisedNode(tmp_path / "journal", aeron_dir=aeron_dir, options=SMALL_SEGMENTS) as venue:
@@ -314,7 +322,7 @@ def test_a_history_query_without_permission_or_recorder_raises(tmp_path: Path, a
             wait_for(query.poll)
 
 
-@pytest.mark.serial
+@pytest.mark.system
 def test_a_response_is_exempt_from_the_followers_rate_limit(
     copied: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
 ):

@@ -5,6 +5,7 @@ import shutil
 from pathlib import Path
 
 import numpy as np
+import pytest
 
 from seriatim.client import Client
 from seriatim.journal.format.layout import scan, snapshot_path
@@ -24,6 +25,8 @@ from tests.recorder.recorder_help import (
     started,
 )
 from tests.waiting import wait_for
+
+pytestmark = pytest.mark.system
 
 STATE_KEYS = ("seq", "outcome_hash", "state_hash")
 

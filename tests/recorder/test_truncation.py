@@ -42,6 +42,7 @@ STATE_KEYS = ("seq", "outcome_hash", "state_hash")
 log = Log("seriatim.test")
 
 
+@pytest.mark.system
 def test_every_reader_handles_a_truncated_journal_or_reports_it(venue_folder: Path):
     journal = venue_folder / "journal"
     initial_state, events = journal_state(journal), replayed_events(journal)
@@ -90,6 +91,7 @@ def test_every_reader_handles_a_truncated_journal_or_reports_it(venue_folder: Pa
     assert journal_state(venue_folder / "archive")["state_hash"] == state["state_hash"]
 
 
+@pytest.mark.system
 def test_every_journal_command_works_on_a_truncated_journal(venue_folder: Path):
     journal, snapshot, copy = venue_folder / "journal", venue_folder / "snapshot", venue_folder / "copy"
     expected, names = journal_state(journal), set()
@@ -163,6 +165,7 @@ def test_a_flipped_bit_in_the_event_log_prevents_truncation(venue_folder: Path):
     assert "does not cover" in result.held_by
 
 
+@pytest.mark.system
 def test_a_node_truncates_its_journal_and_logs_it(venue_folder: Path):
     journal = venue_folder / "journal"
     initial_state = journal_state(journal)
@@ -177,6 +180,7 @@ def test_a_node_truncates_its_journal_and_logs_it(venue_folder: Path):
     assert journal_state(venue_folder / "archive")["seq"] >= initial_state["seq"]
 
 
+@pytest.mark.system
 def test_a_manual_truncation_leaves_no_gap_in_a_running_nodes_archive(venue_folder: Path):
     journal, archive = venue_folder / "journal", venue_folder / "archive"
     Claim(journal, "retired").close()
@@ -189,6 +193,7 @@ def test_a_manual_truncation_leaves_no_gap_in_a_running_nodes_archive(venue_fold
     assert truncate(journal, log).removed
 
 
+@pytest.mark.system
 def test_nothing_is_removed_before_it_is_archived(venue_folder: Path, monkeypatch: pytest.MonkeyPatch):
     journal, archive = venue_folder / "journal", venue_folder / "archive"
     segments = scan(journal).segments

@@ -17,6 +17,7 @@ PAGE = (Path(__file__).parents[2] / "docs/operations/administration.md").read_te
 COMMAND_LINES = re.findall(r"^\| `seriatim admin (.*?)` \|", PAGE, re.MULTILINE)
 
 
+@pytest.mark.system
 def test_admin_show_prints_the_output_on_the_page(tmp_path: Path):
     (commands,) = re.findall(r"```sh\n(.*?)```", PAGE, re.DOTALL)
     output = re.findall(r"```text\n(.*?)```", PAGE[PAGE.index("## Current settings") :], re.DOTALL)[0]

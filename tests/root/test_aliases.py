@@ -112,6 +112,7 @@ def test_pickled_dataclasses_keep_each_value_in_its_field(release):
             assert getattr(instance, added.name) == default, type(instance)
 
 
+@pytest.mark.system
 def test_a_pickle_loads_before_any_import_and_replaces_no_function():
     program = f"""
 import pickle
@@ -150,6 +151,7 @@ with ThreadPoolExecutor(8) as pool:
     subprocess.run([sys.executable, "-c", program], check=True, timeout=TIMEOUT_S)
 
 
+@pytest.mark.system
 def test_a_former_submodule_is_an_attribute_of_its_package():
     program = """
 import seriatim.journal, seriatim.sequencer

@@ -1,70 +1,75 @@
-"""The scripts in `.ci`: reruns of failed tests, and the check of the wheel."""
+"""The tiers of the tests, the list of allowed skips, and the check of the wheel."""
 
 import os
+import re
 import shutil
 import subprocess
 import sys
-from itertools import pairwise
 from pathlib import Path
-
-import pytest
 
 ROOT = Path(__file__).parents[2]
-PYTEST = (sys.executable, "-m", "pytest", "-q", "-p", "no:seriatim", "-p", "no:xdist")
-FLAKY_TEST_SOURCE = """
-from pathlib import Path
+PYTEST = sys.executable, "-m", "pytest", "-v", "-p", "tests.tiers", "-p", "no:cacheprovider"
+SOURCES = {
+    "test_mixed.py": """
+import subprocess, pytest
 
-import pytest
+def start():
+    subprocess.run(["true", "--with-parent"])
 
-@pytest.mark.parametrize("name", ["a b", "ü"])
-def test_now_and_then(name):
-    runs = Path(name)
-    runs.write_text(runs.read_text() + "x" if runs.exists() else "x")
-    assert len(runs.read_text()) not in {fails}
+@pytest.fixture(scope="module")
+def shared():
+    start()
 
-def test_that_passed():
-    Path("passed").write_text("again" if Path("passed").exists() else "once")
-"""
+def test_plain(): pass
+def test_shared(shared): pass
+def test_own_processes(): start()
+def test_listed_skip(): pytest.skip("no wings")
+def test_other_skip(): pytest.skip("no wheels")
 
+@pytest.mark.system
+def test_system(): start()
 
-def fail_and_rerun(directory: Path, fails: set[int], listed: str) -> subprocess.CompletedProcess[str]:
-    """Run tests that fail on the runs numbered in `fails`, then `.ci/again` with `listed` as the flaky test."""
-    (directory / "test_some.py").write_text(FLAKY_TEST_SOURCE.replace("{fails}", str(fails)))
-    (directory / "pytest.ini").write_text("[pytest]\n")
-    (directory / "flaky.txt").write_text(f"# a cause\n{listed}\n")
-    environment = {**os.environ, "PYTEST_ADDOPTS": "", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}  # plugins load slowly
-    options = {"cwd": directory, "capture_output": True, "text": True, "timeout": 140, "env": environment}
-    assert subprocess.run(PYTEST, check=False, **options).returncode == (1 in fails)
-    return subprocess.run((ROOT / ".ci/again", "flaky.txt", *PYTEST), check=False, **options)
+@pytest.mark.soak
+def test_soak(): pass
+""",
+    "test_real.py": """
+import subprocess, pytest
+pytestmark = pytest.mark.system
 
+def test_of_the_module(): pass
 
-@pytest.mark.parametrize(("fails", "passes"), [({1}, True), ({1, 4}, False)])
-def test_a_listed_test_is_rerun_three_times_and_must_pass_each_time(tmp_path: Path, fails: set[int], passes: bool):
-    rerun = fail_and_rerun(tmp_path, fails, "test_some.py::test_now_and_then")
-    assert (rerun.returncode == 0) == passes, rerun.stdout + rerun.stderr
-    assert [(tmp_path / name).read_text() for name in ("a b", "ü", "passed")] == ["xxxx", "xxxx", "once"]
-
-
-def test_an_unlisted_test_is_not_rerun(tmp_path: Path):
-    rerun = fail_and_rerun(tmp_path, {1}, "test_some.py::test_that_passed")
-    assert rerun.returncode == 1
-    assert "does not list them:\ntest_some.py::test_now_and_then[a b]" in rerun.stderr
-    assert (tmp_path / "a b").read_text() == "x"
+@pytest.mark.smoke
+def test_smoke(): subprocess.run(["true", "--with-parent"])
+""",
+    "test_absent.py": "import pytest; pytest.importorskip('absent')",
+}
 
 
-def test_a_run_that_failed_without_a_failed_test_stays_failed(tmp_path: Path):
-    rerun = fail_and_rerun(tmp_path, {0}, "")
-    assert rerun.returncode == 1
-    assert "No test has failed" in rerun.stderr
+def outcomes(directory: Path, *options: str) -> list[tuple[str, str]]:
+    """Run `SOURCES` and return the name and outcome of each test, and of each module that is not collected."""
+    for name, source in {**SOURCES, "pytest.ini": "[pytest]", "skips.txt": "# a comment\n\nno wings"}.items():
+        (directory / name).write_text(source)
+    variables = {"PYTEST_ADDOPTS": "", "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1", "PYTHONPATH": str(ROOT)}
+    command = *PYTEST, "--continue-on-collection-errors", *options
+    result = subprocess.run(command, cwd=directory, env=os.environ | variables, capture_output=True, check=False)
+    pattern = r"test_(\w+)(?:\.py| (PASSED|FAILED|SKIPPED))"
+    lines = re.findall(r"^(?:\S+::|ERROR )" + pattern, result.stdout.decode(), re.MULTILINE)
+    return sorted((name, outcome or "ERROR") for name, outcome in lines)
 
 
-def test_each_flaky_test_exists_and_is_listed_under_a_suspected_cause():
-    lines = (ROOT / ".ci/flaky.txt").read_text().splitlines()
-    for previous_line, line in pairwise(lines):
-        if line and not line.startswith("#"):
-            path, name = line.split("::")
-            assert f"def {name}(" in (ROOT / path).read_text()
-            assert previous_line, f"{line} has no suspected cause"
+def test_the_quick_tier_refuses_unmarked_processes_and_unlisted_skips(tmp_path: Path):
+    assert dict(outcomes(tmp_path, "--tier=quick", "--allowed-skips=skips.txt")) == {
+        **dict.fromkeys(("plain", "shared", "smoke"), "PASSED"),
+        **dict.fromkeys(("own_processes", "other_skip"), "FAILED"),
+        "listed_skip": "SKIPPED",
+        "absent": "ERROR",
+    }
+
+
+def test_the_other_tiers_hold_the_other_tests(tmp_path: Path):
+    assert outcomes(tmp_path, "--tier=system") == [("of_the_module", "PASSED"), ("system", "PASSED")]
+    first, *repeats = outcomes(tmp_path, "--tier=soak", "--minutes=0")
+    assert (first, repeats) == (("soak", "PASSED"), [])
 
 
 def test_the_wheel_check_names_a_python_that_it_cannot_install(tmp_path: Path):

@@ -32,6 +32,8 @@ from tests.bus.bus_help import has_logged
 from tests.command_line import output_of, run_main, run_process
 from tests.waiting import wait_for
 
+pytestmark = pytest.mark.system
+
 NETWORK = "10.0.0.", "127.0.31."
 IDS = 1, 2, 3
 KEY = "--key-file", "operator.key"
@@ -244,7 +246,6 @@ def lose(venue: ClusterVenue, member: int) -> None:
 
 @pytest.mark.slow
 @pytest.mark.timeout(900)
-@pytest.mark.proof
 def test_every_client_and_sink_continues_after_a_procedure_on_a_cluster(tmp_path: Path):
     with Operator(tmp_path) as operator:
         venue = create(operator)

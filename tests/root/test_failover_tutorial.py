@@ -7,11 +7,12 @@ from pathlib import Path
 import pytest
 from page_reader import Reader, blocks, pages
 
+pytestmark = pytest.mark.system
+
 OPTIONS = re.compile(r"--seriatim-seed \d+ --seriatim-faults [\d,]+")
 TIMELINE_LINE = re.compile(r"^ +[\d.]+ ms  .*", re.MULTILINE)
 
 
-@pytest.mark.proof
 def test_the_tutorials_bug_is_found_reproduced_and_fixed(tmp_path: Path):
     page = list(blocks(pages()["start/failover-tutorial"].read_text()))
     outputs: list[str] = []

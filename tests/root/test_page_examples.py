@@ -11,6 +11,8 @@ from page_reader import Reader, blocks, pages, parse
 from tests.dataset.scripted_day import trading_day
 from tests.golden.test_golden import unpacked
 
+pytestmark = pytest.mark.system
+
 PAGES_NEEDING_A_JOURNAL = {
     "guides/moments",
     "guides/recorder",

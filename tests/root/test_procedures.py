@@ -31,6 +31,8 @@ from tests.bus.bus_help import popen
 from tests.command_line import error_of, output_of
 from tests.waiting import TIMEOUT_S
 
+pytestmark = pytest.mark.system
+
 OLD_LOGIC = ["--logic-version", "6"]
 
 
@@ -217,7 +219,6 @@ def operator(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Operator]:
 
 @pytest.mark.slow
 @pytest.mark.timeout(900)
-@pytest.mark.proof
 def test_every_client_and_sink_continues_after_a_procedure(operator: Operator):
     for procedure in PROCEDURES:
         procedure(operator)
@@ -243,7 +244,6 @@ def test_the_exempted_instructions_and_their_tests_exist():
 @pytest.mark.slow
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize(("part", "clients", "stores"), [("positions", 8, 3), ("trades", 0, 3), ("orders", 6, 3)])
-@pytest.mark.proof
 def test_the_drill_detects_a_client_or_store_that_differs_from_the_journal(
     operator: Operator, part: str, clients: int, stores: int
 ):
@@ -271,7 +271,6 @@ def test_the_drill_detects_a_client_or_store_that_differs_from_the_journal(
 
 @pytest.mark.slow
 @pytest.mark.timeout(600)
-@pytest.mark.proof
 def test_the_drill_detects_a_notice_without_a_cause(operator: Operator):
     """To the gateway, another key's cursor looks like a cursor that was lost in a restore."""
     drill = operator.drill

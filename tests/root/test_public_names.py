@@ -61,6 +61,7 @@ def test_importing_the_package_loads_none_of_its_parts():
     assert run(program) == "['seriatim._aliases']"
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("name", sorted(PUBLIC))
 def test_each_name_can_be_imported_first(name: str):
     assert run(f"from seriatim import {name}; print({name}.__name__)") == name

@@ -18,6 +18,7 @@ TEXTS = [path.read_text() for path in pages().values()]
 COMMAND_MENTION = r"seriatim ((?:node|driver|demo|(?:flow|journal|bench) [a-z][a-z-]*|admin(?: [a-z][a-z-]*){1,2}))"
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("page", ["README", "guides/python-client"])
 def test_the_first_example_of_a_page_prints_the_same_output_on_every_run(page: str, tmp_path: Path):
     example = next(block for block in blocks(pages()[page].read_text()) if block.language == "python")

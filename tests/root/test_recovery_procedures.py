@@ -31,6 +31,8 @@ from seriatim.venue.supervisor.process import SupervisedProcess, start_together
 from tests.command_line import output_of, run_main
 from tests.waiting import wait_for
 
+pytestmark = pytest.mark.system
+
 HOME, FILE = Path(), Path("cluster.toml")
 SHARED_FILES = "cluster.toml", "ca.pem", "operator.key"
 START = instructions(SECTIONS["cluster", "Start"])[:4]
@@ -226,7 +228,6 @@ def lose_the_site(operator: Operator, venue: GrowingVenue) -> None:
 
 @pytest.mark.slow
 @pytest.mark.timeout(900)
-@pytest.mark.proof
 def test_every_client_and_sink_continues_when_a_node_grows_and_after_a_lost_majority_and_site(tmp_path: Path):
     with Operator(tmp_path) as operator:
         operator.lock_ports()

@@ -33,6 +33,8 @@ from tests.gateways.deployment import order
 from tests.gateways.http_venue import KEYS, HttpClient
 from tests.waiting import TIMEOUT_S, wait_for
 
+pytestmark = pytest.mark.system
+
 
 class Venue:
     """Three members, each with its files in `machine-N`. The first also has a recorder and both gateways."""
@@ -205,7 +207,6 @@ def add_user_while_a_member_is_down(venue: Venue) -> None:
 
 
 @pytest.mark.timeout(600)
-@pytest.mark.proof
 def test_each_change_is_made_on_three_members_and_disturbs_nobody_else(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.chdir(tmp_path)
     with ExitStack() as stack:

@@ -4,8 +4,12 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.waiting import TIMEOUT_S
+
+pytestmark = pytest.mark.system
 
 HEAVY = {"asyncio", "numpy", "pygments", "rich", "seriatim.client", "seriatim.engine", "structlog"}
 

@@ -33,6 +33,7 @@ def test_a_stale_file_is_named_and_fails_the_check(tmp_path: Path) -> None:
     assert generate.stale({fresh: b"old", stale: b"new"}, tmp_path) == [extra, stale]
 
 
+@pytest.mark.system
 def test_ir_and_rust_match_the_schema(sbe_jar: Path) -> None:
     if shutil.which("rustfmt") is None:
         pytest.skip("the Rust codecs are laid out by rustfmt, which is not installed here")
@@ -41,6 +42,7 @@ def test_ir_and_rust_match_the_schema(sbe_jar: Path) -> None:
     )
 
 
+@pytest.mark.system
 def test_the_ir_of_the_test_schema_is_fresh(sbe_jar: Path, coverage_ir: bytes, tmp_path: Path) -> None:
     assert run_sbe_tool(sbe_jar, HERE / "coverage.xml", "Java", tmp_path).read_bytes() == coverage_ir
 

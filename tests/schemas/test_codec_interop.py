@@ -1,9 +1,9 @@
 """Python and sbe-tool's own codecs must agree byte for byte, in both directions."""
 
 import json
-import os
 import subprocess
 from collections.abc import Callable
+from functools import cache
 from pathlib import Path
 from types import ModuleType
 
@@ -16,6 +16,7 @@ from sbe_java_script import encode_script, normal, printed
 
 import seriatim.schemas as bus
 from seriatim.schemas import TEMPLATES, Message, decode
+from tests import cargo
 
 TIMEOUT_S = 1_200
 """Cargo may first wait for the build of another test."""
@@ -26,19 +27,14 @@ VECTORS = ROOT / "tests" / "vectors"
 Java = Callable[[str, str], list[str]]
 
 
+@cache
+def vectors_program() -> Path:
+    return cargo.build("--example=vectors")["vectors"]
+
+
 def rust(*arguments: str, text: str = "") -> list[str]:
-    command = ["cargo", "run", "--quiet", "--locked", "--package", "seriatim", "--example", "vectors", "--", *arguments]
-    environment = {**os.environ, "CARGO_INCREMENTAL": "0"}  # as in test_cargo.py, whose build this reuses
-    result = subprocess.run(
-        command,
-        cwd=ROOT,
-        env=environment,
-        input=text,
-        capture_output=True,
-        encoding="utf-8",
-        check=False,
-        timeout=TIMEOUT_S,
-    )
+    command = [vectors_program(), *arguments]
+    result = subprocess.run(command, input=text, capture_output=True, encoding="utf-8", check=False, timeout=TIMEOUT_S)
     assert result.returncode == 0, result.stderr
     return result.stdout.splitlines()
 
@@ -80,6 +76,7 @@ def test_rust_reads_what_python_wrote() -> None:
     assert rust("check", text="\n".join(lines)) == [f"{type(sample).__name__} ok" for sample in SAMPLES]
 
 
+@pytest.mark.system
 def test_java_writes_the_golden_bytes(sbe_java: Java, coverage: ModuleType) -> None:
     written = sbe_java("seriatim", "".join(encode_script("seriatim", sample) for sample in SAMPLES))
     assert written == [data.hex() for data in golden("bus.txt").values()]
@@ -88,6 +85,7 @@ def test_java_writes_the_golden_bytes(sbe_java: Java, coverage: ModuleType) -> N
     assert written == [data.hex() for data in golden("coverage.txt").values()]
 
 
+@pytest.mark.system
 def test_java_reads_what_python_wrote(sbe_java: Java, coverage: ModuleType) -> None:
     for schema, samples in (("seriatim", SAMPLES), ("coverage", coverage_samples(coverage))):
         printed_lines = sbe_java(schema, "".join(f"print {sample.encode().hex()}\n" for sample in samples))
@@ -95,6 +93,7 @@ def test_java_reads_what_python_wrote(sbe_java: Java, coverage: ModuleType) -> N
             assert normal(json.loads(text)) == printed(sample)
 
 
+@pytest.mark.system
 @settings(max_examples=100, deadline=None, suppress_health_check=[*HealthCheck])  # pyright: ignore[reportArgumentType]
 @given(data=st.data())
 def test_java_writes_the_same_bytes_for_any_values(sbe_java: Java, coverage: ModuleType, data: st.DataObject) -> None:

@@ -16,6 +16,8 @@ from seriatim.errors import ConfigError, NodeFailed
 from seriatim.tools.testing import ClusterProcesses
 from tests.waiting import wait_for
 
+pytestmark = pytest.mark.system
+
 BOUND_S = 200
 HEAD = """
 import json, time
@@ -64,7 +66,6 @@ def reported_paths(folder: Path) -> list[list[Path]]:
     return [list(map(Path, json.loads(file.read_text()))) for file in folder.glob("*.json")]
 
 
-@pytest.mark.proof
 @pytest.mark.serial  # eight members
 def test_parallel_tests_get_their_own_clusters_and_a_failure_shows_the_logs(tmp_path: Path):
     source = """

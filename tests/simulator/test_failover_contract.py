@@ -23,7 +23,7 @@ def processes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ClusterProce
         yield cluster
 
 
-@pytest.fixture(params=["simulated", "simulated with faults", "real"])
+@pytest.fixture(params=["simulated", "simulated with faults", pytest.param("real", marks=pytest.mark.system)])
 def venue(request: pytest.FixtureRequest) -> Iterator[FailoverVenue]:
     if request.param == "real":
         cluster = request.getfixturevalue("processes")

@@ -123,6 +123,7 @@ def trade(client: Any) -> list[tuple[Any, ...]]:
     return output
 
 
+@pytest.mark.system
 def test_a_strategy_observes_the_same_on_a_simulated_and_a_real_node(node_process: Any):
     with quiet_venue() as venue:
         simulated = trade(venue.client())
@@ -152,6 +153,7 @@ def test_a_simulated_client_lists_its_live_orders(seed: int):
         assert last_event.number == 5, "the instrument, two orders, two fills"
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("seed", range(20))
 def test_close_delivers_the_pending_commands(seed: int):
     with SimulatedVenue(seed, faults=("crash", "cut", "ghost", "twice"), clients=1) as venue:
@@ -202,6 +204,7 @@ def test_steps_must_be_a_non_negative_integer(steps: Any):
         venue.run(steps)
 
 
+@pytest.mark.system
 def test_a_client_used_after_its_venue_does_not_crash_the_process():
     """Runs in a subprocess. One read of freed memory may go unnoticed, but hundreds will not."""
     program = """
@@ -241,6 +244,7 @@ def test_a_named_session_survives_a_crash_and_a_yielding_logon_gets_it_only_when
         venue.check()
 
 
+@pytest.mark.system
 def test_wait_takes_a_timeout_in_virtual_seconds_or_a_condition():
     with quiet_venue() as venue, venue.client() as client:
         start_ns = venue.now_ns
@@ -275,6 +279,7 @@ def test_a_restarted_client_gets_the_fills_that_it_missed(seed: int):
         assert client.last_event.number == 7
 
 
+@pytest.mark.system
 def test_without_a_recorder_missed_events_are_counted():
     with quiet_venue() as venue:
         restart = trade_while_away(venue)

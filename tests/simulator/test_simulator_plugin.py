@@ -6,6 +6,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -40,6 +41,7 @@ INVALID_MARKERS = [
 """The fixture, the marker's arguments, and the expected message."""
 
 
+@pytest.mark.system
 def test_an_invalid_marker_fails(tmp_path: Path):
     """Each case has its own file, because some fail while the file is collected."""
     for index, (fixture, arguments, _) in enumerate(INVALID_MARKERS):
@@ -56,6 +58,7 @@ def test_an_invalid_marker_fails(tmp_path: Path):
         assert f"test_{index}.py::test_{index}" in output
 
 
+@pytest.mark.system
 def test_a_method_marker_inherits_from_class_and_module_markers(tmp_path: Path):
     output = run_pytest(
         tmp_path,
@@ -73,6 +76,7 @@ class TestIt:
     assert "2 passed" in output
 
 
+@pytest.mark.system
 def test_a_venue_can_be_requested_while_a_test_runs(tmp_path: Path):
     source = """
 @mark(clients=1)
@@ -87,6 +91,7 @@ def test_it(request):
     assert "1 failed" in output
 
 
+@pytest.mark.system
 def test_the_plugin_imports_nothing_heavy_unless_a_fixture_is_used(tmp_path: Path):
     source = """
 import sys
@@ -98,6 +103,7 @@ def test_it():
     assert "1 passed" in run_pytest(tmp_path, source)
 
 
+@pytest.mark.system
 def test_background_clients_trade_only_if_requested(tmp_path: Path):
     source = """
 import pytest
@@ -118,6 +124,7 @@ def test_among_others(simulated_venue):
     assert "2 passed" in run_pytest(tmp_path, source)
 
 
+@pytest.mark.system
 def test_a_failing_test_prints_its_seed(tmp_path: Path):
     source = "@mark(seeds=2)\ndef test_it(simulated_venue):\n    assert simulated_venue.seed < 0\n"
     output, seeded_output = run_pytest(tmp_path, source), run_pytest(tmp_path, source, "--seriatim-seed", "77")
@@ -150,6 +157,7 @@ def test_next():
 """
 
 
+@pytest.mark.system
 def test_a_failure_is_reported_with_a_timeline_and_shrunk_to_one_fault(tmp_path: Path):
     output = run_pytest(tmp_path, FRAGILE, "--seriatim-seed", "7", "--seriatim-shrink", "50")
     assert "1 failed, 1 passed" in output

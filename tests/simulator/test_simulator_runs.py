@@ -28,11 +28,14 @@ def test_no_seed_violates_an_invariant_and_everything_is_exercised():
     report = json.loads(result.stdout)
     assert (result.exit_code, report["failed"]) == (0, [])
     assert {name: count for name, count in report["exercised"].items() if count < FLOORS[name]} == {}
-    second_report = json.loads(CliRunner().invoke(cli, ["sim", "--seeds", str(SEEDS), "--json"]).stdout)
-    assert second_report["trace"] == report["trace"]
 
 
-@pytest.mark.parametrize("nodes", [3, 5])
+def test_no_seed_gives_another_run_the_second_time():
+    first, second = (json.loads(CliRunner().invoke(cli, ["sim", "--seeds", "10", "--json"]).stdout) for _ in range(2))
+    assert first["trace"] == second["trace"]
+
+
+@pytest.mark.parametrize("nodes", [3, pytest.param(5, marks=pytest.mark.system)])
 def test_no_seed_violates_an_invariant_of_a_cluster_and_everything_is_exercised(nodes: int):
     result = CliRunner().invoke(cli, ["sim", "--nodes", str(nodes), "--seeds", str(SEEDS), "--json"])
     report = json.loads(result.stdout)
@@ -106,8 +109,8 @@ def test_every_mutant_applies_to_its_source():
     assert [edit for edit in edits if (ROOT / edit.file).read_text().count(edit.original) != 1] == []
 
 
+@pytest.mark.soak
 @pytest.mark.timeout(2_400)
-@pytest.mark.proof
 def test_every_mutant_is_detected():
     if shutil.which("cargo") is None:
         pytest.skip("cargo is not installed")

@@ -27,7 +27,7 @@ DETECTION_S = 60.0
 CUT = PacketFault(lost=1.0)
 T = TypeVar("T")
 
-pytestmark = pytest.mark.timeout(180)
+pytestmark = [pytest.mark.system, pytest.mark.timeout(180)]
 
 
 @pytest.fixture

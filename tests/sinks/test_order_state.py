@@ -22,6 +22,8 @@ from tests.sinks.store_readers import events_of, write_batch
 from tests.sinks.test_parquet import split_batches
 from tests.waiting import wait_for
 
+pytestmark = pytest.mark.system
+
 TRADERS = "alice", "bob"
 STEPS = 300
 KINDS = "limit", "limit", "limit", "stop", "stop limit", "change", "change", "cancel", "bust"

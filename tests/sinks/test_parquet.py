@@ -68,6 +68,7 @@ def over_days(events: Events, days: int) -> Events:
     return Events(rows, events.listings)
 
 
+@pytest.mark.system
 def test_files_never_change_or_disappear(log: Path, tmp_path: Path):
     """A pyarrow dataset caches its files' footers. Each batch defines an instrument, and three days pass."""
     events = over_days(events_of(log), 3)
@@ -95,6 +96,7 @@ def test_the_pause_between_writes_grows_up_to_the_interval(log: Path, tmp_path: 
     assert pauses == [1, 1.25, 1.25**2, 1.25**3, 2]
 
 
+@pytest.mark.system
 def test_finished_days_are_merged_into_one_file_per_instrument(
     log: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):
@@ -118,6 +120,7 @@ def test_finished_days_are_merged_into_one_file_per_instrument(
     assert not os.listdir(tmp_path / "staged")
 
 
+@pytest.mark.system
 def test_a_crash_during_a_merge_changes_nothing(log: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     with ParquetStore(tmp_path, "a journal") as store:
         for part in split_batches(over_days(events_of(log), 2), 4):
@@ -137,6 +140,7 @@ def test_a_crash_during_a_merge_changes_nothing(log: Path, tmp_path: Path, monke
     assert len(files_in(tmp_path)) < len(before)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("batches", [1, 3])
 def test_a_bust_corrects_the_day_of_its_trade(log: Path, tmp_path: Path, batches: int):
     """All trades of two days are busted over the next two days."""
@@ -161,6 +165,7 @@ def test_a_removed_directory_is_noticed_without_a_write(tmp_path: Path):
             store.check()
 
 
+@pytest.mark.system
 def test_a_batch_is_atomic_across_a_crash_at_any_rename(log: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     """The manifest's rename is one of the crash points."""
     folder, real_replace, renames_left = tmp_path / "tables", Path.replace, 0
@@ -205,6 +210,7 @@ def test_recovery_shows_no_file_before_its_manifest_is_durable(
     assert any(folder.rglob("*.parquet"))
 
 
+@pytest.mark.system
 def test_readers_never_see_partial_files(log: Path, tmp_path: Path):
     """The trade count that DuckDB reads never decreases while files are added."""
     store = ParquetReader(tmp_path / "tables")
@@ -251,6 +257,7 @@ assert ParquetReader(disk / "tables").contents() == expected_contents(log)
 """
 
 
+@pytest.mark.system
 def test_the_sink_recovers_from_a_full_disk_without_loss(log: Path, tmp_path: Path):
     result = on_a_small_disk(tmp_path, "-c", FULL_DISK_PROGRAM, str(tmp_path), str(log), size_mib=4)
     assert result.returncode == 0, result.stderr
@@ -270,6 +277,7 @@ def test_decimals_must_fit_the_prices_and_cannot_change(log: Path, tmp_path: Pat
         write(log, store)
 
 
+@pytest.mark.system
 def test_a_directory_created_without_stop_prices_keeps_its_schema(log: Path, tmp_path: Path):
     store, new = ParquetReader(tmp_path / "tables"), ParquetReader(tmp_path / "new")
     ParquetStore(store.folder, "a journal").close()

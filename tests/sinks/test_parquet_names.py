@@ -68,12 +68,14 @@ def venue(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return folder
 
 
+@pytest.mark.system
 def test_a_local_sink_has_the_rows_of_the_journal(venue: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr(ParquetStore, "events_max", 333)
     write(venue / "log", store := ParquetReader(tmp_path))
     assert_equals_the_journal(store, venue / "journal")
 
 
+@pytest.mark.system
 def test_a_remote_sink_has_the_rows_of_the_journal(
     venue: Path, tmp_path: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
 ):
@@ -105,6 +107,7 @@ def second_day(venue: WrittenVenue) -> None:
         venue.send(1, CancelOrder(3))
 
 
+@pytest.mark.system
 def test_orders_keep_their_ids_across_restarts_of_recorder_and_sink(tmp_path: Path):
     venue, store = first_day(tmp_path), ParquetReader(tmp_path / "tables")
     write(record(venue.folder, tmp_path / "log"), store)
@@ -130,6 +133,7 @@ def test_a_bust_has_the_ids_of_a_trade_from_before_a_recorder_restart(tmp_path: 
     assert store.fetch_all("SELECT buy_client_order_id, sell_client_order_id FROM trades") == [("taker", "désk-2")] * 2
 
 
+@pytest.mark.system
 def test_events_that_an_earlier_release_recorded_have_no_names(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     venue, store, append = first_day(tmp_path), ParquetReader(tmp_path / "tables"), writer.EventLogWriter.append
 

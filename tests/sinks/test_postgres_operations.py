@@ -84,6 +84,7 @@ def test_the_store_location_does_not_depend_on_which_host_responds(postgres: Pos
         assert store.location == f"127.0.0.1,127.0.0.1:{ports}/two_hosts"
 
 
+@pytest.mark.system
 def test_the_sink_finds_the_writable_server_of_a_service(
     postgres: PostgresServer, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):
@@ -214,6 +215,7 @@ def test_a_user_needs_only_the_schema_and_no_password_in_the_address(
     assert store.contents() == expected
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("table", ["place", "orders"], ids=["while it opens", "while it writes"])
 def test_a_sink_that_waits_on_a_lock_stops_on_sigterm(log: Path, postgres: PostgresServer, table: str):
     store = PostgresReader(postgres, f"locked_{table}")

@@ -37,6 +37,7 @@ def server() -> Iterator[RedisServer]:
         yield server
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("moment", ["before the batch", "before the transaction", "before the script"])
 def test_a_foreign_entry_stops_the_whole_batch_until_the_stream_is_repaired(
     log: Path, server: RedisServer, monkeypatch: pytest.MonkeyPatch, moment: str
@@ -83,6 +84,7 @@ def test_a_key_of_another_type_stops_the_whole_batch(log: Path, server: RedisSer
         client.flushdb()
 
 
+@pytest.mark.system
 def test_readers_may_create_groups_first_and_delete_entries(
     log: Path, server: RedisServer, monkeypatch: pytest.MonkeyPatch
 ):
@@ -118,6 +120,7 @@ def test_an_error_does_not_reveal_a_password_from_the_environment(log: Path, mon
     assert "Tr0ub4dor" not in str(raised.value)
 
 
+@pytest.mark.system
 def test_batches_shrink_when_memory_is_short(log: Path, server: RedisServer, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr(exporter, "RETRY_S", 0.01)
     reader = RedisReader(server, 0)
@@ -129,6 +132,7 @@ def test_batches_shrink_when_memory_is_short(log: Path, server: RedisServer, mon
     assert reader.contents() == expected_contents(log)
 
 
+@pytest.mark.system
 def test_a_smaller_keep_frees_a_server_that_is_out_of_memory(log: Path, server: RedisServer):
     reader = RedisReader(server, 0)
     write(log, reader)
@@ -138,6 +142,7 @@ def test_a_smaller_keep_frees_a_server_that_is_out_of_memory(log: Path, server: 
     assert reader.redis.xlen("{seriatim}:orders") < 200
 
 
+@pytest.mark.system
 def test_a_user_needs_no_dangerous_commands(log: Path, server: RedisServer, monkeypatch: pytest.MonkeyPatch):
     reader = RedisReader(server, 0)
     reader.redis.execute_command("ACL SETUSER sink on >secret ~{seriatim}:* +@all -@dangerous")
@@ -211,6 +216,7 @@ def cluster_node() -> tuple[RedisServer, int]:
     return RedisServer(*options, "--cluster-announce-ip", "127.0.0.1"), port
 
 
+@pytest.mark.system
 def test_a_sink_follows_the_failover_of_a_cluster(log: Path):
     (primary, _), (replica, bus_port) = cluster_node(), cluster_node()
     events, nodes = events_of(log), list[tuple[str, int]]()

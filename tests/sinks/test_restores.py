@@ -107,6 +107,7 @@ def test_a_store_stops_after_a_restore_or_takes_back_what_was_lost(histories: Hi
     assert store.contents() == expected_contents(histories.log("restored"))
 
 
+@pytest.mark.system
 def test_every_column_is_exact_after_successive_restores(
     histories: Histories, postgres: PostgresServer, database: PostgresReader
 ):
@@ -126,6 +127,7 @@ def test_a_shorter_log_of_the_same_history_causes_no_rollback(histories: Histori
     assert database.contents() == expected_contents(histories.log("lost"))
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("name", ["quiet", "restored"])
 def test_a_running_sink_notices_a_restore(histories: Histories, database: PostgresReader, tmp_path: Path, name: str):
     log = shutil.copytree(histories.log("lost"), tmp_path / "log")
@@ -159,6 +161,7 @@ def test_a_new_store_on_a_truncated_log_has_all_live_orders_and_positions(
     assert rows_of(postgres, database, *tables) == rows_from(histories.log("long"), postgres, *tables)
 
 
+@pytest.mark.system
 def test_a_store_that_began_on_a_truncated_log_survives_a_restore(histories: Histories, store: StoreReader):
     write(histories.log("short_lost"), store)
     write(histories.log("short_restored"), store, "--take-back")
@@ -175,6 +178,7 @@ def test_a_gap_between_the_store_and_the_log_is_reported(histories: Histories, d
         write(histories.log("short"), database, "--take-back")
 
 
+@pytest.mark.system
 def test_a_store_continues_after_an_archive_that_ends_without_events(histories: Histories, store: StoreReader):
     archive, log = histories.log("quiet"), histories.log("after_quiet")
     with EventLog(log) as events:
@@ -206,6 +210,7 @@ def test_a_batch_has_only_the_instruments_that_it_defines(histories: Histories):
     assert [number for events in batches for number in events.listings["id"]] == [1, 2]
 
 
+@pytest.mark.system
 def test_a_sink_pauses_although_the_log_grew_while_it_wrote(histories: Histories, tmp_path: Path):
     """Otherwise a busy venue would fill a directory with tiny files."""
     log, calls = shutil.copytree(histories.log("early"), tmp_path / "log"), list[str]()
@@ -253,6 +258,7 @@ def write_remotely(histories: Histories, name: str, database: PostgresReader, ae
         run_sink(recorders, "test", open_store, lambda: False, aeron_dir=aeron_dir, once=True)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("names", [("early", "lost"), ("lost", "early"), ("early", "", "lost"), ("lost", "")], ids=str)
 def test_a_remote_sink_with_once_does_not_end_at_a_recorder_that_lags(
     histories: Histories, names: tuple[str, ...], tmp_path: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
@@ -277,6 +283,7 @@ def test_a_remote_sink_with_once_does_not_end_at_a_recorder_that_lags(
     assert ParquetReader(tmp_path).contents() == expected_contents(log)
 
 
+@pytest.mark.system
 def test_a_remote_sink_continues_a_store_but_only_a_local_sink_rolls_it_back(
     histories: Histories, database: PostgresReader, postgres: PostgresServer, aeron_dir: str
 ):

@@ -79,12 +79,14 @@ def test_the_whole_log_is_written_and_a_second_run_adds_nothing(traded: Path, st
     assert sum(store.contents().left.values()) == quantity_in_book(traded / "journal")
 
 
+@pytest.mark.system
 def test_a_store_refuses_another_journal(log: Path, traded: Path, store: StoreReader):
     write(log, store)
     with pytest.raises(ConfigError, match="another journal"):
         write(traded / "log", store)
 
 
+@pytest.mark.smoke
 def test_each_sink_publishes_its_own_metrics(tmp_path: Path, log: Path, postgres: PostgresServer, redis: RedisServer):
     addresses = [postgres.database(f"metrics_{number}") for number in range(2)]
     targets = {
@@ -104,8 +106,8 @@ def test_each_sink_publishes_its_own_metrics(tmp_path: Path, log: Path, postgres
         }
 
 
+@pytest.mark.system
 @pytest.mark.timeout(400)
-@pytest.mark.proof
 def test_nothing_is_lost_or_duplicated_when_every_component_crashes(tmp_path: Path):
     result = run_crash_test(tmp_path, seed=17, seconds=20)
     assert not result["faults"], result

@@ -48,6 +48,7 @@ def unpack(name: str, folder: Path) -> Path:
     return folder
 
 
+@pytest.mark.system
 def test_a_parquet_directory_continues_and_can_be_merged(golden_log: Path, stored: Path):
     old, new = ParquetReader(stored / "tables"), ParquetReader(stored / "new")
     manifest = old.folder / "place.json"
@@ -86,6 +87,7 @@ def test_an_event_log_with_attribution_continues_a_parquet_directory_with_names(
     assert len({str(pq.read_schema(path)) for path in store.folder.glob("orders/**/*.parquet")}) == 1
 
 
+@pytest.mark.system
 def test_a_redis_database_continues(golden_log: Path, stored: Path):
     with RedisServer() as server:
         old, new = RedisReader(server, 0), RedisReader(server, 1)
@@ -101,6 +103,7 @@ def test_a_redis_database_continues(golden_log: Path, stored: Path):
             write(golden_log, old)
 
 
+@pytest.mark.system
 def test_stores_with_retired_instruments_open_and_equal_new_ones(tmp_path: Path):
     log = unpack("retirements", tmp_path) / "log"
     with RedisServer() as redis, PostgresServer() as postgres:

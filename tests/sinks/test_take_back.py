@@ -46,6 +46,7 @@ def hashes_of(client: Redis) -> dict[str, Any]:
     return {key: client.hgetall(key) for key in client.scan_iter(_type="hash", count=10_000) if key != redis.CHECKPOINT}
 
 
+@pytest.mark.system
 def test_a_consumer_group_that_follows_the_guide_ends_with_the_correct_trades(log: Path):
     """The store is rolled back three times: to seq 600, 300 and 800."""
     events, trades = between(events_of(log), 1, 1_000), list[tuple[int, dict[str, str]]]()
@@ -121,6 +122,7 @@ def test_redis_resets_are_exclusive_and_an_overtaken_reset_fails(log: Path, monk
         assert hashes_of(client) == expected != {}
 
 
+@pytest.mark.system
 def test_a_parquet_take_back_survives_crashes_and_reuses_no_name(
     log: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):
@@ -168,6 +170,7 @@ def one_symbol(log: Path) -> Events:
     return Events(events.rows[events.rows["instrument"] <= 2], terms)
 
 
+@pytest.mark.system
 def test_parquet_takes_back_instruments_that_share_a_symbol(one_symbol: Events, tmp_path: Path):
     with ParquetStore(tmp_path, "a journal", merge_after_days=2) as store:
         for part in split_batches(one_symbol, 7):

@@ -13,6 +13,8 @@ from seriatim.tools.journal.state import journal_state
 from seriatim.tools.output.labels import field_rows
 from tests.command_line import error_of, run_process
 
+pytestmark = pytest.mark.system
+
 
 def result_of(folder: Path, *arguments: str) -> dict[str, Any]:
     completed = run_process(*arguments, "--json", cwd=folder, timeout=280)
@@ -43,7 +45,7 @@ def test_the_demo_kills_the_leader_and_its_proof_would_detect_a_lost_order(tmp_p
     assert [holds for _, holds in verdicts_of(summary | overclaimed)] == [True, False, True]
 
 
-@pytest.mark.serial
+@pytest.mark.soak
 @pytest.mark.timeout(300)
 def test_the_path_benchmark_measures_a_cluster_beside_one_node(tmp_path: Path):
     result = result_of(tmp_path, "bench", "path", "--nodes", "3", "--seconds", "0.5", "--window", "256")
@@ -53,7 +55,7 @@ def test_the_path_benchmark_measures_a_cluster_beside_one_node(tmp_path: Path):
     assert list(tmp_path.iterdir()) == []
 
 
-@pytest.mark.serial
+@pytest.mark.soak
 @pytest.mark.timeout(300)
 def test_the_leader_is_benchmarked_before_and_during_a_catch_up(tmp_path: Path):
     result = result_of(tmp_path, "bench", "catch-up", "--commands", "20000", "--window", "4")

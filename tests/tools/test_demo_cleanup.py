@@ -17,6 +17,8 @@ from tests.command_line import SERIATIM
 from tests.tools.processes import children, driver_folders
 from tests.waiting import TIMEOUT_S, wait_for
 
+pytestmark = pytest.mark.system
+
 MUTE_NODE = f"""
 import os, sys
 if "node" in sys.orig_argv:

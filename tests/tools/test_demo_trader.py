@@ -4,6 +4,7 @@ from collections.abc import Collection
 from pathlib import Path
 
 import numpy as np
+import pytest
 
 from seriatim.client import Client
 from seriatim.config import IPC, ClientConfig
@@ -12,6 +13,8 @@ from seriatim.tools.demo.trader import Trader
 from tests.bus.bus_help import instrument
 from tests.recorder.recorder_help import running
 from tests.waiting import wait_for
+
+pytestmark = pytest.mark.system
 
 
 def test_a_trader_remembers_only_its_live_orders(tmp_path: Path, aeron_dir: str):

@@ -19,6 +19,7 @@ from tests.tools.test_up import free_ports
 from tests.waiting import TIMEOUT_S
 
 
+@pytest.mark.system
 def test_up_listens_on_the_addresses_in_the_settings_files(tmp_path: Path):
     http, http_market, fix, fix_market = free_ports(4)
     api_key(tmp_path)
@@ -68,6 +69,7 @@ def test_up_warns_of_a_key_that_the_file_does_not_list(tmp_path: Path, capsys: p
     assert "does not list it" in capsys.readouterr().err
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(
     ("gateway", "text", "message"),
     [

@@ -195,6 +195,7 @@ def test_executions_of_omitted_orders_are_not_blamed_on_the_engine(tmp_path: Pat
     assert lobster.caveat(4_067, 12) == ""  # a file of 50 levels: orders older than the day
 
 
+@pytest.mark.system
 def test_the_command_reports_the_error_in_one_line(tmp_path: Path):
     path = tmp_path / "orders.csv"
     path.write_text("34200.1,1,7,10,-100,1\n")
@@ -204,6 +205,7 @@ def test_the_command_reports_the_error_in_one_line(tmp_path: Path):
     assert completed.stderr == f"seriatim: {path} is not a LOBSTER message file: {reason}\n"
 
 
+@pytest.mark.system
 def test_the_file_name_does_not_affect_the_result(tmp_path: Path):
     """The name must not become the symbol: `Äpfel` is not a valid one, so every order would be rejected."""
     path = tmp_path / "Äpfel (1).csv"
@@ -216,6 +218,7 @@ def test_the_file_name_does_not_affect_the_result(tmp_path: Path):
     assert result["outcome_hash"] == f"{engine.outcome_hash:016x}"
 
 
+@pytest.mark.system
 def test_a_definition_that_the_venue_refuses_ends_the_flow_with_its_reason():
     terms = DefineInstrument(
         instrument=1, symbol="", tick_size=lobster.TERMS.tick_size, lot_size=lobster.TERMS.lot_size

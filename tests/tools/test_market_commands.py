@@ -5,6 +5,7 @@ import signal
 import subprocess
 from pathlib import Path
 
+import pytest
 from click.testing import CliRunner
 
 from seriatim.engine import BustTrade, NewOrder, Side
@@ -66,6 +67,7 @@ def test_without_a_journal_or_a_publisher_the_error_suggests_both(tmp_path: Path
     assert "--once requires JOURNAL" in run("trades", "--once", code=2)
 
 
+@pytest.mark.system
 def test_live_trades_can_be_followed_from_the_journal_or_the_publisher(tmp_path: Path):
     with market(tmp_path, None) as venue:
         sources = (str(venue.venue.journal),), ("--aeron-dir", venue.venue.aeron_dir)

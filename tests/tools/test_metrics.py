@@ -3,6 +3,7 @@
 import urllib.request
 from pathlib import Path
 
+import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
 from seriatim.client import Client
@@ -13,6 +14,8 @@ from seriatim.venue.supervisor.process import SupervisedProcess
 from seriatim.venue.supervisor.services import RecorderProcess
 from tests.bus.bus_help import instrument, order, small_node
 from tests.waiting import TIMEOUT_S, wait_for
+
+pytestmark = pytest.mark.system
 
 
 def test_metrics_follow_the_venue_and_show_when_the_node_is_down(tmp_path: Path):

@@ -10,6 +10,8 @@ from seriatim.tools.testing import NodeProcess
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.services import RecorderProcess
 
+pytestmark = pytest.mark.system
+
 
 def test_a_node_cannot_be_started_or_stopped_twice(node_process: NodeProcess):
     assert node_process.venue is not None

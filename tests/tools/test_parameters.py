@@ -80,6 +80,7 @@ def test_parent_pid_without_with_parent_is_refused(
     assert list(tmp_path.iterdir()) == []
 
 
+@pytest.mark.system
 def test_a_driver_ends_with_its_parent(tmp_path: Path):
     """The parent is gone before the driver starts: the driver stops at once, gracefully, and removes its directory."""
     aeron_dir = tmp_path / "driver"

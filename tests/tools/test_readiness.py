@@ -14,6 +14,8 @@ from seriatim.venue.supervisor.process import READY_TIMEOUT_S, SupervisedProcess
 from tests.command_line import SERIATIM
 from tests.waiting import wait_for
 
+pytestmark = pytest.mark.system
+
 STEPS = """
 import signal, subprocess, sys
 from seriatim.venue.runtime.readiness import notify_ready, notify_serving, notifying

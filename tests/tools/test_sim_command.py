@@ -71,6 +71,7 @@ def short_run_ns() -> float:
     return 1e9 * (after.children_user + after.children_system - before.children_user - before.children_system)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM], ids=lambda number: number.name)
 @pytest.mark.parametrize("extra", [[], ["--shrink", "--seeds", "2"]], ids=["run", "shrink"])
 def test_a_signal_ends_a_long_simulation(number: signal.Signals, extra: list[str], short_run_ns: float):
@@ -86,6 +87,7 @@ def test_a_signal_ends_a_long_simulation(number: signal.Signals, extra: list[str
             process.kill()
 
 
+@pytest.mark.system
 def test_a_run_with_100_clients_passes_and_101_are_refused():
     assert sim("--clients", 100, "--steps", 2_000, "--seeds", 8)["failures"] == 0
     assert sim("--clients", 100, "--nodes", 3, "--seeds", 4)["failures"] == 0
@@ -94,6 +96,7 @@ def test_a_run_with_100_clients_passes_and_101_are_refused():
     assert "0<=x<=100" in refused.output
 
 
+@pytest.mark.system
 def test_an_out_of_range_last_seed_is_refused_before_the_first_one_runs():
     last = 2**64 - 1
     assert sim("--seed", last, "--steps", 10, "--durability", "fsync")["failures"] == 0

@@ -9,6 +9,8 @@ from seriatim.errors import NodeFailed
 from seriatim.venue.supervisor.process import SupervisedProcess
 from seriatim.venue.supervisor.venue import Stage, SupervisedVenue
 
+pytestmark = pytest.mark.system
+
 STAND_IN = """
 import os, signal, sys, time
 from seriatim.venue.runtime.readiness import notify_serving, notifying

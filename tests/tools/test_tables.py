@@ -43,6 +43,7 @@ def quick_engine(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(engine_flow, "RESTING", 434)
 
 
+@pytest.mark.soak
 @pytest.mark.usefixtures("quick_engine")
 @pytest.mark.parametrize(
     "command_line",
@@ -59,7 +60,6 @@ def quick_engine(monkeypatch: pytest.MonkeyPatch) -> None:
         "bench journal read {folder} --mib 1",
     ],
 )
-@pytest.mark.proof
 def test_benchmark_output_fits_80_columns(command_line: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setenv("COLUMNS", str(COLUMNS))
     arguments = [word.format(folder=tmp_path) for word in command_line.split()]
@@ -68,11 +68,13 @@ def test_benchmark_output_fits_80_columns(command_line: str, tmp_path: Path, mon
     assert_readable(result.stdout)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("name", ["info", "state", "verify"])
 def test_journal_command_output_fits_80_columns(name: str, written: Written):
     assert_readable("\n".join(run_in_a_pipe("journal", name, written.folder.name, folder=written.folder.parent)))
 
 
+@pytest.mark.soak
 def test_the_read_benchmark_announces_its_journals_and_keeps_existing_files(tmp_path: Path):
     existing = tmp_path / "bench-read"  # must survive even if the benchmark uses the same name
     existing.mkdir()
@@ -81,6 +83,7 @@ def test_the_read_benchmark_announces_its_journals_and_keeps_existing_files(tmp_
     assert list(tmp_path.iterdir()) == [existing]
 
 
+@pytest.mark.soak
 def test_the_read_benchmark_stays_within_the_requested_size():
     assert {size_bytes for _, size_bytes in read_sizes(1)} == {1 << 20}
     assert [size_bytes >> 20 for _, size_bytes in read_sizes(1_024)] == [2, 256, 1_024, 1_024]
@@ -112,6 +115,7 @@ def test_a_wrapped_problem_is_left_aligned(written: Written, tmp_path: Path):
     assert max(map(len, lines)) <= COLUMNS
 
 
+@pytest.mark.system
 def test_the_demo_in_a_pipe_prints_its_status_at_once_and_fits_80_columns(tmp_path: Path):
     lines = run_in_a_pipe("demo", "--seconds", "2", "--rate", "1000", "--sessions", "2", folder=tmp_path)
     header = next(index for index, line in enumerate(lines) if line.split()[:2] == ["s", "left"])

@@ -10,8 +10,12 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
+import pytest
+
 from tests.command_line import SERIATIM
 from tests.waiting import TIMEOUT_S
+
+pytestmark = pytest.mark.system
 
 STYLE = re.compile(r"\x1b\[[\d;]*m")
 SHOW_CURSOR = "\x1b[?25h"

@@ -29,6 +29,7 @@ def top(aeron_dir: str) -> str:
     ).stdout
 
 
+@pytest.mark.system
 def test_rates_latencies_and_positions_follow_the_venue(tmp_path: Path):
     with small_node(tmp_path / "journal") as node, Client(node.client_config()) as client:
         aeron_dir = node.aeron_dir
@@ -66,6 +67,7 @@ def test_a_percentile_is_interpolated_within_its_bucket():
     assert percentile_ns({}, 0.5) is None
 
 
+@pytest.mark.system
 def test_top_and_readiness_show_a_members_role(tmp_path: Path):
     with new_cluster(tmp_path, election_timeout_ms=5_000, stall_timeout_ms=30_000) as cluster:
         leader, (follower, other) = cluster.leader(), followers(cluster)

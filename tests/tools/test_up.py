@@ -36,6 +36,8 @@ from tests.gateways.http_venue import KEYS, HttpClient
 from tests.recorder.recorder_help import make_journal
 from tests.waiting import wait_for
 
+pytestmark = pytest.mark.system
+
 
 @contextmanager
 def up(
@@ -61,6 +63,7 @@ def children(pid: int) -> dict[str, int]:
     return {line[line.index("seriatim") + 1]: int(child) for child, line in command_lines.items() if "seriatim" in line}
 
 
+@pytest.mark.smoke
 def test_a_venue_trades_survives_a_node_crash_and_leaves_nothing_running(tmp_path: Path):
     folder, aeron_dir, ports = tmp_path / "venue", Path(f"/dev/shm/seriatim-up-{os.getpid()}"), free_ports(4)
     retention = "--keep", "20", "--keep-days", "30", "--archive", str(tmp_path / "my-archive")
@@ -98,7 +101,6 @@ def test_a_venue_trades_survives_a_node_crash_and_leaves_nothing_running(tmp_pat
 
 
 @pytest.mark.timeout(400)
-@pytest.mark.proof
 def test_a_cluster_trades_restarts_its_killed_leader_and_continues_in_the_next_run(tmp_path: Path):
     folder, aeron_dir, ports = tmp_path / "venue", Path(f"/dev/shm/seriatim-up-cluster-{os.getpid()}"), free_ports(4)
     with up(folder, aeron_dir, ports, flags=("--nodes", "3")) as (process, printed_info):

@@ -132,6 +132,7 @@ def test_a_misspelt_user_is_reported(folder: Path):
     assert [entry["user"] for entry in logs] == ["Alice"]
 
 
+@pytest.mark.system
 def test_an_edited_table_amends_an_instrument_but_a_stale_table_reverts_nothing():
     first, second = (InstrumentEntry("OAK", Decimal(tick), Decimal(1), "") for tick in ("0.01", "0.05"))
 
@@ -144,6 +145,7 @@ def test_an_edited_table_amends_an_instrument_but_a_stale_table_reverts_nothing(
     assert commands(Listing((second,)), {1: 2}) == [AmendInstrument(2, first.terms(3)), AssignCalendar(3)]
 
 
+@pytest.mark.system
 @pytest.mark.timeout(600)
 def test_a_running_venue_applies_routine_changes_and_refuses_a_bad_file_as_a_whole(folder: Path):
     pytest.importorskip("pyarrow")

@@ -25,6 +25,7 @@ def run_python(code: str) -> list[str]:
     return subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, check=True).stdout.splitlines()
 
 
+@pytest.mark.system
 def test_the_first_line_has_only_the_release_and_no_extra_is_needed():
     without_extras = f"import sys; sys.modules.update(dict.fromkeys({EXTRAS}))"
     lines = run_python(f"{without_extras}\nfrom seriatim.tools.main import cli\ncli(['--version'], 'seriatim')")
@@ -58,6 +59,7 @@ def test_a_wheel_reports_the_commit_of_its_build(
     assert details()["commit"] == shown
 
 
+@pytest.mark.system
 def test_a_checkout_reports_its_own_commit_unless_git_is_missing(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     git = ["git", "-C", tmp_path, "-c", "user.name=Test", "-c", "user.email=test@example.com"]
     subprocess.run([*git, "init", "--quiet"], check=True)

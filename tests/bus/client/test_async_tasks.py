@@ -23,6 +23,7 @@ def node(journal: Path, aeron_dir: str) -> Iterator[SupervisedNode]:
         yield node
 
 
+@pytest.mark.system
 def test_waiter_checks_are_coalesced_when_many_tasks_end_together(
     node: SupervisedNode, monkeypatch: pytest.MonkeyPatch
 ):
@@ -42,6 +43,7 @@ def test_waiter_checks_are_coalesced_when_many_tasks_end_together(
     asyncio.run(run())
 
 
+@pytest.mark.system
 def test_a_reader_does_not_end_because_another_has_taken_the_events(node: SupervisedNode):
     async def run() -> None:
         async with AsyncClient(node.client_config(timeout_s=TIMEOUT_S)) as client:
@@ -55,6 +57,7 @@ def test_a_reader_does_not_end_because_another_has_taken_the_events(node: Superv
     asyncio.run(run())
 
 
+@pytest.mark.system
 def test_commands_that_wait_for_a_reconnect_are_not_overtaken(node: SupervisedNode):
     async def run() -> None:
         async with AsyncClient(node.client_config(timeout_s=TIMEOUT_S, reconnect_s=600.0)) as client:
@@ -71,6 +74,7 @@ def test_commands_that_wait_for_a_reconnect_are_not_overtaken(node: SupervisedNo
     asyncio.run(run())
 
 
+@pytest.mark.system
 def test_all_waiting_tasks_learn_of_an_outage_together(node: SupervisedNode):
     async def run() -> None:
         async with AsyncClient(node.client_config(reconnect_s=0.3)) as client:
@@ -83,6 +87,7 @@ def test_all_waiting_tasks_learn_of_an_outage_together(node: SupervisedNode):
     asyncio.run(run())
 
 
+@pytest.mark.system
 def test_all_tasks_learn_of_a_lost_log_and_the_client_connects_again(node: SupervisedNode, tmp_path: Path):
     async def run() -> None:
         async with AsyncClient(node.client_config(timeout_s=TIMEOUT_S, reconnect_s=600.0, recorder="")) as client:
@@ -105,6 +110,7 @@ def test_all_tasks_learn_of_a_lost_log_and_the_client_connects_again(node: Super
     asyncio.run(run())
 
 
+@pytest.mark.system
 def test_a_connect_interrupted_by_close_does_not_affect_the_next_connect(node: SupervisedNode):
     async def run() -> None:
         client = AsyncClient(node.client_config())

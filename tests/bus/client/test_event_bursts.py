@@ -18,6 +18,8 @@ from seriatim.venue.supervisor.services import GatewayProcess
 from tests.bus.bus_help import counters, instrument, order, send_all, small_config
 from tests.waiting import TIMEOUT_S, wait_for
 
+pytestmark = pytest.mark.system
+
 ORDERS = 60_000
 """The fills of this many orders take 6 MB, more than Aeron's buffer plus the total backlog of all clients."""
 

@@ -76,6 +76,7 @@ def test_an_idle_loop_sleeps(venue: SupervisedNode):
         assert wake_ups < 300
 
 
+@pytest.mark.system
 def test_no_call_blocks_while_the_node_is_down_and_all_sessions_reconnect(journal: Path, aeron_dir: str):
     with small_node(journal, aeron_dir) as venue, Link(venue.client_config(recorder=""), waits=False) as link:
         sessions = open_sessions(link, 3)
@@ -91,6 +92,7 @@ def test_no_call_blocks_while_the_node_is_down_and_all_sessions_reconnect(journa
         assert wait_for(lambda: sessions[2] in link.ready())
 
 
+@pytest.mark.system
 def test_a_call_ends_when_its_node_is_lost(journal: Path, aeron_dir: str):
     with small_node(journal, aeron_dir) as venue, Link(venue.client_config(timeout_s=TIMEOUT_S), waits=False) as link:
         [session] = open_sessions(link, 1)
@@ -106,6 +108,7 @@ def test_a_call_ends_when_its_node_is_lost(journal: Path, aeron_dir: str):
         assert len(session.wait_all()) > 0
 
 
+@pytest.mark.system
 def test_a_full_window_raises_at_once(venue: SupervisedNode):
     with Link(venue.client_config(), waits=False) as link:
         session = open_sessions(link, 1)[0]
@@ -119,6 +122,7 @@ def test_a_full_window_raises_at_once(venue: SupervisedNode):
         assert fastest_failure_s(lambda: session.submit(order(1, price=1)), NoAnswer) < NON_BLOCKING_S
 
 
+@pytest.mark.system
 def test_a_program_that_does_not_close_its_link_exits_cleanly(venue: SupervisedNode):
     program = (
         "import sys; from seriatim import ClientConfig, Link\n"

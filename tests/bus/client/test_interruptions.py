@@ -22,6 +22,8 @@ from tests.bus.bus_help import instrument, send_all, small_node
 from tests.recorder.recorder_help import RecorderProcess
 from tests.waiting import TIMEOUT_S
 
+pytestmark = pytest.mark.system
+
 INTERRUPTIONS = 3_000
 INSTRUMENTS = count(1)
 

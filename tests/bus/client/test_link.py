@@ -66,6 +66,7 @@ def test_many_sessions_log_on_at_once_over_one_connection(venue: SupervisedNode,
     wait_for(lambda: counters(venue.aeron_dir)["connections"] == 1)
 
 
+@pytest.mark.system
 def test_a_flooding_session_does_not_starve_another(link: Link):
     flood, other = link.session(), link.session()
     commands = flow(seed=61, count=60_000)
@@ -118,6 +119,7 @@ def test_a_refused_logon_reports_its_reason_and_does_not_affect_other_sessions(l
     assert session.call(order(1, price=3))["number"].tolist() == [1]
 
 
+@pytest.mark.system
 def test_all_sessions_log_on_again_after_a_node_crash(journal: Path, aeron_dir: str):
     with small_node(journal, aeron_dir) as venue, Link(venue.client_config(recorder="")) as link:
         maker, taker, *others = link.sessions(20)
@@ -149,6 +151,7 @@ def test_a_link_cannot_connect_twice_and_closing_it_closes_its_sessions(venue: S
         assert session.call(order(1, price=3))["number"].tolist() == [1]
 
 
+@pytest.mark.soak
 @pytest.mark.timeout(300)
 def test_only_the_slow_session_is_cut_off_and_it_learns_how_many_events_it_missed(journal: Path):
     count = 700_000  # more than 64 MiB of fills
@@ -198,6 +201,7 @@ def test_a_logoff_ends_only_its_session_which_can_log_on_again(link: Link):
     assert logged_off.call(order(1, price=4))["number"].tolist() == [2]
 
 
+@pytest.mark.system
 def test_a_session_that_cannot_reconnect_raises_on_its_next_call_and_the_others_resume(journal: Path, aeron_dir: str):
     with small_node(journal, aeron_dir) as venue, Link(venue.client_config(recorder="")) as link:
         taken_over, other_session = link.sessions(2)

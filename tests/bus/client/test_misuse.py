@@ -38,6 +38,7 @@ with Client(ClientConfig(aeron_dir=sys.argv[1])) as client:
 """
 
 
+@pytest.mark.system
 def test_a_forked_child_cannot_use_or_damage_its_parents_client(venue: SupervisedNode):
     command = [sys.executable, "-c", FORKING_PROGRAM, venue.aeron_dir]
     result = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT_S, check=False, cwd=os.getcwd())

@@ -1,6 +1,7 @@
 """The native encoder of a `NewOrder` matches the Python encoder, and falls back to Python for invalid input."""
 
 import numpy as np
+import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
@@ -16,6 +17,7 @@ FIELDS = ("price", "ord_type", "time_in_force", "account", "stop_price", "displa
 FIELDS += ("expire_time_ns", "self_trade_group", "self_trade_prevention")
 
 
+@pytest.mark.system
 @given(
     valid=st.dictionaries(st.sampled_from(FIELDS), SMALL) | st.just({"post_only": True}),
     odd=st.dictionaries(

@@ -17,6 +17,8 @@ from tests.bus.bus_help import counters, flow, instrument, order, small_node, st
 from tests.bus.either_client import client_class  # noqa: F401
 from tests.waiting import TIMEOUT_S, wait_for
 
+pytestmark = pytest.mark.system
+
 
 @pytest.fixture
 def node(journal: Path, aeron_dir: str) -> Iterator[SupervisedNode]:

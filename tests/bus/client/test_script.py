@@ -32,6 +32,7 @@ if sys.argv[2] == "fork" and not os.fork():
 """
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("ends", ["plainly", "fork"])
 def test_a_script_that_does_not_stop_its_node_exits_and_stops_it_cleanly(journal: Path, ends: str):
     environment = {**os.environ, "AERON_DIR": f"/dev/shm/seriatim-script-{os.getpid()}"}
@@ -99,6 +100,7 @@ if sys.argv[2] == "failed reconnect":
 """
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("case", ["failed reconnect", "call on client", "call on link"])
 def test_a_session_does_not_touch_streams_that_are_already_freed(journal: Path, case: str):
     environment = {**os.environ, "AERON_DIR": f"/dev/shm/seriatim-script-{os.getpid()}", "PYTHONMALLOC": "malloc"}
@@ -128,6 +130,7 @@ else:
 """
 
 
+@pytest.mark.system
 def test_a_program_exits_cleanly_while_a_daemon_thread_is_in_a_native_call(journal: Path, aeron_dir: str):
     with (
         small_node(journal, aeron_dir),

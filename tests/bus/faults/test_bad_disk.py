@@ -15,7 +15,10 @@ from tests.bus.bus_help import flow, instrument, order, popen, send_all, small_n
 from tests.bus.failing_disk import failing_disk
 from tests.waiting import TIMEOUT_S
 
+pytestmark = pytest.mark.system
 
+
+@pytest.mark.smoke
 @pytest.mark.parametrize("number", [errno.EIO, errno.EROFS], ids=["input/output error", "read-only file system"])
 def test_a_disk_failure_stops_the_node_and_keeps_acknowledged_commands(journal: Path, aeron_dir: str, number: int):
     trigger = journal.with_name("fail")

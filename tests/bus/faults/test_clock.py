@@ -2,6 +2,8 @@
 
 from pathlib import Path
 
+import pytest
+
 from tests.clock_that_steps import needs_libfaketime, run
 
 SCENARIO = """
@@ -43,6 +45,7 @@ with Node(config), Client(ClientConfig(aeron_dir=aeron_dir)) as client:
 """
 
 
+@pytest.mark.smoke
 @needs_libfaketime
 def test_a_node_survives_a_clock_step_and_slews_its_timestamps_by_one_twelfth(tmp_path: Path):
     output = run(SCENARIO, tmp_path)

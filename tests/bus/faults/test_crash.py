@@ -31,6 +31,8 @@ from tests.bus.bus_help import (
 )
 from tests.waiting import TIMEOUT_S, wait_for
 
+pytestmark = pytest.mark.system
+
 KILLS = 5
 BATCH = 200
 LONG_TIMEOUTS = {"client_liveness_timeout_ns": 60_000_000_000, "publication_unblock_timeout_ns": 70_000_000_000}
@@ -100,6 +102,7 @@ def random_kills(venue: SupervisedNode, seed: int, kills: int) -> Iterator[threa
     assert not errors, errors
 
 
+@pytest.mark.smoke
 def test_every_command_has_one_outcome_however_often_the_node_is_killed(journal: Path, aeron_dir: str):
     venue = small_node(journal, aeron_dir)
     with ExitStack() as stack:
@@ -204,7 +207,6 @@ def test_a_node_that_rereads_an_old_connections_stream_does_not_stall_the_client
             assert client.epoch == 2
 
 
-@pytest.mark.serial
 def test_a_relaxed_node_reports_commands_lost_in_a_crash_and_continues(journal: Path, aeron_dir: str):
     """`relaxed` responds before persisting. Commands lost in a crash are reported, and the session continues."""
     with small_node(journal, aeron_dir, durability="relaxed") as venue:

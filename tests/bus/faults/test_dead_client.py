@@ -15,6 +15,8 @@ from seriatim.venue.supervisor.node import UDP_INGRESS
 from tests.bus.bus_help import counters, external_driver, instrument, small_node
 from tests.waiting import TIMEOUT_S, wait_for
 
+pytestmark = pytest.mark.system
+
 DYING_PROGRAM = """
 import mmap, os, signal, struct, sys
 from pathlib import Path

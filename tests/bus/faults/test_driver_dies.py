@@ -16,6 +16,8 @@ from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import instrument, order, popen, small_node
 from tests.waiting import TIMEOUT_S
 
+pytestmark = pytest.mark.system
+
 
 @pytest.fixture
 def disposable_node(journal: Path):

@@ -23,6 +23,8 @@ from tests.bus.bus_help import (
 )
 from tests.waiting import wait_for
 
+pytestmark = pytest.mark.system
+
 ROOT = Path(__file__).resolve().parents[3]
 
 SCENARIO = """

@@ -8,7 +8,7 @@ import pytest
 
 from tests.bus.faults.test_full_disk import on_a_small_disk
 
-pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")
+pytestmark = [pytest.mark.system, pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")]
 
 CLIENTS_UNTIL_FULL = """
 import sys

@@ -15,6 +15,8 @@ from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import instrument, order, replayed, small_node
 from tests.waiting import wait_for
 
+pytestmark = pytest.mark.system
+
 NOTICED_WITHIN_S = 1.0
 
 

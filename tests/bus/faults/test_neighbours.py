@@ -23,7 +23,7 @@ from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import counters, external_driver, small_node
 from tests.waiting import TIMEOUT_S
 
-pytestmark = pytest.mark.serial
+pytestmark = pytest.mark.soak
 
 BOUND_S = 5.0
 LIVENESS_NS = 2_000_000_000

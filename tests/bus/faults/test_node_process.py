@@ -57,6 +57,7 @@ def node_without_stderr_reader(journal: Path, aeron_dir: str, *options: str) -> 
             node.kill()
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("options", [(), ("--json", "--with-parent")], ids=["text", "json"])
 def test_a_node_without_a_stderr_reader_serves_and_stops_cleanly(journal: Path, tmp_path: Path, options: tuple):
     aeron_dir = str(tmp_path / "driver")
@@ -93,6 +94,7 @@ def test_a_node_that_fails_after_starting_its_threads_releases_everything(
         assert node.wait(0) is False
 
 
+@pytest.mark.system
 def test_a_forked_child_that_exits_the_with_block_does_not_stop_the_node(journal: Path, tmp_path: Path):
     command = [sys.executable, "-c", FORKING_PROGRAM, str(journal), str(tmp_path / "driver")]
     result = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
@@ -100,6 +102,7 @@ def test_a_forked_child_that_exits_the_with_block_does_not_stop_the_node(journal
     assert int(result.stdout.split()[-1]) >= 1
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("signal_number", [signal.SIGKILL, signal.SIGTERM], ids=lambda number: number.name)
 @pytest.mark.parametrize("moment", ["launched", "journal begun"])
 def test_a_demo_that_is_killed_while_its_node_starts_leaves_no_node(signal_number: int, moment: str, tmp_path: Path):

@@ -28,6 +28,8 @@ from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, instrument, numbers_by_session, order, popen, stamped, suspended
 from tests.waiting import TIMEOUT_S
 
+pytestmark = pytest.mark.system
+
 POISON_ID = 4_711
 FAULT_ENVIRONMENT = {"SERIATIM_PLANT_PANIC": str(POISON_ID)}
 KEY = b"open sesame"
@@ -88,6 +90,7 @@ def override_of(journal: Path, seq: int) -> bytes:
         return meta.skips()[seq]
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("durability", ["fsync", "relaxed"])
 def test_a_poison_command_stops_the_node_and_can_be_skipped(
     journal: Path, key_file: Path, aeron_dir: str, durability: str

@@ -52,6 +52,7 @@ def trade(client: Client) -> set[tuple[str, int]]:
     return {("session", client.session), ("trade", int(fill["orig_cl_ord_id"])), *orders}
 
 
+@pytest.mark.smoke
 def test_no_id_is_issued_twice_after_any_restore_of_one_backup(journal: Path, copy: Path, config: ClientConfig):
     issued, generations = set(), []
     for restore_method in ("continue", "command", "continue", "cp"):
@@ -105,6 +106,7 @@ def test_a_client_that_is_ahead_is_refused_until_it_continues_from_the_backup(jo
             assert resumed.call(order(1))["kind"][0] == EventKind.ACCEPTED
 
 
+@pytest.mark.system
 def test_the_instance_id_ties_a_saved_position_to_its_history(
     journal: Path, copy: Path, config: ClientConfig, tmp_path: Path
 ):

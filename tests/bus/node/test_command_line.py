@@ -106,6 +106,7 @@ def test_listing_the_commands_imports_none_of_them():
     }
 
 
+@pytest.mark.system
 def test_help_and_version_work_in_a_subprocess():
     help_run, version = run_subprocess("--help"), run_subprocess("--version")
     assert (help_run.returncode, version.returncode) == (0, 0)
@@ -114,6 +115,7 @@ def test_help_and_version_work_in_a_subprocess():
     assert "0.4.0" in version.stdout
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM], ids=lambda number: number.name)
 def test_a_signal_stops_a_node_cleanly_and_prints_its_state(number: signal.Signals, journal: Path):
     with small_node(journal) as venue:
@@ -136,6 +138,7 @@ def test_a_signal_stops_a_node_cleanly_and_prints_its_state(number: signal.Signa
     }
 
 
+@pytest.mark.system
 def test_a_standalone_driver_serves_a_node_and_stops_on_a_signal(tmp_path: Path, journal: Path):
     directory = str(tmp_path / "driver")
     with subprocess.Popen(
@@ -154,6 +157,7 @@ def test_an_unknown_durability_is_reported(journal: Path):
     assert_fails(run_subprocess("node", journal, "--durability", "quorum"), "quorum", "relaxed", "fsync")
 
 
+@pytest.mark.system
 def test_a_journal_in_use_by_another_node_is_refused(journal: Path):
     with small_node(journal) as venue:
         assert_fails(
@@ -267,6 +271,7 @@ def test_output_in_a_pipe_is_plain_text(written_journal: Path, arguments: tuple[
     assert ESCAPE not in result.stdout + result.stderr
 
 
+@pytest.mark.system
 def test_the_demo_verifies_its_journal_by_replay(tmp_path: Path):
     journal = tmp_path / "journal"
     result = run_subprocess("demo", "--seconds", "2", "--rate", "2000", "--journal", journal, "--json")
@@ -280,6 +285,7 @@ def test_the_demo_verifies_its_journal_by_replay(tmp_path: Path):
     assert replayed_state["state_hash"] == summary["state_hash"]
 
 
+@pytest.mark.system
 def test_an_idle_node_parks(journal: Path):
     """Measure all threads with default settings and one client. Idle ticks, one per second, serve as the clock."""
     with small_node(journal) as venue, Client(venue.client_config()) as client:
@@ -358,6 +364,7 @@ def test_the_watchdog_leaves_the_report_of_a_lost_driver_to_the_agent(tmp_path: 
         resources._publish_free_bytes()
 
 
+@pytest.mark.system
 def test_a_node_whose_driver_is_killed_exits_and_logs_the_cause(journal: Path, tmp_path: Path):
     directory = str(tmp_path / "driver")
     with subprocess.Popen([*SERIATIM, "driver", "--aeron-dir", directory, "--json"], stderr=subprocess.PIPE) as driver:

@@ -32,6 +32,7 @@ def test_only_the_agent_runs_on_the_pinned_core_and_the_callers_affinity_is_unch
         assert os.sched_getaffinity(0) == CORES
 
 
+@pytest.mark.system
 @needs_two_cores
 def test_the_core_option_pins_one_thread(journal: Path):
     with SupervisedNode(journal, options=("--core", str(CORE))) as venue:

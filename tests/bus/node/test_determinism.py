@@ -28,6 +28,8 @@ from tests.bus.bus_help import (
 )
 from tests.waiting import wait_for
 
+pytestmark = pytest.mark.system
+
 COMMANDS = flow(seed=7, count=20_000, instruments=2)
 
 

@@ -20,6 +20,8 @@ from seriatim.venue.supervisor.process import SupervisedProcess
 from tests.bus.bus_help import counters, instrument, order, popen, small_node, suspended
 from tests.waiting import TIMEOUT_S, wait_for
 
+pytestmark = pytest.mark.system
+
 PARKED_COUNTER_TYPE_ID = 5306
 
 

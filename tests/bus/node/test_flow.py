@@ -19,9 +19,10 @@ from tests.waiting import TIMEOUT_S
 ROOT = Path(__file__).resolve().parents[3]
 FILE = Path(os.environ.get("SERIATIM_DATA", ROOT.parent / "shared/data/aapl-2012-06-21-message-50.csv.gz"))
 
-pytestmark = pytest.mark.skipif(
-    not FILE.is_file(), reason=f"LOBSTER's sample is not at {FILE}; set SERIATIM_DATA to its path"
-)
+pytestmark = [
+    pytest.mark.system,
+    pytest.mark.skipif(not FILE.is_file(), reason=f"LOBSTER's sample is not at {FILE}; set SERIATIM_DATA to its path"),
+]
 
 
 def as_command(row: dict[str, int]) -> Command:

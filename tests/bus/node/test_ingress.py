@@ -58,6 +58,7 @@ def test_nodes_on_different_channels_share_a_driver(config, aeron_dir: str):
             Node(config("three", channels[1].replace("127.0.0.1", "localhost"))).start()
 
 
+@pytest.mark.system
 def test_a_killed_node_restarts_at_once(tmp_path: Path, aeron_dir: str):
     with small_node(tmp_path / "journal", aeron_dir) as venue:
         with Client(venue.client_config()) as client:

@@ -10,6 +10,8 @@ import pytest
 
 from tests.waiting import TIMEOUT_S, wait_for
 
+pytestmark = pytest.mark.system
+
 SLOW_IMPORT = """
 import pathlib, time
 pathlib.Path(__file__).with_suffix(".begun").touch()

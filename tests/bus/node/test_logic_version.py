@@ -23,6 +23,8 @@ from seriatim.venue.supervisor.node import UDP_INGRESS
 from tests.bus.bus_help import flow, instrument, order, send_all, small_node
 from tests.waiting import TIMEOUT_S
 
+pytestmark = pytest.mark.system
+
 
 def probe_logic(journal: Path, aeron_dir: str, *options: str) -> tuple[dict[str, object], list[int]]:
     """Send an order whose result depends on the logic version.

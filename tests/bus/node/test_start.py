@@ -23,6 +23,7 @@ from tests.command_line import SERIATIM, run_main
 from tests.waiting import TIMEOUT_S
 
 
+@pytest.mark.system
 def test_a_refused_start_leaves_no_journal(journal: Path, tmp_path: Path, aeron_dir: str):
     unrelated = tmp_path / "unrelated"
     unrelated.mkdir()
@@ -50,6 +51,7 @@ def test_a_refused_start_leaves_no_journal(journal: Path, tmp_path: Path, aeron_
     assert not (tmp_path / "driver").exists()
 
 
+@pytest.mark.system
 def test_a_second_node_on_a_journal_reports_it_in_use_whatever_its_driver_options(
     journal: Path, tmp_path: Path, aeron_dir: str
 ):
@@ -69,6 +71,7 @@ def test_a_second_node_on_a_journal_reports_it_in_use_whatever_its_driver_option
         first.stop()
 
 
+@pytest.mark.system
 def test_a_second_node_in_a_driver_directory_reports_the_running_node_and_how_to_connect(journal: Path, tmp_path: Path):
     with small_node(journal) as first:
         second = Node(NodeConfig(journal=tmp_path / "second", aeron_dir=first.aeron_dir))
@@ -104,6 +107,7 @@ def test_the_smallest_segment_holds_the_largest_block(
         NodeConfig(journal=tmp_path / "other", segment_bytes=1 << 20)
 
 
+@pytest.mark.system
 def test_the_text_log_of_a_node_has_short_lines(journal: Path, tmp_path: Path):
     command = [*SERIATIM, "node", str(journal), "--aeron-dir", str(tmp_path / "driver"), *SMALL_SEGMENTS]
     lines: list[str] = []
@@ -129,19 +133,21 @@ def memory_bytes(venue: SupervisedNode) -> tuple[int, int]:
     return int(mapped) * resource.getpagesize(), int(resident) * resource.getpagesize()
 
 
+@pytest.mark.system
 def test_a_node_preallocates_order_capacity_at_startup(journal: Path, aeron_dir: str):
     resident_bytes = []
     for orders in (0, 1_000_000):
-        options = (*SMALL_SEGMENTS, "--room-orders", str(orders))
+        options = (*SMALL_SEGMENTS, "--preallocate-orders", str(orders))
         with SupervisedNode(journal, aeron_dir=aeron_dir, options=options) as venue:
             resident_bytes.append(memory_bytes(venue)[1])
             venue.stop()
     assert resident_bytes[1] - resident_bytes[0] > 0.9 * 64 * 1_000_000
-    assert_fails(run_main("node", journal, "--room-orders", "-1"), "--room-orders")
+    assert_fails(run_main("node", journal, "--preallocate-orders", "-1"), "--preallocate-orders")
     with pytest.raises(ConfigError, match=r"room_orders.* -1"):
         NodeConfig(journal=journal, room_orders=-1)
 
 
+@pytest.mark.system
 def test_a_node_without_memory_for_its_order_capacity_reports_it_and_exits(
     journal: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):
@@ -150,9 +156,9 @@ def test_a_node_without_memory_for_its_order_capacity_reports_it_and_exits(
         limit = memory_bytes(venue)[0]  # enough for the default capacity
         venue.stop()
     command = [*SERIATIM, "node", str(journal), "--aeron-dir", str(tmp_path / "driver"), *SMALL_SEGMENTS]
-    command = ["prlimit", f"--as={limit}", *command, "--room-orders", "4194304"]
+    command = ["prlimit", f"--as={limit}", *command, "--preallocate-orders", "4194304"]
     refused = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
-    assert_fails(refused, "cannot allocate 4194304 live orders", "--room-orders")
+    assert_fails(refused, "cannot allocate 4194304 live orders", "--preallocate-orders")
     assert not (tmp_path / "driver").exists()
     with small_node(journal) as venue:
         venue.stop()

@@ -16,6 +16,8 @@ from seriatim.sequencer.node import Node
 from seriatim.sequencer.node import resources as node
 from tests.bus.bus_help import NO_IDLE_TICKS_NS, instrument, order, small_config
 
+pytestmark = pytest.mark.system
+
 PARK_MAX_S = 20.0
 """Maximum park time of the node in these tests; the default is 1 ms."""
 UNTIL_PARKED_S = 4.5

@@ -4,6 +4,7 @@ import time
 from pathlib import Path
 
 import numpy as np
+import pytest
 
 from seriatim.client import Client
 from seriatim.engine import (
@@ -85,6 +86,7 @@ def test_every_command_gets_the_expected_response_kind(client: Client):
     assert {command: client.call(command)["kind"][0] for command in expected} == expected
 
 
+@pytest.mark.system
 def test_an_expired_order_is_reported_unsolicited(journal: Path):
     """The node has no idle ticks, so the expiry cannot wait for one."""
     with small_node(journal, None, *NO_IDLE_TICKS) as node, Client(node.client_config(timeout_s=TIMEOUT_S)) as client:
@@ -110,6 +112,7 @@ def test_a_large_mass_cancel_is_acknowledged_at_once_and_completes_in_the_backgr
     assert set(background_events["number"].tolist()) == {0}
 
 
+@pytest.mark.system
 def test_a_second_mass_cancel_reports_completion_after_an_interrupted_one(journal: Path):
     """The node is killed during the mass cancel, so no client is logged on to receive the remaining cancels."""
     count = 40 * ORDERS_PER_FRAME
@@ -136,6 +139,7 @@ def test_a_second_mass_cancel_reports_completion_after_an_interrupted_one(journa
     assert report["seq"] in completed["seq"], "the second mass cancel's completion is in the log"
 
 
+@pytest.mark.system
 def test_cancel_on_disconnect_is_reported_to_drop_copy_subscribers(journal: Path):
     with small_node(journal) as venue:
         with Client(venue.client_config()) as observer:

@@ -86,6 +86,7 @@ def test_a_drop_copy_needs_the_observe_role_or_the_same_user(config: NodeConfig)
         assert poll_events(desk, 1)["session"].tolist() == [sibling.session]
 
 
+@pytest.mark.system
 def test_a_drop_copy_subscription_survives_a_node_crash(journal: Path):
     with small_node(journal) as venue, Client(venue.client_config()) as desk, Client(venue.client_config()) as observer:
         desk.call(instrument())

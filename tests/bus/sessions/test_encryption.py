@@ -156,6 +156,7 @@ def test_an_altered_datagram_ends_the_connection_and_each_order_is_executed_once
         wait_for(lambda: counters(strict.node.aeron_dir)["tls failures"] > failures)
 
 
+@pytest.mark.system
 def test_a_burst_can_be_sent_replayed_and_followed_despite_a_corrupted_datagram(strict: Venue):
     with Client(strict.config()) as client:
         start = client.last_event
@@ -191,6 +192,7 @@ def test_every_kind_of_client_can_encrypt(strict: Venue):
     run_command("admin", "instrument", "define", *definition, *connection, "--tls-ca-file", strict.tls.ca)
 
 
+@pytest.mark.system
 def test_a_gateway_encrypts_its_connections_to_the_venue(strict: Venue):
     pytest.importorskip("grpc")
     file = strict.tls.ca.with_name("grpc.toml")
@@ -202,6 +204,7 @@ def test_a_gateway_encrypts_its_connections_to_the_venue(strict: Venue):
             assert [bid(client)["cl_ord_id"]] == client.orders().orders["cl_ord_id"].tolist()
 
 
+@pytest.mark.system
 def test_the_grpc_gateway_encrypts_without_a_settings_file(strict: Venue, tmp_path: Path):
     pytest.importorskip("grpc")
     file = init_cluster(tmp_path, segment_bytes=2 << 20)
@@ -223,6 +226,7 @@ def test_a_plain_client_is_refused_if_encryption_is_required(strict: Venue):
         strict.follow(tls_ca_file=None)
 
 
+@pytest.mark.system
 def test_an_encrypting_client_never_falls_back_to_plain(lenient: Venue, tmp_path: Path):
     other_ca = write_tls_files(tmp_path).ca
     with pytest.raises(Disconnected, match="invalid peer certificate"):
@@ -262,6 +266,7 @@ def test_sighup_replaces_the_certificate_for_new_connections_and_refuses_a_bad_o
         bid(client)
 
 
+@pytest.mark.system
 def test_an_encrypted_client_rides_through_a_transfer_and_a_failover(strict: Venue, tmp_path: Path):
     file, tls = init_cluster(tmp_path / "cluster", segment_bytes=2 << 20), write_tls_files(tmp_path / "tls")
     with SupervisedCluster(file, (*tls.server_options, "--require-tls")) as cluster:
@@ -283,6 +288,7 @@ def test_an_encrypted_client_rides_through_a_transfer_and_a_failover(strict: Ven
     assert numbers_by_session(stamped(journal))[client.session] == list(range(1, 2_002))
 
 
+@pytest.mark.system
 def test_a_reconnecting_link_stops_trusting_a_replaced_ca(strict: Venue, tmp_path: Path):
     old, new, ingress = write_tls_files(tmp_path / "old"), write_tls_files(tmp_path / "new"), udp(free_port())
     with small_node(tmp_path / "journal", None, *old.server_options, ingress=ingress) as node:
@@ -300,6 +306,7 @@ def test_a_reconnecting_link_stops_trusting_a_replaced_ca(strict: Venue, tmp_pat
             link.wait_connected(TIMEOUT_S)
 
 
+@pytest.mark.system
 def test_gateways_adopt_a_new_authority_without_a_restart(tmp_path: Path):
     pytest.importorskip("grpc")
     with ExitStack() as stack:

@@ -4,11 +4,15 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 from seriatim.client import Client
 from seriatim.engine import CancelOn, CancelOrder, ConfigureSession, EventKind
 from seriatim.schemas import CancelReason, Side
 from tests.bus.bus_help import counters, external_driver, instrument, order, replayed, small_node
 from tests.waiting import TIMEOUT_S, wait_for
+
+pytestmark = pytest.mark.system
 
 LONG_GRACE, SHORT_GRACE = (ConfigureSession(CancelOn.DISCONNECT, grace_ns) for grace_ns in (10**13, 10**9))
 """`LONG_GRACE` lasts hours, so it never expires before the client reconnects, even on a busy machine."""

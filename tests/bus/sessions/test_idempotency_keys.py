@@ -45,6 +45,7 @@ def start_from_a_snapshot(venue: SupervisedNode) -> None:
     assert "snapshot loaded" in venue.log_tail()
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("meanwhile", [None, restart, start_from_a_snapshot])
 def test_an_order_resent_with_the_same_key_trades_once(
     meanwhile: Callable[[SupervisedNode], None] | None, journal: Path

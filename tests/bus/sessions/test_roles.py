@@ -52,6 +52,7 @@ def response(client: Client, message: object) -> tuple[int, int]:
     return event["kind"], event["reason"]
 
 
+@pytest.mark.smoke
 def test_roles_determine_permissions_and_a_replay_agrees(config: NodeConfig):
     denied = (EventKind.REJECTED, RejectReason.NOT_ALLOWED)
     node = Node(config)
@@ -213,6 +214,7 @@ def test_a_key_shared_by_two_users_or_with_the_venue_is_refused(tmp_path: Path):
         )
 
 
+@pytest.mark.system
 def test_a_node_takes_its_users_from_the_command_line(journal: Path, tmp_path: Path):
     for name in ("venue.key", "desk.key", "control.key"):
         write_key(tmp_path / name)

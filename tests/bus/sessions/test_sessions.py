@@ -92,6 +92,7 @@ def test_a_command_without_a_response_is_unknown_until_its_outcome_is_queried(ve
         assert client.answered == 2
 
 
+@pytest.mark.system
 def test_commands_stay_unknown_while_the_node_is_down(journal: Path, aeron_dir: str):
     with small_node(journal, aeron_dir) as venue, Client(venue.client_config(reconnect_s=5.0)) as client:
         client.call(instrument())
@@ -125,6 +126,7 @@ def test_a_number_closed_by_a_query_is_never_executed_but_the_next_one_is(venue:
     assert numbers == [0, 2, 0], "both queries and the second command"
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("channel", ["ipc", "udp"])
 def test_the_last_client_to_claim_a_session_wins_and_the_other_stays_disconnected(
     channel: str, journal: Path, aeron_dir: str
@@ -166,6 +168,7 @@ def test_the_last_client_to_claim_a_session_wins_and_the_other_stays_disconnecte
     assert prices.count(45) == 300
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("channel", ["ipc", "udp"])
 @pytest.mark.parametrize("loser_first", [True, False])
 def test_a_client_replaced_without_notice_does_not_reclaim_the_session_after_a_crash(
@@ -208,6 +211,7 @@ def closed_sessions(journal: Path) -> list[tuple[int, SessionEnd]]:
     return closes
 
 
+@pytest.mark.system
 def test_an_idle_session_expires_and_a_later_logon_reports_it(journal: Path):
     with SupervisedNode(journal, options=(*SMALL_SEGMENTS, "--session-expiry", "1")) as venue:
         with Client(venue.client_config()) as resting, Client(venue.client_config()) as idle:
@@ -227,6 +231,7 @@ def test_an_idle_session_expires_and_a_later_logon_reports_it(journal: Path):
     assert replayed(journal).state_hash == int(state["state_hash"], 16)
 
 
+@pytest.mark.system
 def test_a_session_id_lost_in_a_relaxed_crash_is_not_reused(journal: Path, aeron_dir: str):
     hang_trigger = journal.with_name("hang")
     venue = small_node(journal, aeron_dir, durability="relaxed", environment=failing_disk(journal, hang_trigger))

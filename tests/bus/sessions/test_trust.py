@@ -92,6 +92,7 @@ def test_a_key_file_is_random_private_and_never_overwritten(tmp_path: Path):
     assert read_key(tmp_path / "one") == key
 
 
+@pytest.mark.smoke
 def test_a_udp_client_without_the_key_gets_no_session(journal: Path):
     channel = UDP_INGRESS.format(port=free_port())
     with small_node(journal, ingress=channel) as venue:
@@ -103,6 +104,7 @@ def test_a_udp_client_without_the_key_gets_no_session(journal: Path):
             assert client.call(instrument())["kind"].tolist() == [EventKind.INSTRUMENT_DEFINED]
 
 
+@pytest.mark.system
 def test_a_logon_with_a_wrong_key_is_logged(tmp_path: Path, aeron_dir: str):
     (tmp_path / "venue.key").write_bytes(b"the venue's")
     options = (*SMALL_SEGMENTS, "--key-file", str(tmp_path / "venue.key"))

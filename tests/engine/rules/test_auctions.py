@@ -308,6 +308,7 @@ def test_a_closing_auction_trades_before_day_orders_are_cancelled(harness):
 BOOK_SIDE = st.lists(st.tuples(st.integers(95, 105), st.integers(1, 9)), min_size=1, max_size=8)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("kind", ENGINES, ids=lambda kind: kind.__name__)
 @settings(max_examples=100, deadline=None)
 @given(bids=BOOK_SIDE, asks=BOOK_SIDE)

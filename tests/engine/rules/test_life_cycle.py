@@ -131,6 +131,7 @@ def test_logic_version_6_has_no_life_cycle(new_harness):
         harness.engine.follow_logic(6)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("admin_ratio", ADMIN_RATIOS)
 def test_the_engines_agree_on_random_life_cycles(admin_ratio):
     checker = DifferentialChecker(compare_every=50, save_every=50)

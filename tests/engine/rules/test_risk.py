@@ -238,6 +238,7 @@ def test_an_unknown_trade_cannot_be_busted(harness, trade_id):
     assert harness.do(BustTrade(trade_id)) == ["rejected: UNKNOWN_TRADE"]
 
 
+@pytest.mark.system
 def test_only_the_last_65536_trades_can_be_busted(harness):
     for cl_ord_id in range(1, 67):
         harness.sell(cl_ord_id, 1_000, 100, display_quantity=1)

@@ -21,6 +21,8 @@ from seriatim.schemas import SetPhase, TradingPhase
 from tests.gateways.deployment import deployed
 from tests.waiting import TIMEOUT_S
 
+pytestmark = pytest.mark.system
+
 FOLDER = Path(os.environ.get("SERIATIM_FIX_CASES", Path(__file__).parents[4] / "shared/data/fix-acceptance"))
 VERSIONS = "fix42", "fix44", "fix50sp2"
 CASES = {f"{case.parent.name}/{case.stem}": case for name in VERSIONS for case in sorted((FOLDER / name).glob("*.def"))}

@@ -20,6 +20,8 @@ from tests.gateways.fix.test_market_data import MarketDataVenue, market
 from tests.gateways.quickfix_help import VERSIONS
 from tests.waiting import TIMEOUT_S, wait_for
 
+pytestmark = pytest.mark.system
+
 ENGINES = QuickFix, QuickFixJ, QuickFixGo
 PARTIES = [(453, {448: "FIRM", 447: "D", 452: 1}), (453, {448: "T 7", 447: "D", 452: 11})]
 NESTED_PARTIES = [(453, 2), (448, "A"), (447, "D"), (452, 3), (802, 1), (523, "B"), (803, 2), (448, "C"), (452, 1)]

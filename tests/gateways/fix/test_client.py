@@ -55,6 +55,7 @@ def reports(client: FixClient, count: int) -> list[tuple[str, str]]:
     return [(message[11], message[39]) for message in received]
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("version", ["FIX.4.2", "FIX.4.4", "FIX.5.0SP2"])
 def test_orders_get_reports_in_each_version(port: int, version: str):
     with LongTimeoutClient("localhost", port, version=version, **COMP_IDS) as client:
@@ -72,6 +73,7 @@ def test_missed_messages_arrive_once_and_in_order(port: int):
     client.log_out()
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(("resends", "resent"), [(False, []), (True, [("FORGET", "0")])])
 def test_orders_from_an_earlier_logon_are_resent_only_with_the_resend_option(
     port: int, resends: bool, resent: list[tuple[str, str]]
@@ -131,6 +133,7 @@ def test_the_session_continues_after_a_logout_by_the_venue(port: int):
         assert trade(client, "FILL", count=3)[0] == ("FILL", "0")
 
 
+@pytest.mark.system
 def test_both_sides_send_heartbeats_and_the_client_detects_a_hung_venue(tmp_path: Path, library: Path):
     observed: list[Message] = []
     with acceptor(tmp_path, library) as (port, process):
@@ -177,6 +180,7 @@ def certificate(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return path
 
 
+@pytest.mark.system
 def test_tls_connections_verify_the_server_certificate(tmp_path: Path, library: Path, certificate: Path):
     files = {"ServerCertificateFile": certificate, "ServerCertificateKeyFile": certificate}
     with acceptor(tmp_path, library, **files) as (port, _):
@@ -206,6 +210,7 @@ def test_the_command_sends_an_order_and_prints_each_report(port: int):
     assert (report["8"], report["11"], report["39"]) == ("FIX.4.2", "one", "0")
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("version", ["4.2", "FIX.4.2"])
 def test_the_command_adds_only_the_missing_required_fields(port: int, version: str):
     output = fix_send(port, "35=D", "55=OAK", "-v", "--fix", version, "--header", "50=JANE")

@@ -10,6 +10,8 @@ from seriatim.venue.supervisor.helpers import free_port
 from tests.gateways.deployment import LongTimeoutClient, deployed, order
 from tests.gateways.firms import QuickFixJ, extract_dictionaries
 
+pytestmark = pytest.mark.system
+
 CUSTOM_FIELD_XML = {
     '<message name="NewOrderSingle" msgtype="D" msgcat="app">': '<field name="DeskNote" required="N"/>',
     "<fields>": '<field number="5001" name="DeskNote" type="STRING"/>',

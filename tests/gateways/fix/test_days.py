@@ -13,6 +13,8 @@ from tests.gateways.deployment import Deployment, order
 from tests.gateways.firms import Firm, QuickFixJ, QuickFixThreaded
 from tests.waiting import wait_for
 
+pytestmark = pytest.mark.system
+
 OPENS_IN = timedelta(seconds=25)
 SKEW = timedelta(seconds=4)
 SCHEDULE_MARGIN = timedelta(seconds=2)
@@ -25,7 +27,6 @@ def time_of(moment: datetime) -> str:
 
 
 @pytest.mark.parametrize("kind", [QuickFixThreaded, QuickFixJ])
-@pytest.mark.proof
 def test_both_sides_reset_sequence_numbers_although_their_days_start_at_different_times(
     kind: type[Firm], deployment: Deployment, tmp_path: Path
 ):

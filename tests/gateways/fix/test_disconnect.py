@@ -14,6 +14,8 @@ from tests.bus.bus_help import counters
 from tests.gateways.deployment import deployed, log_on, order
 from tests.waiting import TIMEOUT_S, wait_for
 
+pytestmark = pytest.mark.system
+
 CLIENTS = """
 [client.HASTY]
 cancel-on-disconnect = "1s"

@@ -16,6 +16,8 @@ from tests.bus.bus_help import has_logged, popen, suspended
 from tests.gateways.deployment import TIME, Deployment, LongTimeoutClient, order
 from tests.waiting import TIMEOUT_S, wait_for
 
+pytestmark = pytest.mark.system
+
 
 def test_a_gateway_that_stops_logs_out_the_clients_of_both_ports(deployment: Deployment):
     market_port = free_port()

@@ -104,6 +104,7 @@ def test_a_client_can_reconnect_immediately_after_disconnecting(deployment: Depl
         client.log_out(timeout_s=0)
 
 
+@pytest.mark.smoke
 def test_a_restarted_gateway_resends_identical_reports(deployment: Deployment):
     client = deployment.client("FIRM")
     client.log_on()
@@ -119,6 +120,7 @@ def test_a_restarted_gateway_resends_identical_reports(deployment: Deployment):
     reconnected.log_out()
 
 
+@pytest.mark.system
 def test_a_client_stays_connected_while_its_resend_waits_for_the_recorder(deployment: Deployment):
     with deployment.client("WAITING", heartbeat_s=3) as client:
         for number in range(4_000):  # more than the gateway keeps in memory
@@ -132,6 +134,7 @@ def test_a_client_stays_connected_while_its_resend_waits_for_the_recorder(deploy
         assert [client.receive()[11] for _ in range(3_999)] == [str(number) for number in range(1, 4_000)]
 
 
+@pytest.mark.system
 def test_clients_stay_connected_while_the_node_is_down(deployment: Deployment):
     with deployment.client("PATIENT") as client:
         client.send("D", order("before", 1, 5, "3"))
@@ -145,6 +148,7 @@ def test_clients_stay_connected_while_the_node_is_down(deployment: Deployment):
         assert [client.receive()[11] for _ in range(2)] == ["before", "meanwhile"]
 
 
+@pytest.mark.system
 def test_a_logon_during_a_node_outage_completes_afterwards_and_survives_the_next_one(deployment: Deployment):
     clients = [deployment.client(f"EARLY-{number}", timeout_s=TIMEOUT_S) for number in range(8)]
     deployment.gateway.log.clear()

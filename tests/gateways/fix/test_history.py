@@ -28,6 +28,8 @@ from tests.gateways.deployment import BUY, SELL, TIME, Deployment, deployed, log
 from tests.recorder.recorder_help import run_journal
 from tests.waiting import TIMEOUT_S, wait_for
 
+pytestmark = pytest.mark.system
+
 TRUNCATING = ("--segment-mib", "1", "--keep", "0")
 
 

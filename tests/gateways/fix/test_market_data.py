@@ -117,6 +117,7 @@ def wait_for_snapshot(firm: Firm, name: str, entry_types: list[str]) -> None:
         time.sleep(0.05)
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("version", VERSIONS)
 def test_a_firm_sees_the_book_and_each_trade(venue: MarketDataVenue, engine: type[Firm], tmp_path: Path, version: str):
     if engine is QuickFix and not SPECS:
@@ -153,6 +154,7 @@ def test_a_firm_sees_the_book_and_each_trade(venue: MarketDataVenue, engine: typ
         assert all(expected in reject for expected, reject in zip(expected_rejects, firm.rejects(), strict=True))
 
 
+@pytest.mark.system
 def test_the_book_is_cleared_when_the_publisher_dies_and_resent_when_it_restarts(tmp_path: Path):
     with market(tmp_path) as venue, venue.deployment.client() as trader, venue.client() as client:
         trader.send("D", order("bid", 1, 10, "50.25"))
@@ -195,6 +197,7 @@ def test_each_port_rejects_the_requests_of_the_other_and_serves_reference_data(v
         assert client.receive()[326] == "17"
 
 
+@pytest.mark.system
 def test_tls_passwords_and_the_throttle_apply_to_market_data(tmp_path: Path):
     self_signed(tmp_path, "venue")
     config = tmp_path / "fix.toml"
@@ -248,6 +251,7 @@ def test_gateway_status_lists_market_data_sessions(venue: MarketDataVenue):
     wait_for(lambda: state() == "gone")
 
 
+@pytest.mark.system
 def test_market_data_from_another_venue_disconnects_the_subscribers(tmp_path: Path):
     with running_node(tmp_path / "other", *SMALL_SEGMENTS) as other:
         journal = other.journal

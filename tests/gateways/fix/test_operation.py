@@ -16,6 +16,8 @@ from seriatim.venue.supervisor.helpers import free_port
 from tests.gateways.deployment import Deployment, LongTimeoutClient, deployed, log_on, order, self_signed
 from tests.waiting import TIMEOUT_S, wait_for
 
+pytestmark = pytest.mark.system
+
 ORDERS = 200
 
 

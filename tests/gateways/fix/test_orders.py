@@ -37,6 +37,7 @@ def test_the_table_names_each_field_as_quickfix_does():
     assert {tag: name for tag, name in fields.items() if getattr(quickfix, name)().getField() != tag} == {}
 
 
+@pytest.mark.system
 def test_the_table_has_every_field_that_the_full_dictionaries_allow_in_a_request(tmp_path: Path):
     pytest.importorskip("tests.gateways.firms").extract_dictionaries(tmp_path)
     for name, transport in [("FIX42.xml", None), ("FIX44.xml", None), ("FIX50SP2.xml", tmp_path / "FIXT11.xml")]:
@@ -63,6 +64,7 @@ def encoded(number: int, text: str) -> bytes:
     return message + f"10={sum(message) % 256:03}{SOH}".encode()
 
 
+@pytest.mark.smoke
 def test_requests_in_one_write_act_on_the_orders_that_they_name(deployment: Deployment):
     buy = f"55=OAK 54=1 60={TIME} 38=10 40=2 44=50"
     exchanges = [
@@ -87,6 +89,7 @@ def test_requests_in_one_write_act_on_the_orders_that_they_name(deployment: Depl
             assert {tag: response.get(tag) for tag in expected} == expected, text
 
 
+@pytest.mark.system
 def test_an_order_from_before_a_reset_is_not_matched_to_a_reused_id(tmp_path: Path):
     immediate = {**order("1", 1, 10, "50"), 59: 3}
     with deployed(tmp_path) as deployment:

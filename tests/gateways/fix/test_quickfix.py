@@ -19,6 +19,8 @@ from tests.gateways.deployment import log_on
 from tests.gateways.firms import Firm, QuickFix
 from tests.waiting import wait_for
 
+pytestmark = pytest.mark.system
+
 BUY, SELL = 1, 2
 OpenFirm = Callable[..., Firm]
 

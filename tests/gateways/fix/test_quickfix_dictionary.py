@@ -8,6 +8,8 @@ import pytest
 from seriatim.errors import ConfigError
 from seriatim.gateways.fix.quickfix_dictionary import SUPPORTED_KINDS, dictionary_text
 
+pytestmark = pytest.mark.system
+
 FOLDER = Path(__file__).parents[3] / "gateways/fix"
 CUSTOM = FOLDER / "tests/dictionaries/own.xml"
 APPLICATION = CUSTOM.with_name("application.xml")

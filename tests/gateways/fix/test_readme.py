@@ -4,11 +4,14 @@ import re
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
+import pytest
 import quickfix
 
 from tests.gateways.deployment import TIME, deployed
 from tests.gateways.firms import QuickFix
 from tests.waiting import wait_for
+
+pytestmark = pytest.mark.system
 
 README = Path(__file__).parents[3] / "README.md"
 

@@ -9,6 +9,8 @@ from tests.bus.bus_help import popen
 from tests.gateways.deployment import Deployment, log_on, order
 from tests.waiting import TIMEOUT_S
 
+pytestmark = pytest.mark.system
+
 
 def carried_over_reports(client: FixClient) -> list[Message]:
     """Log on with a reset, and return the messages that precede the response to a first request."""

@@ -17,6 +17,8 @@ from seriatim.tools.journal.restore import restore
 from tests.gateways.deployment import SELL, TIME, Deployment, LongTimeoutClient, deployed, log_on, order, request
 from tests.waiting import TIMEOUT_S, wait_for
 
+pytestmark = pytest.mark.system
+
 RESTORED = "The venue was restored from a backup"
 
 

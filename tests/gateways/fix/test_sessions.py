@@ -92,6 +92,7 @@ def listed(deployment: Deployment, name: str) -> dict[str, Any]:
     return next(session for session in sessions if session["name"] == name)
 
 
+@pytest.mark.system
 def test_a_drop_copy_gets_every_report_of_its_sources_and_no_others(deployment: Deployment, stack: ExitStack):
     audit = connect(stack, deployment, "AUDIT")
     assert request(audit, "D", order("forbidden", SELL, 1, "49"))[58] == "A drop copy session is read-only"
@@ -123,6 +124,7 @@ def test_a_drop_copy_gets_every_report_of_its_sources_and_no_others(deployment: 
     assert added[0][60] > copies[1][60], "the history of an added client is not disclosed"
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("engine", ["QuickFix", "QuickFixJ", "QuickFixGo"], indirect=True)
 def test_stock_engines_accept_the_copies_of_every_version(
     engine: Any, deployment: Deployment, stack: ExitStack, tmp_path: Path
@@ -147,6 +149,7 @@ def test_stock_engines_accept_the_copies_of_every_version(
         assert copied() == sorted(originals)
 
 
+@pytest.mark.system
 def test_an_operator_lists_disconnects_and_renumbers_a_session(deployment: Deployment, stack: ExitStack):
     name, aeron_dir = "FIX.4.4:SET->SERIATIM", deployment.aeron_dir
     client, bystander = connect(stack, deployment, "SET"), connect(stack, deployment, "SET", version="FIX.4.2")
@@ -176,6 +179,7 @@ def test_an_operator_lists_disconnects_and_renumbers_a_session(deployment: Deplo
     assert json.loads(fix_session(aeron_dir, "reset", name, "--json")) == {"name": name, "next_in": 1, "next_out": 1}
 
 
+@pytest.mark.system
 def test_a_session_that_is_connected_elsewhere_is_left_alone(deployment: Deployment, stack: ExitStack):
     connect(stack, deployment, "MOVED").log_out(TIMEOUT_S)
     session = listed(deployment, "FIX.4.4:MOVED->SERIATIM")
@@ -216,6 +220,7 @@ def test_an_added_source_is_copied_at_once_without_values_that_the_version_lacks
     assert copy.receive(TIMEOUT_S)[11] == "at once"
 
 
+@pytest.mark.system
 def test_a_gateway_may_get_its_new_key_before_the_node(deployment: Deployment, stack: ExitStack):
     def reload_servers() -> None:
         for server in (deployment.node.venue, deployment.recorder):

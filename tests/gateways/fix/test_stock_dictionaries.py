@@ -28,9 +28,10 @@ ENTRY_TYPES = {"FIX.4.2": "012478", "FIX.4.4": "012478AB", "FIXT.1.1": "012478AB
 SESSION_TYPES = set("012345A")
 Field = tuple[int, str]
 
-pytestmark = pytest.mark.skipif(
-    not (SPECS and GO_SPECS), reason="SERIATIM_FIX_SPECS or SERIATIM_FIX_GO_SPECS is not set"
-)
+pytestmark = [
+    pytest.mark.system,
+    pytest.mark.skipif(not (SPECS and GO_SPECS), reason="SERIATIM_FIX_SPECS or SERIATIM_FIX_GO_SPECS is not set"),
+]
 
 
 class Member(NamedTuple):

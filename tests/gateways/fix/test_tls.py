@@ -15,6 +15,8 @@ from tests.gateways.deployment import Deployment, order, self_signed
 from tests.gateways.firms import Firm, QuickFixJ
 from tests.waiting import TIMEOUT_S, wait_for
 
+pytestmark = pytest.mark.system
+
 PAGE = (Path(__file__).parents[3] / "docs/guides/fix.md").read_text()
 CLIENT_CERTIFICATE_SETTINGS = "Client", "SocketKeyStore", "KeyStore"
 """Prefixes of the settings for the client certificate."""

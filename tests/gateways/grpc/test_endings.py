@@ -49,11 +49,11 @@ def venue() -> Iterator[SupervisedNode]:
 def serving(venue: SupervisedNode) -> Iterator[str]:
     """Run a gateway in this process, where its timeouts can be shortened, and yield its address."""
     config = GrpcConfig(venue=ClientConfig(aeron_dir=venue.aeron_dir), listen=f"127.0.0.1:{free_port()}")
-    stopped, started = threading.Event(), queue.Queue[str]()
+    stopped, started = threading.Event(), queue.Queue[dict[str, str]]()
     thread = threading.Thread(target=server.serve, args=(config, stopped.is_set, started.put))
     thread.start()
     try:
-        yield started.get(timeout=TIMEOUT_S)
+        yield started.get(timeout=TIMEOUT_S)["address"]
     finally:
         stopped.set()
         thread.join()
@@ -113,6 +113,7 @@ def test_a_half_closed_call_fails_if_its_last_response_does_not_come(
             remaining_frames(client)
 
 
+@pytest.mark.system
 def test_the_orders_of_a_client_that_hangs_are_cancelled(venue: SupervisedNode, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr(server, "KEEPALIVE_MS", 1_500)
     with serving(venue) as address:

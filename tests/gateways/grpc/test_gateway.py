@@ -68,6 +68,7 @@ def call_error(gateway: GatewayProcess, *sent: bytes) -> "grpc.RpcError":
         return error.value
 
 
+@pytest.mark.system
 def test_a_client_trades_by_grpc_and_queries_the_recorder(venue: SupervisedNode, gateway: GatewayProcess):
     with Client(grpc_only_config(venue, f"127.0.0.1:{gateway.port}")) as client:
         assert client.call(order(1, price=1)).columns()["kind"].tolist() == ["ACCEPTED"]
@@ -124,6 +125,7 @@ def test_a_huge_message_is_refused_before_it_is_read(gateway: GatewayProcess):
     assert call_error(gateway, bytes(CARRIED_BYTES_MAX + 1)).code() is grpc.StatusCode.RESOURCE_EXHAUSTED
 
 
+@pytest.mark.system
 def test_a_connection_without_a_logon_times_out_and_frees_its_slot(venue: SupervisedNode, tmp_path: Path):
     (tmp_path / "grpc.toml").write_text("connections-max = 2")
     with ExitStack() as stack:
@@ -144,6 +146,7 @@ def test_a_connection_without_a_logon_times_out_and_frees_its_slot(venue: Superv
             assert client.path == "grpc"
 
 
+@pytest.mark.system
 def test_one_user_cannot_take_all_connections(tmp_path: Path):
     (tmp_path / "grpc.toml").write_text("connections-max = 4")
     with ExitStack() as stack:
@@ -192,6 +195,7 @@ class SilentStream:
         self._ended.set()
 
 
+@pytest.mark.smoke
 def test_tls_authenticates_gateway_and_client(venue: SupervisedNode, tmp_path: Path):
     for name in ("venue", "desk", "stranger"):
         self_signed(tmp_path, name)
@@ -212,6 +216,7 @@ def test_tls_authenticates_gateway_and_client(venue: SupervisedNode, tmp_path: P
             Client(grpc_only_config(venue, f"127.0.0.1:{gateway.port}")).connect()
 
 
+@pytest.mark.system
 def test_two_gateways_do_not_share_a_port(venue: SupervisedNode, gateway: GatewayProcess):
     second = GatewayProcess(venue.aeron_dir, "--listen", f"127.0.0.1:{gateway.port}", protocol="grpc")
     with pytest.raises(NodeFailed, match="cannot listen"):

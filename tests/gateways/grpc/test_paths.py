@@ -24,7 +24,7 @@ from tests.gateways.networks import DESK_HOST, VENUE, VENUE_HOST, machines
 from tests.gateways.remote_trader import rows
 from tests.waiting import TIMEOUT_S, wait_for
 
-pytestmark = pytest.mark.timeout(240)
+pytestmark = [pytest.mark.system, pytest.mark.timeout(240)]
 
 INGRESS, RECORDER = (f"aeron:udp?endpoint={VENUE}:{port}" for port in (9301, 9302))
 GATEWAY = f"{VENUE}:9321"

@@ -14,6 +14,7 @@ needs_version_6 = pytest.mark.parametrize("http", [6], indirect=True)
 needs_current_logic = pytest.mark.parametrize("http", [LOGIC_VERSION], indirect=True)
 
 
+@pytest.mark.system
 @in_both_versions
 def test_a_request_for_an_ended_order_leaves_new_orders_alone_after_a_restart(http: Deployment, web: HttpClient):
     for _ in range(5):
@@ -27,6 +28,7 @@ def test_a_request_for_an_ended_order_leaves_new_orders_alone_after_a_restart(ht
     assert web.request("GET", "/orders").body == new_orders
 
 
+@pytest.mark.system
 @in_both_versions
 def test_a_cancel_that_races_a_change_cancels_the_order(web: HttpClient):
     with ThreadPoolExecutor(4) as pool:

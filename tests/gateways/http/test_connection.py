@@ -132,12 +132,14 @@ def test_a_connection_that_completes_no_request_is_closed(web: HttpClient):
     assert left_open(web.port, cases, 30) == []
 
 
+@pytest.mark.system
 def test_a_connection_that_completes_no_tls_handshake_is_closed(tmp_path: Path):
     self_signed(tmp_path, "venue")
     with http_venue(tmp_path, 'silence-s = 1\n[tls]\ncertificate = "venue.pem"\nkey = "venue.key"') as (_, web):
         assert left_open(web.port, {"nothing": (b"", b""), "a record": (b"\x16\x03\x01\x02\x00", b"\x01")}, 20) == []
 
 
+@pytest.mark.system
 def test_a_client_that_waits_for_the_venue_does_not_time_out(tmp_path: Path):
     with http_venue(tmp_path, "silence-s = 1") as (deployment, web):
         first = web.order("buy", 1, "8.00")
@@ -176,6 +178,7 @@ BODIES = st.fixed_dictionaries(
 PLAIN = {"instrument": '"OAK"', "side": '"buy"', "quantity": "1", "price": '"5.00"'}
 
 
+@pytest.mark.system
 @settings(max_examples=200, suppress_health_check=[HealthCheck.function_scoped_fixture], deadline=None)
 @example(PLAIN, [])
 @example(PLAIN, ["price"])
@@ -206,6 +209,7 @@ def test_a_client_that_disconnects_before_the_response_has_placed_its_order(web:
     assert {"6.00", "6.01"} <= {live_order.get("price") for live_order in web.request("GET", "/orders").body}
 
 
+@pytest.mark.system
 def test_orders_reset_the_idle_timeout(web: HttpClient):
     with socket.create_connection(("127.0.0.1", web.port), 20) as client:
         for _ in range(25):

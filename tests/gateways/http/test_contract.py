@@ -13,6 +13,8 @@ import pytest
 from tests.gateways.http_venue import KEYS, HttpClient
 from tests.gateways.market_venue import market
 
+pytestmark = pytest.mark.system
+
 EXAMPLES = 10
 EXCLUDED_CHECK = "positive_data_acceptance"
 """OpenAPI cannot express which Idempotency-Keys are already used."""
@@ -64,7 +66,6 @@ def test_a_typescript_client_compiles(web: HttpClient, tmp_path: Path):
 
 
 @pytest.mark.timeout(300)
-@pytest.mark.proof
 def test_every_response_conforms_to_the_description(web: HttpClient, tmp_path: Path):
     command = [Path(sys.executable).with_name("schemathesis"), "run", f"http://127.0.0.1:{web.port}/openapi.json"]
     command += ["--seed", "1", "--max-examples", str(EXAMPLES), "--phases", "examples,coverage,fuzzing", "--no-color"]

@@ -2,6 +2,8 @@
 
 import json
 
+import pytest
+
 from seriatim import administer
 from seriatim.engine import SetPhase
 from seriatim.schemas import TradingPhase
@@ -19,6 +21,7 @@ TERMS = [
 ]
 
 
+@pytest.mark.system
 def test_an_order_shows_all_of_its_terms_and_its_client_order_id(http: Deployment, web: HttpClient):
     placed = [web.request("POST", "/orders", {**ORDER, **terms}).body for terms in TERMS]
     for order, terms in zip(placed, TERMS, strict=True):
@@ -39,6 +42,7 @@ def test_an_order_shows_all_of_its_terms_and_its_client_order_id(http: Deploymen
     assert [web.request("GET", f"/orders/{order['id']}").body for order in placed + with_ids] == placed + with_ids
 
 
+@pytest.mark.system
 def test_an_execution_shows_its_client_order_id_and_liquidity(http: Deployment, web: HttpClient):
     with http.node.client() as operator:
         with open_socket(web.port, "/stream", "alice") as stream:

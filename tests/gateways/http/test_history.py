@@ -24,6 +24,8 @@ from tests.gateways.http.test_stream import receive, stream
 from tests.gateways.http_venue import KEYS, HttpClient, Response, http_venue
 from tests.waiting import wait_for
 
+pytestmark = pytest.mark.system
+
 Venue = tuple[Deployment, HttpClient]
 
 

@@ -28,6 +28,7 @@ def live_quantities(web: HttpClient) -> list[str]:
     return [order["quantity"] for order in web.request("GET", "/orders").body]
 
 
+@pytest.mark.system
 def test_a_different_list_that_reuses_a_key_is_refused_entirely(http: Deployment, web: HttpClient):
     first = post(web, [A, B], "pair").body
     for restarts in (False, True):
@@ -87,6 +88,7 @@ def send_in_old_encoding(client: Client, lots: int, key: str) -> int:
     return int(client.call(body[:6] + (5).to_bytes(2, "little") + body[8:], key=key)["order_id"][0])
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("logic_version", [6, LOGIC_VERSION])
 def test_a_request_that_an_older_gateway_has_sent_is_not_executed_again(tmp_path: Path, logic_version: int):
     with http_venue(tmp_path, logic_version=logic_version) as (deployment, web):

@@ -77,6 +77,7 @@ def trade(venue: MarketVenue, instrument: str, orders: int, seed: int) -> None:
         assert venue.web.request("POST", "/orders", batch, who=who).status == 201
 
 
+@pytest.mark.system
 def test_subscribers_at_any_depth_and_rate_get_the_nodes_book(venue: MarketVenue):
     with (
         venue.subscriber() as default,
@@ -135,6 +136,7 @@ def test_bars_aggregate_the_trades_of_each_interval(venue: MarketVenue, interval
     assert changed[0]["time"] == result["bars"][-1]["time"]
 
 
+@pytest.mark.system
 def test_bars_and_statistics_drop_busted_trades_and_survive_restarts(tmp_path: Path):
     with market(tmp_path) as venue:
 
@@ -183,6 +185,7 @@ def test_a_resubscribing_client_gets_the_trades_that_it_missed(venue: MarketVenu
     assert {"number", "trade_id", "price", "quantity", "side", "time"} == set(missed[0])
 
 
+@pytest.mark.system
 def test_the_first_subscriber_gets_earlier_trades(tmp_path: Path):
     with market(tmp_path) as venue:
         trade(venue, "OAK", 20, 1)
@@ -265,6 +268,7 @@ def test_protocol_errors_are_refused_without_affecting_subscribers(venue: Market
         client.receive()
 
 
+@pytest.mark.system
 @pytest.mark.timeout(120)
 def test_only_slow_consumers_and_half_open_connections_are_dropped(venue: MarketVenue):
     partial_head = b"GET / HTTP/1.1\r\nHost: x\r\n"  # and nothing more
@@ -296,6 +300,7 @@ def is_closed(client: socket.socket) -> bool:
     return state in (7, 8)  # TCP_CLOSE, TCP_CLOSE_WAIT
 
 
+@pytest.mark.system
 def test_books_are_cleared_while_there_is_no_publisher(tmp_path: Path):
     with market(tmp_path) as venue:
         trade(venue, "OAK", 5, 1)
@@ -324,6 +329,7 @@ def first_byte_over_tls(port: int, context: ssl.SSLContext) -> bytes:
     return b""
 
 
+@pytest.mark.system
 def test_both_ports_require_a_trusted_client_certificate(tmp_path: Path):
     for name in ("venue", "desk"):
         self_signed(tmp_path, name)
@@ -383,6 +389,7 @@ def test_the_stream_refuses_parameters(venue: MarketVenue):
         pass
 
 
+@pytest.mark.system
 def test_market_url_overrides_the_advertised_stream_address(tmp_path: Path):
     settings = f'market-listen = "127.0.0.1:{free_port()}"\nmarket-url = "wss://prices.example/live"'
     with http_venue(tmp_path, settings) as (_, web):

@@ -47,6 +47,7 @@ def test_a_newly_defined_instrument_can_be_traded(http: Deployment, web: HttpCli
     assert [listing["symbol"] for listing in web.request("GET", "/instruments").body] == ["ASH", "OAK"]
 
 
+@pytest.mark.system
 def test_a_second_gateway_sees_an_order_in_a_new_instrument(tmp_path: Path):
     with (
         http_venue(tmp_path) as (deployment, web),
@@ -252,6 +253,7 @@ def test_a_missing_key_or_scope_is_refused(web: HttpClient):
     assert web.order("buy", 1, "95.00", who="viewer").status == 403
 
 
+@pytest.mark.system
 def test_an_oversized_body_is_refused_and_a_slow_one_blocks_no_other_client(web: HttpClient):
     assert web.request("POST", "/orders", b" " * (2 << 20)).status == 413
     with socket.create_connection(("127.0.0.1", web.port)) as slow:
@@ -313,6 +315,7 @@ def crashing(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Deploym
         yield venue_and_client
 
 
+@pytest.mark.system
 def test_killing_gateway_and_node_loses_and_duplicates_nothing(crashing: tuple[Deployment, HttpClient]):
     deployment, web = crashing
     first = web.order("buy", 4, "98.00", headers=IDEMPOTENCY_KEY)
@@ -335,6 +338,7 @@ def test_killing_gateway_and_node_loses_and_duplicates_nothing(crashing: tuple[D
     assert web.request("DELETE", f"/orders/{first.body['id']}").body["filled"] == "1"
 
 
+@pytest.mark.system
 def test_the_outcome_of_a_timed_out_request_can_be_queried(crashing: tuple[Deployment, HttpClient]):
     deployment, web = crashing
     assert web.order("buy", 1, "94.00").status == 201
@@ -353,6 +357,7 @@ def test_the_outcome_of_a_timed_out_request_can_be_queried(crashing: tuple[Deplo
     assert web.request("GET", "/outcomes/1000000").status == 404
 
 
+@pytest.mark.system
 def test_a_missing_recorder_is_reported_and_the_gateway_recovers(crashing: tuple[Deployment, HttpClient]):
     deployment, web = crashing
     assert web.order("buy", 1, "50.00").status == 201
@@ -365,6 +370,7 @@ def test_a_missing_recorder_is_reported_and_the_gateway_recovers(crashing: tuple
     assert web.order("buy", 1, "50.00", instrument="ELM").status == 404
 
 
+@pytest.mark.system
 def test_a_starting_gateway_waits_for_a_recorder(crashing: tuple[Deployment, HttpClient]):
     deployment, web = crashing
     gateway = deployment.gateway
@@ -399,6 +405,7 @@ def test_concurrent_queries_of_one_outcome_all_get_a_response(crashing: tuple[De
     assert first == second
 
 
+@pytest.mark.system
 def test_a_relaxed_node_is_refused(tmp_path: Path):
     with (
         SupervisedNode(tmp_path / "journal", durability="relaxed") as venue,
@@ -416,6 +423,7 @@ def test_a_key_with_a_user_needs_a_venue_key_file(tmp_path: Path):
         read_config(config, "driver")
 
 
+@pytest.mark.system
 def test_concurrent_first_requests_of_many_keys_all_succeed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     """Each logon briefly holds the link exclusively."""
     key_names = [f"desk{number}" for number in range(24)]

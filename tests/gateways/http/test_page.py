@@ -24,6 +24,8 @@ from tests.gateways.page_scene import SCREENS, resize
 from tests.tools.test_up import children, free_ports, up
 from tests.waiting import TIMEOUT_S, wait_for
 
+pytestmark = pytest.mark.system
+
 ORDER_ROWS_TEXT = "[...document.querySelectorAll('#orders tbody tr')].map((row) => row.innerText).join()"
 
 
@@ -66,7 +68,6 @@ def enter(browser: Browser, price: str, quantity: str) -> None:
 
 
 @pytest.mark.timeout(300)
-@pytest.mark.proof
 def test_the_operator_sees_the_members_and_a_change_of_leader(tmp_path: Path, browser: Browser):
     def rows() -> dict[str, list[str]]:
         texts = "[...row.cells].map((cell) => cell.textContent)"
@@ -103,6 +104,7 @@ def test_the_operator_sees_the_members_and_a_change_of_leader(tmp_path: Path, br
         assert rows() == {}
 
 
+@pytest.mark.smoke
 @pytest.mark.timeout(300)
 def test_the_page_trades_with_a_fix_client_and_survives_a_node_restart(tmp_path: Path, browser: Browser):
     ports = free_ports(4)

@@ -19,7 +19,7 @@ from tests.gateways.page_scene import (
     run_operator_command,
 )
 
-pytestmark = pytest.mark.skipif(CHROMIUM is None, reason="chromium is not installed")
+pytestmark = [pytest.mark.system, pytest.mark.skipif(CHROMIUM is None, reason="chromium is not installed")]
 SEND_BUTTON = "#ticket button"
 WATCH_REQUESTS = """
 window.sent = [];

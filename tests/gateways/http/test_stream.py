@@ -16,6 +16,8 @@ from tests.gateways.http_venue import KEYS, HttpClient
 from tests.gateways.market_venue import open_socket
 from tests.waiting import TIMEOUT_S
 
+pytestmark = pytest.mark.system
+
 
 def stream(
     web: HttpClient, query: str = "", who: str = "alice", buffer_bytes: int = 0

@@ -138,6 +138,7 @@ def test_orders_are_cancelled_unless_a_cancel_on_disconnect_socket_reconnects_in
     assert live_prices(web, "bob") == ["49.00"]
 
 
+@pytest.mark.smoke
 def test_cancel_on_disconnect_survives_a_gateway_crash_and_spares_later_orders(http: Deployment, web: HttpClient):
     with trading(web, 0, "bob") as client:
         call(client, PLACE)
@@ -156,6 +157,7 @@ def test_cancel_on_disconnect_survives_a_gateway_crash_and_spares_later_orders(h
     web.request("DELETE", "/orders", who="few")
 
 
+@pytest.mark.system
 def test_a_gateway_that_takes_over_a_session_keeps_cancel_on_disconnect(http: Deployment, web: HttpClient):
     config = "--config", str(http.node.folder / "http.toml")
     with http.another_gateway(*config, protocol="http") as other, trading(web, 1) as client:
@@ -165,6 +167,7 @@ def test_a_gateway_that_takes_over_a_session_keeps_cancel_on_disconnect(http: De
             client.recv(TIMEOUT_S)
 
 
+@pytest.mark.system
 def test_the_example_bot_requotes_loses_its_orders_while_it_hangs_and_comes_back(web: HttpClient):
     command = [sys.executable, BOT, f"http://127.0.0.1:{web.port}", "OAK", "100.00"]
     environment = {**os.environ, "SERIATIM_API_KEY": KEYS["alice"], "no_proxy": "*"}
@@ -184,6 +187,7 @@ def test_the_example_bot_requotes_loses_its_orders_while_it_hangs_and_comes_back
     wait_for(lambda: not live_prices(web))
 
 
+@pytest.mark.system
 def test_a_request_is_answered_without_a_node_and_its_retry_is_executed_once(http: Deployment, web: HttpClient):
     request = {**PLACE, "idempotency_key": "outage"}
     with trading(web) as client:
@@ -194,6 +198,7 @@ def test_a_request_is_answered_without_a_node_and_its_retry_is_executed_once(htt
     assert live_prices(web) == ["50.00"]
 
 
+@pytest.mark.system
 def test_a_refused_connection_cancels_nothing(http: Deployment, web: HttpClient):
     web.order("buy", 1, "49.00")
     http.node.stop()
@@ -207,6 +212,7 @@ def test_a_refused_connection_cancels_nothing(http: Deployment, web: HttpClient)
     wait_for(lambda: not live_prices(web))
 
 
+@pytest.mark.system
 def test_only_a_gateway_that_serves_the_session_stops_the_venues_grace_period(http: Deployment, web: HttpClient):
     def is_counting_down() -> bool:
         settings = json.loads(run_command("admin", "show", http.node.journal, "--json"))

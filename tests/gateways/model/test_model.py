@@ -16,6 +16,7 @@ OUTCOMES = {
 }
 
 
+@pytest.mark.system
 @pytest.mark.timeout(900)
 def test_every_response_and_the_final_book_agree_with_the_model(tmp_path_factory: pytest.TempPathFactory):
     checked = run(tmp_path_factory.mktemp("venue"), SEED, QUICK_STEPS)

@@ -221,6 +221,7 @@ def test_a_halt_stops_one_instrument_or_all_until_it_is_resumed(admin: Admin, oa
     assert "not defined" in admin("halt 99", code=1)
 
 
+@pytest.mark.system
 def test_with_a_recorder_an_instrument_can_be_named_by_its_symbol(setup: VenueWithUsers, admin: Admin, tmp_path: Path):
     admin("instrument define 20 TEAK --tick-size 1 --lot-size 1")
     assert "by its ID" in " ".join(admin("halt TEAK", code=1).split())
@@ -239,6 +240,7 @@ def test_with_a_recorder_an_instrument_can_be_named_by_its_symbol(setup: VenueWi
         assert "instruments 21, 22" in " ".join(admin("halt TWIN", code=1).split())
 
 
+@pytest.mark.system
 def test_a_scheduled_phase_takes_effect_and_a_cleared_one_does_not(admin: Admin, oak: int, desk: Client):
     soon = f"{datetime.now(UTC) + timedelta(seconds=8):%Y-%m-%dT%H:%M:%S.%f}"  # still in the future on arrival
     assert f"instrument {oak} will enter phase halt at 20" in admin(
@@ -355,6 +357,7 @@ def test_settings_for_an_unopened_session_are_accepted_with_a_warning(admin: Adm
     assert desk.epoch == 1
 
 
+@pytest.mark.system
 def test_a_command_for_an_expired_session_warns(tmp_path: Path):
     options = ("--segment-mib", "2", "--session-expiry", "1")
     with SupervisedNode(tmp_path / "journal", options=options) as venue:

@@ -14,6 +14,8 @@ from seriatim.venue.operator_session import operator_client
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, counters, external_driver
 
+pytestmark = pytest.mark.system
+
 RELEASE = SetKillSwitch(RiskScope.ACCOUNT, 77, engaged=False)
 
 

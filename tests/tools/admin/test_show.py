@@ -146,6 +146,7 @@ def test_inactive_sessions_are_counted_and_shown_on_request(show: Show):
     assert "1 control administer no" in show("--session", "1").splitlines()
 
 
+@pytest.mark.system
 def test_no_session_is_logged_on_once_the_node_has_stopped(tmp_path: Path):
     folder = tmp_path / "journal"
     with SupervisedNode(folder, options=("--segment-mib", "2")) as venue, Client(venue.client_config()):
@@ -264,6 +265,7 @@ def test_the_tables_fit_80_columns(journal: Path):
     assert not [line for line in lines if "…" in line]
 
 
+@pytest.mark.system
 def test_an_empty_venue_is_reported_as_empty(tmp_path: Path):
     with SupervisedNode(tmp_path / "journal", options=("--segment-mib", "2")) as venue:
         output = run("admin", "show", str(venue.journal)).splitlines()
@@ -272,6 +274,7 @@ def test_an_empty_venue_is_reported_as_empty(tmp_path: Path):
     assert (settings["instruments"], settings["limits"], settings["sessions"]) == ([], [], [])
 
 
+@pytest.mark.system
 def test_an_expired_session_is_shown_on_request(tmp_path: Path):
     options = ("--segment-mib", "2", "--session-expiry", "1")
     with SupervisedNode(tmp_path / "journal", options=options) as venue:

@@ -18,14 +18,16 @@ from seriatim.tools.output.labels import field_rows
 from tests.command_line import run_main
 from tests.tools.test_tables import COLUMNS, assert_readable
 
+pytestmark = pytest.mark.system
+
 PAGE = Path(__file__).parents[3] / "docs/reference/performance.md"
 SETTINGS = PathSettings(seconds=0.2, window=64, with_peer=True)
 SERIATIM_RESULT = {"orders_per_second": 1_000_000, "rtt_us": {"p50": 1_000.0, "p99": 2_000.0}}
 """A result of Seriatim's own benchmark, to compare the cluster with."""
 
 
+@pytest.mark.soak
 @pytest.mark.timeout(300)
-@pytest.mark.proof
 def test_bench_prints_the_rows_of_the_table_in_the_manual(tmp_path: Path, monkeypatch):
     monkeypatch.setenv("COLUMNS", str(COLUMNS))
     table = PAGE.read_text().split("## Headline figures")[1].split("\n## ")[0]
@@ -40,6 +42,7 @@ def test_bench_prints_the_rows_of_the_table_in_the_manual(tmp_path: Path, monkey
     assert_readable(run.stdout)
 
 
+@pytest.mark.soak
 @pytest.mark.timeout(300)
 @pytest.mark.skipif(not (shutil.which("javac") and shutil.which("mvn")), reason="needs a JDK and Maven")
 def test_a_real_cluster_echoes_and_leaves_nothing_behind(tmp_path: Path, monkeypatch):
@@ -60,7 +63,7 @@ def test_a_real_cluster_echoes_and_leaves_nothing_behind(tmp_path: Path, monkeyp
     assert not list(tmp_path.iterdir())
 
 
-@pytest.mark.serial
+@pytest.mark.soak
 @pytest.mark.timeout(300)
 @pytest.mark.skipif(not (shutil.which("javac") and shutil.which("mvn")), reason="needs a JDK and Maven")
 def test_three_real_members_echo_and_fail_over_with_the_given_timeout(tmp_path: Path):
@@ -76,7 +79,7 @@ def test_three_real_members_echo_and_fail_over_with_the_given_timeout(tmp_path: 
     assert not list(tmp_path.glob("members-*"))
 
 
-@pytest.mark.serial
+@pytest.mark.soak
 @pytest.mark.timeout(300)
 def test_our_cluster_is_measured_over_udp_even_without_its_peer(tmp_path: Path, monkeypatch):
     monkeypatch.setattr(cluster, "missing_tools", lambda: ["java"])

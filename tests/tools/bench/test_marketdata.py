@@ -7,8 +7,9 @@ import pytest
 from seriatim.tools.bench import marketdata
 from seriatim.tools.output.labels import field_rows
 
+pytestmark = pytest.mark.soak
 
-@pytest.mark.serial
+
 def test_public_orders_are_measured_and_every_field_has_a_label(tmp_path: Path):
     result = marketdata.measure(2_000, 100, "parked", tmp_path)
     assert result["messages_public"] > 2_000

@@ -20,7 +20,7 @@ from tests.bus.bus_help import popen, run_command, small_node
 from tests.command_line import error_of
 
 
-@pytest.mark.serial
+@pytest.mark.soak
 def test_a_stall_adds_to_the_latency_of_every_order_due_during_it(tmp_path: Path):
     with small_node(tmp_path / "journal") as node, Client(node.client_config(timeout_s=60)) as client:
         client.call(terms())
@@ -33,7 +33,7 @@ def test_a_stall_adds_to_the_latency_of_every_order_due_during_it(tmp_path: Path
     assert (result.latencies_ns > 0.3e9).sum() > 50, "a closed loop would show the stall in only 16 orders"
 
 
-@pytest.mark.serial
+@pytest.mark.soak
 @pytest.mark.parametrize(("transport", "nodes"), [("ipc", 1), ("ipc", 3), ("udp", 1), ("udp-tls", 3)])
 def test_the_benchmark_measures_and_plots_each_rate(transport: str, nodes: int, tmp_path: Path):
     report = tmp_path / "latency.svg"
@@ -64,6 +64,7 @@ def test_the_best_period_and_the_best_idle_strategy_are_reported(best_median: st
     assert [result.idle for result in measure_rates(contender, settings)] == [best_tail]
 
 
+@pytest.mark.system
 def test_the_chart_shows_the_percentiles_of_the_best_runs():
     fast = np.arange(1, 1002) * 1e6
     runs = (

@@ -10,7 +10,10 @@ from seriatim.tools.bench import query, query_reader
 from seriatim.tools.output.labels import LABELS
 from tests.command_line import error_of, output_of
 
+pytestmark = pytest.mark.system
 
+
+@pytest.mark.soak
 def test_it_measures_every_reader_and_leaves_no_file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     started, read_in_a_process = set[str](), query.read
 

@@ -7,13 +7,14 @@ import pytest
 from seriatim.tools.bench import subscribers
 from seriatim.tools.output.labels import field_rows
 
+pytestmark = pytest.mark.soak
+
 SECONDS = 22.0
 """Slow consumers are disconnected within 20 s."""
 P99_OVER_ALONE_MAX = 3.0
 """Disk jitter alone can double the p99 in so short a run."""
 
 
-@pytest.mark.serial
 @pytest.mark.timeout(200)
 def test_subscribers_barely_affect_order_latency_and_slow_consumers_are_disconnected(tmp_path: Path):
     result = subscribers.measure(500, 20, SECONDS, tmp_path)

@@ -21,10 +21,9 @@ from tests.sinks.postgres_server import PostgresServer
 S = 1_000_000_000
 
 
-@pytest.mark.serial  # thirty processes
+@pytest.mark.soak
 @pytest.mark.timeout(600)
 @pytest.mark.skipif(find_spec("quickfix") is None, reason="needs QuickFIX")
-@pytest.mark.proof
 def test_every_reader_has_each_execution_once_after_a_kill_and_a_lost_machine(tmp_path: Path):
     faults = "--faults", "machine_loss,leader_kill", "--kills", 1, "--seed", 0, "--clients", 1, "--rate", 100
     files = "--report", "drill.html", "--plot", "drill.svg", "--json"
@@ -57,6 +56,7 @@ def test_a_gateways_client_must_have_the_journals_orders(accepted: list[int], jo
     assert (tally["orders"], tally["orders_not_once"] > 0, tally["longest_wait_ms"]) == (2, violations, 2_000)
 
 
+@pytest.mark.system
 @pytest.mark.skipif(CHROMIUM is None, reason="needs Chromium")
 def test_the_report_shows_the_faults_the_terms_and_the_counts_in_a_browser(tmp_path: Path):
     due_ns = np.arange(0, 10 * S, S // 100)
@@ -86,6 +86,7 @@ def test_the_report_shows_the_faults_the_terms_and_the_counts_in_a_browser(tmp_p
         assert (browser.run("performance.getEntriesByType('resource').length"), browser.problems) == (0, [])
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [

@@ -14,6 +14,8 @@ from tests.command_line import SERIATIM, output_of
 from tests.tools.processes import children, driver_folders, is_alive
 from tests.waiting import wait_for
 
+pytestmark = pytest.mark.system
+
 NODE_OWNER_SCRIPT = """
 import sys
 from pathlib import Path

@@ -20,7 +20,7 @@ from tests.command_line import run_main
 SINGLE_NODES = [name for name, layout in LAYOUTS.items() if not layout.is_member]
 
 
-@pytest.mark.proof
+@pytest.mark.system
 def test_no_damage_is_missed_and_no_intact_block_is_left_out():
     completed = run_main("drill", "damage", "--journals", 25, "--seed", 0, "--json")
     verdict = json.loads(completed.stdout)
@@ -38,6 +38,7 @@ def report_seed_or_crash(seed: int) -> Result:
     return Result(failures=[str(seed)])
 
 
+@pytest.mark.system
 def test_the_results_of_several_workers_keep_their_seeds_even_if_one_dies(monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr("seriatim.tools.drill.damage.SEEDS_PER_WORKER_MIN", 3)
     monkeypatch.setattr("seriatim.tools.drill.damage.checker.check_seed", report_seed_or_crash)
@@ -51,12 +52,14 @@ def in_scratch() -> Iterator[None]:
         yield
 
 
+@pytest.mark.system
 @pytest.mark.usefixtures("in_scratch")
 @pytest.mark.parametrize("seed", [1362, 1365, 2385, 2447, 3292])
 def test_regression_seeds_pass(seed: int):
     assert check_seed(seed, SINGLE_NODES).failures == []
 
 
+@pytest.mark.system
 @pytest.mark.usefixtures("in_scratch")
 @pytest.mark.parametrize(("seed", "is_like_torn_write"), [(2824, True), (4486, False)])
 def test_three_faults_in_a_crashed_journal_pass(seed: int, is_like_torn_write: bool):
@@ -73,6 +76,7 @@ def spoil(files: Files, name: str, start: int, fault: str) -> None:
     files[name] = files[name]._replace(content=bytes(content))
 
 
+@pytest.mark.system
 @pytest.mark.usefixtures("in_scratch")
 @pytest.mark.parametrize("index_fault", ["intact", "zeroed", "missing"])
 @pytest.mark.parametrize(
@@ -99,6 +103,7 @@ def test_a_loss_of_the_last_records_is_accepted_only_if_it_looks_like_a_torn_wri
     assert (result.failures, result.is_like_torn_write, result.is_found) == ([], is_accepted, not is_accepted)
 
 
+@pytest.mark.system
 @pytest.mark.usefixtures("in_scratch")
 @pytest.mark.parametrize(
     ("kind", "name", "fault", "failure"),

@@ -37,8 +37,8 @@ from tests.waiting import TIMEOUT_S, wait_for
 MS = 1_000_000
 
 
+@pytest.mark.system
 @pytest.mark.timeout(600)
-@pytest.mark.proof
 def test_a_cluster_loses_nothing_in_a_drill_whose_checker_detects_each_kind_of_fault(tmp_path: Path):
     """The checks share one test, because a drill is slow."""
     record = run_faults(FailoverSettings(kills=1, seed=5, clients=2, sessions=3, rate=300), tmp_path)
@@ -101,8 +101,8 @@ def faulty_records(record: FailoverRecord, other_journal: Path) -> list[tuple[st
     ]
 
 
+@pytest.mark.soak
 @pytest.mark.timeout(600)
-@pytest.mark.proof
 def test_a_power_cut_of_all_members_loses_nothing_unless_they_do_not_sync(tmp_path: Path):
     traced = trace_cluster(3, 7, tmp_path, batches=20)
     verdict = cut_power(traced, 2, 7)
@@ -174,6 +174,7 @@ print(*(receiver.recv(99).decode() for _ in range(4)))
 """
 
 
+@pytest.mark.system
 def test_a_partition_drops_the_packets_of_its_links_and_no_others():
     with ExitStack() as stack:
         try:
@@ -208,6 +209,7 @@ while True:
 """
 
 
+@pytest.mark.system
 def test_an_impaired_network_delays_every_packet_and_drops_its_share():
     round_trips_s, packets = [], 400
 
@@ -236,6 +238,7 @@ def test_an_impaired_network_delays_every_packet_and_drops_its_share():
     assert 0.05 < counts["dropped"] / (counts["dropped"] + counts["forwarded"]) < 0.25
 
 
+@pytest.mark.system
 def test_the_fault_of_a_tcp_port_resets_its_connections_and_no_others():
     with machines() as network, ExitStack() as stack:
         with network.inside(VENUE_HOST):
@@ -251,6 +254,7 @@ def test_the_fault_of_a_tcp_port_resets_its_connections_and_no_others():
         assert clients[1].recv(1) == b"x"
 
 
+@pytest.mark.system
 def test_a_network_that_cannot_be_made_gives_the_reason(monkeypatch: pytest.MonkeyPatch, tmp_path: Path):
     monkeypatch.setenv("PATH", str(tmp_path))
     with ExitStack() as stack, pytest.raises(ConfigError, match="unshare is not installed"):

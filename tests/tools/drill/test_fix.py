@@ -20,6 +20,8 @@ from seriatim.tools.drill.fix_checker import (
 )
 from seriatim.tools.output.labels import field_rows
 
+pytestmark = pytest.mark.system
+
 OPTIONS = FixDrillOptions(times=len(VICTIMS), seed=1_914, clients=3, liveness_s=5.0)
 
 

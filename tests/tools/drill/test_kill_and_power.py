@@ -38,6 +38,7 @@ def received(*rows: tuple[int, int, int, int], flags: int = LAST_FLAG) -> np.nda
 HISTORY = JournalHistory({(1, 1): LoggedCommand(10, 1, ACCEPTED), (1, 2): LoggedCommand(11, 2, ACCEPTED)})
 
 
+@pytest.mark.system
 def test_a_node_killed_under_load_loses_and_repeats_nothing(tmp_path: Path):
     verdict = kill_drill(
         KillDrillOptions(times=3, seed=1_912, clients=2, rate=500, loss=0.05, liveness_s=5.0), tmp_path
@@ -77,6 +78,7 @@ def test_recovery_counts_from_the_kill_to_the_first_response_of_the_next_node():
     assert recovery_ms(history, rows, [(500, 10_000_000)]) == [2.0]
 
 
+@pytest.mark.system
 @pytest.mark.timeout(600)
 def test_no_power_cut_loses_an_acknowledged_command(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     with TemporaryDirectory(dir=image_directory()) as memory:
@@ -95,8 +97,8 @@ def test_no_power_cut_loses_an_acknowledged_command(tmp_path: Path, monkeypatch:
     assert verdict["packed_blocks"] > 20
 
 
+@pytest.mark.system
 @pytest.mark.timeout(600)
-@pytest.mark.proof
 def test_a_node_that_does_not_sync_is_detected(tmp_path: Path):
     """Only a cut soon after a checkpoint loses anything, and the timing decides where the 25 cuts fall."""
     options = "--mutant", "nosync", "--images", 120, "--flushes", 0, "--seed", 7, "--json"
@@ -108,6 +110,7 @@ def test_a_node_that_does_not_sync_is_detected(tmp_path: Path):
     assert not verdict["passed"]
 
 
+@pytest.mark.system
 @pytest.mark.timeout(600)
 def test_no_failed_flush_loses_an_acknowledged_command(tmp_path: Path):
     verdict = flush_drill(6, 7, tmp_path, None)
@@ -118,8 +121,8 @@ def test_no_failed_flush_loses_an_acknowledged_command(tmp_path: Path):
     assert verdict["images"] == 12
 
 
+@pytest.mark.system
 @pytest.mark.timeout(600)
-@pytest.mark.proof
 def test_a_node_that_trusts_the_page_cache_after_a_failed_flush_is_detected(tmp_path: Path):
     options = "--mutant", "nowriteback", "--images", 0, "--flushes", 1, "--seed", 7, "--json"
     completed = run_process("drill", "power", *options, cwd=tmp_path, timeout=590)
@@ -143,6 +146,7 @@ with JournalWriter(Path(sys.argv[1]), **options) as writer:
 """
 
 
+@pytest.mark.system
 def test_a_start_syncs_the_last_segment_even_if_there_is_nothing_to_truncate(tmp_path: Path):
     journal, trace = tmp_path / "journal", tmp_path / "trace"
     tracing = {

@@ -14,6 +14,8 @@ from seriatim.tools.drill.book_checker import BookChecker, BookSample, digest_of
 from seriatim.tools.drill.marketdata import CHANNELS, MarketDataDrillOptions, marketdata_drill
 from tests.command_line import output_of
 
+pytestmark = pytest.mark.system
+
 OPERATIONS = 6_000
 
 

@@ -26,9 +26,9 @@ from tests.sinks.redis_server import RedisServer
 SEED, INCIDENTS = 1125, ["node_restart", "backup", "restore", "backup", "lost_disk"]
 
 
+@pytest.mark.soak
 @pytest.mark.slow
 @pytest.mark.timeout(900)
-@pytest.mark.proof
 def test_clients_and_stores_equal_the_journal_after_a_restore_and_a_lost_disk(tmp_path: Path):
     with PostgresServer() as postgres, RedisServer() as redis:
         stores = "--postgres", postgres.address, "--redis", redis.address
@@ -68,6 +68,7 @@ def test_the_growth_of_one_small_part_is_detected_and_a_peak_is_not(measure: str
     assert growing(run(lambda day: 1_000.0 if day == CHECKED_DAYS_MIN - 1 else 100.0)) == []
 
 
+@pytest.mark.system
 def test_ids_reissued_after_a_manual_journal_restore_are_detected(tmp_path: Path, aeron_dir: str):
     journal, copy, checker = tmp_path / "journal", tmp_path / "copy", YearsChecker()
     config = ClientConfig(aeron_dir=aeron_dir, timeout_s=60)

@@ -213,6 +213,7 @@ def _command_frame(body: bytes) -> bytes:
     return header.encode() + body
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("subcommand", ["node", "journal info", "journal state", "admin show"])
 def test_a_path_that_is_not_utf_8_is_an_error_and_creates_nothing(subcommand: str, tmp_path: Path):
     completed = run_process(*subcommand.split(), tmp_path / os.fsdecode(b"bad\xff"))

@@ -64,6 +64,7 @@ def lines_by_python(folder: Path, events: dict[int, list[Event]]) -> list[str]:
     return lines
 
 
+@pytest.mark.system
 def test_the_journals_of_every_release_are_dumped_as_python_decodes_them(tmp_path: Path):
     key_file, kinds = tmp_path / "key", set()
     key_file.write_bytes(KEY)
@@ -141,6 +142,7 @@ def test_gateway_ids_are_shown_as_text_with_control_characters_escaped(tmp_path:
     assert "secret" not in text + output_of("journal", "dump", folder, "--events", "--json")
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("options", [(), ("--events",), ("--salvage",), ("--raw",)])
 def test_since_and_until_are_inclusive_and_exact_to_the_command(tmp_path: Path, options: tuple[str, ...]):
     script = trading_day(300)
@@ -163,6 +165,7 @@ def test_a_dump_omits_blocks_appended_after_it_started(tmp_path: Path):
         assert seqs(dump(tmp_path, "--json", "--raw")) == list(range(1, 25))
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("options", [(), ("--events",)])
 @pytest.mark.parametrize("index", [1, 2, 4, 7, 8])
 def test_a_dump_prints_all_before_a_damaged_block_and_continues_after_it(tmp_path: Path, index: int, options: tuple):

@@ -16,6 +16,7 @@ from tests.command_line import error_of, output_of
 from tests.dataset.scripted_day import OPERATOR, Script, trading_day
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("since", [None, "10:15"])
 def test_each_interval_has_the_book_and_the_trades_of_the_reference_engine(tmp_path: Path, since: str | None):
     history = []
@@ -38,6 +39,7 @@ def test_each_interval_has_the_book_and_the_trades_of_the_reference_engine(tmp_p
     assert series.trades == trades == sum(len(fills) for seq, _, _, fills in history if seq >= journal.first_seq) > 50
 
 
+@pytest.mark.system
 def test_the_default_is_a_png_named_after_the_journal(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     trading_day(300).write(tmp_path / "monday")
     monkeypatch.chdir(tmp_path)
@@ -47,6 +49,7 @@ def test_the_default_is_a_png_named_after_the_journal(tmp_path: Path, monkeypatc
     assert len(np.unique(imread("monday.png")[::4, ::4].reshape(-1, 4), axis=0)) > 100
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("is_cancelled", [False, True])
 def test_a_single_order_is_drawn_and_its_symbol_is_escaped(tmp_path: Path, is_cancelled: bool):
     script, symbol = Script(), "<b>$\\x$--></b>"

@@ -127,6 +127,7 @@ def test_the_commands_print_their_results(full_journal: Path, tmp_path: Path):
     assert str(file) in output
 
 
+@pytest.mark.system
 def test_a_snapshot_of_another_journal_is_refused(full_journal: Path, tmp_path: Path):
     write_snapshot(full_journal, tmp_path / "snapshot")
     other = tmp_path / "other"
@@ -137,6 +138,7 @@ def test_a_snapshot_of_another_journal_is_refused(full_journal: Path, tmp_path: 
         journal_state(other, snapshot=tmp_path / "snapshot")
 
 
+@pytest.mark.system
 def test_a_snapshot_of_a_tail_that_the_journal_has_lost_is_refused(full_journal: Path, tmp_path: Path):
     longer = tmp_path / "early"
     shutil.copytree(full_journal, longer)
@@ -229,6 +231,7 @@ assert [path.name for path in disk.iterdir()] == ["filler"]
 """
 
 
+@pytest.mark.system
 @pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")
 def test_a_full_disk_error_names_the_snapshot_file(full_journal: Path, tmp_path: Path):
     result = on_a_small_disk(tmp_path, "-c", FULL_DISK, str(tmp_path), str(full_journal))

@@ -60,6 +60,7 @@ def test_a_table_can_be_joined_with_itself_and_with_others(day: tuple[Path, list
     assert json.loads(sql(day[0], query, "--json")) == {"n": len(day[1])}
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("table", ["commands", "order_events", "trades", "quotes", "sessions", "instruments"])
 def test_parquet_holds_the_rows_of_a_table(day: tuple[Path, list[Filled]], table: str, tmp_path: Path):
     sql(day[0], f"FROM {table}", "--parquet", tmp_path / "p", "--since", "10:00")
@@ -87,6 +88,7 @@ def test_csv_escapes_text_that_a_spreadsheet_would_convert(tmp_path: Path):
     assert r"\r=1" in sql(*query[:2])
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(
     ("value", "in_json", "in_csv"),
     [
@@ -125,6 +127,7 @@ def test_an_export_uses_one_thread_and_merges_batches_into_row_groups(day: tuple
     assert pyarrow.parquet.read_metadata(tmp_path / "p").num_row_groups == 1
 
 
+@pytest.mark.system
 def test_csv_does_not_import_pandas(day: tuple[Path, list[Filled]]):
     command = [sys.executable, "-X", "importtime", "-m", "seriatim", "journal", "sql", day[0], "FROM trades", "--csv"]
     imports = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT_S, check=True).stderr.split()
@@ -173,6 +176,7 @@ def test_damage_fails_a_query_instead_of_shortening_its_result(tmp_path: Path):
     assert "Traceback" not in message
 
 
+@pytest.mark.system
 def test_ctrl_c_stops_a_query(day: tuple[Path, list[Filled]]):
     query = "SELECT range FROM range(100000000000000) WHERE range < 3000000"
     with subprocess.Popen([*SERIATIM, "journal", "sql", day[0], query, "--csv"], stdout=subprocess.PIPE) as process:
@@ -185,6 +189,7 @@ def test_ctrl_c_stops_a_query(day: tuple[Path, list[Filled]]):
     assert process.returncode == 130
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(
     "query",
     [
