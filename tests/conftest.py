@@ -17,19 +17,27 @@ from seriatim.venue.supervisor.process import SupervisedProcess
 from tests.bus.bus_help import external_driver
 from tests.fork_server import ForkServer
 
-CLUSTER_TESTS = "tests/cluster/"
-FIXED_PORT_TESTS = (
+WHOLE_VENUE_TESTS = (
+    "tests/cluster/",
+    "tests/deploy/test_compose.py",
     "tests/root/test_cluster_procedures.py",
+    "tests/root/test_failover_tutorial.py",
     "tests/root/test_page_examples.py",
     "tests/root/test_procedures.py",
     "tests/root/test_recovery_procedures.py",
+    "tests/root/test_reload_procedures.py",
+    "tests/simulator/test_cluster_fixture.py",
+    "tests/tools/drill/test_failover.py",
+    "tests/tools/test_cluster_demo.py",
 )
-"""Tests that start servers on the ports that the manual names."""
+"""Tests that run a cluster, or servers on the ports that the manual names."""
 SLOWEST_WORK_UNITS = (
-    CLUSTER_TESTS,
+    "whole venues",
     "tests/test_cargo.py",
     "tests/simulator/test_simulator_runs.py",
     "tests/tools/drill/test_kill_and_power.py",
+    "tests/tools/test_up.py",
+    "tests/gateways/http/test_page.py",
     "tests/engine/test_differential_plain.py",
     "tests/engine/test_differential_steps.py",
 )
@@ -63,13 +71,11 @@ def pytest_sessionstart(session: pytest.Session) -> None:
 
 
 def work_unit(nodeid: str) -> str:
-    """The tests that one worker runs in a row: a file, all cluster tests, or all tests of the manual.
+    """The tests that one worker runs in a row: a file, or all of `WHOLE_VENUE_TESTS`.
 
     Several clusters at once starve each other on two cores, and the manual's tests would wait for each other's ports.
     """
-    if nodeid.startswith(FIXED_PORT_TESTS):
-        return "fixed ports"
-    return CLUSTER_TESTS if nodeid.startswith(CLUSTER_TESTS) else nodeid.partition("::")[0]
+    return "whole venues" if nodeid.startswith(WHOLE_VENUE_TESTS) else nodeid.partition("::")[0]
 
 
 class WorkUnitScheduling(LoadFileScheduling):

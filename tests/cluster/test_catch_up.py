@@ -443,7 +443,7 @@ def test_the_service_has_low_priority_is_restarted_and_ends_with_its_parent(memb
         parent.kill()
     service = members.serve(1)  # the address is free again
     service._child.kill()
-    wait_for(lambda: service.set_status({"state": "new"}) or any("restarted" in event for event in events))
+    wait_for(lambda: service.set_status({"state": "new"}) or any("restarting" in event for event in events))
     wait_queried(lambda: cluster_status(members.cluster)["members"][0].get("state") == "new")
 
 
