@@ -3,7 +3,6 @@
 They only buy, and each order has a unique quantity. A seller on the bus fills their orders, even during outages.
 """
 
-import itertools
 import json
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
@@ -20,8 +19,11 @@ from seriatim.client import Client
 from seriatim.engine import EventKind
 from seriatim.gateways.fix.client import FixClient
 from seriatim.schemas import Side, TimeInForce
-from seriatim.tools.drill.retrying_http import RetryingHttpClient
+from seriatim.tools.traders.base import Order
+from seriatim.tools.traders.http import HttpTrader
+from seriatim.tools.traders.retrying_http import RetryingHttpClient
 from tests.bus.bus_help import order
+from tests.cluster import steady_flow
 from tests.cluster.gateway_venue import GatewayVenue, Site
 from tests.gateways.deployment import order as fix_order
 from tests.gateways.firms import QuickFixThreaded
@@ -32,7 +34,6 @@ from tests.waiting import TIMEOUT_S, wait_for
 
 PAUSE_S = 0.02
 PRICE, PRICE_TICKS = "100", 10_000
-_quantities = itertools.count(1)
 
 Fill = tuple[int, int]
 """An order id and a quantity."""
@@ -71,7 +72,7 @@ class FixBuyer:
 
     def trade(self, stopped: Event) -> None:
         while not stopped.wait(PAUSE_S):
-            self.sent.append(next(_quantities))
+            self.sent.append(next(steady_flow.quantities))
             self.firm.send("D", fix_order(str(self.sent[-1]), 1, self.sent[-1], PRICE))
 
     def check(self, events: np.ndarray) -> None:
@@ -108,12 +109,11 @@ class HttpBuyer:
         return len(self.ids)
 
     def trade(self, stopped: Event) -> None:
+        trader = HttpTrader(self._client)
+        trader.on_accepted = lambda order_id, quantity: self.ids.update({quantity: order_id})
         while not stopped.wait(PAUSE_S):
-            self.sent.append(quantity := next(_quantities))
-            body = {"instrument": "OAK", "side": "buy", "quantity": quantity, "price": PRICE}
-            reply = self._client.request("POST", "/orders", body, str(quantity))
-            assert reply.status == 201, reply
-            self.ids[quantity] = reply.body["id"]
+            self.sent.append(next(steady_flow.quantities))
+            trader.send([Order(Side.BUY, self.sent[-1])])
 
     def listen(self, stopped: Event) -> None:
         query, headers = "", {"Authorization": f"Bearer {KEYS['alice']}"}

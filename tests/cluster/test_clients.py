@@ -5,11 +5,10 @@ import re
 import time
 from collections import Counter
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor, wait
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from dataclasses import dataclass, replace
 from pathlib import Path
-from threading import Event
 
 import pytest
 
@@ -20,7 +19,6 @@ from seriatim.client import Client, Link, administer
 from seriatim.client._instruments import instruments
 from seriatim.cluster.admin.operations import transfer
 from seriatim.cluster.clients import client_config, recorders_of, venue_config
-from seriatim.cluster.config import load_cluster
 from seriatim.config import ClientConfig
 from seriatim.engine import CancelOn, ConfigureSession, EventKind
 from seriatim.errors import Disconnected, NoAnswer
@@ -30,15 +28,18 @@ from seriatim.metrics.counters import counts
 from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.follow import follow
 from seriatim.schemas import Challenge, Side
+from seriatim.tools.traders.fix import FixTrader
+from seriatim.tools.traders.python import PythonTrader
 from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
-from seriatim.venue.supervisor.driver import supervised_driver
 from seriatim.venue.supervisor.helpers import free_port
-from seriatim.venue.supervisor.process import READY_TIMEOUT_S
-from seriatim.venue.supervisor.services import GatewayProcess, PublisherProcess, RecorderProcess
+from seriatim.venue.supervisor.process import SupervisedProcess
+from seriatim.venue.supervisor.services import SMALL_LOG, GatewayProcess, PublisherProcess, RecorderProcess
+from seriatim.venue.supervisor.venue import Stage, SupervisedVenue
 from tests.bus.bus_help import has_logged, instrument, order, suspended
 from tests.bus.raw_connection import RawConnection
 from tests.cluster.cluster_help import followers, new_cluster, wait_executed
-from tests.cluster.traders import ClientTrader, FixTrader, HttpTrader, LinkTrader, Trader
+from tests.cluster.gateway_venue import VENUE
+from tests.cluster.steady_flow import SteadyFlow, http_trader
 from tests.command_line import output_of
 from tests.gateways.deployment import order as fix_order
 from tests.gateways.http_venue import HttpClient, write_http_config
@@ -57,13 +58,13 @@ class ClusterVenue:
 
     cluster: SupervisedCluster
     config: ClientConfig
-    recorders: list[RecorderProcess]
+    recorders: list[SupervisedProcess]
     fix: GatewayProcess
     http: GatewayProcess
 
     def accepted(self, member: SupervisedMember) -> Counter[int]:
         """The quantities of the accepted orders in the event log beside a member."""
-        with EventLog(self.cluster.file.with_name(f"log-{member.id}")) as log:
+        with EventLog(member.event_log) as log:
             batches = (events.rows for events in log.range(1, log.next_seq - 1))
             return Counter(int(q) for rows in batches for q in rows["quantity"][rows["kind"] == EventKind.ACCEPTED])
 
@@ -71,26 +72,16 @@ class ClusterVenue:
 @pytest.fixture(scope="module")
 def running(tmp_path_factory: pytest.TempPathFactory) -> Iterator[ClusterVenue]:
     folder = tmp_path_factory.mktemp("clients")
-    with ExitStack() as stack:
-        aeron_dir = stack.enter_context(supervised_driver(liveness_s=NODE_SILENCE_S))
-        cluster = stack.enter_context(new_cluster(folder, recorder_ports=[free_port() for _ in range(3)]))
-        config = client_config(load_cluster(cluster.file), aeron_dir=aeron_dir, key=cluster.key, timeout_s=TIMEOUT_S)
-        key = "--key-file", str(cluster.key_file)
-        recorders = []
-        for member, channel in zip(cluster.members, config.recorders, strict=True):
-            log, options = cluster.file.with_name(f"log-{member.id}"), (*key, "--serve", channel)
-            recorders.append(RecorderProcess(member.journal, log, aeron_dir=member.aeron_dir, options=options))
-        with Client(config) as operator:
-            administer(operator, instrument())
-        http_file = write_http_config(
-            folder, '[venue]\ncluster = "cluster/cluster.toml"\nkey-file = "cluster/operator.key"'
-        )
-        fix = GatewayProcess(aeron_dir, "--cluster", str(cluster.file), *key)
-        http = GatewayProcess(aeron_dir, "--config", str(http_file), protocol="http")
-        for process in (*recorders, fix, http):
-            stack.callback(process.close)
-            process.spawn()
-        assert all(process.wait_ready(READY_TIMEOUT_S) for process in (*recorders, fix, http))
+    with SupervisedVenue(folder) as venue:
+        venue.add_driver(liveness_s=NODE_SILENCE_S)
+        cluster = venue.add_cluster(new_cluster(folder, with_recorders=True))
+        recorders = venue.add_recorders(*SMALL_LOG)
+        fix = venue.add_gateway("fix", "--cluster", str(cluster.file), "--key-file", str(cluster.key_file))
+        http = venue.add_gateway("http", "--config", str(write_http_config(folder, VENUE)))
+        venue.start(Stage.NODES)
+        venue.administer(instrument())
+        venue.start()
+        config = client_config(cluster.config, aeron_dir=venue.aeron_dir, key=cluster.key, timeout_s=TIMEOUT_S)
         yield ClusterVenue(cluster, config, recorders, fix, http)
 
 
@@ -105,46 +96,36 @@ def venue(running: ClusterVenue) -> Iterator[ClusterVenue]:
     assert [recorder.exit_reason() for recorder in running.recorders if not recorder.is_running] == []
 
 
+class FirstSessionPoller(PythonTrader):
+    """Its first session's `wait` detects a failover, so the link's `ready` must log the others on again."""
+
+    def receive(self, timeout_s: float) -> None:
+        self.sessions[0].wait(timeout_s)
+        self._process(self.sessions[0], self.sessions[0].poll())
+        super().receive(0.0)
+
+
 @pytest.mark.parametrize("fault", ["kill", "pause", "stop"])
 def test_every_order_is_accepted_once_although_the_leader_fails(venue: ClusterVenue, fault: str):
-    traders: dict[str, Trader] = {
-        "client": ClientTrader(venue.config),
-        "link": LinkTrader(venue.config),
-        "polled link": LinkTrader(venue.config, polls_first=True),
-        "fix": FixTrader(venue.fix.port, fault.upper()),
-        "http": HttpTrader(venue.http.port),
+    traders = {
+        "client": PythonTrader(lambda: venue.config),
+        "link": PythonTrader(lambda: venue.config, sessions=3),
+        "polled link": FirstSessionPoller(lambda: venue.config, sessions=3),
+        "fix": FixTrader(venue.fix.port, sender=fault.upper()),
+        "http": http_trader(venue.http.port),
     }
-    stopped, aborted = Event(), Event()
-    with ThreadPoolExecutor(len(traders)) as pool:
-        runs = [pool.submit(trader.run, stopped, aborted) for trader in traders.values()]
-
-        def await_new_orders() -> None:
-            for run, (name, trader) in zip(runs, traders.items(), strict=True):
-                sent, deadline = len(trader.sent), time.monotonic() + TIMEOUT_S
-                while trader.accepted.total() <= sent:
-                    assert not run.done(), run.result()
-                    assert time.monotonic() < deadline, f"{name} has no response"
-                    time.sleep(0.01)
-
-        try:
-            await_new_orders()
-            leader = venue.cluster.leader()
-            term = leader.counters()["term"]
-            getattr(leader, fault)()
-            successor = venue.cluster.leader(after_term=term)
-            await_new_orders()
-            stopped.set()
-            wait(runs, FAILOVER_BOUND_S)
-        finally:
-            aborted.set()
-    assert [run.exception() for run in runs if run.exception()] == []
-    gaps_s = {name: round(trader.longest_gap_s, 2) for name, trader in traders.items()}
+    with ExitStack() as stack:
+        flows = {name: stack.enter_context(SteadyFlow(trader)) for name, trader in traders.items()}
+        for orders in flows.values():
+            orders.await_new_order()
+        leader = venue.cluster.leader()
+        term = leader.counters()["term"]
+        getattr(leader, fault)()
+        successor = venue.cluster.leader(after_term=term)
+    gaps_s = {name: round(orders.longest_gap_s, 2) for name, orders in flows.items()}
     print(fault, gaps_s)
     assert max(gaps_s.values()) < FAILOVER_BOUND_S
-    for name, trader in traders.items():
-        sent_once = Counter(trader.sent)
-        assert (list(sent_once - trader.accepted), list(trader.accepted - sent_once)) == ([], []), name
-    sent = {quantity for trader in traders.values() for quantity in trader.sent}
+    sent = {quantity for orders in flows.values() for quantity in orders.sent}
     wait_for(lambda: sent <= venue.accepted(successor).keys())
     recorded = venue.accepted(successor)
     assert [quantity for quantity in sent if recorded[quantity] != 1] == []

@@ -5,12 +5,10 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from pathlib import Path
-from threading import Event
 
 import numpy as np
 import pytest
@@ -35,11 +33,12 @@ from seriatim.journal.storage import sync_marker
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.journal.storage.sync_marker import is_in_sync
 from seriatim.schemas import RejectReason
+from seriatim.tools.traders.python import PythonTrader
 from seriatim.venue.supervisor.cluster import SupervisedCluster
 from seriatim.venue.supervisor.driver import supervised_driver
 from tests.bus.bus_help import instrument, order, popen
 from tests.cluster.cluster_help import new_cluster
-from tests.cluster.traders import ClientTrader
+from tests.cluster.steady_flow import SteadyFlow
 from tests.files import open_files
 from tests.waiting import TIMEOUT_S, wait_for
 
@@ -120,14 +119,15 @@ def test_a_leader_that_is_only_slow_is_not_replaced(venue: Venue):
 @pytest.mark.parametrize("fault", ["kill", "stop"])
 def test_a_client_keeps_its_orders_and_a_subscriber_misses_no_copy(venue: Venue, fault: str):
     cluster, config = venue
-    trader, stopped, aborted = ClientTrader(config), Event(), Event()
+    trader = PythonTrader(lambda: config)
     copies: list[int] = []
-    with Link(config) as link, ThreadPoolExecutor(1) as pool:
+    with Link(config) as link:
         *makers, subscriber = link.sessions(20)
         for maker in makers:
             maker.call(ConfigureSession(CancelOn.DISCONNECT))
             maker.call(order(1))
-        subscriber.call(DropCopy(trader.session))
+        trader.log_on()
+        subscriber.call(DropCopy(trader.sessions[0].session))
 
         def has_copies(count: int) -> bool:
             events = subscriber.poll()
@@ -135,18 +135,13 @@ def test_a_client_keeps_its_orders_and_a_subscriber_misses_no_copy(venue: Venue,
             copies.extend(events["quantity"].tolist())
             return len(copies) >= count
 
-        run = pool.submit(trader.run, stopped, aborted)
-        try:
+        with SteadyFlow(trader) as orders:
             wait_for(lambda: has_copies(100))
             getattr(cluster.leader(), fault)()
-            sent = len(trader.sent)
+            sent = len(orders.sent)
             wait_for(lambda: has_copies(sent + 100))
-            stopped.set()
-            run.result(TIMEOUT_S)
-        finally:
-            aborted.set()
-        wait_for(lambda: has_copies(len(trader.sent)))
-        assert copies == trader.sent == list(trader.accepted.elements())
+        wait_for(lambda: has_copies(len(orders.sent)))
+        assert copies == orders.sent == orders.accepted
         for maker in makers:
             assert maker.call(order(2))["kind"].tolist() == [EventKind.ACCEPTED]
             assert (len(maker.poll()), maker.epoch) == (0, 1)

@@ -18,9 +18,8 @@ from seriatim.engine import EventKind
 from seriatim.marketdata import AsyncReceiver, JournalBooks, Receiver, UpdateKind
 from seriatim.metrics.counters import counts
 from seriatim.recorder.follow import follow, follow_async
-from seriatim.venue.supervisor.cluster import SupervisedCluster
-from seriatim.venue.supervisor.driver import supervised_driver
 from seriatim.venue.supervisor.process import SupervisedProcess, start_together
+from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests.bus.bus_help import flow, has_logged, instrument, order, send_all, suspended
 from tests.cluster.cluster_help import new_cluster
 from tests.command_line import output_of
@@ -42,16 +41,15 @@ class Venue:
     """
 
     def __init__(self, folder: Path, stack: ExitStack) -> None:
-        self.aeron_dir = stack.enter_context(supervised_driver(liveness_s=NODE_SILENCE_S))
-        self.cluster: SupervisedCluster = new_cluster(folder, with_recorders=True, with_publishers=True)
-        stack.enter_context(self.cluster)
-        recorders, publishers = self.cluster.recorders(), self.cluster.publishers()
-        self.services = {member_id: [recorders[member_id], publishers[member_id]] for member_id in recorders}
+        self.supervised = stack.enter_context(SupervisedVenue(folder))
+        self.aeron_dir = self.supervised.add_driver(liveness_s=NODE_SILENCE_S).aeron_dir
+        self.cluster = self.supervised.add_cluster(new_cluster(folder, with_recorders=True, with_publishers=True))
+        pairs = zip(self.supervised.add_recorders(), self.supervised.add_publishers(), strict=True)
+        self.services = {member_id: list(pair) for member_id, pair in enumerate(pairs, 1)}
         for service in self.services[1]:
             service.command += ["--aeron-dir", self.aeron_dir]
-        for service in (services := [*recorders.values(), *publishers.values()]):
-            stack.callback(service.close)
-        start_together(services)
+        self.supervised.start()
+        self.cluster.leader()
         self.options = "--cluster", str(self.cluster.file), "--key-file", str(self.cluster.key_file)
         settings = {
             "aeron_dir": self.aeron_dir,

@@ -3,13 +3,11 @@
 import json
 import re
 import shutil
-from collections import Counter
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from pathlib import Path
-from threading import Event
 
 import pytest
 from websockets.exceptions import ConnectionClosed
@@ -22,6 +20,7 @@ from seriatim.engine import EventKind
 from seriatim.errors import Disconnected
 from seriatim.gateways.fix.client import FixClient
 from seriatim.schemas import Side
+from seriatim.tools.traders.python import PythonTrader
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.services import GatewayProcess
 from seriatim.venue.supervisor.venue import SupervisedVenue
@@ -38,7 +37,7 @@ from tests.cluster.gateway_clients import (
     trading,
 )
 from tests.cluster.gateway_venue import GatewayVenue, Site, gateway_venue
-from tests.cluster.traders import ClientTrader
+from tests.cluster.steady_flow import SteadyFlow
 from tests.gateways.deployment import order
 from tests.gateways.http_venue import HttpClient
 from tests.gateways.market_venue import open_socket
@@ -198,19 +197,14 @@ def test_a_client_without_udp_trades_over_grpc_while_the_leader_fails(venue: Gat
     pytest.importorskip("grpc")
     blocked = tuple(f"aeron:udp?endpoint=127.0.0.1:{free_port()}" for _ in range(3))
     with GatewayProcess(venue.sites[0].aeron_dir, "--cluster", str(venue.cluster.file), protocol="grpc") as gateway:
-        trader = ClientTrader(replace(venue.config, members=blocked, fallback=f"127.0.0.1:{gateway.port}"))
-        stopped, aborted = Event(), Event()
-        with Client(venue.config) as seller, ThreadPoolExecutor(1) as pool, ExitStack() as stack:
-            stack.callback(aborted.set)
-            first_seq, run = sell_all(seller), pool.submit(trader.run, stopped, aborted)
-            with failed_leader(venue, "pause"):
-                sent = len(trader.sent)
-                wait_for(lambda: run.done() or trader.accepted.total() > sent)
-                assert len(trader.client.orders().orders) > 0
-            stopped.set()
-            run.result(TIMEOUT_S)
+        trader = PythonTrader(lambda: replace(venue.config, members=blocked, fallback=f"127.0.0.1:{gateway.port}"))
+        with Client(venue.config) as seller:
+            first_seq = sell_all(seller)
+            with SteadyFlow(trader) as orders, failed_leader(venue, "pause"):
+                orders.await_new_order()
+                assert trader.live_orders()
             events = venue.journal_events(first_seq + 1, sell_all(seller))
-    assert trader.accepted == Counter(trader.sent) == Counter(journal_orders(events, trader.sent)[0].keys())
+    assert sorted(journal_orders(events, orders.sent)[0]) == orders.sent
 
 
 @pytest.mark.serial

@@ -2,12 +2,9 @@
 
 import json
 import shutil
-from collections import Counter
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
 from pathlib import Path
-from threading import Event
 from typing import Any
 
 import pytest
@@ -28,6 +25,7 @@ from seriatim.errors import ConfigError, NoAnswer, NodeFailed, OperationIncomple
 from seriatim.journal.format.layout import scan, segment_path
 from seriatim.journal.storage.claims import readers
 from seriatim.tools.journal.state import journal_state
+from seriatim.tools.traders.python import PythonTrader
 from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.venue.supervisor.driver import supervised_driver
 from tests.bus.bus_help import SMALL_SEGMENTS, instrument
@@ -41,7 +39,7 @@ from tests.cluster.cluster_help import (
     wait_queried,
     wait_shown,
 )
-from tests.cluster.traders import ClientTrader
+from tests.cluster.steady_flow import SteadyFlow
 from tests.command_line import run_main
 from tests.waiting import TIMEOUT_S, wait_for
 
@@ -90,24 +88,15 @@ def discard(cluster: SupervisedCluster, member: SupervisedMember) -> None:
 @contextmanager
 def under_load(cluster: SupervisedCluster) -> Iterator[None]:
     """Keep orders in flight. Then assert that each was accepted once and is live, and that the journals agree."""
-    with supervised_driver(liveness_s=NODE_SILENCE_S) as aeron_dir, ThreadPoolExecutor(1) as pool:
+    with supervised_driver(liveness_s=NODE_SILENCE_S) as aeron_dir:
         settings = {"aeron_dir": aeron_dir, "key": cluster.key, "timeout_s": TIMEOUT_S, "reconnect_s": TIMEOUT_S}
         config = client_config(cluster.config, **settings)
         with Client(config) as operator:
             administer(operator, instrument())
-        trader, stopped, aborted = ClientTrader(config), Event(), Event()
-        run = pool.submit(trader.run, stopped, aborted)
-        try:
+        with SteadyFlow(PythonTrader(lambda: config)) as orders:
             yield
-            sent = len(trader.sent)
-            wait_for(lambda: trader.accepted.total() > sent or run.done())
-            stopped.set()
-            run.result(TIMEOUT_S)
-        finally:
-            aborted.set()
-    assert trader.accepted == Counter(trader.sent)
     check_journals_agree(cluster, cluster.leader().counters()["executed seq"])
-    assert journal_state(cluster.members[-1].journal, key=cluster.key)["live_orders"] == len(trader.sent)
+    assert journal_state(cluster.members[-1].journal, key=cluster.key)["live_orders"] == len(orders.sent)
 
 
 @pytest.mark.system

@@ -7,13 +7,10 @@ import json
 import signal
 import ssl
 import subprocess
-from collections import Counter
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, closing, contextmanager
+from contextlib import ExitStack, contextmanager
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
-from threading import Event
 
 import numpy as np
 import pytest
@@ -27,13 +24,14 @@ from seriatim.engine import EventKind
 from seriatim.errors import Disconnected, LogonRefused
 from seriatim.gateways.fix.client import FixClient
 from seriatim.schemas import Side
-from seriatim.venue.supervisor.driver import supervised_driver
-from seriatim.venue.supervisor.process import start_together
-from seriatim.venue.supervisor.services import GatewayProcess
+from seriatim.tools.traders.base import Trader
+from seriatim.tools.traders.fix import FixTrader
+from seriatim.tools.traders.python import PythonTrader
+from seriatim.venue.supervisor.venue import Stage, SupervisedVenue
 from tests.bus.bus_help import instrument, order, popen
 from tests.cluster.cluster_help import check_journals_agree, journal_events, logons, new_cluster
 from tests.cluster.gateway_venue import VENUE
-from tests.cluster.traders import ClientTrader, FixTrader, HttpTrader, Trader
+from tests.cluster.steady_flow import SteadyFlow, http_trader
 from tests.command_line import output_of, run_main
 from tests.gateways.http_venue import KEYS, HttpClient, write_http_config
 from tests.waiting import TIMEOUT_S, wait_for
@@ -65,29 +63,26 @@ def tls(firm: str = "firm") -> ssl.SSLContext:
 class Venue:
     """Three members with their own users files, a recorder, and two gateways with mutual TLS."""
 
-    def __init__(self, folder: Path, stack: ExitStack) -> None:
+    def __init__(self, supervised: SupervisedVenue) -> None:
         timeouts = {"election_timeout_ms": 10_000, "stall_timeout_ms": 60_000}  # a new leader would mean new logons
-        self.cluster = cluster = new_cluster(folder, with_recorders=True, **timeouts)
+        self.cluster = cluster = supervised.add_cluster(new_cluster(supervised.folder, with_recorders=True, **timeouts))
         for member in cluster.members:
             Path(f"machine-{member.id}").mkdir()
             Path(f"machine-{member.id}/users.toml").write_text("# Our users.\n")
             member.command += ["--users", f"machine-{member.id}/users.toml"]
-        stack.callback(cluster.close)
-        cluster.start()
-        self.driver, self.channel = stack.enter_context(supervised_driver()), cluster.config.member(1).recorder
-        self.recorder = cluster.recorders("--users", "machine-1/users.toml", "--log-file", "recorder.log")[1]
-        stack.enter_context(closing(self.recorder)).spawn()
+        self.driver, self.channel = supervised.add_driver().aeron_dir, cluster.config.member(1).recorder
+        recorders = cluster.recorders("--users", "machine-1/users.toml", "--log-file", "recorder.log")
+        self.recorder = supervised.add("recorder", recorders[1])
         for name in ("server", "renewed", "firm", "guest", "guest-2"):
             create_certificate(name)
         trust("firm")
         head = f'outage-timeout-s = 600\n{VENUE}recorder = "{self.channel}"\n{TLS}'
-        write_http_config(folder, head)
+        write_http_config(supervised.folder, head)
         Path("fix.toml").write_text(f'messages = "fix.log"\n{head}[client.STEADY]\n[client.GUEST]\n')
-        gateways = [GatewayProcess(self.driver, "--config", f"{kind}.toml", protocol=kind) for kind in ("http", "fix")]
-        cluster.administer(instrument())
-        wait_written("recorder.log", "found the media driver")
-        start_together(stack.enter_context(closing(gateway)) for gateway in gateways)
-        self.http, self.fix = gateways
+        self.http, self.fix = (supervised.add_gateway(kind, "--config", f"{kind}.toml") for kind in ("http", "fix"))
+        supervised.start(Stage.NODES)
+        supervised.administer(instrument())
+        supervised.start()
         self.tls = tls()
         self.tls.load_verify_locations("renewed.pem")
         self.web = HttpClient(self.http.port, tls=self.tls, timeout_s=TIMEOUT_S)
@@ -241,48 +236,34 @@ CHANGES = (
 )
 
 
-def trade_during_changes(venue: Venue, traders: list[Trader]) -> None:
-    stopped, aborted = Event(), Event()
-    with ThreadPoolExecutor(len(traders)) as pool, ExitStack() as stack:
-        stack.callback(aborted.set)
-        runs = [pool.submit(trader.run, stopped, aborted, PAUSE_S) for trader in traders]
-
-        def await_acks() -> None:
-            """Wait until each trader receives another ack, re-raising any trader's error."""
-            counts = [(trader.accepted, len(trader.accepted)) for trader in traders]
-            wait_for(
-                lambda: any(run.done() and run.result() for run in runs) or all(len(acks) > n for acks, n in counts)
-            )
-
+def trade_during_changes(venue: Venue, traders: list[Trader]) -> list[int]:
+    """Return the quantities of the orders sent."""
+    with ExitStack() as stack:
+        flows = [stack.enter_context(SteadyFlow(trader, PAUSE_S)) for trader in traders]
         for change in CHANGES:
-            await_acks()
+            for orders in flows:
+                orders.await_new_order()
             change(venue)
-        await_acks()
-        stopped.set()
-        for run in runs:
-            run.result(TIMEOUT_S)
+    return [quantity for orders in flows for quantity in orders.sent]
 
 
 @pytest.mark.timeout(900)
 def test_no_change_disconnects_another_client_or_loses_an_order(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.chdir(tmp_path)
-    with ExitStack() as stack:
-        venue = Venue(tmp_path, stack)
+    with SupervisedVenue(tmp_path) as supervised:
+        venue = Venue(supervised)
         venue.admin("user add steady steady.key")
-        bus = ClientTrader(config := venue.config("steady", "steady.key"))
-        fix = FixTrader(venue.fix.port, "STEADY", tls=venue.tls, heartbeat_s=600)
-        traders = [bus, fix, HttpTrader(venue.http.port, venue.tls)]
+        config, fix = venue.config("steady", "steady.key"), FixTrader(venue.fix.port, sender="STEADY", tls=venue.tls)
+        traders = [PythonTrader(lambda: config), fix, http_trader(venue.http.port, venue.tls)]
         with venue.stream(KEYS["alice"]) as stream:
-            trade_during_changes(venue, traders)
+            sent = trade_during_changes(venue, traders)
             assert stream.ping().wait(TIMEOUT_S)
         with Client(config) as client:
             last_seq = int(client.call(order(1, Side.SELL, 10**6))["seq"][0])
         events = journal_events(venue.cluster, 1, last_seq)
         check_journals_agree(venue.cluster, last_seq)
     accepted = events[(events["kind"] == EventKind.ACCEPTED) & (events["side"] == Side.BUY)]
-    assert all(trader.accepted == Counter(trader.sent) for trader in traders)
-    assert sorted(accepted["quantity"].tolist()) == sorted(quantity for each in traders for quantity in each.sent)
+    assert sorted(accepted["quantity"].tolist()) == sorted(sent)
     assert not np.isin(events[events["kind"] == EventKind.CANCELLED]["order_id"], accepted["order_id"]).any()
     sessions = set(accepted["session"].tolist())
     assert len(logons(venue.cluster.members[0].journal, sessions)) == len(sessions) == len(traders)
-    print("orders:", {type(trader).__name__: len(trader.sent) for trader in traders})

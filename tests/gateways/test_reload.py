@@ -27,8 +27,8 @@ from seriatim.gateways.tls import LoadedTls
 from seriatim.metrics.counters import counts
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.node import SupervisedNode
-from seriatim.venue.supervisor.process import start_together
-from seriatim.venue.supervisor.services import GatewayProcess, RecorderProcess
+from seriatim.venue.supervisor.services import SMALL_LOG, GatewayProcess
+from seriatim.venue.supervisor.venue import Stage, SupervisedVenue
 from tests.bus.bus_help import SMALL_SEGMENTS, has_logged, instrument, popen
 from tests.command_line import output_of, run_main
 from tests.waiting import TIMEOUT_S, wait_for
@@ -150,18 +150,19 @@ def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Venue]:
     for name, text in {**texts, "users": "# Nobody yet.\n"}.items():
         (folder / f"{name}.toml").write_text(text)
     options = "--key-file", str(folder / "operator.key"), "--users", str(folder / "users.toml")
-    with ExitStack() as stack:
-        node = stack.enter_context(SupervisedNode(folder / "journal", options=(*SMALL_SEGMENTS, *options)))
-        stack.enter_context(RecorderProcess(node.journal, folder / "log", aeron_dir=node.aeron_dir, options=options))
+    with SupervisedVenue(folder) as supervised:
+        node = supervised.add_node(*SMALL_SEGMENTS, *options)
+        supervised.add_recorders(*SMALL_LOG, *options)
         venue = Venue(folder, node, {}, {"http market": free_port(), "fix market": free_port()})
-        with venue.client() as operator:
-            administer(operator, instrument())
         for kind in texts:
-            gateway = GatewayProcess(node.aeron_dir, "--config", str(folder / f"{kind}.toml"), protocol=kind)
+            gateway = venue.gateways[kind] = supervised.add_gateway(kind, "--config", str(folder / f"{kind}.toml"))
+            venue.ports[kind] = gateway.port
             if market_port := venue.ports.get(f"{kind} market"):
                 gateway.command += ["--market-data", f"127.0.0.1:{market_port}"]
-            venue.gateways[kind], venue.ports[kind] = stack.enter_context(closing(gateway)), gateway.port
-        start_together(venue.gateways.values())
+        supervised.start(Stage.FOLLOWERS)
+        with venue.client() as operator:
+            administer(operator, instrument())
+        supervised.start()
         wait_for(lambda: time.time() > expired_at)
         yield venue
 

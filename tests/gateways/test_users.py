@@ -22,7 +22,8 @@ from seriatim.gateways.http.keys import hash_of
 from seriatim.schemas import FollowEnd, RefusalReason
 from seriatim.tools.testing import NodeProcess
 from seriatim.venue.supervisor.helpers import free_port
-from seriatim.venue.supervisor.services import GatewayProcess, RecorderProcess
+from seriatim.venue.supervisor.services import SMALL_LOG, GatewayProcess
+from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests.bus.bus_help import SMALL_SEGMENTS, has_logged, instrument, run_command
 from tests.gateways.deployment import log_on, order
 from tests.gateways.http.test_trade_socket import PLACE, call, live_prices, trading
@@ -111,12 +112,12 @@ def running_exchange(folder: Path, *keys: str, node_options: tuple[str, ...] = (
     with ExitStack() as stack:
         node = stack.enter_context(NodeProcess(folder, options=(*SMALL_SEGMENTS, *auth_options, *node_options)))
         assert node.venue is not None
-        aeron_dir = node.venue.aeron_dir
-        stack.enter_context(RecorderProcess(node.journal, folder / "log", aeron_dir=aeron_dir, options=auth_options))
+        services = stack.enter_context(SupervisedVenue(folder, node.venue.aeron_dir))
+        services.add_recorders(*SMALL_LOG, *auth_options)
+        fix, http = (services.add_gateway(kind, "--config", str(folder / f"{kind}.toml")) for kind in ("fix", "http"))
         with node.client(key_file=folder / "venue.key") as operator:
             administer(operator, instrument())
-        fix = stack.enter_context(GatewayProcess(aeron_dir, "--config", str(folder / "fix.toml")))
-        http = stack.enter_context(GatewayProcess(aeron_dir, "--config", str(folder / "http.toml"), protocol="http"))
+        services.start()
         yield Exchange(folder, node, fix, http)
 
 

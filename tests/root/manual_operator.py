@@ -16,9 +16,9 @@ from seriatim import Client
 from seriatim.errors import OutcomeUnknown
 from seriatim.tools.drill.years.run import YearsDrill
 from seriatim.tools.drill.years.stores import drill_stores
-from seriatim.tools.drill.years.traders.base import BARRIER
-from seriatim.tools.drill.years.traders.python import new_order
 from seriatim.tools.drill.years.venue import DrillVenue
+from seriatim.tools.traders.base import BARRIER
+from seriatim.tools.traders.python import new_order
 from seriatim.venue.supervisor.process import SupervisedProcess
 from tests.command_line import output_of
 from tests.sinks.postgres_server import PostgresServer

@@ -13,8 +13,8 @@ from seriatim.engine import EventKind, event_values
 from seriatim.errors import SeriatimError
 from seriatim.journal.storage.bounds import journal_end, journal_start
 from seriatim.schemas import OutcomeKind
-from seriatim.tools.drill.years.traders.base import BARRIER, TIMEOUT_S
-from seriatim.tools.drill.years.traders.python import new_order
+from seriatim.tools.traders.base import BARRIER, TIMEOUT_S
+from seriatim.tools.traders.python import new_order
 from tests.bus.bus_help import stamped
 from tests.waiting import wait_for
 

@@ -24,8 +24,8 @@ from seriatim.config import ClientConfig
 from seriatim.errors import NodeFailed
 from seriatim.journal.format.layout import scan, segment_path
 from seriatim.journal.storage.claims import readers
-from seriatim.tools.drill.years.traders.base import TIMEOUT_S
 from seriatim.tools.drill.years.venue import DrillVenue
+from seriatim.tools.traders.base import TIMEOUT_S
 from seriatim.venue.supervisor.driver import fresh_aeron_dir
 from seriatim.venue.supervisor.process import SupervisedProcess, start_together
 from tests.bus.bus_help import has_logged

@@ -23,8 +23,8 @@ from seriatim.engine import NewOrder, Side
 from seriatim.journal.format.layout import scan, segment_path
 from seriatim.journal.storage.bounds import journal_start
 from seriatim.tools.drill.years.oracle import OpenOrder
-from seriatim.tools.drill.years.traders.http import HttpTrader
 from seriatim.tools.drill.years.venue import DrillVenue
+from seriatim.tools.traders.http import HttpTrader
 from seriatim.venue.supervisor.driver import supervised_driver
 from seriatim.venue.supervisor.process import STOP_TIMEOUT_S
 from tests.bus.bus_help import popen
@@ -261,8 +261,8 @@ def test_the_drill_detects_a_client_or_store_that_differs_from_the_journal(
     with patch.object(drill.oracle, "history", history), patch.object(drill.checker, "examples", []):
         before = drill.checker.violations.copy()
         for trader in drill.traders:
-            trader.log_on()
-            trader.check(history.of_client(trader.account))
+            trader.catch_up()
+            drill.accounts.check(trader, history.of_client(trader.account))
             trader.log_off()
         drill.check_stores(timeout_s=0)
         assert drill.checker.violations - before == +Counter(clients=clients, stores=stores)
@@ -278,6 +278,6 @@ def test_the_drill_detects_a_notice_without_a_cause(operator: Operator):
         upgrade(operator)
     first, second = (trader for trader in drill.traders if isinstance(trader, HttpTrader))
     with patch.object(drill.checker, "examples", []) as examples, patch.object(second, "_cursor", first._cursor):
-        second.expected_notices.clear()
-        second.log_on()
+        drill.accounts.expected_notices[second].clear()
+        second.catch_up()
     assert [example.partition(": ")[2] for example in examples] == ["http-4: notified of a restore without a cause"]

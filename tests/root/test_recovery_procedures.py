@@ -24,8 +24,8 @@ from seriatim.cluster.clients import venue_config
 from seriatim.cluster.config import load_cluster
 from seriatim.config import ClientConfig
 from seriatim.journal.storage.bounds import journal_end
-from seriatim.tools.drill.years.traders.base import TIMEOUT_S
 from seriatim.tools.drill.years.venue import DrillVenue
+from seriatim.tools.traders.base import TIMEOUT_S
 from seriatim.venue.supervisor.driver import fresh_aeron_dir, supervised_driver
 from seriatim.venue.supervisor.process import SupervisedProcess, start_together
 from tests.command_line import output_of, run_main

@@ -23,9 +23,7 @@ from seriatim.engine import EventKind, NewOrder, Side
 from seriatim.errors import Disconnected, FollowRefused, LogonRefused
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.http.keys import hash_of
-from seriatim.venue.supervisor.driver import supervised_driver
-from seriatim.venue.supervisor.process import start_together
-from seriatim.venue.supervisor.services import GatewayProcess
+from seriatim.venue.supervisor.venue import Stage, SupervisedVenue
 from tests.bus.bus_help import instrument, popen
 from tests.cluster.cluster_help import followers, logons, new_cluster
 from tests.command_line import output_of, run_main
@@ -41,31 +39,26 @@ class Venue:
 
     def __init__(self, folder: Path, stack: ExitStack) -> None:
         self.followed: set[tuple[tuple[str, str], str]] = set()
-        self.cluster = cluster = new_cluster(
-            folder, with_recorders=True, election_timeout_ms=2_000, stall_timeout_ms=30_000
-        )
+        supervised = stack.enter_context(SupervisedVenue(folder))
+        cluster = new_cluster(folder, with_recorders=True, election_timeout_ms=2_000, stall_timeout_ms=30_000)
+        self.cluster = supervised.add_cluster(cluster)
         for member in cluster.members:
             Path(f"machine-{member.id}").mkdir()
             Path(f"machine-{member.id}/users.toml").write_text("# Our users.\n")
             shutil.copy(cluster.key_file, f"machine-{member.id}")
             member.command += self._files(member.id)
-        stack.enter_context(cluster)
-        cluster.administer(instrument())
-        self.driver = stack.enter_context(supervised_driver())
-        self.recorder, self.channel = cluster.recorders()[1], cluster.config.member(1).recorder
+        self.driver, self.channel = supervised.add_driver().aeron_dir, cluster.config.member(1).recorder
+        self.recorder = supervised.add("recorder", cluster.recorders()[1])
         self.recorder.command += [*self._files(1), "--log-file", "recorder.log"]
-        stack.callback(self.recorder.close)
-        self.recorder.spawn()
-        wait_logged("found the media driver")
         table = f'[venue]\ncluster = "{cluster.file}"\nkey-file = "machine-1/operator.key"\nrecorder = "{self.channel}"'
         head = f"outage-timeout-s = 600\n{table}\n"
         Path("http.toml").write_text(f'{head}[key.alice]\nhash = "{hash_of(KEYS["alice"])}"\n')
         Path("fix.toml").write_text(f"{head}[client.STEADY]\n")
-        gateways = [GatewayProcess(self.driver, "--config", f"{kind}.toml", protocol=kind) for kind in ("http", "fix")]
-        for gateway in gateways:
-            stack.callback(gateway.close)
-        start_together(gateways)
-        self.http_gateway, self.fix_gateway = gateways
+        self.http_gateway = supervised.add_gateway("http", "--config", "http.toml")
+        self.fix_gateway = supervised.add_gateway("fix", "--config", "fix.toml")
+        supervised.start(Stage.NODES)
+        supervised.administer(instrument())
+        supervised.start()
         self.web = HttpClient(self.http_gateway.port, timeout_s=TIMEOUT_S)
 
     @staticmethod

@@ -13,7 +13,7 @@ import sys
 import threading
 import time
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from contextlib import ExitStack
 from decimal import Decimal
 from itertools import chain
@@ -23,11 +23,15 @@ from typing import Any
 import click
 
 from seriatim.client import administer
+from seriatim.engine import Side, TimeInForce
 from seriatim.recorder.event_log import EventLog
 from seriatim.tools.drill.options import seed_or_random
-from seriatim.tools.drill.retrying_http import OUTAGE, RetryingHttpClient
 from seriatim.tools.network.switch import ALL_UDP
 from seriatim.tools.options.param_types import Integer
+from seriatim.tools.synthetic import MID_TICKS
+from seriatim.tools.traders.base import Order
+from seriatim.tools.traders.http import HttpTrader
+from seriatim.tools.traders.retrying_http import OUTAGE, RetryingHttpClient
 from seriatim.venue.runtime.scratch import scratch_folder
 from seriatim.venue.supervisor.process import SupervisedProcess
 from tests.bus.bus_help import instrument
@@ -50,9 +54,6 @@ from tests.waiting import wait_for
 
 TRADERS = "alice", "bob"
 ORDERS_PER_BATCH = 50
-FINAL_STATUSES = frozenset([201, 409])
-"""HTTP statuses that settle an order. Any other means that the outcome is unknown or that nothing was done."""
-RETRY_S = 0.1
 KILL_INTERVAL_S_MAX = 1.0
 """The longest time between two kills, not counting restarts."""
 VICTIMS_PER_ROUND = 1, 1, 2, 3
@@ -74,72 +75,45 @@ class SinkProcess(SupervisedProcess):
         super().__init__(("sink", name, str(log), *options))
 
 
-class Trader(threading.Thread):
-    """Sends batches of orders, retrying each with its idempotency key, and reads its executions."""
+class BatchFlow(threading.Thread):
+    """Sends batches of random orders over HTTP, and collects their ids and executions."""
 
     def __init__(self, port: int, tls: ssl.SSLContext, who: str, seed: int) -> None:
         super().__init__(name=who, daemon=True)
-        self.orders: list[int] = []
-        self._executions: dict[int, dict[str, Any]] = {}
-        self._client = RetryingHttpClient(
+        self.client = RetryingHttpClient(
             [(DESK, port)], KEYS[who], timeout_s=ATTEMPT_S, retried={*OUTAGE, 429}, tls=tls
         )
-        self._random, self._stop_requested, self._repeated_batches = random.Random(seed), threading.Event(), 0
-
-    @property
-    def retries(self) -> int:
-        """The number of repeated requests."""
-        return self._client.failures.total() + self._repeated_batches
+        self.orders: list[int] = []
+        self.executions: list[Execution] = []
+        self._trader = HttpTrader(self.client)
+        self._trader.on_accepted = lambda order_id, _: self.orders.append(order_id)
+        self._trader.on_execution = lambda each: self.executions.append(
+            (each["trade_id"], each["order_id"], Decimal(each["price"]), int(each["quantity"]))
+        )
+        self._random, self._stop_requested = random.Random(seed), threading.Event()
 
     def run(self) -> None:
         """Trade until `finish` is called."""
-        batch = 0
         while not self._stop_requested.is_set():
-            batch += 1
-            self._send([self._order() for _ in range(ORDERS_PER_BATCH)], f"{self.name} {batch}")
-            self.read_executions()
+            self._trader.trade([self._order() for _ in range(ORDERS_PER_BATCH)])
 
     def finish(self) -> None:
         """Stop once every order has a final response."""
+        assert self.is_alive(), f"{self.name} has failed"
         self._stop_requested.set()
         self.join(FINISH_S)
         assert not self.is_alive(), f"{self.name} has waited for a response for {FINISH_S} s"
 
     def read_executions(self) -> int:
         """Fetch new executions and return the total count."""
-        for execution in self._request("GET", f"/executions?after={max(self._executions, default=0)}"):
-            self._executions[execution["number"]] = execution
-        return len(self._executions)
+        self._trader.await_responses()
+        return len(self.executions)
 
-    def received(self) -> Iterator[Execution]:
-        """Yield every execution received."""
-        for execution in self._executions.values():
-            yield execution["trade_id"], execution["order_id"], Decimal(execution["price"]), int(execution["quantity"])
-
-    def _order(self) -> dict[str, Any]:
-        side = self._random.choice(("buy", "sell"))
-        offset_ticks = self._random.randint(-3, 12) * (1 if side == "sell" else -1)
-        return {
-            "instrument": "OAK",
-            "side": side,
-            "quantity": self._random.randint(1, 100),
-            "price": f"{100 + offset_ticks / 100:.2f}",
-            "time_in_force": self._random.choice(("gtc", "gtc", "gtc", "ioc")),
-        }
-
-    def _send(self, orders: list[dict[str, Any]], key: str) -> None:
-        while True:
-            outcomes = self._request("POST", "/orders", orders, key)
-            if all(outcome["status"] in FINAL_STATUSES for outcome in outcomes):
-                self.orders += [outcome["order"]["id"] for outcome in outcomes if outcome["status"] == 201]
-                return
-            self._repeated_batches += 1
-            time.sleep(RETRY_S)
-
-    def _request(self, method: str, path: str, body: Any = None, key: str | None = None) -> Any:
-        reply = self._client.request(method, path, body, key)
-        assert reply.status in (200, 201), reply
-        return reply.body
+    def _order(self) -> Order:
+        side, distance = self._random.choice((Side.BUY, Side.SELL)), self._random.randint(-3, 12)
+        price = MID_TICKS + (distance if side == Side.SELL else -distance)
+        time_in_force = self._random.choice((*[TimeInForce.GOOD_TILL_CANCEL] * 3, TimeInForce.IMMEDIATE_OR_CANCEL))
+        return Order(side, self._random.randint(1, 100), price, time_in_force)
 
 
 def run_crash_test(folder: Path, seed: int, seconds: float) -> dict[str, Any]:
@@ -167,7 +141,7 @@ def run_crash_test(folder: Path, seed: int, seconds: float) -> dict[str, Any]:
             "gateway": deployment.gateway,
             **sinks,
         }
-        traders = [Trader(deployment.gateway.port, tls, who, seed + index) for index, who in enumerate(TRADERS)]
+        traders = [BatchFlow(deployment.gateway.port, tls, who, seed + index) for index, who in enumerate(TRADERS)]
         for trader in traders:
             trader.start()
         processes = {"recorder": deployment.recorder, "gateway": deployment.gateway, **sinks}
@@ -176,19 +150,19 @@ def run_crash_test(folder: Path, seed: int, seconds: float) -> dict[str, Any]:
             trader.finish()
         _await_log(deployment, log)
         expected = expected_contents(log)
-        wait_for(lambda: 2 * len(expected.trades) <= sum(map(Trader.read_executions, traders)))
+        wait_for(lambda: 2 * len(expected.trades) <= sum(map(BatchFlow.read_executions, traders)))
         for sink, store in zip(sinks.values(), stores, strict=True):
             sink.kill()
             write(log, store)
         contents = {"event log": expected, **{store.arguments[0]: store.contents() for store in stores}}
     orders = sorted(chain.from_iterable(trader.orders for trader in traders))
-    executions = sorted(chain.from_iterable(map(Trader.received, traders)))
+    executions = sorted(chain.from_iterable(trader.executions for trader in traders))
     return {
         "kills": sum(kills.values()),
         "of_each": dict(kills),
         "orders": len(orders),
         "executions": len(executions),
-        "asked_again": sum(trader.retries for trader in traders),
+        "asked_again": sum(trader.client.failures.total() for trader in traders),
         "seed": seed,
         "faults": [
             *(f"{name} exited unexpectedly: {log_line}" for name, log_line in exited.items()),

@@ -19,12 +19,13 @@ from seriatim.errors import NoAnswer, NodeFailed
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.recorder.event_log import EventLog
 from seriatim.tools.drill.fix_checker import SessionMessage, SessionRecord, as_dict, check_sessions, fields_of
-from seriatim.tools.drill.fix_trader import SYMBOL, FixTrader
+from seriatim.tools.drill.fix_trader import FixTrader
 from seriatim.tools.drill.options import drill, drill_folder
 from seriatim.tools.options.param_types import Integer
 from seriatim.tools.options.shared import option
 from seriatim.tools.output import progress
 from seriatim.tools.synthetic import definition
+from seriatim.tools.traders.base import SYMBOL
 from seriatim.venue.supervisor.node import SupervisedNode
 from seriatim.venue.supervisor.process import SupervisedProcess
 from seriatim.venue.supervisor.services import SMALL_LOG, GatewayProcess

@@ -15,12 +15,13 @@ from seriatim.errors import Disconnected, NoAnswer
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.fix.message import Message
 from seriatim.tools.drill.fix_checker import SessionMessage, fields_of, outcome_of
+from seriatim.tools.synthetic import MID_TICKS
+from seriatim.tools.traders.base import SYMBOL
+from seriatim.tools.traders.fix import VENUE
 
-VENUE, SYMBOL = "SERIATIM", "OAK"
 VERSIONS = "FIX.4.4", "FIX.4.2", "FIX.5.0SP2"
 HEARTBEATS_S = 30, 5, 2
 """Clients with short heartbeats time out while the node is down, and reconnect."""
-MID_TICKS = 10_000
 CANCEL_SHARE, REPLACE_SHARE, IMMEDIATE_SHARE = 0.2, 0.1, 0.15
 """Fractions of the requests (cancels, replaces) and of the new orders (immediate)."""
 DISCONNECT_SHARE = 0.002

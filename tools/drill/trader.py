@@ -17,12 +17,12 @@ from typing import Any, BinaryIO
 
 import numpy as np
 
-from seriatim.client import Client, Link
+from seriatim.client import Client
 from seriatim.cluster.clients import venue_config
-from seriatim.config import ClientConfig
 from seriatim.engine import COMMAND, EVENT
 from seriatim.tools.drill.event_record import EVENT_COLUMNS, RECEIVED_EVENT, SENT_HEADER, sent_file
 from seriatim.tools.drill.orders import noise, quotes
+from seriatim.tools.traders.python import WaitForEvents, open_sessions
 from seriatim.venue.runtime.parent import die_with_parent
 from seriatim.venue.runtime.signals import stop_signals
 
@@ -36,9 +36,6 @@ BACKLOG_NS_MAX = 2_000_000_000
 FINISH_S = 60.0
 RECONNECT_S = 120.0
 PAUSE_S = 0.005
-
-WaitForEvents = Callable[[float], Sequence[Client]]
-"""Waits up to the given number of seconds for events, and returns the sessions that have some."""
 
 
 class RecordingTrader:
@@ -97,15 +94,6 @@ class RecordingTrader:
         self._commands.write(SENT_HEADER.pack(due_ns, sent_ns, self._session_ids[turn], number) + command)
 
 
-def log_on(stack: ExitStack, config: ClientConfig, sessions: int) -> tuple[Sequence[Client], WaitForEvents]:
-    """Log on one session as a `Client`, or several on a `Link`."""
-    if sessions > 1:
-        link = stack.enter_context(Link(config))
-        return link.sessions(sessions), link.ready
-    client = stack.enter_context(Client(config))
-    return [client], lambda timeout_s: [client] if client.wait(timeout_s) else []
-
-
 def trade(trader: RecordingTrader, rate: int, sends_noise: bool, is_stopped: Callable[[], bool]) -> None:
     """Send `rate` commands per second in batches, whether or not the earlier ones have a response."""
     batch = max(rate // BATCHES_PER_S, 1)
@@ -138,7 +126,7 @@ def main(
     with stop_signals() as stopped, ExitStack() as stack:
         commands = stack.enter_context(sent_file(Path(record)).open("wb"))
         events = stack.enter_context(Path(record).open("wb", buffering=0))
-        trader = RecordingTrader(*log_on(stack, config, sessions), commands, events, seed)
+        trader = RecordingTrader(*open_sessions(stack, config, sessions), commands, events, seed)
         trade(trader, rate, sends_noise, stopped.is_set)
         deadline = time.monotonic() + FINISH_S
         while trader.has_in_flight and time.monotonic() < deadline:

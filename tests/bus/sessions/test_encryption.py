@@ -31,8 +31,10 @@ from seriatim.venue.file import read_venue_file
 from seriatim.venue.settings_files import create_keys, settings_files
 from seriatim.venue.supervisor.cluster import SupervisedCluster
 from seriatim.venue.supervisor.helpers import free_port
-from seriatim.venue.supervisor.services import GatewayProcess, RecorderProcess
+from seriatim.venue.supervisor.services import SMALL_LOG, GatewayProcess
+from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests.bus.bus_help import (
+    SMALL_SEGMENTS,
     counters,
     flow,
     has_logged,
@@ -61,13 +63,12 @@ class Venue:
     def __init__(self, stack: ExitStack, folder: Path, *options: str) -> None:
         self.tls, self.port, self.recorder_port = write_tls_files(folder / "tls"), free_port(), free_port()
         options = (*self.tls.server_options, *options)
-        self.node = node = stack.enter_context(
-            small_node(folder / "journal", None, "--ingress", udp(self.port), *options)
-        )
-        node.administer(instrument(1), instrument(BIDS_ONLY))
-        options = (*options, "--key-file", str(node.key_file), "--serve", udp(self.recorder_port))
-        self.recorder = RecorderProcess(node.journal, folder / "log", aeron_dir=node.aeron_dir, options=options)
-        stack.enter_context(self.recorder)
+        self.supervised = stack.enter_context(SupervisedVenue(folder))
+        self.node = self.supervised.add_node(*SMALL_SEGMENTS, "--ingress", udp(self.port), *options)
+        options = (*options, "--key-file", str(self.node.key_file), "--serve", udp(self.recorder_port))
+        [self.recorder] = self.supervised.add_recorders(*SMALL_LOG, *options)
+        self.supervised.start()
+        self.supervised.administer(instrument(1), instrument(BIDS_ONLY))
 
     def config(self, **settings: Any) -> ClientConfig:
         defaults = {"ingress": udp(self.port), "recorder": udp(self.recorder_port), "tls_ca_file": self.tls.ca}
@@ -318,11 +319,10 @@ def test_gateways_adopt_a_new_authority_without_a_restart(tmp_path: Path):
         (tmp_path / "fix.toml").write_text(encrypted + key)
         (tmp_path / "grpc.toml").write_text(encrypted)
         fix, http, grpc = gateways = [
-            stack.enter_context(
-                GatewayProcess(venue.node.aeron_dir, "--config", str(tmp_path / f"{name}.toml"), protocol=name)
-            )
+            venue.supervised.add_gateway(name, "--config", str(tmp_path / f"{name}.toml"))
             for name in ("fix", "http", "grpc")
         ]
+        venue.supervised.start()
         shutil.copytree(new.ca.parent, venue.tls.ca.parent, dirs_exist_ok=True)
         for gateway in gateways:
             popen(gateway).send_signal(signal.SIGHUP)

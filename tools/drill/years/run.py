@@ -15,16 +15,16 @@ from seriatim.engine.state.limits import TRADES_RETAINED
 from seriatim.errors import NoAnswer, SeriatimError
 from seriatim.journal.storage.bounds import journal_start
 from seriatim.metrics.counters import counts
+from seriatim.tools.drill.years.accounts import Accounts
 from seriatim.tools.drill.years.checker import Holdings, YearsChecker, difference
 from seriatim.tools.drill.years.incidents import RESTORES, Incident
 from seriatim.tools.drill.years.measurements import Day, disk_mib, growing, growth, memory_mib
 from seriatim.tools.drill.years.oracle import History, JournalOracle
-from seriatim.tools.drill.years.traders.base import BARRIER, INSTRUMENT, SYMBOL, TIMEOUT_S, Order, Trader
-from seriatim.tools.drill.years.traders.fix import FixTrader
-from seriatim.tools.drill.years.traders.http import HttpTrader
-from seriatim.tools.drill.years.traders.python import PythonTrader, new_order
-from seriatim.tools.drill.years.venue import HTTP_ACCOUNTS, DrillVenue, run_command
+from seriatim.tools.drill.years.venue import DrillVenue, run_command
 from seriatim.tools.synthetic import MID_TICKS, definition
+from seriatim.tools.traders.base import BARRIER, INSTRUMENT, SYMBOL, TIMEOUT_S, Order, Trader
+from seriatim.tools.traders.fix import FixTrader
+from seriatim.tools.traders.python import new_order
 
 ONE_DAY_ACCOUNT_BASE = 1_000
 """Each day a new session sends an order, with this account number plus the day."""
@@ -49,13 +49,8 @@ class YearsDrill:
         self.venue, self.checker = venue, YearsChecker()
         self.days: list[Day] = []
         self.oracle = JournalOracle(venue.journal, History(), self.checker, venue.node.key)
-        http = [HttpTrader(account, self.checker, venue.http.port) for account in HTTP_ACCOUNTS]
-        self.traders: list[Trader] = [
-            *(FixTrader(account, self.checker, venue.fix.port, resets_daily=account == 1) for account in (1, 2)),
-            *http,
-            *(PythonTrader(account, self.checker, venue.client_config) for account in (5, 6)),
-        ]
-        self._read_book = http[0].book
+        self.accounts = Accounts(venue, self.checker)
+        self.traders = self.accounts.traders
         self._orders, self._random = orders, random.Random(seed)
         self._backups: list[tuple[Path, History]] = []
         self._logon_ms: dict[str, float] = {}
@@ -89,7 +84,7 @@ class YearsDrill:
         ]
         for trader in self.traders:
             if trader not in present and trader.protocol != FixTrader.protocol:  # only FIX reports are held
-                trader.expected_notices.add("gap")
+                self.accounts.expected_notices[trader].add("gap")
         self.venue.administer(new_order(1, BARRIER, ONE_DAY_ACCOUNT_BASE + self.checker.day))
         self._log_on(present)
         for trader in present:
@@ -132,15 +127,15 @@ class YearsDrill:
     def _log_on(self, traders: list[Trader], suffix: str = "") -> None:
         for trader in traders:
             start = time.monotonic()
-            trader.log_on()
+            trader.catch_up()
             elapsed_ms = round((time.monotonic() - start) * 1e3, 1)
             name = trader.protocol + suffix
             self._logon_ms[name] = max(self._logon_ms.get(name, 0), elapsed_ms)
 
     def expect_notice(self, kind: str) -> None:
         """Allow each client to be notified of a `gap` or a `restore` until its next check."""
-        for trader in self.traders:
-            trader.expected_notices.add(kind)
+        for kinds in self.accounts.expected_notices.values():
+            kinds.add(kind)
 
     def _trade_half_day(self, traders: list[Trader]) -> None:
         count = max(self._orders // (2 * len(self.traders)), 1)
@@ -214,15 +209,15 @@ class YearsDrill:
         self.venue.administer(SetPhase(TradingPhase.CONTINUOUS))
         for trader in traders:
             trader.trade([BARRIER])
-            trader.check(self.oracle.catch_up().of_client(trader.account))
+            self.accounts.check(trader, self.oracle.catch_up().of_client(trader.account))
             trader.log_off()
 
     def check_stores(self, timeout_s: float = TIMEOUT_S) -> None:
         """Compare each store with the journal. A store that differs gets `timeout_s` to catch up."""
         history = self.oracle.catch_up()
         self._await(lambda: self._sinks_have_reached(history.seq), timeout_s)
-        readers = {kind: store.read for kind, store in self.venue.stores.items()} | {"market data": self._read_book}
-        for name, read in readers.items():
+        readers = {kind: store.read for kind, store in self.venue.stores.items()}
+        for name, read in (readers | {"market data": self.accounts.read_book}).items():
             self._check_store(name, read, history.of_venue(), timeout_s)
 
     def _sinks_have_reached(self, seq: int) -> bool:

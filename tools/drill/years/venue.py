@@ -11,8 +11,7 @@ from seriatim.config import ClientConfig
 from seriatim.errors import NodeFailed
 from seriatim.gateways.http.keys import hash_of
 from seriatim.tools.drill.years.stores import DrillStore
-from seriatim.tools.drill.years.traders.base import TIMEOUT_S
-from seriatim.tools.drill.years.traders.http import HttpTrader
+from seriatim.tools.traders.base import TIMEOUT_S
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.process import SERIATIM
 from seriatim.venue.supervisor.services import PublisherProcess
@@ -21,6 +20,11 @@ from seriatim.venue.supervisor.venue import Stage, SupervisedVenue
 HTTP_ACCOUNTS = 3, 4
 KEEP = "--keep", "0"
 TAKE_BACK = "--rollback"
+
+
+def http_key(account: int) -> str:
+    """The name and the secret of an account's API key."""
+    return f"http-{account}"
 
 
 class DrillVenue(SupervisedVenue):
@@ -36,7 +40,7 @@ class DrillVenue(SupervisedVenue):
         self.journal, self.log, self.stores = journal, log, stores
         self.public_log = journal.with_name(f"{journal.name}-public")
         http_file = journal.with_name("http.toml")
-        http_keys = (f"{HttpTrader.protocol}-{account}" for account in HTTP_ACCOUNTS)
+        http_keys = map(http_key, HTTP_ACCOUNTS)
         http_file.write_text("".join(f'[key.{key}]\nhash = "{hash_of(key)}"\n' for key in http_keys))
         market_data = "--market-data", f"127.0.0.1:{free_port()}"
         small_log = "--segment-mib", "1", "--snapshot-every", str(snapshot_every), *KEEP

@@ -13,9 +13,11 @@ from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from enum import StrEnum
 from pathlib import Path
-from typing import Any, NamedTuple, Protocol
+from typing import Any, Protocol
 
+from seriatim.engine import Side, TimeInForce
 from seriatim.errors import NodeFailed
+from seriatim.tools.traders.base import Order
 from seriatim.venue.runtime.parent import die_with_parent
 from seriatim.venue.runtime.signals import stop_signals
 from seriatim.venue.supervisor.helpers import trader_process
@@ -50,18 +52,10 @@ class LineWriter(Protocol):
     def __call__(self, line: Line, *values: int | str) -> None: ...
 
 
-class Order(NamedTuple):
-    """A limit order at the only price that these clients use."""
-
-    is_buy: bool
-    quantity: int
-    is_immediate: bool
-    price: str = "100"
-
-
 def random_order(rng: random.Random) -> Order:
-    """The next order of a gateway's client."""
-    return Order(rng.random() < 0.5, rng.randint(1, 100), is_immediate=rng.random() >= RESTING_SHARE)
+    """The next order of a gateway's client. All have the same price."""
+    time_in_force = TimeInForce.GOOD_TILL_CANCEL if rng.random() < RESTING_SHARE else TimeInForce.IMMEDIATE_OR_CANCEL
+    return Order(rng.choice((Side.BUY, Side.SELL)), rng.randint(1, 100), time_in_force=time_in_force)
 
 
 def run_child(main: Callable[..., None]) -> None:

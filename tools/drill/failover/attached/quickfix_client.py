@@ -21,6 +21,7 @@ from seriatim.tools.drill.failover.attached.child import (
     random_order,
     run_child,
 )
+from seriatim.tools.traders.fix import order_fields
 
 quickfix: Any = import_module("quickfix")
 
@@ -97,8 +98,7 @@ def main(
     while not stopped.wait(ORDER_INTERVAL_S):
         number, order, message = next(numbers), random_order(rng), quickfix.Message()
         message.getHeader().setField(35, "D")
-        fields = {1: account, 11: number, 38: order.quantity, 40: 2, 44: order.price, 55: SYMBOL}
-        fields |= {54: 1 if order.is_buy else 2, 59: 3 if order.is_immediate else 1}
+        fields = {1: account, 11: number, 55: SYMBOL, **order_fields(order)}
         for tag, value in {**fields, 60: f"{datetime.now(UTC):%Y%m%d-%H:%M:%S}"}.items():
             message.setField(tag, str(value))
         write_line(Line.SENT, number, time.monotonic_ns())

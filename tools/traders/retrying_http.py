@@ -1,4 +1,4 @@
-"""The HTTP client of the drills' and the tests' traders."""
+"""The connection of an `HttpTrader`."""
 
 import json
 import math
@@ -50,7 +50,7 @@ class RetryingHttpClient:
         self._connections = cycle([connect(*address) for address in gateways])
         self._connection, self._is_new = next(self._connections), True
         self._headers, self._timeout_s = {"Authorization": f"Bearer {secret}"}, timeout_s
-        self._retried, self._retry_for_s = retried, retry_for_s
+        self.retried, self._retry_for_s = retried, retry_for_s
         self._keeps_alive, self._on_connected = keeps_alive, on_connected
         self.failures: Counter[int | str] = Counter()
         """The attempts that were repeated, by HTTP status or exception name."""
@@ -69,12 +69,12 @@ class RetryingHttpClient:
                 reply = self._send(method, path, None if body is None else json.dumps(body), headers, timeout_s)
             except (OSError, HTTPException) as error:
                 self._connection.close()
-                if CONNECTION_ERROR not in self._retried or time.monotonic() > deadline:
+                if CONNECTION_ERROR not in self.retried or time.monotonic() > deadline:
                     raise
                 self.failures[type(error).__name__] += 1
                 timeout_s *= 2 if isinstance(error, TimeoutError) else 1
             else:
-                if reply.status not in self._retried or time.monotonic() > deadline:
+                if reply.status not in self.retried or time.monotonic() > deadline:
                     break
                 self._connection.close()
                 self.failures[reply.status] += 1
@@ -86,6 +86,10 @@ class RetryingHttpClient:
         if not self._keeps_alive:
             self._connection.close()
         return reply
+
+    def close(self) -> None:
+        """Close the connection, if one is kept alive."""
+        self._connection.close()
 
     def _send(self, method: str, path: str, payload: str | None, headers: dict[str, str], timeout_s: float) -> Reply:
         connection = self._connection
