@@ -84,7 +84,7 @@ $(MODULES): | $(BIN)/python
 
 # The dependencies are installed while the native code compiles. The whole output goes to build/setup.log.
 .venv/installed: $(SOURCES) $(MODULES) | $(BIN)/python
-	@echo "Building the native code (Rust, and Aeron's C). The first build takes about five minutes on two cores."
+	@echo "Building the native code (Rust, and Aeron's C). The first build takes about four minutes on two cores."
 	@mkdir -p build
 	@$(call requirements,["dependencies"]) | $(PIP) --quiet --no-compile --requirement /dev/stdin & dependencies=$$!; \
 	$(PIP) --verbose --no-deps --editable . 2>&1 | tee build/setup.log | $(PROGRESS); built=$${PIPESTATUS[0]}; \
@@ -93,12 +93,13 @@ $(MODULES): | $(BIN)/python
 	@touch $@
 	@echo 'Built.'
 
-.venv/dev-installed: pyproject.toml constraints.txt | .venv/installed
+# `make test` downloads nothing after this.
+.venv/dev-installed: pyproject.toml constraints.txt Cargo.lock | .venv/installed
 	@echo 'Installing the tools for tests, linters and the manual.'
 	@$(call requirements,["optional-dependencies"]["dev"]) | $(PIP) --quiet --no-compile --requirement /dev/stdin
+	@cargo fetch --quiet --locked --target $$(rustc --print host-tuple)
 	@touch $@
 
-# `make test` downloads and compiles nothing after this.
 .venv/rust-tests: $(SOURCES) | .venv/installed
 	@echo 'Building the Rust tests.'
 	@$(BIN)/python -m tests.cargo
