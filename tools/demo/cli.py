@@ -10,6 +10,7 @@ import click
 import numpy as np
 from rich.console import Console
 
+from seriatim._build import PROFILE
 from seriatim.tools.demo.failover import Failover, longest_wait_ms
 from seriatim.tools.demo.proof import journal_bytes, verify_cluster, verify_replay
 from seriatim.tools.demo.stats import percentiles_us, totals_of
@@ -105,6 +106,8 @@ def run(venue: SupervisedVenue, traders: Traders, steps: Steps, *, seconds: floa
             steps.print(line, "bold")
         load = f"{sessions * traders.rate:,} orders/s ({traders.rate:,} per trader; --rate sets it)"
         steps.print(f"Trading for {seconds:,g} s at {load}.")
+        if PROFILE != "release":
+            steps.print(f"This is the slower `{PROFILE}` build. `make demo PROFILE=release` tunes it.", "dim")
         with open_view(venue, steps) as view, traders.trading():
             watch(venue, traders, failover, seconds=seconds, steps=steps, view=view, stopped=stopped)
     with steps.step("Stopping the traders"):
