@@ -4,7 +4,7 @@ PYTHON ?= python3
 SECONDS ?= 20
 NODES ?= 3
 # `quick` compiles in half the time. Measure only with PROFILE=release.
-PROFILE ?= quick
+PROFILE := $(or $(SERIATIM_PROFILE),quick)
 export SERIATIM_PROFILE := $(PROFILE)
 BIN := .venv/bin
 PARTS := aeron cluster dataset engine gateways journal marketdata recorder schemas sequencer simulator sinks tools venue
@@ -44,8 +44,9 @@ test: setup .venv/rust-tests
 
 # Serial tests run last and alone, also if others have failed (exit code 1). A part may have none (exit code 5).
 test-system: setup .venv/rust-tests
-	@$(PYTEST_FIXED) $(PARALLEL) --tier system -m 'not serial' $(TESTS); parallel=$$?; [ $$parallel -le 1 ] || exit $$parallel; \
-	$(PYTEST_FIXED) --tier system -m serial $(TESTS) || [ $$? = 5 ] && exit $$parallel
+	@$(PYTEST_FIXED) $(PARALLEL) --tier system -m 'not serial' $(TESTS); \
+	case $$? in 0|5) failed=0;; 1) failed=1;; *) exit 2;; esac; \
+	$(PYTEST_FIXED) --tier system -m serial $(TESTS) || [ $$? = 5 ] && exit $$failed
 
 # Runs each long test once, or repeats them for MINUTES.
 soak: setup

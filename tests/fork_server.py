@@ -72,10 +72,12 @@ class ForkServer:
         command = call["args"]
         if call["shell"] or not isinstance(command, list | tuple) or [*command[:2]] != [sys.executable, "-m"]:
             return False
-        is_supervised = command[2].startswith("seriatim.") or (command[2] == "seriatim" and "--with-parent" in command)
+        is_supervised = command[2] == "seriatim" and "--with-parent" in command
+        is_eligible = is_supervised or command[2].startswith("seriatim.")
         is_plain = [call[name] for name in ("preexec_fn", "uid", "gid", "umask")] == [None, None, None, -1]
         state = inherited_state(call["env"] or dict(os.environ))
-        return is_supervised and is_plain and self._pid == os.getpid() and state == self._state
+        is_alike = self._pid == os.getpid() and state == self._state
+        return is_eligible and is_plain and is_alike and os.path.isdir(call["cwd"] or ".")
 
     def _fork(self, call: dict[str, Any]) -> int:
         streams = enumerate(call[name] for name in ("p2cread", "c2pwrite", "errwrite"))

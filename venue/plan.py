@@ -16,7 +16,6 @@ from seriatim.venue.gateway_settings import SettingsFile
 from seriatim.venue.local_cluster import check_gateway_venue
 from seriatim.venue.settings_files import SettingsFiles, plain_files, venue_table
 from seriatim.venue.supervisor.cluster import SupervisedCluster
-from seriatim.venue.supervisor.process import SupervisedProcess
 from seriatim.venue.supervisor.retention import retention_arguments
 from seriatim.venue.supervisor.venue import SupervisedVenue
 
@@ -88,8 +87,7 @@ def plan_components(
         venue.add_recorders()
         journal = cluster.members[0].journal
         if not venue.add_publishers():  # the cluster file names none
-            arguments = "marketdata", str(journal), *publisher, "--aeron-dir", aeron_dir
-            venue.add("market data", SupervisedProcess(arguments))
+            venue.add_publisher(journal, *publisher)
         for member in cluster.members:
             paths = {"member": member.journal, "recorder": member.event_log, "market data": member.public_log}
             locations |= {f"{kind} {member.id}": str(path) for kind, path in paths.items()}

@@ -58,7 +58,7 @@ def salvage_copy(
         if others:
             copy_parts(reader, set_aside, others, on_progress, [index for part in others for index in usable[part]])
         for part in usable:
-            event = "blocks copied to the new journal" if part == main else "these blocks are set aside"
+            event = "blocks copied to the new journal" if part == main else "blocks set aside"
             log.warning(event, first_block=part.start, last_block=part[-1])
         if main is None or copied is None:
             saved = f"; `seriatim journal dump --salvage {set_aside}` shows its intact blocks" if others else ""

@@ -22,7 +22,7 @@ from tests.cluster.cluster_help import (
     wait_logged,
 )
 from tests.command_line import error_of
-from tests.recorder.recorder_help import RecorderProcess
+from tests.recorder.recorder_help import WatchedRecorder
 from tests.waiting import TIMEOUT_S, wait_for
 
 POISON_ID = 999_999
@@ -57,12 +57,12 @@ def test_each_member_that_stops_can_skip_the_command_and_an_absent_one_copies_th
         start_together([leader, follower])
         seq = trade(cluster, 20_000)
         options = "--key-file", str(cluster.key_file)
-        with RecorderProcess(absent.journal, tmp_path / "events", str(tmp_path / "no-driver"), *options) as recorder:
+        with WatchedRecorder(absent.journal, tmp_path / "events", str(tmp_path / "no-driver"), *options) as recorder:
             recorder.wait_for("caught up")
             absent.start()
             wait_logged(absent, "blocks copied")
             wait_executed(absent, seq)
-            with EventLog(recorder.log) as events:
+            with EventLog(recorder.log_folder) as events:
                 wait_for(lambda: events.next_seq > seq or recorder.process.poll())
             assert recorder.stop()["seq"] >= seq
 

@@ -23,7 +23,7 @@ from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import instrument, order, small_node, suspended
 from tests.examples.c_library import INCLUDE, ROOT, CClient, Failure, Library, build
-from tests.recorder.recorder_help import RecorderProcess
+from tests.recorder.recorder_help import WatchedRecorder
 from tests.waiting import TIMEOUT_S
 
 pytestmark = [pytest.mark.system, pytest.mark.timeout(2_400)]  # a plain `pytest` may have to compile the clients
@@ -211,7 +211,7 @@ def test_a_node_that_hangs_leaves_outcomes_unknown(connect: Connect, node: Super
 
 
 def test_a_resumed_session_gets_the_fill_that_it_missed(connect: Connect, node: SupervisedNode, tmp_path: Path):
-    with RecorderProcess(node.journal, tmp_path / "log", node.aeron_dir, "--key-file", str(node.key_file)):
+    with WatchedRecorder(node.journal, tmp_path / "log", node.aeron_dir, "--key-file", str(node.key_file)):
         with connect() as seller:
             seller.events("call", seller.rows(orders(1, 4, Side.SELL)))
             session, last = seller.get("session", "uint32_t"), seller.get("last_event", "SeriatimLastEvent")

@@ -1,14 +1,13 @@
 """Helpers of the recorder's tests: a recorder process, journals, and reading from followers."""
 
 import json
-import signal
-import subprocess
 import threading
+from collections import deque
 from collections.abc import Iterable, Iterator
 from contextlib import ExitStack, contextmanager, nullcontext
 from functools import partial
 from pathlib import Path
-from typing import Any, Self
+from typing import Any
 from unittest.mock import patch
 
 import lmdb
@@ -28,6 +27,7 @@ from seriatim.recorder.replica import RecordingReplica
 from seriatim.sequencer.node import Node
 from seriatim.tools.drill.orders import noise
 from seriatim.venue.supervisor.node import SupervisedNode
+from seriatim.venue.supervisor.process import SupervisedProcess
 from tests.bus.bus_help import (
     NO_IDLE_TICKS_NS,
     SMALL_SEGMENTS,
@@ -38,7 +38,7 @@ from tests.bus.bus_help import (
     send_all,
     small_config,
 )
-from tests.command_line import SERIATIM, output_of, run_main
+from tests.command_line import output_of, run_main
 from tests.files import flip_all
 from tests.waiting import TIMEOUT_S, wait_for
 
@@ -46,31 +46,26 @@ COMMANDS_PER_BLOCK = 1_000
 """Upper bound for journals made here: small blocks yield many records and segments."""
 
 
-class RecorderProcess:
-    """`seriatim recorder` as a child process; `start` also restarts it. A context manager."""
+class WatchedRecorder(SupervisedProcess):
+    """A recorder with the smallest segments, whose start-up and log a test examines."""
 
     def __init__(self, journal: Path, log: Path, aeron_dir: str, *options: str) -> None:
-        self.log = log
-        self._command = [
-            *(*SERIATIM, "recorder", str(journal), str(log), "--json", "--with-parent"),
-            *("--aeron-dir", aeron_dir, "--segment-mib", "1", *options),
-        ]
-        self.log_lines: list[dict[str, Any]] = []
+        super().__init__(("recorder", str(journal), str(log), "--aeron-dir", aeron_dir, "--segment-mib", "1", *options))
+        self.log_folder, self.log = log, deque()
 
     def start(self) -> None:
         """Start the process without waiting until it is ready."""
-        self.process = subprocess.Popen(
-            self._command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, start_new_session=True
-        )
-        self.log_lines = []
-        self._listener = threading.Thread(target=self._listen, args=(self.process, self.log_lines), daemon=True)
-        self._listener.start()
+        self.close()
+        self.log.clear()
+        self.spawn()
 
-    @staticmethod
-    def _listen(process: "subprocess.Popen[str]", log_lines: list[dict[str, Any]]) -> None:
-        assert process.stderr is not None
-        for line in process.stderr:
-            log_lines.append(log_entry(line))
+    def await_serving(self) -> None:
+        assert self.wait_ready(TIMEOUT_S)
+
+    @property
+    def log_lines(self) -> list[dict[str, Any]]:
+        """The log since the last start."""
+        return [*map(log_entry, list(self.log))]
 
     def logged(self, event: str) -> list[dict[str, Any]]:
         """The log lines whose event contains this text."""
@@ -80,37 +75,15 @@ class RecorderProcess:
         """Wait for a log line whose event contains this text."""
         return wait_for(lambda: self.logged(event))[0]
 
-    def stop(self) -> dict[str, Any]:
-        """Stop the recorder cleanly, and return its printed result."""
-        self.process.send_signal(signal.SIGTERM)
-        return self.wait()
-
-    def wait(self) -> dict[str, Any]:
-        """Wait for the recorder to exit successfully, and return its printed result."""
-        assert self.process.stdout is not None
-        self.process.wait(TIMEOUT_S)
-        self._listener.join()
-        assert self.process.returncode == 0, self.log_lines
-        return json.loads(self.process.stdout.read().splitlines()[-1])
+    def wait(self, code: int = 0) -> None:
+        """Wait for the recorder to exit with this code, and for the end of its log."""
+        self.exit_reason()
+        assert self.process.returncode == code, self.log_lines
 
     def failure(self) -> str:
         """Wait for the recorder to exit with an error, and return its last log line."""
-        assert self.process.wait(TIMEOUT_S) == 1, self.log_lines
-        self._listener.join()
+        self.wait(1)
         return self.log_lines[-1]["event"]
-
-    def kill(self) -> None:
-        """Simulate a crash with SIGKILL."""
-        self.process.kill()
-        self.process.wait()
-
-    def __enter__(self) -> Self:
-        self.start()
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self.kill()
-        self._listener.join()
 
 
 def log_entry(line: str) -> dict[str, Any]:
@@ -118,11 +91,11 @@ def log_entry(line: str) -> dict[str, Any]:
 
 
 @contextmanager
-def caught_up(journal: Path, log: Path, aeron_dir: str, *options: str) -> Iterator[RecorderProcess]:
+def caught_up(journal: Path, log: Path, aeron_dir: str, *options: str) -> Iterator[WatchedRecorder]:
     """A recorder process that has recorded the whole journal and serves followers."""
-    with RecorderProcess(journal, log, aeron_dir, *options) as recorder:
+    with WatchedRecorder(journal, log, aeron_dir, *options) as recorder:
         recorder.wait_for("caught up")
-        recorder.wait_for("found the media driver")
+        recorder.await_serving()
         yield recorder
 
 

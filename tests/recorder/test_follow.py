@@ -27,7 +27,7 @@ from tests.bus.bus_help import (
     send_all,
     stamped,
 )
-from tests.recorder.recorder_help import RecorderProcess, remove_segments, replayed_events, running, take_until
+from tests.recorder.recorder_help import WatchedRecorder, remove_segments, replayed_events, running, take_until
 from tests.waiting import TIMEOUT_S
 
 SOURCES: dict[str, dict[str, str]] = {
@@ -52,7 +52,7 @@ def test_followers_see_no_gaps_or_duplicates_under_load_and_crashes(tmp_path: Pa
         venue = SupervisedNode(journal, aeron_dir=aeron_dir, options=SMALL_SEGMENTS)
         with venue, Client(venue.client_config(timeout_s=TIMEOUT_S)) as client:
             client.call(instrument())
-            with RecorderProcess(journal, log, aeron_dir) as recorder:
+            with WatchedRecorder(journal, log, aeron_dir) as recorder:
                 recorder.wait_for("recorder started")
                 remote: dict[str, Any] = {"channel": "aeron:ipc", "aeron_dir": aeron_dir}
                 followers = {source: start(tmp_path, source) for source in SOURCES}

@@ -13,7 +13,7 @@ from seriatim.aeron import Aeron, ExclusivePublication, Subscription
 from seriatim.auth._follow_proof import NO_CLUSTER, PROTOCOL_VERSION, proof_of
 from seriatim.config import FOLLOW_STREAM, IPC
 from seriatim.schemas import Challenge, Connect, FollowContent, FollowRequest, decode
-from tests.recorder.recorder_help import RecorderProcess, caught_up, take_until
+from tests.recorder.recorder_help import WatchedRecorder, caught_up, take_until
 from tests.waiting import wait_for
 
 pytestmark = pytest.mark.system
@@ -23,7 +23,7 @@ _streams = count(777_002)
 
 
 @pytest.fixture
-def recorder(recorded: Path, tmp_path: Path, aeron_dir: str) -> Iterator[RecorderProcess]:
+def recorder(recorded: Path, tmp_path: Path, aeron_dir: str) -> Iterator[WatchedRecorder]:
     """A recorder without a key."""
     with caught_up(recorded / "journal", tmp_path / "log", aeron_dir) as recorder:
         yield recorder
@@ -85,7 +85,7 @@ def is_serving(aeron_dir: str) -> bool:
         return len(take_until(follow, 5)) == 5
 
 
-def test_the_recorder_survives_a_channel_that_is_not_text(recorder: RecorderProcess, aeron_dir: str):
+def test_the_recorder_survives_a_channel_that_is_not_text(recorder: WatchedRecorder, aeron_dir: str):
     with raw_peer(aeron_dir) as (publication, responses):
         send(publication, connect(responses).replace(IPC.encode(), b"aeron:\xff\xfe"[: len(IPC)].ljust(len(IPC), b"c")))
         assert is_serving(aeron_dir)
@@ -93,7 +93,7 @@ def test_the_recorder_survives_a_channel_that_is_not_text(recorder: RecorderProc
 
 
 @pytest.mark.parametrize("content", [0, 3, 255])
-def test_the_recorder_survives_a_request_for_unknown_content(recorder: RecorderProcess, aeron_dir: str, content: int):
+def test_the_recorder_survives_a_request_for_unknown_content(recorder: WatchedRecorder, aeron_dir: str, content: int):
     position = 8 + FollowRequest.content.offset
     with raw_peer(aeron_dir) as (publication, responses):
         send(publication, connect(responses))
@@ -103,7 +103,7 @@ def test_the_recorder_survives_a_request_for_unknown_content(recorder: RecorderP
     assert recorder.process.poll() is None
 
 
-def test_the_recorder_survives_corrupted_messages(recorder: RecorderProcess, aeron_dir: str):
+def test_the_recorder_survives_corrupted_messages(recorder: WatchedRecorder, aeron_dir: str):
     rng = random.Random(15)
     for iteration in range(30):
         with raw_peer(aeron_dir) as (publication, responses):
@@ -120,7 +120,7 @@ def test_the_recorder_survives_corrupted_messages(recorder: RecorderProcess, aer
     assert recorder.process.poll() is None
 
 
-def test_bad_channels_do_not_fill_the_log(recorder: RecorderProcess, aeron_dir: str):
+def test_bad_channels_do_not_fill_the_log(recorder: WatchedRecorder, aeron_dir: str):
     bad_connect = Connect(
         correlation_id=1, response_stream=1, protocol_version=PROTOCOL_VERSION, response_channel="x" * 900
     )
@@ -135,7 +135,7 @@ def test_bad_channels_do_not_fill_the_log(recorder: RecorderProcess, aeron_dir: 
 
 def test_invalid_channels_are_refused_at_startup(recorded: Path, tmp_path: Path, aeron_dir: str):
     for channel in ("bogus", "", "aeron-spy:aeron:udp?endpoint=127.0.0.1:9"):
-        with RecorderProcess(recorded / "journal", tmp_path / "log", aeron_dir, "--serve", channel) as recorder:
+        with WatchedRecorder(recorded / "journal", tmp_path / "log", aeron_dir, "--serve", channel) as recorder:
             assert "a channel looks like" in recorder.failure()
     assert not (tmp_path / "log").exists()
 
@@ -144,12 +144,12 @@ def test_a_channel_that_the_driver_cannot_open_is_reported_once(recorded: Path, 
     (tmp_path / "key").write_bytes(b"between us")
     options = ("--serve", "aeron:udp?endpoint=192.0.2.1:9301", "--listen-beyond-loopback")
     key = ("--key-file", str(tmp_path / "key"))
-    with RecorderProcess(recorded / "journal", tmp_path / "log", aeron_dir, *options, *key) as recorder:
+    with WatchedRecorder(recorded / "journal", tmp_path / "log", aeron_dir, *options, *key) as recorder:
         recorder.failure()
         assert "served on aeron:udp" in " ".join(line["event"] for line in recorder.log_lines)
 
 
-def test_a_second_recorder_on_a_channel_is_refused(recorder: RecorderProcess, copied: Path, aeron_dir: str):
-    with RecorderProcess(copied / "journal", copied / "log", aeron_dir) as second:
+def test_a_second_recorder_on_a_channel_is_refused(recorder: WatchedRecorder, copied: Path, aeron_dir: str):
+    with WatchedRecorder(copied / "journal", copied / "log", aeron_dir) as second:
         assert f"process {recorder.process.pid} already" in second.failure()
     assert is_serving(aeron_dir)

@@ -15,7 +15,7 @@ from seriatim.recorder.event_log.layout import segments
 from seriatim.recorder.follow import Follower
 from seriatim.schemas import FollowEnd
 from tests.recorder.recorder_help import (
-    RecorderProcess,
+    WatchedRecorder,
     caught_up,
     damage_segment,
     make_journal,
@@ -57,7 +57,7 @@ def test_a_poll_never_waits_for_a_recorder_and_gives_up_in_time(recorded: Path, 
         assert max(durations_s) < ATTEMPT_S / 2
         resume_seq = follow.next_seq
         recorder.start()
-        recorder.wait_for("found the media driver")
+        recorder.await_serving()
         rest = take_until(follow, journal_end(recorded / "journal"))  # polling again reconnects
     all_events = replayed_events(recorded / "journal")
     assert np.array_equal(rest, all_events[all_events["seq"] >= resume_seq])
@@ -68,18 +68,18 @@ def test_a_follower_does_not_switch_to_another_journal(recorded: Path, tmp_path:
     rate_limit = ("--follower-mib-per-s", "1")
     for content in ("order", "events"):
         log = tmp_path / f"log of {content}"
-        with RecorderProcess(recorded / "journal", log, aeron_dir, *rate_limit) as recorder:
-            recorder.wait_for("found the media driver")
+        with WatchedRecorder(recorded / "journal", log, aeron_dir, *rate_limit) as recorder:
+            recorder.await_serving()
             with seriatim.follow(1, content, channel=IPC, aeron_dir=aeron_dir) as follow:
                 take_until(follow, 100)
                 recorder.kill()
-                with RecorderProcess(tmp_path / "other", tmp_path / f"other {content}", aeron_dir) as other:
-                    other.wait_for("found the media driver")
+                with WatchedRecorder(tmp_path / "other", tmp_path / f"other {content}", aeron_dir) as other:
+                    other.await_serving()
                     with pytest.raises(FollowRefused) as refused:
                         take_until(follow, 10**9)
                     assert refused.value.reason == FollowEnd.OTHER_JOURNAL
                 recorder.start()
-                recorder.wait_for("found the media driver")
+                recorder.await_serving()
                 end = journal_end(recorded / "journal")
                 assert take_until(follow, end)["seq"][-1] <= end  # the original recorder is back
 
@@ -109,8 +109,8 @@ def test_a_follower_beyond_the_end_learns_the_end_seq(recorded: Path, tmp_path: 
 
 
 def test_a_closed_follower_does_not_return_buffered_batches(recorded: Path, tmp_path: Path, aeron_dir: str):
-    with RecorderProcess(recorded / "journal", tmp_path / "log", aeron_dir) as recorder:
-        recorder.wait_for("found the media driver")
+    with WatchedRecorder(recorded / "journal", tmp_path / "log", aeron_dir) as recorder:
+        recorder.await_serving()
         follow = seriatim.follow(1, channel=IPC, aeron_dir=aeron_dir)
         wait_for(follow.poll)
         follow.close()

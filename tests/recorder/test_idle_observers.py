@@ -10,7 +10,7 @@ from seriatim.venue.supervisor.node import SupervisedNode
 from seriatim.venue.supervisor.services import PublisherProcess
 from tests.bus.bus_help import SMALL_SEGMENTS
 from tests.idling import idling
-from tests.recorder.recorder_help import RecorderProcess
+from tests.recorder.recorder_help import WatchedRecorder
 
 pytestmark = pytest.mark.system
 
@@ -21,7 +21,7 @@ COUNTERS = 1_000
 def test_idle_observers_park_however_many_counters_the_driver_has(tmp_path: Path):
     with (
         SupervisedNode(tmp_path / "journal", options=SMALL_SEGMENTS) as venue,
-        RecorderProcess(venue.journal, tmp_path / "log", venue.aeron_dir) as recorder,
+        WatchedRecorder(venue.journal, tmp_path / "log", venue.aeron_dir) as recorder,
         PublisherProcess(venue.journal, tmp_path / "public", venue.aeron_dir) as publisher,
         Aeron(venue.aeron_dir, idle="yield") as aeron,
     ):

@@ -13,7 +13,7 @@ from seriatim.journal import Block, JournalWriter
 from seriatim.journal.format.block import crc32c
 from seriatim.schemas import SCHEMA, Command, Durability, Message, OpenEpoch, OpenSession, Roles
 from seriatim.schemas.dynamic import bundled_ir
-from tests.recorder.recorder_help import RecorderProcess, take_until
+from tests.recorder.recorder_help import WatchedRecorder, take_until
 from tests.waiting import wait_for
 
 pytestmark = pytest.mark.system
@@ -33,8 +33,8 @@ def test_without_a_key_a_venue_with_users_is_not_served(tmp_path: Path, aeron_di
     with JournalWriter(tmp_path / "journal", segment_bytes=1 << 20, spares=0, **settings) as writer:
         append(writer, OpenEpoch(epoch=1, **opening))
         append(writer, OpenSession(session=1, session_epoch=1, instance=1, roles=Roles.TRADE))  # the operator's
-        with RecorderProcess(tmp_path / "journal", tmp_path / "log", aeron_dir) as recorder:
-            recorder.wait_for("found the media driver")
+        with WatchedRecorder(tmp_path / "journal", tmp_path / "log", aeron_dir) as recorder:
+            recorder.await_serving()
             with seriatim.follow(channel=IPC, aeron_dir=aeron_dir) as follow:
                 assert take_until(follow, 2)["seq"].tolist() == [1, 2]
                 append(writer, OpenSession(session=2, session_epoch=1, instance=1, user="desk", roles=Roles.TRADE))

@@ -22,7 +22,7 @@ from seriatim.recorder.event_log.layout import segments
 from seriatim.recorder.event_log.quarantine import set_aside
 from tests.command_line import run_main
 from tests.files import file_contents
-from tests.recorder.recorder_help import RecorderProcess, logged, record_once, replayed_events
+from tests.recorder.recorder_help import WatchedRecorder, logged, record_once, replayed_events
 from tests.waiting import wait_for
 
 
@@ -136,7 +136,7 @@ def test_a_directory_that_cannot_be_created_is_named(tmp_path: Path):
 @pytest.mark.parametrize("damage", ["deleted", "replaced", "folder moved"])
 def test_removing_the_log_stops_a_running_recorder_with_a_clear_error(copied: Path, aeron_dir: str, damage: str):
     journal, log = copied / "journal", copied / "log"
-    with RecorderProcess(journal, log, aeron_dir) as recorder:
+    with WatchedRecorder(journal, log, aeron_dir) as recorder:
         recorder.wait_for("caught up")
         path = segment_path(log, segments(log)[-1])
         match damage:
@@ -173,7 +173,7 @@ def test_a_moved_log_is_reported_as_such_if_the_replay_service_notices_first(
 
 @pytest.mark.system
 def test_removing_the_journal_stops_a_running_recorder_with_a_clear_error(copied: Path, aeron_dir: str):
-    with RecorderProcess(copied / "journal", copied / "log", aeron_dir) as recorder:
+    with WatchedRecorder(copied / "journal", copied / "log", aeron_dir) as recorder:
         recorder.wait_for("caught up")
         (copied / "journal").rename(copied / "away")
         assert f"{copied / 'journal'} was moved or deleted" in recorder.failure()
@@ -181,7 +181,7 @@ def test_removing_the_journal_stops_a_running_recorder_with_a_clear_error(copied
 
 @pytest.mark.system
 def test_a_resuming_recorder_logs_only_json(copied: Path):
-    with RecorderProcess(copied / "journal", copied / "log", str(copied / "no-driver"), "--once") as recorder:
+    with WatchedRecorder(copied / "journal", copied / "log", str(copied / "no-driver"), "--once") as recorder:
         recorder.wait()
     assert all("level" in line for line in recorder.log_lines), recorder.log_lines
 

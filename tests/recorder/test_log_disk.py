@@ -104,11 +104,11 @@ with EventLog(log) as reader:
 RECORDER = """
 import json, subprocess, threading, time
 from tests.waiting import wait_for
-from tests.recorder.recorder_help import RecorderProcess, replayed_events
+from tests.recorder.recorder_help import WatchedRecorder, replayed_events
 
 fill_up()
 free_space(int(sys.argv[3]))
-recorder = RecorderProcess(outside / "journal", log, str(disk / "no-driver"), "--once")
+recorder = WatchedRecorder(outside / "journal", log, str(disk / "no-driver"), "--once")
 recorder.start()
 recorder.wait_for("waiting for space")
 started_at = time.monotonic()

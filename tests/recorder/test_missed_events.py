@@ -34,7 +34,7 @@ from seriatim.sequencer.settings import venue_settings
 from seriatim.venue.supervisor.helpers import free_port, freeze
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, counters, flow, instrument, order, send_all
-from tests.recorder.recorder_help import RecorderProcess, record_once, recording, running
+from tests.recorder.recorder_help import WatchedRecorder, record_once, recording, running
 from tests.waiting import TIMEOUT_S, wait_for
 
 ORDERS = 60
@@ -104,7 +104,7 @@ def test_a_client_gets_each_event_once_across_a_pause_a_node_restart_and_a_kill(
     with ExitStack() as stack:
         if is_recorded:
             log, driver = tmp_path / "log", venue.aeron_dir
-            stack.enter_context(RecorderProcess(venue.journal, log, driver)).wait_for("found the media driver")
+            stack.enter_context(WatchedRecorder(venue.journal, log, driver)).await_serving()
         taker = stack.enter_context(Client(venue.client_config(timeout_s=TIMEOUT_S)))
         maker = stack.enter_context(Maker(venue.aeron_dir, session, last_event, IPC if is_recorded else ""))
 
@@ -402,7 +402,7 @@ def test_many_sessions_of_a_link_catch_up(venue: SupervisedNode, tmp_path: Path,
     count = 24
     with ExitStack() as stack:
         if is_recorded:
-            stack.enter_context(RecorderProcess(venue.journal, tmp_path / "log", venue.aeron_dir))
+            stack.enter_context(WatchedRecorder(venue.journal, tmp_path / "log", venue.aeron_dir))
         taker = stack.enter_context(Client(venue.client_config()))
         taker.call(instrument())
         with Link(venue.client_config()) as link:

@@ -13,7 +13,7 @@ from seriatim.journal.storage.segment import Segment
 from seriatim.journal.system.disk_space import reserve
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS
-from tests.recorder.recorder_help import RecorderProcess, record_once
+from tests.recorder.recorder_help import WatchedRecorder, record_once
 
 pytestmark = pytest.mark.system
 
@@ -54,7 +54,7 @@ def test_a_recorder_waits_for_the_nodes_recovery_before_it_sets_records_aside(co
     last_index = cut_power(journal)
     os.utime(journal / RUNNING_NAME, (0, 0))
     writer_lock = WriterLock(journal)
-    with RecorderProcess(journal, log, aeron_dir) as recorder:
+    with WatchedRecorder(journal, log, aeron_dir) as recorder:
         recorder.wait_for("waiting for the node")
         writer_lock.close()
         with SupervisedNode(journal, options=SMALL_SEGMENTS, aeron_dir=aeron_dir) as venue:

@@ -14,7 +14,7 @@ from seriatim.recorder.event_log import EventLog
 from seriatim.sequencer.node import COUNTER_TYPE_ID
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, replayed, send_all
-from tests.recorder.recorder_help import RecorderProcess, logged, recorder_counters, replayed_events
+from tests.recorder.recorder_help import WatchedRecorder, logged, recorder_counters, replayed_events
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.system
@@ -31,7 +31,7 @@ def test_the_log_matches_the_journal_however_often_the_recorder_is_killed(tmp_pa
         Client(venue.client_config()) as client,
     ):
         client.call(instrument())
-        with RecorderProcess(journal, log, aeron_dir) as recorder:
+        with WatchedRecorder(journal, log, aeron_dir) as recorder:
             for iteration in range(KILLS):
                 send_all(client, flow(iteration, 10_000, first_id=1 + 10_000 * iteration))
                 recorder.wait_for("recorder started")
@@ -53,8 +53,8 @@ def test_the_hashes_of_node_and_recorder_are_compared_under_load_and_across_rest
 ):
     journal = tmp_path / "journal"
     venue = SupervisedNode(journal, aeron_dir=aeron_dir, durability=durability, options=SMALL_SEGMENTS)
-    with venue, RecorderProcess(journal, tmp_path / "log", aeron_dir) as recorder:
-        recorder.wait_for("found the media driver")
+    with venue, WatchedRecorder(journal, tmp_path / "log", aeron_dir) as recorder:
+        recorder.await_serving()
         for start in range(3):
             before = recorder_counters(aeron_dir)["recorder hashes agreed"]
             with Client(venue.client_config(timeout_s=TIMEOUT_S)) as client:
@@ -82,7 +82,7 @@ def test_a_diverged_live_engine_stops_the_recorder_with_an_error(recorded: Path,
         labels = ("checked seq", "checked hash", "checked sum", "persisted seq")
         seq, state_hash, checksum, persisted = (aeron.add_counter(COUNTER_TYPE_ID, name, cluster_id) for name in labels)
         persisted.value = state.seq
-        with RecorderProcess(journal, tmp_path / "log", aeron_dir) as recorder:
+        with WatchedRecorder(journal, tmp_path / "log", aeron_dir) as recorder:
             # A torn read is not a mismatch, and neither is another journal's hash.
             seq.value, state_hash.value, checksum.value = state.seq - 1, 4711, 99
             recorder.wait_for("caught up")
@@ -94,7 +94,7 @@ def test_a_diverged_live_engine_stops_the_recorder_with_an_error(recorded: Path,
 
 
 def test_lag_is_published_in_counters(recorded: Path, tmp_path: Path, aeron_dir: str):
-    with RecorderProcess(recorded / "journal", tmp_path / "log", aeron_dir) as recorder:
+    with WatchedRecorder(recorded / "journal", tmp_path / "log", aeron_dir) as recorder:
         recorder.wait_for("caught up")
         seq = replayed(recorded / "journal").seq
         wait_for(lambda: recorder_counters(aeron_dir).get("recorder seq") == seq)
@@ -103,7 +103,7 @@ def test_lag_is_published_in_counters(recorded: Path, tmp_path: Path, aeron_dir:
 
 
 def test_a_second_recorder_on_one_log_is_refused(recorded: Path, tmp_path: Path, aeron_dir: str):
-    with RecorderProcess(recorded / "journal", tmp_path / "log", aeron_dir) as first:
+    with WatchedRecorder(recorded / "journal", tmp_path / "log", aeron_dir) as first:
         first.wait_for("recorder started")
-        with RecorderProcess(recorded / "journal", tmp_path / "log", aeron_dir) as second:
+        with WatchedRecorder(recorded / "journal", tmp_path / "log", aeron_dir) as second:
             assert f"process {first.process.pid}" in second.failure()

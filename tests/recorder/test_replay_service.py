@@ -24,7 +24,7 @@ from seriatim.schemas import Connect, FollowContent, FollowEnd, FollowRequest
 from seriatim.venue.supervisor.helpers import free_port
 from tests.bus.bus_help import external_driver
 from tests.recorder.recorder_help import (
-    RecorderProcess,
+    WatchedRecorder,
     caught_up,
     make_journal,
     recorder_counters,
@@ -132,8 +132,8 @@ def test_only_users_with_the_observe_role_can_follow(copied: Path, aeron_dir: st
             file.write(f'[{name}]\nkey-file = "{name}.key"\nroles = ["{role}"]\n')
     (copied / "venue.key").write_bytes(KEY)
     options = ("--key-file", str(copied / "venue.key"), "--users", str(users))
-    with RecorderProcess(copied / "journal", copied / "log", aeron_dir, *options) as recorder:
-        recorder.wait_for("found the media driver")
+    with WatchedRecorder(copied / "journal", copied / "log", aeron_dir, *options) as recorder:
+        recorder.await_serving()
         refusals = [("desk", "desk", FollowEnd.NOT_ALLOWED), ("control", "desk", FollowEnd.DENIED)]
         for user, key, reason in (*refusals, ("nobody", "", FollowEnd.DENIED)):
             with pytest.raises(FollowRefused) as refused:

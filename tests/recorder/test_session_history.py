@@ -33,7 +33,7 @@ from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, order
 from tests.files import flip_all
-from tests.recorder.recorder_help import RecorderProcess, node_without_ticks, record_once, recording, running
+from tests.recorder.recorder_help import WatchedRecorder, node_without_ticks, record_once, recording, running
 from tests.waiting import TIMEOUT_S, wait_for
 
 COMMAND_HEADER = struct.Struct("<QII")
@@ -118,7 +118,7 @@ def test_each_event_comes_with_its_command_even_after_truncation(tmp_path: Path)
     assert journal_start(journal) > last
     with (
         SupervisedNode(journal, options=SMALL_SEGMENTS) as venue,
-        RecorderProcess(journal, log, venue.aeron_dir) as recorder,
+        WatchedRecorder(journal, log, venue.aeron_dir) as recorder,
     ):
         config = venue.client_config(recorder=IPC)
         assert read(config, session, 1, last).gateway_fields() == fields
@@ -127,7 +127,7 @@ def test_each_event_comes_with_its_command_even_after_truncation(tmp_path: Path)
         assert read(config, session, 6, 8).gateway_fields() == fields[5:8], "from one event of a command to another"
         recorder.stop()
         with (
-            RecorderProcess(journal, tmp_path / "late log", venue.aeron_dir),
+            WatchedRecorder(journal, tmp_path / "late log", venue.aeron_dir),
             history(config, session, 1, last) as (query, _),
             pytest.raises(PositionGone) as raised,
         ):
@@ -143,7 +143,7 @@ def test_queries_reuse_one_connection_while_the_recorder_lives(
     pool, received = RecorderConnectionPool(), Collected()
     with SupervisedNode(tmp_path / "journal", aeron_dir=aeron_dir, options=SMALL_SEGMENTS) as venue:
         config = venue.client_config(recorder=IPC)
-        with Client(config) as client, RecorderProcess(venue.journal, tmp_path / "log", aeron_dir) as recorder:
+        with Client(config) as client, WatchedRecorder(venue.journal, tmp_path / "log", aeron_dir) as recorder:
             for cl_ord_id in range(1, 6):
                 client.call(order(cl_ord_id))
             used = set()
@@ -171,7 +171,7 @@ def test_a_query_that_cannot_connect_in_time_takes_a_connection_that_has_become_
         config, other = venue.client_config(recorder=IPC), f"{IPC}?alias=other"
         with (
             Client(config) as client,
-            RecorderProcess(venue.journal, tmp_path / "log", aeron_dir),
+            WatchedRecorder(venue.journal, tmp_path / "log", aeron_dir),
             closing(RecorderConnectionPool()) as pool,
         ):
             client.call(order(1))
@@ -201,7 +201,7 @@ def test_a_query_fails_if_the_row_sizes_differ(tmp_path: Path, aeron_dir: str, m
     monkeypatch.setattr("seriatim.client._session_orders.LIVE_ORDER", np.dtype("V8"))
     with SupervisedNode(tmp_path / "journal", aeron_dir=aeron_dir, options=SMALL_SEGMENTS) as venue:
         config = venue.client_config(recorder=IPC)
-        with Client(config) as client, RecorderProcess(venue.journal, tmp_path / "log", aeron_dir):
+        with Client(config) as client, WatchedRecorder(venue.journal, tmp_path / "log", aeron_dir):
             client.call(order(1))
             for query in (lambda: read(config, client.session, 1, 1), client.orders):
                 with pytest.raises(FollowRefused, match="unsupported_version"):
@@ -290,7 +290,7 @@ def test_a_history_resumes_when_the_recorder_restarts(tmp_path: Path, aeron_dir:
             session, last = client.session, client.last_event.number
         options = "--follower-mib-per-s", "1"
         with (
-            RecorderProcess(venue.journal, tmp_path / "log", aeron_dir, *options) as recorder,
+            WatchedRecorder(venue.journal, tmp_path / "log", aeron_dir, *options) as recorder,
             history(config, session, 1, last + 1) as (query, received),
         ):
             wait_for(lambda: query.poll() or len(received.rows))

@@ -16,7 +16,7 @@ from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, send_all
 from tests.files import flip
 from tests.recorder.recorder_help import (
-    RecorderProcess,
+    WatchedRecorder,
     logged,
     make_journal,
     replay_from,
@@ -78,7 +78,7 @@ def test_a_recorder_takes_snapshots_and_starts_from_them(tmp_path: Path, aeron_d
         Client(venue.client_config()) as client,
     ):
         client.call(instrument())
-        with RecorderProcess(journal, log_folder, aeron_dir, "--snapshot-every", "1000") as recorder:
+        with WatchedRecorder(journal, log_folder, aeron_dir, "--snapshot-every", "1000") as recorder:
             first_id = 1
             for count in (1, 2, 3):
                 send_all(client, flow(first_id, 2_000, first_id=first_id))

@@ -70,9 +70,8 @@ Execution = tuple[int, int, Decimal, int]
 class SinkProcess(SupervisedProcess):
     """A `seriatim sink` process."""
 
-    def __init__(self, log: Path, store: StoreReader) -> None:
-        name, *options = store.arguments
-        super().__init__(("sink", name, str(log), *options))
+    def __init__(self, log: Path, store: StoreReader, *options: str) -> None:
+        super().__init__(("sink", *store.arguments, str(log), *options))
 
 
 class BatchFlow(threading.Thread):

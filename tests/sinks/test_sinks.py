@@ -16,7 +16,7 @@ from seriatim.tools.testing import NodeProcess
 from seriatim.venue.supervisor.process import SupervisedProcess
 from seriatim.venue.supervisor.services import RecorderProcess
 from tests.bus.bus_help import flow, instrument, order, send_all
-from tests.sinks.crashes import run_crash_test
+from tests.sinks.crashes import SinkProcess, run_crash_test
 from tests.sinks.postgres_server import PostgresServer
 from tests.sinks.redis_server import RedisServer
 from tests.sinks.store_readers import (
@@ -28,7 +28,7 @@ from tests.sinks.store_readers import (
     quantity_in_book,
     write,
 )
-from tests.waiting import wait_for
+from tests.waiting import TIMEOUT_S, wait_for
 
 DATABASE_NUMBERS = count(1)
 
@@ -87,6 +87,21 @@ def test_a_store_refuses_another_journal(log: Path, traded: Path, store: StoreRe
 
 
 @pytest.mark.smoke
+def test_a_sink_that_is_killed_and_restarted_stores_the_whole_log_once(
+    traded: Path, store: StoreReader, tmp_path: Path
+):
+    def seq() -> int:
+        return max((metric.value for metric in counts(str(tmp_path)) if metric.name == "seq"), default=0)
+
+    with EventLog(traded / "log") as events, SinkProcess(traded / "log", store, "--aeron-dir", str(tmp_path)) as sink:
+        sink.kill()
+        sink.start()
+        wait_for(lambda: seq() >= events.next_seq - 1)
+        assert sink.terminate(TIMEOUT_S)
+    assert store.contents() == expected_contents(traded / "log")
+
+
+@pytest.mark.system
 def test_each_sink_publishes_its_own_metrics(tmp_path: Path, log: Path, postgres: PostgresServer, redis: RedisServer):
     addresses = [postgres.database(f"metrics_{number}") for number in range(2)]
     targets = {

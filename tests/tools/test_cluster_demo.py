@@ -24,6 +24,7 @@ def result_of(folder: Path, *arguments: str) -> dict[str, Any]:
     return result
 
 
+@pytest.mark.smoke
 @pytest.mark.timeout(300)
 def test_the_demo_kills_the_leader_and_its_proof_would_detect_a_lost_order(tmp_path: Path):
     options = "--nodes", "3", "--seconds", "3", "--sessions", "1", "--rate", "500", "--segment-mib", "2"

@@ -9,7 +9,7 @@ import pytest
 from seriatim.client import Client
 from seriatim.config import IPC, ClientConfig
 from seriatim.tools.demo.stats import STATS
-from seriatim.tools.demo.trader import Trader
+from seriatim.tools.demo.trader import DemoTrader
 from tests.bus.bus_help import instrument
 from tests.recorder.recorder_help import running
 from tests.waiting import wait_for
@@ -20,7 +20,7 @@ pytestmark = pytest.mark.system
 def test_a_trader_remembers_only_its_live_orders(tmp_path: Path, aeron_dir: str):
     with running(tmp_path, aeron_dir), Client(ClientConfig(aeron_dir=aeron_dir, recorder=IPC)) as client:
         client.call(instrument())
-        trader = Trader(client, np.zeros(1, STATS), seed=0, instruments=1, rate=10_000)
+        trader = DemoTrader(client, np.zeros(1, STATS), seed=0, instruments=1, rate=10_000)
         for _ in range(20):
             trader.duty_cycle()
             wait_for(lambda: trader.receive() or not trader.has_in_flight)

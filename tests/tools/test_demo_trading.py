@@ -15,7 +15,7 @@ from seriatim.tools.demo import book, steps
 from seriatim.tools.demo.failover import DOWNTIME_S, Failover, longest_wait_ms
 from seriatim.tools.demo.stats import STATS, Interval, record_response
 from seriatim.tools.demo.table import PLAIN_HEADER, NodeStatus, plain_line, render
-from seriatim.tools.demo.trader import Trader
+from seriatim.tools.demo.trader import DemoTrader
 from seriatim.tools.demo.trading import watch
 from tests.waiting import wait_for
 
@@ -85,7 +85,7 @@ def test_an_interval_has_only_its_own_rates_and_latencies():
 
 def test_a_trader_sends_a_rate_that_is_no_multiple_of_its_batches():
     stats, client = np.zeros(1, STATS), Mock(window=1_000, next_number=2, answered=0, send=len, poll=list)
-    trader = Trader(client, stats, seed=0, instruments=1, rate=150)
+    trader = DemoTrader(client, stats, seed=0, instruments=1, rate=150)
     for _ in range(trader.batches_per_s):
         trader.duty_cycle()
     assert stats["sent"] == 150

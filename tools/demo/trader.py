@@ -28,7 +28,7 @@ CANCEL_SHARE = 0.35
 LIVE_MAX = 2_000
 
 
-class Trader:
+class DemoTrader:
     """Generates commands, sends them at a fixed rate, and counts the events."""
 
     def __init__(self, client: Client, stats: np.ndarray, seed: int, instruments: int, rate: int) -> None:
@@ -116,7 +116,7 @@ def main(
     config = venue_config(**connection, timeout_s=30)
     with stop_signals() as stopped, Client(config) as client:
         stats["session"] = client.session
-        trader = Trader(client, stats, index, instruments, rate)
+        trader = DemoTrader(client, stats, index, instruments, rate)
         interval_s = 1 / trader.batches_per_s
         # The monotonic clock is the same for all traders, so they take turns.
         next_batch_at = (time.monotonic() // interval_s + index / len(rows)) * interval_s

@@ -12,7 +12,6 @@ from seriatim.tools.synthetic import definition
 from seriatim.venue.plan import http_options
 from seriatim.venue.settings_files import CONFIG_FILE, api_key
 from seriatim.venue.supervisor.cluster import SupervisedCluster
-from seriatim.venue.supervisor.process import SupervisedProcess
 from seriatim.venue.supervisor.venue import Stage, SupervisedVenue
 
 ANY_PORTS = "127.0.0.1:0", "127.0.0.1:0"
@@ -62,8 +61,7 @@ def start_venue(venue: SupervisedVenue, steps: Steps) -> None:
 def _add_publisher(venue: SupervisedVenue) -> None:
     """Add a single publisher. One beside each member, as in `seriatim up`, would load a small machine too much."""
     key = ("--key-file", str(venue.cluster.key_file)) if venue.cluster else ()
-    arguments = "marketdata", str(followed_journal(venue)), *key, "--aeron-dir", venue.aeron_dir
-    venue.add("market data", SupervisedProcess(arguments))
+    venue.add_publisher(followed_journal(venue), *key)
 
 
 def page_lines(venue: SupervisedVenue) -> list[str]:

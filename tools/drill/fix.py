@@ -19,7 +19,7 @@ from seriatim.errors import NoAnswer, NodeFailed
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.recorder.event_log import EventLog
 from seriatim.tools.drill.fix_checker import SessionMessage, SessionRecord, as_dict, check_sessions, fields_of
-from seriatim.tools.drill.fix_trader import FixTrader
+from seriatim.tools.drill.fix_session import RecordingSession
 from seriatim.tools.drill.options import drill, drill_folder
 from seriatim.tools.options.param_types import Integer
 from seriatim.tools.options.shared import option
@@ -68,7 +68,7 @@ class FixRun:
     node: SupervisedNode
     gateway: GatewayProcess
     recorder: SupervisedProcess
-    traders: Sequence[FixTrader]
+    traders: Sequence[RecordingSession]
 
     def kill(self, victims: Sequence[str]) -> None:
         """Kill all victims at once, then restart them."""
@@ -99,7 +99,8 @@ def trade(
         venue.administer(definition(1, SYMBOL, tick_exponent=-2))
         venue.start()
         traders = [
-            FixTrader(index, gateway.port, options.seed + index, options.rate) for index in range(options.clients)
+            RecordingSession(index, gateway.port, options.seed + index, options.rate)
+            for index in range(options.clients)
         ]
         for trader in traders:
             trader.start()

@@ -11,7 +11,7 @@ from seriatim.tools.synthetic import MID_TICKS
 SYMBOL, INSTRUMENT = "OAK", 1
 TICKS_PER_UNIT = 100
 TIMEOUT_S = 60.0
-RETRY_S = 0.05
+RETRY_S = 0.02
 
 
 class Order(NamedTuple):

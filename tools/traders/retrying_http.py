@@ -12,7 +12,8 @@ from http.client import HTTPConnection, HTTPException, HTTPSConnection
 from itertools import cycle
 from typing import Any, NamedTuple
 
-RETRY_S = 0.02
+from seriatim.tools.traders.base import RETRY_S
+
 CONNECTION_ERROR = 0
 """In place of a status, if there was no response."""
 OUTAGE = frozenset((CONNECTION_ERROR, HTTPStatus.SERVICE_UNAVAILABLE, HTTPStatus.GATEWAY_TIMEOUT))

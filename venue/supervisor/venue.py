@@ -91,7 +91,11 @@ class SupervisedVenue(Closeable):
         """Add the node's publisher, `market data`, or a `market data N` for each member that has a channel for it."""
         if self.cluster:
             return [self.add(f"market data {n}", each) for n, each in self.cluster.publishers(*options).items()]
-        return [self._add_command("market data", "marketdata", str(self.journal), *options)]
+        return [self.add_publisher(self.journal, *options)]
+
+    def add_publisher(self, journal: Path, *options: str) -> SupervisedProcess:
+        """Add a single publisher, `market data`, of the node's or a member's journal."""
+        return self._add_command("market data", "marketdata", str(journal), *options)
 
     def add_gateway(self, protocol: str, *options: str, **settings: Any) -> GatewayProcess:
         """Add the gateway `fix`, `http` or `grpc`. `settings` are those of `GatewayProcess`."""

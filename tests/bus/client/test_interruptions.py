@@ -19,7 +19,7 @@ from seriatim.engine import COMMAND, CommandKind, EventArray, EventKind, NewOrde
 from seriatim.errors import Disconnected, UsedAfterFork
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import instrument, send_all, small_node
-from tests.recorder.recorder_help import RecorderProcess
+from tests.recorder.recorder_help import WatchedRecorder
 from tests.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.system
@@ -33,7 +33,7 @@ def node(tmp_path_factory: pytest.TempPathFactory, aeron_dir: str) -> Iterator[S
     folder = tmp_path_factory.mktemp("interruptions")
     with (
         small_node(folder / "journal", aeron_dir, durability="relaxed") as node,
-        RecorderProcess(node.journal, folder / "log", aeron_dir),
+        WatchedRecorder(node.journal, folder / "log", aeron_dir),
     ):
         yield node
 

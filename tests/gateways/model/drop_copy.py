@@ -8,7 +8,7 @@ from seriatim.errors import Disconnected, NoAnswer
 from seriatim.gateways.fix.message import Message
 from tests.gateways.deployment import log_on
 from tests.gateways.model.choices import Choices
-from tests.gateways.model.fix_trader import ENVELOPE, FixTrader, PipeliningClient
+from tests.gateways.model.fix_trader import ENVELOPE, ModelFixClient, PipeliningClient
 from tests.gateways.model.history import History, Mismatch
 from tests.waiting import TIMEOUT_S
 
@@ -19,7 +19,7 @@ COMMON_TAGS = 1, 6, 11, 14, 17, 31, 32, 37, 38, 41, 44, 54, 55, 60, 151
 class DropCopy:
     """A FIX 4.4 session that is often disconnected."""
 
-    def __init__(self, port: int, traders: Sequence[FixTrader], choices: Choices, history: History) -> None:
+    def __init__(self, port: int, traders: Sequence[ModelFixClient], choices: Choices, history: History) -> None:
         self._port, self._traders, self._choices, self._history = port, traders, choices, history
         self._copies: dict[str, Message] = {}
         self._client = self._new_client(reset=True)

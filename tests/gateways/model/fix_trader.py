@@ -35,7 +35,7 @@ class PipeliningClient(FixClient):
         self._close()
 
 
-class FixTrader:
+class ModelFixClient:
     """A trader with one session. Logs on when it has something to send, and after each disconnect."""
 
     def __init__(self, version: str, port: int, book: Book, choices: Choices, history: History) -> None:

@@ -28,7 +28,7 @@ NOT_EXECUTED, UNKNOWN = 503, 504
 SUMMARY_FIELDS = "id", "status", "instrument", "side", "price", "quantity", "filled", "error", "orders"
 
 
-class HttpTrader:
+class ModelHttpClient:
     """A trader with one API key."""
 
     def __init__(self, name: str, port: int, book: Book, choices: Choices, history: History) -> None:

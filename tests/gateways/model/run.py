@@ -13,9 +13,9 @@ from tests.gateways.fix_operator import fix_session
 from tests.gateways.model.book import TICK_SIZES, Book
 from tests.gateways.model.choices import Choices
 from tests.gateways.model.drop_copy import DropCopy
-from tests.gateways.model.fix_trader import FixTrader
+from tests.gateways.model.fix_trader import ModelFixClient
 from tests.gateways.model.history import History, Mismatch
-from tests.gateways.model.http_trader import HttpTrader
+from tests.gateways.model.http_trader import ModelHttpClient
 from tests.gateways.model.processes import DUPLICATE_ID, INSTRUMENT_IDS, Processes, define_instrument, running_venue
 
 FIX_VERSIONS = "FIX.4.2", "FIX.4.4", "FIX.5.0SP2"
@@ -35,8 +35,8 @@ class Run:
     def __init__(self, processes: Processes, choices: Choices, history: History) -> None:
         self._processes, self._choices, self._history, self._book = processes, choices, history, Book()
         shared = self._book, choices, history
-        self._fix = [FixTrader(version, processes.fix.port, *shared) for version in FIX_VERSIONS]
-        self._http = [HttpTrader(name, processes.http.port, *shared) for name in HTTP_KEYS]
+        self._fix = [ModelFixClient(version, processes.fix.port, *shared) for version in FIX_VERSIONS]
+        self._http = [ModelHttpClient(name, processes.http.port, *shared) for name in HTTP_KEYS]
         self._drop_copies = (
             [DropCopy(processes.fix.port, self._fix, choices, history)] if choices.has("drop-copy") else []
         )
@@ -90,7 +90,7 @@ class Run:
         self._book.end_auction()
         self._choices.choice(self._fix).await_status(status, "2")
 
-    def _fix_action(self, trader: FixTrader) -> None:
+    def _fix_action(self, trader: ModelFixClient) -> None:
         chance = self._choices.random()
         if chance < 0.1:
             trader.leave()
@@ -101,7 +101,7 @@ class Run:
         else:
             trader.trade()
 
-    def _http_action(self, trader: HttpTrader) -> None:
+    def _http_action(self, trader: ModelHttpClient) -> None:
         if self._choices.uses("races", 0.1):
             trader.race()
         elif self._choices.uses("refusals", 0.05):

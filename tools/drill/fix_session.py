@@ -35,7 +35,7 @@ RETRY_S = 0.1
 RECEIVE_TIMEOUT_S = 0.01
 
 
-class FixTrader(threading.Thread):
+class RecordingSession(threading.Thread):
     """A FIX client in its own thread."""
 
     def __init__(self, index: int, port: int, seed: int, rate: int) -> None:
