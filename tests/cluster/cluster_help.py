@@ -25,6 +25,7 @@ from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.process import SupervisedProcess
 from tests.bus.bus_help import COMMAND_HEADER, SMALL_SEGMENTS, flow, instrument, order, popen
 from tests.command_line import output_of, run_main, run_process
+from tests.tools.processes import children
 from tests.waiting import TIMEOUT_S, wait_for
 
 T = TypeVar("T")
@@ -92,10 +93,16 @@ def wait_shown(cluster: SupervisedCluster, text: str) -> None:
     wait_queried(lambda: text in " ".join(run_main("cluster", "status", cluster.file).stdout.split()))
 
 
+def peer_service_of(member: SupervisedMember) -> int:
+    """The process id of a member's peer service. Its other child is the tests' fork server."""
+    commands = {pid: Path(f"/proc/{pid}/cmdline").read_text() for pid in children(popen(member).pid)}
+    (pid,) = (pid for pid, command in commands.items() if "seriatim.cluster.peer_service" in command)
+    return pid
+
+
 def catch_up_with_a_full_disk(cluster: SupervisedCluster, member: SupervisedMember, limit_bytes: int = 4_096) -> None:
     """Start a lagging member, and block its catch-up with a file size limit until the status reports a full disk."""
-    pids = [popen(other).pid for other in cluster.members if other is not member]
-    peer_services = [int(Path(f"/proc/{pid}/task/{pid}/children").read_text()) for pid in pids]
+    peer_services = [peer_service_of(other) for other in cluster.members if other is not member]
     own = cluster.config.member(member.id)
     tls = tls_context(own.certificate, own.key, cluster.config.ca, is_server=False)
     try:

@@ -57,6 +57,12 @@ def test_only_its_own_report_makes_a_process_ready(systemd: socket.socket):
         systemd.recv(1_024, socket.MSG_DONTWAIT)
 
 
+def test_a_process_that_logs_to_a_file_becomes_ready(tmp_path: Path):
+    with SupervisedProcess(["driver", "--aeron-dir", fresh_aeron_dir(), "--log-file", str(tmp_path / "log")]) as driver:
+        assert driver.is_ready
+        assert driver.terminate(READY_TIMEOUT_S)
+
+
 def test_a_command_reports_to_systemd(systemd: socket.socket):
     arguments = "driver", "--aeron-dir", fresh_aeron_dir(), "--with-parent", "--parent-pid", str(os.getpid())
     systemd.settimeout(READY_TIMEOUT_S)

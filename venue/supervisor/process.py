@@ -201,11 +201,13 @@ class SupervisedProcess:
         return NodeFailed(f"{self._name} did not start: {self.last_log_line()}")
 
     def _read_pipes(self, log: "_LineReader", reports: "_LineReader") -> None:
-        """Read until the log ends. A report takes effect after the log lines that the process wrote before it."""
+        """Read until both pipes end; `--log-file` ends the log early. A report takes effect after the log lines that
+        the process wrote before it.
+        """
         try:
-            while not log.has_ended:
+            while pipes := [pipe for pipe in (log, reports) if not pipe.has_ended]:
                 poller = select.poll()
-                for pipe in (log,) if reports.has_ended else (log, reports):
+                for pipe in pipes:
                     poller.register(pipe.descriptor, select.POLLIN)
                 poller.poll()
                 reported = reports.read()
