@@ -151,14 +151,8 @@ impl Transport for AeronTransport {
         AeronConnection::new(Rc::clone(&self.driver), route, stream_id, response_stream)
     }
 
-    /// Returns a random number from the kernel, because a forked child would repeat the numbers of a seeded generator.
     fn random(&mut self) -> u64 {
-        let mut number = 0_u64;
-        // SAFETY: `number` has eight writable bytes.
-        while unsafe { libc::getrandom((&raw mut number).cast(), 8, 0) } != 8 {
-            assert_eq!(std::io::Error::last_os_error().kind(), std::io::ErrorKind::Interrupted, "getrandom has failed");
-        }
-        number
+        sequencer_io::secret::secret()
     }
 
     fn do_work(&mut self, now_ns: i64) {
