@@ -44,6 +44,7 @@ test: setup .venv/rust-tests
 
 # Serial tests run last and alone, also if others have failed (exit code 1). A part may have none (exit code 5).
 test-system: setup .venv/rust-tests
+	@$(BIN)/python -m tests.other_programs
 	@$(PYTEST_FIXED) $(PARALLEL) --tier system -m 'not serial' $(TESTS); \
 	case $$? in 0|5) failed=0;; 1) failed=1;; *) exit 2;; esac; \
 	$(PYTEST_FIXED) --tier system -m serial $(TESTS) || [ $$? = 5 ] && exit $$failed

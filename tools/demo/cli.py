@@ -105,9 +105,9 @@ def run(venue: SupervisedVenue, traders: Traders, steps: Steps, *, seconds: floa
         for line in page_lines(venue):
             steps.print(line, "bold")
         load = f"{sessions * traders.rate:,} orders/s ({traders.rate:,} per trader; --rate sets it)"
-        steps.print(f"Trading for {seconds:,g} s at {load}.")
         if PROFILE != "release":
             steps.print(f"This is the slower `{PROFILE}` build. `make demo PROFILE=release` tunes it.", "dim")
+        steps.print(f"Trading for {seconds:,g} s at {load}.")
         with open_view(venue, steps) as view, traders.trading():
             watch(venue, traders, failover, seconds=seconds, steps=steps, view=view, stopped=stopped)
     with steps.step("Stopping the traders"):
