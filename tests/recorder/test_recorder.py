@@ -13,7 +13,7 @@ from seriatim.journal import JournalReader
 from seriatim.recorder.event_log import EventLog
 from seriatim.sequencer.node import COUNTER_TYPE_ID
 from seriatim.venue.supervisor.node import SupervisedNode
-from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, replayed, send_all
+from tests.bus.bus_help import SMALL_SEGMENTS, counters, flow, instrument, replayed, send_all
 from tests.recorder.recorder_help import WatchedRecorder, logged, recorder_counters, replayed_events
 from tests.waiting import TIMEOUT_S, wait_for
 
@@ -91,6 +91,7 @@ def test_a_diverged_live_engine_stops_the_recorder_with_an_error(recorded: Path,
             wait_for(lambda: recorder_counters(aeron_dir).get("recorder hashes agreed") == 1)
             state_hash.value, checksum.value, seq.value = 4711, 4711 ^ (state.seq - 7), state.seq - 7
             assert f"seq {state.seq - 7} the node's state hash is {4711:016x}" in recorder.failure()
+    wait_for(lambda: "checked seq" not in counters(aeron_dir))  # the next test's recorder would also believe them
 
 
 def test_lag_is_published_in_counters(recorded: Path, tmp_path: Path, aeron_dir: str):
