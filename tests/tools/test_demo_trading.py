@@ -114,6 +114,13 @@ def test_a_long_step_keeps_reporting_in_a_pipe(monkeypatch: pytest.MonkeyPatch):
         wait_for(lambda: output.getvalue().count("\n") > 2)
 
 
+def test_the_pages_address_reaches_standard_error_when_the_output_is_json(capsys: pytest.CaptureFixture[str]):
+    quiet = steps.Steps(Console(quiet=True))
+    quiet.print("a step")
+    quiet.print_always("the address")
+    assert capsys.readouterr() == ("", "the address\n")
+
+
 def test_the_statistics_fit_80_columns_and_24_lines_under_any_load():
     before, after, levels = np.zeros(1, STATS), np.zeros(1, STATS), np.zeros(book.DEPTH, LEVEL)
     record_response(after, 999_999_999, 0, 30_000 * MS)

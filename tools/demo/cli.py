@@ -103,7 +103,7 @@ def run(venue: SupervisedVenue, traders: Traders, steps: Steps, *, seconds: floa
     failover = Failover(cluster, traders.stats, seconds / 2) if cluster else None
     with stop_signals() as stopped:
         for line in page_lines(venue):
-            steps.print(line, "bold")
+            steps.print_always(line, "bold")
         load = f"{sessions * traders.rate:,} orders/s ({traders.rate:,} per trader; --rate sets it)"
         if PROFILE != "release":
             steps.print(f"This is the slower `{PROFILE}` build. `make demo PROFILE=release` tunes it.", "dim")

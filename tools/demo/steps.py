@@ -23,6 +23,10 @@ class Steps:
         """Print one line, without wrapping it."""
         self.console.print(Text(text, style), soft_wrap=True)
 
+    def print_always(self, text: str, style: str = "") -> None:
+        """Like `print`, but to standard error if the console is quiet, as with `--json`."""
+        (Steps(Console(stderr=True)) if self.console.quiet else self).print(text, style)
+
     @contextmanager
     def step(self, title: str) -> Iterator[None]:
         """Show `title` while the block runs. On a terminal it has a spinner, and then a mark with its duration."""

@@ -15,6 +15,10 @@ import socket
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 
+from seriatim._common.log import Log
+
+log = Log("seriatim.readiness")
+
 SOCKET_VARIABLE, PIPE_VARIABLE = "NOTIFY_SOCKET", "SERIATIM_NOTIFY_FD"
 READY, SERVING = "READY=1", "X_SERVING="
 
@@ -65,5 +69,8 @@ def _send(message: str) -> None:
         with suppress(BrokenPipeError):  # the supervisor has exited, which `--with-parent` handles
             os.write(int(descriptor), f"{message}\n".encode())
     elif address := _channels.get(SOCKET_VARIABLE):
-        with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notifier:
-            notifier.sendto(message.encode(), address.replace("@", "\0", 1) if address.startswith("@") else address)
+        try:
+            with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as notifier:
+                notifier.sendto(message.encode(), f"\0{address[1:]}" if address.startswith("@") else address)
+        except OSError as error:  # no reason to stop a healthy process
+            log.warning(f"cannot report readiness to {SOCKET_VARIABLE}", socket=address, error=str(error))

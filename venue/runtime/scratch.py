@@ -36,9 +36,9 @@ def scratch_folder(prefix: str, where: Path | None = None) -> Iterator[Path]:
         try:
             yield folder
         finally:
-            process.kill()
-            shutil.rmtree(folder, ignore_errors=True)
             os.close(lock)
+            shutil.rmtree(folder, ignore_errors=True)
+            process.kill()  # last, so that it finishes a removal that is interrupted
 
 
 def remove_stale(prefix: str, base: Path) -> None:
