@@ -121,7 +121,6 @@ def test_the_public_log_has_the_same_policy(venue_folder: Path):
     assert segments(archive)
 
 
-@pytest.mark.system
 def test_claims_and_holds_keep_segments_until_they_are_released_or_lapse(
     venue_folder: Path, monkeypatch: pytest.MonkeyPatch
 ):

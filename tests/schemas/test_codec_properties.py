@@ -56,6 +56,13 @@ def test_the_dynamic_decoder_agrees_with_generated_code(schema: Schema, dynamic:
     assert decoded.as_json() == message.as_json()
 
 
+def test_the_dynamic_decoder_knows_the_version_that_added_each_field(schema: Schema, dynamic: Schema) -> None:
+    def versions(decoder: Schema) -> dict[int, list[int]]:
+        return {template: [field.since for field in kind._fields] for template, kind in decoder.templates.items()}
+
+    assert versions(dynamic) == versions(schema)
+
+
 @lenient_settings
 @given(data=st.data())
 def test_numpy_sees_the_bytes_that_the_flyweight_wrote(schema: Schema, data: st.DataObject) -> None:

@@ -66,6 +66,18 @@ def test_a_second_sink_detects_that_the_checkpoint_has_moved(log: Path):
         assert RedisReader(server, 0).contents() == expected_contents(log)
 
 
+def test_the_order_hashes_do_not_depend_on_the_batches(log: Path):
+    def hashes_after(batches: int) -> dict[str, dict[str, str]]:
+        with open_store(f"{server.address}/{batches}") as sink:
+            for batch in split_batches(events_of(log), batches):
+                write_batch(sink, batch)
+        redis = RedisReader(server, batches).redis
+        return {key: redis.hgetall(key) for key in redis.scan_iter("{seriatim}:order:*", 10_000)}
+
+    with RedisServer() as server:
+        assert hashes_after(15) == hashes_after(1) != {}
+
+
 @pytest.mark.system
 def test_order_hashes_from_an_older_sink_stay_without_quantity_and_filled(log: Path):
     first, second = split_batches(events_of(log), 2)

@@ -122,6 +122,8 @@ def test_a_command_line_builds_one_command(arguments: str, sent: list[Command]):
 
 
 INVALID = {
+    "user kill alice --of-session 7": "--of-session",
+    "user kill": "--of-session",
     "instrument rules 1": "give at least one setting, or --none",
     "instrument rules 1 --none --collar 2": "give at least one setting, or --none",
     "instrument rules 1 --band 9000 110.50": "--band 110.50 is a price, not ticks: give --tick-size",

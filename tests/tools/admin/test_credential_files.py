@@ -10,6 +10,8 @@ from hypothesis import strategies as st
 from seriatim._reload.change import Change
 from seriatim._reload.toml_edit import with_string, with_table, without_table
 from seriatim.auth.certificates import read_pem
+from seriatim.auth.keys import read_key, retiring_file, write_key
+from seriatim.auth.users import read_users
 from seriatim.cluster.certificates import generate
 from seriatim.errors import ConfigError
 
@@ -65,3 +67,13 @@ def test_concatenated_pem_files_are_read_alike(tmp_path: Path, encoding: str):
     pem = generate(bytes(16), [])[0].certificate
     (file := tmp_path / "firms.pem").write_bytes(2 * pem.rstrip().replace("\n", " \r\n").encode(encoding))
     assert read_pem(file) == 2 * pem.encode()
+
+
+def test_a_user_keeps_the_old_key_while_its_retiring_file_exists(tmp_path: Path):
+    key_file, users_file = tmp_path / "desk.key", tmp_path / "users.toml"
+    users_file.write_text('[desk]\nkey-file = "desk.key"\nroles = ["trade"]\n')
+    for path in (key_file, retiring_file(key_file)):
+        write_key(path)
+    assert [user.retiring_key for user in read_users(users_file)] == [read_key(retiring_file(key_file))]
+    retiring_file(key_file).unlink()
+    assert [user.retiring_key for user in read_users(users_file)] == [b""]
