@@ -180,3 +180,44 @@ impl Persistence {
         (self.published - published_before) as usize
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use journal::ring::{Location, SIZE_BYTES_MIN};
+    use sequencer::log::end::LogEnd;
+
+    /// Holds a record until it is polled.
+    struct Disk(Option<Record>);
+
+    impl Storage for Disk {
+        fn write(&mut self, record: Record) {
+            self.0 = Some(record);
+        }
+        fn poll_written(&mut self) -> Option<Record> {
+            self.0.take()
+        }
+        fn publish(&mut self, _: Location) {}
+        fn checkpointed(&mut self) -> u64 {
+            0
+        }
+        fn is_full(&self) -> bool {
+            false
+        }
+    }
+
+    #[test]
+    fn a_batch_waits_for_its_term_and_vote_but_not_for_its_commit_index() {
+        let old = HardState { term: 1, ..HardState::default() };
+        let (term, vote) = (HardState { term: 2, ..old }, HardState { vote: 3, ..old });
+        for (state, must_wait) in [(term, true), (vote, true), (HardState { commit: 1, ..old }, false)] {
+            let (mut log, mut disk) = (BlockLog::new(LogEnd::START, &old.membership), Disk(None));
+            let mut persistence = Persistence::new(Ring::create(SIZE_BYTES_MIN, 7, old, 0).0, old, &log, 0, 0);
+            persistence.push(Batch { number: 1, last_index: 0, messages: Vec::new(), created_ns: 0 });
+            persistence.write(state, &log, &mut disk, 0, i64::MAX);
+            assert_eq!(persistence.pop_durable().is_none(), must_wait, "{state:?}");
+            persistence.poll(&mut log, &mut disk);
+            assert_eq!(persistence.pop_durable().is_some(), must_wait, "{state:?}");
+        }
+    }
+}
