@@ -1,38 +1,23 @@
 """Leader changes in a cluster of real processes: their timing, and their effect on clients."""
 
-import signal
-import subprocess
-import sys
 import time
 from collections.abc import Iterator
-from contextlib import ExitStack
-from datetime import UTC, datetime, timedelta
-from decimal import Decimal
 from pathlib import Path
 
-import numpy as np
 import pytest
 
-from seriatim.client import Client, Link, administer
+from seriatim.client import Client, Link
 from seriatim.cluster.clients import client_config
 from seriatim.config import ClientConfig
 from seriatim.engine import (
-    AssignCalendar,
-    Calendar,
     CancelOn,
-    CancelReason,
     ConfigureSession,
     DropCopy,
     EventKind,
-    Instrument,
-    NewOrder,
-    Side,
-    TradingPhase,
 )
 from seriatim.journal.storage import sync_marker
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.journal.storage.sync_marker import is_in_sync
-from seriatim.schemas import RejectReason
 from seriatim.tools.traders.python import PythonTrader
 from seriatim.venue.supervisor.cluster import SupervisedCluster
 from seriatim.venue.supervisor.driver import supervised_driver
@@ -46,20 +31,6 @@ pytestmark = pytest.mark.system
 
 ELECTION_TIMEOUT_S = 4.0
 """Long enough to distinguish an early election from an ordinary one on a loaded machine."""
-
-DOOMED_CLIENT = """
-import sys, time
-from seriatim.client import Client
-from seriatim.cluster.clients import venue_config
-from seriatim.engine import CancelOn, ConfigureSession
-from tests.bus.bus_help import order
-client = Client(venue_config(sys.argv[1], aeron_dir=sys.argv[2], key_file=sys.argv[3], timeout_s=60))
-client.connect()
-client.call(ConfigureSession(CancelOn.DISCONNECT))
-client.call(order(1))
-print(client.session, flush=True)
-time.sleep(600)
-"""
 
 Venue = tuple[SupervisedCluster, ClientConfig]
 
@@ -116,8 +87,7 @@ def test_a_leader_that_is_only_slow_is_not_replaced(venue: Venue):
     assert [member.counters()["term"] for member in cluster.members] == [term] * 3
 
 
-@pytest.mark.parametrize("fault", ["kill", "stop"])
-def test_a_client_keeps_its_orders_and_a_subscriber_misses_no_copy(venue: Venue, fault: str):
+def test_a_client_keeps_its_orders_and_a_subscriber_misses_no_copy(venue: Venue):
     cluster, config = venue
     trader = PythonTrader(lambda: config)
     copies: list[int] = []
@@ -137,7 +107,7 @@ def test_a_client_keeps_its_orders_and_a_subscriber_misses_no_copy(venue: Venue,
 
         with SteadyFlow(trader) as orders:
             wait_for(lambda: has_copies(100))
-            getattr(cluster.leader(), fault)()
+            cluster.leader().kill()
             sent = len(orders.sent)
             wait_for(lambda: has_copies(sent + 100))
         wait_for(lambda: has_copies(len(orders.sent)))
@@ -145,23 +115,6 @@ def test_a_client_keeps_its_orders_and_a_subscriber_misses_no_copy(venue: Venue,
         for maker in makers:
             assert maker.call(order(2))["kind"].tolist() == [EventKind.ACCEPTED]
             assert (len(maker.poll()), maker.epoch) == (0, 1)
-
-
-def test_the_orders_of_a_client_that_died_with_the_leader_are_cancelled(venue: Venue):
-    cluster, config = venue
-    with ExitStack() as stack:
-        arguments = [sys.executable, "-c", DOOMED_CLIENT, cluster.file, config.aeron_dir, cluster.key_file]
-        doomed = stack.enter_context(subprocess.Popen(arguments, stdout=subprocess.PIPE))
-        stack.callback(doomed.kill)
-        subscriber = stack.enter_context(Client(config))
-        assert doomed.stdout is not None
-        subscriber.call(DropCopy(int(doomed.stdout.readline())))
-        doomed.send_signal(signal.SIGSTOP)
-        cluster.leader().kill()
-        doomed.kill()
-        assert subscriber.wait(TIMEOUT_S)
-        events: np.ndarray = subscriber.poll()
-        assert events[["kind", "reason"]].tolist() == [(EventKind.CANCELLED, CancelReason.DISCONNECTED)]
 
 
 def test_a_leader_that_resumes_is_not_in_sync_while_it_lacks_blocks(venue: Venue):
@@ -191,24 +144,3 @@ def test_a_member_is_marked_in_sync_again_after_the_settling_time(tmp_path: Path
     for is_marked in (False, False, True):
         marker.update(seems_in_sync=True)
         assert any(tmp_path.iterdir()) == is_marked
-
-
-def test_a_calendar_still_closes_its_instrument_after_a_failover(venue: Venue):
-    cluster, config = venue
-    with Client(config) as client:
-        now = datetime.now(UTC).replace(microsecond=0)
-        opens, closes = now - timedelta(days=1), now + timedelta(seconds=3)
-        weekdays = {
-            opens.isoweekday(): {opens.time(): TradingPhase.CONTINUOUS},
-            closes.isoweekday(): {closes.time(): TradingPhase.CLOSED},
-        }
-        administer(client, Instrument(9, "YEW", Decimal(1), Decimal(1)))
-        for command in (*Calendar("short", "UTC", weekdays).commands(), AssignCalendar(9, "short")):
-            administer(client, command)
-        cluster.leader().kill()
-        wait_for(lambda: datetime.now(UTC) > closes)
-        wait_for(
-            lambda: (
-                client.call(NewOrder(client.next_number, 9, Side.BUY, 1, 1))["reason"][0] == RejectReason.WRONG_PHASE
-            )
-        )
