@@ -5,10 +5,12 @@ import ssl
 import time
 from collections import Counter
 from concurrent.futures import Future, ThreadPoolExecutor, wait
+from contextlib import nullcontext, suppress
 from threading import Event
 from typing import Self
 
 from seriatim.engine import Side
+from seriatim.errors import SeriatimError
 from seriatim.tools.traders.base import Order, Trader
 from seriatim.tools.traders.http import HttpTrader
 from seriatim.tools.traders.retrying_http import RetryingHttpClient
@@ -29,7 +31,7 @@ def http_trader(port: int, tls: ssl.SSLContext | None = None) -> HttpTrader:
 
 class SteadyFlow:
     """Sends buy orders while the context lasts; `pause_s` limits the rate. Leaving it waits for one more order and all
-    that are in flight, and asserts that each was accepted once and none was cancelled.
+    that are in flight, and asserts that each was accepted once and none was cancelled or filled.
     """
 
     def __init__(self, trader: Trader, pause_s: float = 0.0) -> None:
@@ -59,11 +61,14 @@ class SteadyFlow:
                 self._stopped.set()
                 self._run.result(TIMEOUT_S)
                 assert Counter(self.accepted) == Counter(self.sent), self.trader.name
-                assert (self.trader.cancel_count, self.trader.notices) == (0, {}), self.trader.name
+                assert (self.trader.cancel_count, self.trader.fills, self.trader.notices) == (0, [], {}), (
+                    self.trader.name
+                )
         finally:
             self._aborted.set()
             wait([self._run], TIMEOUT_S)
-            self.trader.log_off()
+            with nullcontext() if error_type is None else suppress(SeriatimError):  # it would hide the first error
+                self.trader.log_off()
 
     def _trade(self) -> None:
         window = 1 if isinstance(self.trader, HttpTrader) else IN_FLIGHT

@@ -93,12 +93,13 @@ class HttpTrader(Trader):
 
     def _send_list(self, bodies: list[dict[str, object]], key: str | None) -> list[dict[str, Any]]:
         """Return the accepted orders. Each has a status of its own, which may call for repeating the whole list."""
+        deadline = time.monotonic() + self.client.retry_for_s
         while True:
             results = self.request("POST", "/orders", bodies, key)
             failed = next((result for result in results if result["status"] != HTTPStatus.CREATED), None)
             if failed is None:
                 return [result["order"] for result in results]
-            if key is None or failed["status"] not in self.client.retried:
+            if key is None or failed["status"] not in self.client.retried or time.monotonic() > deadline:
                 raise NodeFailed(f"{self.name}: an order was refused: {failed}")
             self.client.failures[failed["status"]] += 1
             time.sleep(RETRY_S)

@@ -43,14 +43,14 @@ class PythonTrader(Trader):
         try:
             super().catch_up()
         except VenueRestored as error:
-            self.log_off()
+            with suppress(SeriatimError):  # the restore may have left an order unacknowledged
+                self.log_off()
             self._on_restore(error.last_event)
             super().catch_up()
 
     def log_off(self) -> None:
-        with suppress(SeriatimError):  # an outage or a restore may have left orders unacknowledged
-            self._stack.close()
         self.sessions = ()
+        self._stack.close()
 
     def send(self, orders: Sequence[Order]) -> None:
         for order in orders:

@@ -51,7 +51,7 @@ class RetryingHttpClient:
         self._connections = cycle([connect(*address) for address in gateways])
         self._connection, self._is_new = next(self._connections), True
         self._headers, self._timeout_s = {"Authorization": f"Bearer {secret}"}, timeout_s
-        self.retried, self._retry_for_s = retried, retry_for_s
+        self.retried, self.retry_for_s = retried, retry_for_s
         self._keeps_alive, self._on_connected = keeps_alive, on_connected
         self.failures: Counter[int | str] = Counter()
         """The attempts that were repeated, by HTTP status or exception name."""
@@ -64,7 +64,7 @@ class RetryingHttpClient:
     def request(self, method: str, path: str, body: object = None, key: str | None = None) -> Reply:
         """Return the last attempt's response, or raise its OSError, HTTPException or, for invalid JSON, ValueError."""
         headers = self._headers | ({"Idempotency-Key": key} if key else {})
-        deadline, timeout_s = time.monotonic() + self._retry_for_s, self._timeout_s
+        deadline, timeout_s = time.monotonic() + self.retry_for_s, self._timeout_s
         while True:
             try:
                 reply = self._send(method, path, None if body is None else json.dumps(body), headers, timeout_s)

@@ -52,6 +52,7 @@ def main(
                 write_line(Line.SENT, number, time.monotonic_ns())
                 trader.send([random_order(rng)])
             trader.await_responses()
+            trader.fills.clear()  # they are in the record
             time.sleep(ORDER_INTERVAL_S)
     except NodeFailed as error:
         write_line(Line.REFUSED, str(error))
