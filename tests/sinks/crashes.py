@@ -23,13 +23,12 @@ from typing import Any
 import click
 
 from seriatim.client import administer
-from seriatim.engine import Side, TimeInForce
+from seriatim.engine import TimeInForce
 from seriatim.recorder.event_log import EventLog
 from seriatim.tools.drill.options import seed_or_random
 from seriatim.tools.network.switch import ALL_UDP
 from seriatim.tools.options.param_types import Integer
-from seriatim.tools.synthetic import MID_TICKS
-from seriatim.tools.traders.base import Order
+from seriatim.tools.traders.base import Order, order_near_mid
 from seriatim.tools.traders.http import HttpTrader
 from seriatim.tools.traders.retrying_http import OUTAGE, RetryingHttpClient
 from seriatim.venue.runtime.scratch import scratch_folder
@@ -109,10 +108,8 @@ class BatchFlow(threading.Thread):
         return len(self.executions)
 
     def _order(self) -> Order:
-        side, distance = self._random.choice((Side.BUY, Side.SELL)), self._random.randint(-3, 12)
-        price = MID_TICKS + (distance if side == Side.SELL else -distance)
         time_in_force = self._random.choice((*[TimeInForce.GOOD_TILL_CANCEL] * 3, TimeInForce.IMMEDIATE_OR_CANCEL))
-        return Order(side, self._random.randint(1, 100), price, time_in_force)
+        return order_near_mid(self._random, 12, time_in_force)
 
 
 def run_crash_test(folder: Path, seed: int, seconds: float) -> dict[str, Any]:

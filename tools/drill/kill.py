@@ -20,7 +20,7 @@ from seriatim.config import IPC
 from seriatim.journal.format.layout import scan
 from seriatim.journal.maintenance.backup import backup
 from seriatim.journal.storage.bounds import journal_start
-from seriatim.tools.drill.coverage import filled_segments, packed_blocks
+from seriatim.tools.drill.coverage import await_truncated, filled_segments, packed_blocks
 from seriatim.tools.drill.event_record import REPEATED_FLAG
 from seriatim.tools.drill.journal_checker import JournalHistory, check_events, read_history
 from seriatim.tools.drill.options import drill, drill_folder
@@ -32,7 +32,7 @@ from seriatim.tools.output import progress
 from seriatim.tools.synthetic import definition
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.node import UDP_INGRESS, SupervisedNode
-from seriatim.venue.supervisor.services import RecorderProcess, await_truncated
+from seriatim.venue.supervisor.services import RecorderProcess
 from seriatim.venue.supervisor.venue import SupervisedVenue
 
 EARLY_KILL_SHARE = 0.2

@@ -32,14 +32,14 @@ from seriatim.journal.storage.bounds import journal_start
 from seriatim.journal.storage.wal import PAGE_BYTES
 from seriatim.journal.writer import WALS_PER_SEGMENT
 from seriatim.sequencer.replica import Replica
-from seriatim.tools.drill.coverage import filled_segments, packed_blocks
+from seriatim.tools.drill.coverage import await_truncated, filled_segments, packed_blocks
 from seriatim.tools.drill.disk import Disk, DiskImage
 from seriatim.tools.drill.orders import noise, orders
 from seriatim.tools.drill.trace import Acknowledgements, RecordKind, TraceRecord, read_trace
 from seriatim.tools.synthetic import definition
 from seriatim.venue.runtime.scratch import remove_stale, scratch_folder
 from seriatim.venue.supervisor.node import SupervisedNode
-from seriatim.venue.supervisor.services import RecorderProcess, await_truncated
+from seriatim.venue.supervisor.services import RecorderProcess
 
 IMAGES_PREFIX = "seriatim-images-"
 TRACER_LIBRARY = "libseriatim_recorder.so"

@@ -1,5 +1,6 @@
 """The interface and the bookkeeping that the traders of all protocols share."""
 
+import random
 from abc import ABC, abstractmethod
 from collections import Counter
 from collections.abc import Callable, Hashable, Sequence
@@ -25,6 +26,12 @@ class Order(NamedTuple):
     @property
     def price_text(self) -> str:
         return f"{self.price / TICKS_PER_UNIT:.2f}"
+
+
+def order_near_mid(rng: random.Random, passive_ticks_max: int, time_in_force: TimeInForce) -> Order:
+    """An order of up to 100 lots, priced from 3 ticks through the mid price to `passive_ticks_max` behind it."""
+    side, distance = rng.choice((Side.BUY, Side.SELL)), rng.randint(-3, passive_ticks_max)
+    return Order(side, rng.randint(1, 100), MID_TICKS + (distance if side == Side.SELL else -distance), time_in_force)
 
 
 BARRIER = Order(Side.BUY, 1, MID_TICKS - 100, TimeInForce.IMMEDIATE_OR_CANCEL)

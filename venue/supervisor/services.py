@@ -1,15 +1,11 @@
 """Recorders, market data publishers and gateways in supervised child processes."""
 
-import time
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from seriatim.errors import NoAnswer
-from seriatim.journal.storage.bounds import journal_start
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.process import SupervisedProcess
 
-TRUNCATION_TIMEOUT_S = 90.0
 SMALL_LOG = "--segment-mib", "4", "--snapshot-every", "1"
 """A recorder's options for small segments and the most frequent snapshots."""
 
@@ -49,12 +45,3 @@ class GatewayProcess(SupervisedProcess):
         self.port = free_port() if host else 0
         listen = ("--listen", f"{host}:{self.port}") if host else ()
         super().__init__(("gateway", protocol, *listen, "--aeron-dir", aeron_dir, *options))
-
-
-def await_truncated(journal: Path, recorder: SupervisedProcess) -> None:
-    """Wait until the node has removed a journal segment. Raises NoAnswer on timeout."""
-    deadline = time.monotonic() + TRUNCATION_TIMEOUT_S
-    while journal_start(journal) == 1:
-        if time.monotonic() > deadline:
-            raise NoAnswer(f"nothing was truncated within {TRUNCATION_TIMEOUT_S} s: {recorder.log[-1]}")
-        time.sleep(0.05)

@@ -8,7 +8,7 @@ from seriatim.errors import Disconnected, NoAnswer
 from seriatim.gateways.fix.message import Message
 from tests.gateways.deployment import log_on
 from tests.gateways.model.choices import Choices
-from tests.gateways.model.fix_trader import ENVELOPE, ModelFixClient, PipeliningClient
+from tests.gateways.model.fix_client import ENVELOPE, ModelFixClient, PipeliningClient
 from tests.gateways.model.history import History, Mismatch
 from tests.waiting import TIMEOUT_S
 

@@ -13,9 +13,9 @@ from tests.gateways.fix_operator import fix_session
 from tests.gateways.model.book import TICK_SIZES, Book
 from tests.gateways.model.choices import Choices
 from tests.gateways.model.drop_copy import DropCopy
-from tests.gateways.model.fix_trader import ModelFixClient
+from tests.gateways.model.fix_client import ModelFixClient
 from tests.gateways.model.history import History, Mismatch
-from tests.gateways.model.http_trader import ModelHttpClient
+from tests.gateways.model.http_client import ModelHttpClient
 from tests.gateways.model.processes import DUPLICATE_ID, INSTRUMENT_IDS, Processes, define_instrument, running_venue
 
 FIX_VERSIONS = "FIX.4.2", "FIX.4.4", "FIX.5.0SP2"

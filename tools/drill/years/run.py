@@ -10,7 +10,7 @@ from itertools import islice
 from pathlib import Path
 from typing import Any
 
-from seriatim.engine import BustTrade, SetPhase, Side, TimeInForce, TradingPhase
+from seriatim.engine import BustTrade, SetPhase, TimeInForce, TradingPhase
 from seriatim.engine.state.limits import TRADES_RETAINED
 from seriatim.errors import NoAnswer, SeriatimError
 from seriatim.journal.storage.bounds import journal_start
@@ -22,7 +22,7 @@ from seriatim.tools.drill.years.measurements import Day, disk_mib, growing, grow
 from seriatim.tools.drill.years.oracle import History, JournalOracle
 from seriatim.tools.drill.years.venue import DrillVenue, run_command
 from seriatim.tools.synthetic import MID_TICKS, definition
-from seriatim.tools.traders.base import BARRIER, INSTRUMENT, SYMBOL, TIMEOUT_S, Order, Trader
+from seriatim.tools.traders.base import BARRIER, INSTRUMENT, SYMBOL, TIMEOUT_S, Order, Trader, order_near_mid
 from seriatim.tools.traders.fix import FixTrader
 from seriatim.tools.traders.python import new_order
 
@@ -147,10 +147,8 @@ class YearsDrill:
                 )
 
     def _random_order(self, *, is_good_till_cancel: bool) -> Order:
-        side, distance = self._random.choice((Side.BUY, Side.SELL)), self._random.randint(-3, 5)
-        price = MID_TICKS + (distance if side == Side.SELL else -distance)
         time_in_force = TimeInForce.GOOD_TILL_CANCEL if is_good_till_cancel else TimeInForce.DAY
-        return Order(side, self._random.randint(1, 100), price, time_in_force)
+        return order_near_mid(self._random, 5, time_in_force)
 
     def _bust_a_trade(self) -> None:
         """Bust one of the latest trades, which may be from before the incident or from an earlier day."""
