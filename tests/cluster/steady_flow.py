@@ -60,10 +60,9 @@ class SteadyFlow:
                 self.await_new_order()
                 self._stopped.set()
                 self._run.result(TIMEOUT_S)
-                assert Counter(self.accepted) == Counter(self.sent), self.trader.name
-                assert (self.trader.cancel_count, self.trader.fills, self.trader.notices) == (0, [], {}), (
-                    self.trader.name
-                )
+                trader = self.trader
+                assert Counter(self.accepted) == Counter(self.sent), trader.name
+                assert (trader.cancel_count, trader.fills, trader.notices) == (0, [], {}), trader.name
         finally:
             self._aborted.set()
             wait([self._run], TIMEOUT_S)

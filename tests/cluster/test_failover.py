@@ -9,12 +9,7 @@ import pytest
 from seriatim.client import Client, Link
 from seriatim.cluster.clients import client_config
 from seriatim.config import ClientConfig
-from seriatim.engine import (
-    CancelOn,
-    ConfigureSession,
-    DropCopy,
-    EventKind,
-)
+from seriatim.engine import CancelOn, ConfigureSession, DropCopy, EventKind
 from seriatim.journal.storage import sync_marker
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.journal.storage.sync_marker import is_in_sync
