@@ -142,6 +142,18 @@ def test_an_image_whose_publisher_has_gone_has_nothing_to_read(stream: Stream, p
     assert poll(image) == 0
 
 
+def test_a_stream_ends_once_it_is_read_although_a_slower_reader_keeps_its_image(aeron: Aeron, stream_id: int) -> None:
+    fast, _slow = (aeron.add_subscription(IPC, stream_id) for _ in range(2))
+    publication = aeron.add_exclusive_publication(IPC, stream_id)
+    image = wait_for(lambda: fast.image(publication.session_id))
+    offer_until_sent(lambda: publication.offer(b"last"))
+    publication.close()
+    assert not image.is_end_of_stream
+    assert collect(image, 1) == [b"last"]
+    wait_for(lambda: image.is_end_of_stream)
+    assert not image.is_closed
+
+
 @pytest.mark.parametrize("poll", POLLS)
 def test_a_closed_subscription_closes_its_images(stream: Stream, poll: Callable[[Image], int]) -> None:
     image, second_handle = stream.image(stream.one), stream.image(stream.one)

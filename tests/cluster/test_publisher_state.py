@@ -57,7 +57,7 @@ def store_truncated(members: Members, member: int) -> None:
     members.truncate(member, 21, 25)
 
 
-@pytest.mark.parametrize("snapshot_index", [None, 10, 30])
+@pytest.mark.parametrize("snapshot_index", [None, pytest.param(10, marks=pytest.mark.smoke), 30])
 def test_a_publisher_whose_journal_begins_at_a_snapshot_continues_the_feed_of_another(
     members: Members, snapshot_index: int | None
 ):

@@ -1,5 +1,6 @@
 """A node and its gateways reload keys and certificates, and all TLS ports accept the same client certificates."""
 
+import asyncio
 import json
 import signal
 import socket
@@ -11,6 +12,7 @@ from contextlib import ExitStack, closing, suppress
 from dataclasses import dataclass
 from http.client import HTTPSConnection
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 from websockets.exceptions import ConnectionClosed
@@ -33,7 +35,7 @@ from tests.bus.bus_help import SMALL_SEGMENTS, has_logged, instrument, popen
 from tests.command_line import output_of, run_main
 from tests.waiting import TIMEOUT_S, wait_for
 
-pytest.importorskip("grpc")
+grpc_credentials = pytest.importorskip("seriatim.gateways.grpc.credentials")
 
 NEW_KEY = "-newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes"
 LEAF = "-addext basicConstraints=critical,CA:FALSE"
@@ -220,6 +222,21 @@ def test_a_renewal_applies_to_all_ports_once_it_is_complete_and_its_expiry_is_re
     wait_for(lambda: all(end_ns in venue.metric(kind, "certificate expiry ns") for kind in venue.gateways))
     wait_for(lambda: all(has_logged(each, "expires soon", '"subject": "server"') for each in venue.gateways.values()))
     assert not has_logged(venue.gateways["http"], "expires soon", "firms.pem")
+
+
+def test_a_grpc_connection_from_before_a_reload_cannot_start_a_call_with_a_revoked_certificate(venue: Venue):
+    async def call(firm: str) -> None:
+        peer = {"x509_pem_cert": [(venue.folder / f"{firm}.pem").read_bytes()]}
+        async with credentials.while_trusted(SimpleNamespace(auth_context=lambda: peer)):
+            pass
+
+    server = {"certificate": venue.folder / "server.pem", "key": venue.folder / "server.key"}
+    credentials = grpc_credentials.ServerCredentials(Tls(**server, authorities=venue.folder / "firms.pem"))
+    asyncio.run(call("self_signed"))
+    credentials.reload(Tls(**server, authorities=venue.folder / "authority.pem"))
+    asyncio.run(call("version_1"))
+    with pytest.raises(grpc_credentials.CertificateRevoked):
+        asyncio.run(call("self_signed"))
 
 
 @pytest.mark.system

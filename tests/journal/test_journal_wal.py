@@ -15,7 +15,7 @@ from seriatim.journal.format.layout import WAL_INDEX_NAME, WAL_NAME, scan
 from seriatim.journal.maintenance.backup import backup
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.journal.storage.segment import Segment
-from seriatim.journal.storage.wal import PAGE_BYTES
+from seriatim.journal.storage.wal import OVERWRITTEN, PAGE_BYTES, read_wal
 from seriatim.tools.journal.inspect import journal_info
 from tests.files import open_files
 from tests.journal.journal_chain import (
@@ -252,6 +252,17 @@ def test_a_reader_misses_nothing_during_a_concurrent_checkpoint(folder: Path, mo
 
         monkeypatch.setattr(reader, "_find", find_then_checkpoint)
         assert [block.index for block in reader] == [1, 2, 3, 4, 5, 6]
+
+
+def test_a_block_that_has_changed_in_the_wal_is_not_delivered(folder: Path):
+    with wal_writer(folder) as writer:
+        block, wal = bytes(fill(writer, 1)[0].data), folder / WAL_NAME
+        assert read_wal(folder, 1, 1, len(block)) == (block, 1)
+        with wal.open("r+b", buffering=0) as file:
+            last_byte = file.read().index(block) + len(block) - 1
+            os.pwrite(file.fileno(), bytes([block[-1] ^ 1]), last_byte)
+            assert read_wal(folder, 1, 1, len(block)) == (OVERWRITTEN, 1)
+            os.pwrite(file.fileno(), block[-1:], last_byte)
 
 
 def test_a_reader_at_the_end_of_a_closed_journal_does_not_reopen_it_on_each_poll(folder: Path):

@@ -22,6 +22,7 @@ from seriatim.config import IPC, ClientConfig, RecorderConfig
 from seriatim.engine import BustTrade, EventKind, ReduceOrder, ReplaceOrder
 from seriatim.errors import FollowRefused, PositionGone
 from seriatim.journal import JournalReader
+from seriatim.journal.format.block import crc32c
 from seriatim.journal.format.layout import scan, segment_path, snapshot_path
 from seriatim.journal.maintenance.backup import backup
 from seriatim.recorder import Recorder
@@ -30,7 +31,7 @@ from seriatim.recorder.event_log import EventLog, examine
 from seriatim.recorder.event_log.checkpoints import payload_of, session_checkpoint
 from seriatim.recorder.event_log.layout import checkpoint_key, entry_of, segments
 from seriatim.recorder.event_log.reader import SEQ_MAX
-from seriatim.recorder.replay import service
+from seriatim.recorder.replay import checkpoint_source, service
 from seriatim.recorder.replay import session as replay_session
 from seriatim.recorder.venue_state import venue_state
 from seriatim.schemas import CancelOrder, Challenge, Roles, Side, decode
@@ -396,6 +397,22 @@ def test_a_recorder_serves_the_checkpoint_from_which_its_log_continues(
         assert query_checkpoint(config, BUSY, 1, pool) == query_checkpoint(config, UNNAMED, SEQ_MAX, pool) == (0, b"")
         segment_path(folder / "log", segments(folder / "log")[0]).unlink()
         assert query_checkpoint(config, BUSY, 1, pool) == min(stored(folder / "log", BUSY).items())
+
+
+def test_a_query_that_is_repeated_after_a_corrupt_chunk_returns_each_chunk_once(
+    tmp_path: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
+):
+    config, errors = config_of(aeron_dir), [0, 1]
+    monkeypatch.setattr(replay_session, "PIECE_ROWS", 1)
+    with running(tmp_path, aeron_dir), Client(config, name="own") as client:
+        for command in (instrument(), *map(order, range(1, 21))):
+            client.call(command)
+        client.poll()
+        wait_for(lambda: query_checkpoint(config, client.session, SEQ_MAX).last_event == client.last_event.number)
+        intact = query_checkpoint(config, client.session, SEQ_MAX)
+        monkeypatch.setattr(checkpoint_source, "crc32c", lambda *data: crc32c(*data) ^ (errors.pop(0) if errors else 0))
+        assert query_checkpoint(config, client.session, SEQ_MAX) == intact
+        assert errors == []
 
 
 def test_only_a_sessions_user_gets_its_checkpoint(tmp_path: Path, aeron_dir: str):

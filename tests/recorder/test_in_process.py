@@ -1,15 +1,23 @@
 """A recorder that runs inside the user's program."""
 
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
+from dataclasses import replace
 from pathlib import Path
+from threading import Event
 
 import pytest
 
 from seriatim import EventLog, Recorder, RecorderConfig
-from seriatim.errors import RecorderFailed
+from seriatim._transport.drivers import start_driver
+from seriatim.client._instruments import instruments
+from seriatim.config import IPC, ClientConfig
+from seriatim.errors import FollowRefused, RecorderFailed
 from seriatim.journal import verify
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.recorder.event_log import examine
 from tests.recorder.recorder_help import make_journal
+from tests.waiting import TIMEOUT_S, wait_for
 
 
 @pytest.fixture
@@ -26,6 +34,24 @@ def test_a_second_catch_up_records_what_the_journal_has_gained(config: RecorderC
         recorder.catch_up()
         with EventLog(config.log) as log:
             assert first_end < log.next_seq - 1 == journal_end(config.journal)
+
+
+def test_a_key_that_was_reloaded_without_a_driver_applies_once_there_is_one(tmp_path: Path):
+    config = RecorderConfig(journal=tmp_path / "journal", log=tmp_path / "log", aeron_dir=str(tmp_path / "driver"))
+    make_journal(config.journal, 100)
+    old, new, stopped = b"old" * 11, b"new" * 11, Event()
+    with ExitStack() as stack:
+        recorder = stack.enter_context(Recorder(replace(config, key=old)))
+        recorder.reload(replace(config, key=new))
+        stack.push(start_driver(config.aeron_dir))
+        stack.callback(recorder.close)
+        stack.enter_context(ThreadPoolExecutor(1)).submit(recorder.run, stopped.is_set)
+        stack.callback(stopped.set)
+        wait_for(lambda: recorder.is_serving)
+        client = ClientConfig(aeron_dir=config.aeron_dir, recorder=IPC, timeout_s=TIMEOUT_S)
+        assert len(instruments(replace(client, key=new))) == 1
+        with pytest.raises(FollowRefused):
+            instruments(replace(client, key=old))
 
 
 def test_a_recorder_that_is_not_open_refuses_to_work(config: RecorderConfig):

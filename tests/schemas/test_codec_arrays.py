@@ -47,8 +47,9 @@ def test_a_view_shares_the_memory_of_its_buffer() -> None:
 def test_a_view_requires_complete_frames_of_a_single_template() -> None:
     data = bytearray(orders(5).tobytes())
     data[43 * 3 + 2] = 11
-    with pytest.raises(CodecError, match=r"NewOrder\.header at byte 129"):
-        NewOrder.view(data)
+    for offset in (0, 43):
+        with pytest.raises(CodecError, match=r"NewOrder\.header at byte 129"):
+            NewOrder.view(data, offset)
     with pytest.raises(CodecError, match=r"Filled\.template_id at byte 0.* 10 .*NewOrder"):
         Filled.view(data)
     with pytest.raises(CodecError, match=r"6 frames .*43 bytes.* 215"):

@@ -9,6 +9,7 @@ import pytest
 
 from seriatim import engine
 from seriatim.client import Client
+from seriatim.client._commands import POLL_LIMIT_MAX
 from seriatim.engine import EventKind, NewOrder
 from seriatim.errors import (
     ConfigError,
@@ -277,6 +278,25 @@ def test_a_restarted_client_gets_the_fills_that_it_missed(seed: int):
         venue.check()
         assert client.poll()[["kind", "cl_ord_id"]].tolist() == [(EventKind.FILLED, number) for number in (1, 2, 3)]
         assert client.last_event.number == 7
+
+
+def test_a_long_catch_up_across_a_restart_reports_no_lost_events():
+    with SimulatedVenue(faults=(), durability="relaxed") as venue:
+        with venue.client() as maker:
+            maker.call(TERMS)
+            for cl_ord_id in range(1, 41):
+                maker.call(order(cl_ord_id))
+            maker.poll()
+        venue.restart()
+        venue.client().call(NewOrder(1, 9, Side.SELL, 5 * 40, 100))
+        client = venue.client(session=maker.session, last_event=maker.last_event)
+        assert venue.check().epoch == 2
+        assert client.poll()[["kind", "cl_ord_id"]].tolist() == [(EventKind.FILLED, n) for n in range(1, 41)]
+
+
+def test_the_largest_valid_numbers_are_accepted():
+    with quiet_venue() as venue:
+        assert len(venue.client(instance=2**64 - 1).poll(POLL_LIMIT_MAX)) == 0
 
 
 @pytest.mark.system

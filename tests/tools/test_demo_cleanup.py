@@ -12,7 +12,6 @@ from urllib.request import urlopen
 import pytest
 
 from seriatim.venue.runtime.readiness import PIPE_VARIABLE
-from seriatim.venue.runtime.scratch import LOCK, scratch_folder
 from tests.command_line import SERIATIM
 from tests.tools.processes import children, driver_folders
 from tests.waiting import TIMEOUT_S, wait_for
@@ -114,15 +113,3 @@ def test_a_killed_demos_processes_and_files_are_cleaned_up(temp: Path, tmp_path:
     wait_for(lambda: not any(Path(f"/proc/{pid}").exists() for pid in pids))
     assert driver_folders(process.pid) == []
     assert list(temp.iterdir()) == []
-
-
-def test_a_stale_scratch_directory_is_removed_by_the_next_run(temp: Path):
-    stale, results = temp / "seriatim-demo-left", temp / "seriatim-demo-results"
-    stale.mkdir()
-    (stale / LOCK).touch()
-    results.mkdir()
-    with scratch_folder("seriatim-demo-") as first:
-        assert set(temp.iterdir()) == {first, results}, "a user's directory with the same prefix must stay"
-        with scratch_folder("seriatim-demo-") as second:
-            assert set(temp.iterdir()) == {first, second, results}
-    assert list(temp.iterdir()) == [results]

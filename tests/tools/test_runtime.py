@@ -7,7 +7,7 @@ import pytest
 
 from seriatim._common.log import Log
 from seriatim.venue.runtime.readiness import notify_ready, notifying
-from seriatim.venue.runtime.scratch import scratch_folder
+from seriatim.venue.runtime.scratch import LOCK, scratch_folder
 from tests.waiting import wait_for
 
 
@@ -16,6 +16,18 @@ def test_a_scratch_directory_is_removed_although_its_removal_is_interrupted(tmp_
     with pytest.raises(KeyboardInterrupt), interrupted, scratch_folder("scratch-", tmp_path) as folder:
         (folder / "journal").touch()
     wait_for(lambda: not folder.exists())
+
+
+def test_a_stale_scratch_directory_is_removed_by_the_next_run(tmp_path: Path):
+    stale, results = tmp_path / "seriatim-demo-left", tmp_path / "seriatim-demo-results"
+    stale.mkdir()
+    (stale / LOCK).touch()
+    results.mkdir()
+    with scratch_folder("seriatim-demo-", tmp_path) as first:
+        assert set(tmp_path.iterdir()) == {first, results}, "a user's directory with the same prefix must stay"
+        with scratch_folder("seriatim-demo-", tmp_path) as second:
+            assert set(tmp_path.iterdir()) == {first, second, results}
+    assert list(tmp_path.iterdir()) == [results]
 
 
 def test_a_missing_notify_socket_is_only_a_warning(monkeypatch: pytest.MonkeyPatch):

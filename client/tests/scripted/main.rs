@@ -412,6 +412,21 @@ fn a_drop_copy_with_the_same_command_number_is_not_mistaken_for_the_response() {
 }
 
 #[test]
+fn other_events_do_not_prolong_the_wait_for_an_outcome() {
+    let mut script = Script::new(Config::default());
+    let wire = script.accept(NODE, None);
+    let slot = script.log_on(&wire, 1, 0, None);
+    let reservation = script.link.reserve_outcome(slot, 1);
+    let mut wait = Wait::new(Goal::Outcome(slot, reservation), SECOND_NS, script.now_ns);
+    let error = (0..11).find_map(|_| {
+        script.run(100);
+        wire.borrow_mut().responses.push_back(cancelled(1, 0));
+        wait.check(&mut script.link, script.now_ns).err()
+    });
+    assert!(matches!(error, Some(Error::OutcomeUnknown { .. })), "{error:?}");
+}
+
+#[test]
 fn a_program_that_works_through_a_backlog_does_not_make_its_link_miss_heartbeats() {
     let mut script = Script::new(Config { is_shared: true, ..Config::default() });
     let wire = script.accept(NODE, None);

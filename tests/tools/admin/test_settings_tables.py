@@ -1,6 +1,7 @@
 """The tables of `seriatim admin show` fit the largest possible values into 80 columns without truncation."""
 
 import re
+from dataclasses import replace
 from decimal import Decimal
 from io import StringIO
 
@@ -24,6 +25,7 @@ from seriatim.engine import (
     TradingPhase,
 )
 from seriatim.engine.open_orders import LiveOrders
+from seriatim.engine.settings import UserSettings
 from seriatim.engine.state import limits
 from seriatim.schemas import Roles
 from seriatim.sequencer.settings import SessionSettings, VenueSettings
@@ -100,6 +102,14 @@ def test_an_instrument_stays_on_one_line_however_long_its_symbol(halted: bool):
     assert max(map(len, text.splitlines())) <= 80
     assert text.count(f"{number} {symbol}") == 3 + halted  # rules, schedule, position
     assert len(re.findall(f"{number} +{symbol} +closing-auction", text)) == 2  # instrument or halt, schedule
+
+
+def test_a_tenant_keeps_its_label_when_its_first_session_has_expired():
+    expired = SessionSettings(1, "gateway", Roles.TRADE, logged_on=False, over=True, copies_of=())
+    sessions = expired, replace(expired, id=2, over=False, tenant="DESK")
+    tenant = UserSettings("gateway 1f", False, False, False, False, tenant_of="gateway", sessions=(1, 2))
+    settings = VenueSettings(1, 1, sessions, replace(Engine().settings(), users=(tenant,)))
+    assert str(OwnerNames(settings).of(tenant.name)) == "DESK (gateway)"
 
 
 def test_the_limits_table_is_capped():
