@@ -74,7 +74,6 @@ def test_every_channel_round_trips_through_its_uri(channel: Channel) -> None:
     assert parsed.parameters == channel.parameters
 
 
-@pytest.mark.system
 @given(st.text())
 def test_any_text_is_a_channel_or_a_configuration_error(text: str) -> None:
     for uri in (text, "aeron:udp?" + text, "aeron:udp?endpoint=" + text):

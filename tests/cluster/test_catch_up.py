@@ -358,7 +358,6 @@ def test_blocks_that_no_member_has_are_replaced_by_a_snapshot(
     members.assert_recovers(first_index)
 
 
-@pytest.mark.system
 def test_claims_follow_the_peers_and_are_alive_only_while_they_are_connected(members: Members):
     service = members.serve(1)
 
@@ -481,7 +480,6 @@ def test_a_catch_up_waits_for_a_restarting_source_before_it_uses_a_snapshot(
     members.assert_recovers()
 
 
-@pytest.mark.system
 def test_a_current_members_address_is_kept_if_an_outdated_file_lacks_it(members: Members):
     """`service.cluster` supplies the addresses for replication, failure detection, catch-up and repair."""
     service, original = members.serve(1), members.file.read_text()

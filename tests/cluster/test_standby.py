@@ -140,7 +140,6 @@ def test_a_standby_leaves_a_member_that_responds_but_is_cut_off(members: Members
     members.assert_recovers()
 
 
-@pytest.mark.system
 def test_a_standby_shows_its_source_before_it_has_caught_up(members: Members, monkeypatch: pytest.MonkeyPatch):
     shown, blocks = threading.Event(), Source.blocks
     monkeypatch.setattr(Source, "blocks", lambda source, first: shown.wait() and blocks(source, first))

@@ -147,7 +147,6 @@ def test_historical_statistics_match_the_public_feed(name: str, tmp_path: Path):
     check_statistics(source, tmp_path / "key", range(source.last_seq, 0, -1 - source.last_seq // 5))
 
 
-@pytest.mark.system
 def test_the_volume_of_a_moment_is_that_of_its_trading_day_without_busts(tmp_path: Path):
     def trade(lots: int) -> list[tuple[int, NewOrder]]:
         return [(2, NewOrder(lots, OAK.id, Side.SELL, lots, 100)), (4, NewOrder(lots, OAK.id, Side.BUY, lots, 100))]

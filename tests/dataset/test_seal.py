@@ -141,7 +141,6 @@ def test_an_added_override_or_a_changed_schema_breaks_the_seal():
     assert tuple(problems()) == expected
 
 
-@pytest.mark.system
 def test_a_seal_holds_for_a_grown_journal_a_backup_and_another_members_copy():
     backup(JOURNAL, Path("backup"))
     with Meta(JOURNAL) as meta:
@@ -278,7 +277,6 @@ def tree_hash(leaves: list[bytes]) -> bytes:
     return hashlib.sha256(b"\1" + tree_hash(leaves[:split]) + tree_hash(leaves[split:])).digest()
 
 
-@pytest.mark.system
 @pytest.mark.parametrize("name", NAMES)
 def test_the_merkle_root_of_each_released_journal_follows_rfc_9162(name: str, tmp_path: Path):
     journal = unpacked(name, tmp_path)
@@ -307,7 +305,6 @@ def test_the_golden_seal_is_reproduced_and_holds_without_the_operators_key(tmp_p
     assert problems(folder=journal, seal=golden) == [f"the override that skips seq {seq} was changed"]
 
 
-@pytest.mark.system
 @needs_openssl
 def test_openssl_checks_the_signature_as_the_manual_says():
     page = (Path(__file__).parents[2] / "docs/internals/seal-format.md").read_text()

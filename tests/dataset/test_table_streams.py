@@ -169,7 +169,6 @@ def test_a_program_exits_with_scans_unfinished(folder: Path):
     assert (result.returncode, result.stdout, result.stderr) == (0, "1 True\n", "")
 
 
-@pytest.mark.system
 def test_without_pyarrow_the_error_names_the_extra(folder: Path):
     program = "import sys, seriatim; sys.modules['pyarrow'] = None; seriatim.open_journal(sys.argv[1]).trades"
     result = subprocess.run(

@@ -34,7 +34,6 @@ def engine_with_timers() -> Engine:
     return engine
 
 
-@pytest.mark.system
 @pytest.mark.parametrize("capacity", [None, 1, 7])
 def test_each_row_executes_at_its_time_after_the_work_due_by_then(capacity):
     flow = random_flow(seed=4, count=1_500)

@@ -15,8 +15,6 @@ from tests.gateways.deployment import SELL, order, request
 from tests.gateways.market_venue import MarketVenue, market
 from tests.waiting import TIMEOUT_S, wait_for
 
-pytestmark = pytest.mark.system
-
 TRADES_REQUEST = [(262, "trades"), (263, 1), (264, 0), (265, 1), (267, 1), (269, 2), (146, 1), (55, "OAK")]
 IDS = map(str, count())
 
@@ -43,6 +41,7 @@ def trade(venue: MarketVenue, desk: FixClient, symbol: str, quantity: int, price
     assert (fill[55], Decimal(fill[31]), int(fill[32])) == (symbol, Decimal(price), quantity)
 
 
+@pytest.mark.system
 def test_clients_trade_through_a_new_tick_size_a_rename_and_a_delisting(venue: MarketVenue):
     port = free_port()
     with (

@@ -189,7 +189,6 @@ def test_a_certificate_is_accepted_on_all_ports_or_on_none(venue: Venue, firm: s
     assert set(venue.shown_certificates(firm)) == set(venue.ports if firm in ACCEPTED else ())
 
 
-@pytest.mark.system
 def test_a_native_port_sends_close_notify_and_no_session_ticket(venue: Venue):
     """A ticket can make a client with a reader thread lose its first request."""
     plain = socket.create_connection(("127.0.0.1", venue.ports["http market"]), TIMEOUT_S)

@@ -31,8 +31,6 @@ from tests.gateways.http_venue import KEYS, HttpClient
 from tests.refusals import has_reason
 from tests.waiting import TIMEOUT_S, wait_for
 
-pytestmark = pytest.mark.system
-
 ROLES = {
     "gateway": '["gateway", "trade", "administer"]',
     "firm": '["trade", "observe"]',
@@ -150,6 +148,7 @@ def test_an_http_key_cannot_administer_without_the_role(exchange: Exchange):
     assert exchange.web.order("buy", 1, "1.00").status == 201
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("who", ["slow", "few"], ids=["with a user", "without a user"])
 def test_an_http_key_administers_with_the_role(exchange: Exchange, who: str):
     web = exchange.web
@@ -207,6 +206,7 @@ def fix_status(client: FixClient, fields: dict[int, object]) -> str:
     return client.receive(TIMEOUT_S)[39]
 
 
+@pytest.mark.system
 def test_a_kill_cancels_on_every_route_and_holds_for_a_new_desk_until_it_is_released(exchange: Exchange):
     with exchange.client("firm") as direct, exchange.fix("FIRM") as fix:
         administer(direct, NewOrder(1, 1, Side.BUY, 1, 100))
@@ -224,6 +224,7 @@ def test_a_kill_cancels_on_every_route_and_holds_for_a_new_desk_until_it_is_rele
         assert fix_status(desk, order("released", 1, 1, "1.00")) == "0"
 
 
+@pytest.mark.system
 def test_disabling_ends_and_refuses_logons_on_every_route_and_leaves_others_alone(exchange: Exchange):
     web, fix, direct = exchange.web, exchange.fix("FIRM"), exchange.client("firm")
     target = {"channel": IPC, "aeron_dir": direct.config.aeron_dir, "user": "firm", "key": direct.config.key}
@@ -290,6 +291,7 @@ def test_fix_firms_without_a_user_are_separate_tenants_and_the_desks_of_one_firm
         assert second_desk.receive(TIMEOUT_S)[39] == "4"
 
 
+@pytest.mark.system
 def test_removed_users_are_always_refused_and_unlisted_users_only_if_configured(tmp_path: Path):
     keys = key("gone", "alice", "gone"), key("unlisted", "bob", "nobody"), key("own", "slow")
     with running_exchange(tmp_path, *keys) as exchange:
@@ -310,6 +312,7 @@ def test_removed_users_are_always_refused_and_unlisted_users_only_if_configured(
         assert web.order("buy", 1, "1.00", who="slow").status == 201
 
 
+@pytest.mark.system
 def test_a_key_keeps_its_orders_over_an_upgrade_and_a_rename_and_orders_without_a_key_are_reported(tmp_path: Path):
     with running_exchange(tmp_path, key("old", "alice"), node_options=("--logic-version", "6")) as exchange:
         web = exchange.web

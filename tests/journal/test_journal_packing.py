@@ -337,7 +337,6 @@ def test_blocks_are_packed_in_the_journals_format(folder: Path, newest: int):
     assert (values(folder)[0][88] == 0) == (newest == 3)
 
 
-@pytest.mark.system
 def test_a_backup_grows_for_blocks_that_the_newer_format_packs_worse(folder: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr("seriatim.journal.writer.NEWEST_FORMAT", 2)
     upper_halves = [struct.pack("<4xI", number) * 1_000 for number in range(100)]

@@ -227,7 +227,6 @@ def test_a_journal_on_a_read_only_file_system_can_be_read_and_not_written(folder
     assert f"cannot write to {folder}" in output
 
 
-@pytest.mark.system
 def test_readers_that_were_killed_do_not_use_up_the_reader_slots(folder: Path):
     code = (
         "import os, sys, pathlib, seriatim.journal as j\n"

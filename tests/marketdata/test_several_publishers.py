@@ -126,7 +126,6 @@ def test_a_gap_is_kept_while_no_publisher_is_live(publishers: list[Publisher], j
         assert numbers == list(range(first_missing, publishers[1].next_number))
 
 
-@pytest.mark.system
 def test_snapshots_and_bars_come_from_the_publisher_that_works(publishers: list[Publisher], aeron_dir: str):
     refused = PublisherChannels(f"aeron:udp?endpoint=127.0.0.1:{free_port()}|interface=127.0.0.1/99")
     with pytest.raises(ConfigError, match="cannot be received"):

@@ -331,7 +331,6 @@ def test_a_snapshot_without_a_ledger_is_completed_from_the_journal_or_the_log(
         assert newest_snapshot(folder / "journal") == newest_snapshot(history / "journal")
 
 
-@pytest.mark.system
 def test_retention_spares_the_log_until_a_snapshot_holds_the_ledger(folder: Path):
     remove_ledgers(folder / "journal")
     remove_segments(folder / "journal", 2)

@@ -64,7 +64,6 @@ def test_a_recorder_that_is_not_open_refuses_to_work(config: RecorderConfig):
         recorder.do_work()
 
 
-@pytest.mark.system
 def test_the_checks_of_journal_and_event_log_accept_a_path_as_text(recorded: Path):
     assert verify(str(recorded / "journal")).is_intact
     assert examine(str(recorded / "log")) == examine(recorded / "log") != []

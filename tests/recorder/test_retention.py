@@ -110,7 +110,6 @@ def test_a_log_is_truncated_when_either_limit_is_reached_and_is_not_rebuilt_on_r
     assert truncate(venue_folder / "journal", log).removed  # although the log has lost these events
 
 
-@pytest.mark.system
 def test_the_public_log_has_the_same_policy(venue_folder: Path):
     with short_segments(3_000), Publisher(PublisherConfig(**settings(venue_folder))) as publisher:
         publisher.catch_up()
@@ -188,7 +187,6 @@ def test_top_and_the_metrics_name_the_holders(venue_folder: Path):
     assert activity.sample()["retention"] == {}
 
 
-@pytest.mark.system
 def test_a_reader_notices_segments_that_are_removed_after_its_scan(venue_folder: Path, monkeypatch: pytest.MonkeyPatch):
     first_seqs = record(venue_folder)
     with EventLog(venue_folder / "small") as events:
@@ -257,7 +255,6 @@ def test_archived_segments_are_set_aside_when_another_log_replaces_them(venue_fo
     assert np.array_equal(logged(archive), events[events["seq"] < segments(other)[1]])
 
 
-@pytest.mark.system
 def test_a_journal_is_truncated_by_age_and_its_archive_has_a_snapshot_per_segment(venue_folder: Path):
     journal, archive = venue_folder / "journal", venue_folder / "archive"
     first_indices = scan(journal).segments
@@ -298,7 +295,6 @@ def test_an_archive_that_another_process_writes_to_is_reported(venue_folder: Pat
     assert list(usage["held_bytes"]) == ["error"]
 
 
-@pytest.mark.system
 def test_a_restore_can_leave_out_the_beginning_of_its_backup(venue_folder: Path):
     journal, copy = venue_folder / "journal", venue_folder / "copy"
     backup(journal, copy)

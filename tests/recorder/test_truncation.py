@@ -193,7 +193,6 @@ def test_a_manual_truncation_leaves_no_gap_in_a_running_nodes_archive(venue_fold
     assert truncate(journal, log).removed
 
 
-@pytest.mark.system
 def test_nothing_is_removed_before_it_is_archived(venue_folder: Path, monkeypatch: pytest.MonkeyPatch):
     journal, archive = venue_folder / "journal", venue_folder / "archive"
     segments = scan(journal).segments

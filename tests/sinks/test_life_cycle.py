@@ -87,7 +87,6 @@ def test_redis_moves_positions_to_the_new_symbols(log: Path):
                 assert client.hgetall(redis.POSITIONS) == {"2/ASH": "3", "4/ASH": "-3", "2/ELM": "0.5", "4/ELM": "-0.5"}
 
 
-@pytest.mark.system
 def test_postgres_keeps_old_prices_and_links_the_ids(log: Path, postgres: PostgresServer):
     with PostgresStore(postgres.database("amended"), "a journal") as store:
         export(store, log, 1)

@@ -68,7 +68,6 @@ def over_days(events: Events, days: int) -> Events:
     return Events(rows, events.listings)
 
 
-@pytest.mark.system
 def test_files_never_change_or_disappear(log: Path, tmp_path: Path):
     """A pyarrow dataset caches its files' footers. Each batch defines an instrument, and three days pass."""
     events = over_days(events_of(log), 3)
@@ -120,7 +119,6 @@ def test_finished_days_are_merged_into_one_file_per_instrument(
     assert not os.listdir(tmp_path / "staged")
 
 
-@pytest.mark.system
 def test_a_crash_during_a_merge_changes_nothing(log: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     with ParquetStore(tmp_path, "a journal") as store:
         for part in split_batches(over_days(events_of(log), 2), 4):
@@ -140,7 +138,6 @@ def test_a_crash_during_a_merge_changes_nothing(log: Path, tmp_path: Path, monke
     assert len(files_in(tmp_path)) < len(before)
 
 
-@pytest.mark.system
 @pytest.mark.parametrize("batches", [1, 3])
 def test_a_bust_corrects_the_day_of_its_trade(log: Path, tmp_path: Path, batches: int):
     """All trades of two days are busted over the next two days."""
@@ -277,7 +274,6 @@ def test_decimals_must_fit_the_prices_and_cannot_change(log: Path, tmp_path: Pat
         write(log, store)
 
 
-@pytest.mark.system
 def test_a_directory_created_without_stop_prices_keeps_its_schema(log: Path, tmp_path: Path):
     store, new = ParquetReader(tmp_path / "tables"), ParquetReader(tmp_path / "new")
     ParquetStore(store.folder, "a journal").close()

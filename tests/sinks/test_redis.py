@@ -29,7 +29,6 @@ def open_store(address: str) -> RedisStore:
     return RedisStore(address, "a journal")
 
 
-@pytest.mark.system
 def test_an_entry_has_enum_names_and_exact_prices(log: Path):
     with RedisServer() as server:
         store = RedisReader(server, 0)
@@ -43,7 +42,6 @@ def test_an_entry_has_enum_names_and_exact_prices(log: Path):
         assert trade["time"].endswith("Z")
 
 
-@pytest.mark.system
 def test_keep_trims_the_streams(log: Path):
     with RedisServer() as server:
         store = RedisReader(server, 0)
@@ -78,7 +76,6 @@ def test_the_order_hashes_do_not_depend_on_the_batches(log: Path):
         assert hashes_after(15) == hashes_after(1) != {}
 
 
-@pytest.mark.system
 def test_order_hashes_from_an_older_sink_stay_without_quantity_and_filled(log: Path):
     first, second = split_batches(events_of(log), 2)
     with RedisServer() as server:
@@ -118,7 +115,6 @@ def test_the_password_comes_from_the_address_or_the_environment(monkeypatch: pyt
         open_store(server.address).close()
 
 
-@pytest.mark.system
 def test_tls_requires_a_trusted_certificate(tmp_path: Path):
     self_signed(tmp_path, "redis")
     files = ("--tls-cert-file", f"{tmp_path}/redis.pem", "--tls-key-file", f"{tmp_path}/redis.key")
@@ -134,7 +130,6 @@ def test_a_server_that_evicts_keys_is_refused():
         open_store(server.address)
 
 
-@pytest.mark.system
 def test_streams_without_a_checkpoint_are_refused(log: Path):
     with RedisServer() as server:
         store = RedisReader(server, 0)

@@ -84,7 +84,6 @@ def test_a_key_of_another_type_stops_the_whole_batch(log: Path, server: RedisSer
         client.flushdb()
 
 
-@pytest.mark.system
 def test_readers_may_create_groups_first_and_delete_entries(
     log: Path, server: RedisServer, monkeypatch: pytest.MonkeyPatch
 ):
@@ -132,7 +131,6 @@ def test_batches_shrink_when_memory_is_short(log: Path, server: RedisServer, mon
     assert reader.contents() == expected_contents(log)
 
 
-@pytest.mark.system
 def test_a_smaller_keep_frees_a_server_that_is_out_of_memory(log: Path, server: RedisServer):
     reader = RedisReader(server, 0)
     write(log, reader)
@@ -142,7 +140,6 @@ def test_a_smaller_keep_frees_a_server_that_is_out_of_memory(log: Path, server: 
     assert reader.redis.xlen("{seriatim}:orders") < 200
 
 
-@pytest.mark.system
 def test_a_user_needs_no_dangerous_commands(log: Path, server: RedisServer, monkeypatch: pytest.MonkeyPatch):
     reader = RedisReader(server, 0)
     reader.redis.execute_command("ACL SETUSER sink on >secret ~{seriatim}:* +@all -@dangerous")

@@ -195,7 +195,6 @@ def test_executions_of_omitted_orders_are_not_blamed_on_the_engine(tmp_path: Pat
     assert lobster.caveat(4_067, 12) == ""  # a file of 50 levels: orders older than the day
 
 
-@pytest.mark.system
 def test_the_command_reports_the_error_in_one_line(tmp_path: Path):
     path = tmp_path / "orders.csv"
     path.write_text("34200.1,1,7,10,-100,1\n")

@@ -96,7 +96,6 @@ def test_a_run_with_100_clients_passes_and_101_are_refused():
     assert "0<=x<=100" in refused.output
 
 
-@pytest.mark.system
 def test_an_out_of_range_last_seed_is_refused_before_the_first_one_runs():
     last = 2**64 - 1
     assert sim("--seed", last, "--steps", 10, "--durability", "fsync")["failures"] == 0

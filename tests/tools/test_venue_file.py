@@ -132,7 +132,6 @@ def test_a_misspelt_user_is_reported(folder: Path):
     assert [entry["user"] for entry in logs] == ["Alice"]
 
 
-@pytest.mark.system
 def test_an_edited_table_amends_an_instrument_but_a_stale_table_reverts_nothing():
     first, second = (InstrumentEntry("OAK", Decimal(tick), Decimal(1), "") for tick in ("0.01", "0.05"))
 

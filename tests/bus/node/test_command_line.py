@@ -106,7 +106,6 @@ def test_listing_the_commands_imports_none_of_them():
     }
 
 
-@pytest.mark.system
 def test_help_and_version_work_in_a_subprocess():
     help_run, version = run_subprocess("--help"), run_subprocess("--version")
     assert (help_run.returncode, version.returncode) == (0, 0)

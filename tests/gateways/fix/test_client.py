@@ -55,7 +55,6 @@ def reports(client: FixClient, count: int) -> list[tuple[str, str]]:
     return [(message[11], message[39]) for message in received]
 
 
-@pytest.mark.system
 @pytest.mark.parametrize("version", ["FIX.4.2", "FIX.4.4", "FIX.5.0SP2"])
 def test_orders_get_reports_in_each_version(port: int, version: str):
     with LongTimeoutClient("localhost", port, version=version, **COMP_IDS) as client:
@@ -73,7 +72,6 @@ def test_missed_messages_arrive_once_and_in_order(port: int):
     client.log_out()
 
 
-@pytest.mark.system
 @pytest.mark.parametrize(("resends", "resent"), [(False, []), (True, [("FORGET", "0")])])
 def test_orders_from_an_earlier_logon_are_resent_only_with_the_resend_option(
     port: int, resends: bool, resent: list[tuple[str, str]]
@@ -180,7 +178,6 @@ def certificate(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return path
 
 
-@pytest.mark.system
 def test_tls_connections_verify_the_server_certificate(tmp_path: Path, library: Path, certificate: Path):
     files = {"ServerCertificateFile": certificate, "ServerCertificateKeyFile": certificate}
     with acceptor(tmp_path, library, **files) as (port, _):

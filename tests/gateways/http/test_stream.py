@@ -16,8 +16,6 @@ from tests.gateways.http_venue import KEYS, HttpClient
 from tests.gateways.market_venue import open_socket
 from tests.waiting import TIMEOUT_S
 
-pytestmark = pytest.mark.system
-
 
 def stream(
     web: HttpClient, query: str = "", who: str = "alice", buffer_bytes: int = 0
@@ -73,6 +71,7 @@ def test_an_unknown_parameter_is_refused(web: HttpClient):
         receive(client)
 
 
+@pytest.mark.system
 def test_a_client_reconnects_after_a_crash_of_the_gateway_and_misses_nothing(http: Deployment, web: HttpClient):
     web.order("buy", 5, "50.00")
     with stream(web) as client:
@@ -98,6 +97,7 @@ def test_a_parameter_that_the_stream_would_ignore_is_refused(web: HttpClient, qu
             receive(client)
 
 
+@pytest.mark.system
 def test_a_slow_consumer_is_asked_to_reconnect_and_blocks_no_other_client(web: HttpClient):
     order = {"instrument": "OAK", "side": "buy", "quantity": 1, "price": "40.00", "time_in_force": "ioc"}
     with stream(web, buffer_bytes=1 << 16) as slow_consumer:  # its library reads a few messages ahead, and no more
@@ -113,6 +113,7 @@ def test_a_slow_consumer_is_asked_to_reconnect_and_blocks_no_other_client(web: H
         assert closed.value.rcvd.code == 1013
 
 
+@pytest.mark.system
 def test_a_stream_is_closed_if_an_instrument_lookup_fails(http: Deployment, web: HttpClient):
     http.define(2, "ELM")
     with Client(ClientConfig(aeron_dir=http.aeron_dir), name="http few", tenant="http few") as elsewhere:

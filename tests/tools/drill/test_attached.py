@@ -86,7 +86,6 @@ def test_the_report_shows_the_faults_the_terms_and_the_counts_in_a_browser(tmp_p
         assert (browser.run("performance.getEntriesByType('resource').length"), browser.problems) == (0, [])
 
 
-@pytest.mark.system
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
