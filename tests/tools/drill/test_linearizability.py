@@ -54,6 +54,7 @@ def checker(tmp_path_factory: pytest.TempPathFactory) -> Path:
     return build_checker(tmp_path_factory.mktemp("checker"))
 
 
+@pytest.mark.system
 def test_the_checker_finds_the_order_of_concurrent_commands_by_itself(checker: Path):
     operations, fills = history(**{name: {"call_ns": 0, "return_ns": 99} for name in STEPS})
     assert check_parts(checker, ClientHistory(operations[::-1], fills)) == ("yes", 5)
@@ -75,17 +76,20 @@ VIOLATIONS = {
 }
 
 
+@pytest.mark.system
 @pytest.mark.parametrize("ends", [[5], [1, 2, 3, 4, 5]], ids=["whole", "in parts"])
 @pytest.mark.parametrize("violation", VIOLATIONS)
 def test_a_history_that_no_single_venue_could_produce_fails(checker: Path, violation: str, ends: list[int]):
     assert check_parts(checker, VIOLATIONS[violation], ends)[0] == "no"
 
 
+@pytest.mark.system
 def test_a_planted_fault_counts_as_found_only_if_the_checker_rejects_it(checker: Path):
     assert finds_forgotten_order(checker, history(), after_ns=0)
     assert not finds_forgotten_order(checker, history(), after_ns=99), "there is no cancel to change"
 
 
+@pytest.mark.system
 def test_a_search_that_would_take_too_long_is_undecided(checker: Path):
     operations = np.zeros(40, OPERATION)  # concurrent invalid commands, of which one is not rejected
     operations["session"], operations["number"], operations["return_ns"] = np.arange(40), 1, 9
