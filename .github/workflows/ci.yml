@@ -36,7 +36,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        target: [test-system, soak PROFILE=release]
+        target: [test-system, soak]
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-python@v6
