@@ -69,7 +69,9 @@ impl Servers {
 
     /// Like [`Servers::node`], but only once the node has nothing left to do.
     pub fn settled_node(&self) -> Option<&Node<Outbound>> {
-        self.node().filter(|node| node.is_finished() && !node.sequencer.is_work_due())
+        self.node().filter(|node| {
+            node.is_finished() && !node.sequencer.is_work_due() && !node.sequencer.has_status_to_enforce()
+        })
     }
 
     /// Describes the state of the machines.

@@ -32,6 +32,14 @@ fn a_run_does_not_end_before_clients_notice_a_crash() {
     assert_eq!(violation, None);
 }
 
+/// The node ends the logon in the duty cycle after the one that executes the command.
+#[test]
+fn a_run_does_not_end_before_a_disabled_user_is_logged_off() {
+    for seed in [1_900_453_673, 1_900_454_576] {
+        assert_eq!(run(config(seed), 5_000).1, None, "seed {seed}");
+    }
+}
+
 fn assert_cluster_passes(seeds: &[u64]) {
     for seed in seeds {
         assert_eq!(run(WorldConfig::standard(3, *seed), 10_000).1, None, "seed {seed}");

@@ -121,11 +121,17 @@ impl Sequencer {
         status.disabled || (status.listed || status.removed) && !self.access.listed.contains(name)
     }
 
+    /// Returns true if a user's status has changed, and the next duty cycle may have logons to end.
+    #[inline]
+    pub fn has_status_to_enforce(&self) -> bool {
+        self.access.enforced_revision != self.replica.engine().status_revision()
+    }
+
     /// Ends the logons of disabled users, including logons stamped before the disabling command was executed.
     #[inline]
     pub(super) fn enforce_access(&mut self) {
         self.stamp_access_changes();
-        if self.access.enforced_revision != self.replica.engine().status_revision() && !self.draining {
+        if self.has_status_to_enforce() && !self.draining {
             self.log_off_disabled();
         }
     }
