@@ -48,7 +48,8 @@ MUTANTS = (
         "http-cancel-misses-an-order-that-a-patch-renames",
         (
             _http_command(
-                f"{REPLACE} {{ cl_ord_id: KEYED | orders.last_event, ..old }}), {CANCEL_BY_CL_ORD_ID}, other => other"
+                f"{REPLACE} {{ cl_ord_id: KEYED | orders.timeline.last_event(), ..old }}), "
+                f"{CANCEL_BY_CL_ORD_ID}, other => other"
             ),
         ),
     ),
