@@ -84,7 +84,7 @@ def external_driver(**settings: Any) -> Iterator[str]:
     Its client liveness timeout is 3.5 s instead of 5 s.
     """
     directory = tempfile.mkdtemp(prefix="seriatim-test-", dir="/dev/shm" if Path("/dev/shm").is_dir() else None)
-    fast_timeouts = {**DRIVER_SETTINGS, "client_liveness_timeout_ns": 3_500_000_000, "timer_interval_ns": 100_000_000}
+    fast_timeouts = {**DRIVER_SETTINGS, "client_liveness_timeout_ns": 3_500_000_000}
     try:
         with MediaDriver(f"{directory}/driver", idle="backoff", **{**fast_timeouts, **settings}):
             yield f"{directory}/driver"

@@ -5,13 +5,14 @@ import shutil
 import signal
 import sys
 import threading
+import time
 from contextlib import suppress
 from pathlib import Path
 
 import pytest
 
 from seriatim._transport.drivers import start_driver
-from seriatim.aeron import MediaDriver, ThreadingMode
+from seriatim.aeron import Aeron, MediaDriver, ThreadingMode
 from seriatim.cluster import member_run
 from seriatim.cluster.member import ClusterMember
 from seriatim.cluster.member_run import MemberRun
@@ -80,6 +81,34 @@ def test_a_member_waits_for_its_peer_socket_while_the_driver_closes_it(tmp_path:
     driver = MediaDriver(member.aeron_dir, threading_mode=ThreadingMode.DEDICATED, receiver_idle="sleeping:500000000")
     with driver, MemberRun(config, cluster.config, member.id) as run:
         assert run._reports.publish(run._native)["state"] == "running"
+
+
+def test_a_dead_member_s_subscription_holds_up_its_successor_for_less_than_an_election_timeout(tmp_path: Path):
+    """A driver keeps it until the client times out. Like it, the subscription of a member that never runs is not read.
+
+    A busy machine may prolong one hold-up, so the shortest counts.
+    """
+    cluster = new_cluster(tmp_path)
+    member = cluster.members[0]
+    config = NodeConfig(journal=member.journal, aeron_dir=member.aeron_dir, segment_bytes=2 << 20)
+    channel, control_stream, term_bytes = f"aeron:udp?endpoint={cluster.config.member(member.id).peer}", 106, 1 << 16
+    with start_driver(member.aeron_dir) as driver, MemberRun(config, cluster.config, member.id), Aeron(driver) as aeron:
+        successor = aeron.add_subscription(channel, control_stream)
+
+        def hold_up_ns() -> int:
+            with aeron.add_exclusive_publication(f"{channel}|term-length={term_bytes}", control_stream) as peer:
+                image = wait_for(lambda: successor.image(peer.session_id))
+
+                def has_read_two_windows() -> bool:
+                    while peer.offer(bytes(1_000)) > 0 or image.poll(lambda *_: None):
+                        pass
+                    return image.position > term_bytes
+
+                start_ns = time.monotonic_ns()
+                wait_for(has_read_two_windows)
+                return time.monotonic_ns() - start_ns
+
+        wait_for(lambda: hold_up_ns() < cluster.config.election_timeout_ns)
 
 
 def test_a_second_stop_waits_for_the_agent_if_the_first_was_interrupted(

@@ -48,6 +48,11 @@ PUBLICATION_LINGER_NS = 1_000_000_000
 PUBLICATION_UNBLOCK_NS = 10_000_000_000
 """Time after which the driver skips a claim that a dead client has not committed."""
 
+DRIVER_TIMER_NS = 100_000_000
+"""Interval at which the driver checks its timeouts. It needs two checks to evict an untethered subscriber, such as that
+of a killed member. Meanwhile the restarted member receives nothing, so two must be well below the election timeout.
+"""
+
 DRIVER_TIMEOUT_MS = 5_000
 """Silence after which a client considers the driver dead."""
 
@@ -86,6 +91,7 @@ DRIVER_SETTINGS: dict[str, Any] = {
     "image_liveness_timeout_ns": IMAGE_LIVENESS_NS,
     "publication_linger_timeout_ns": PUBLICATION_LINGER_NS,
     "publication_unblock_timeout_ns": PUBLICATION_UNBLOCK_NS,
+    "timer_interval_ns": DRIVER_TIMER_NS,
     "driver_timeout_ms": DRIVER_TIMEOUT_MS,
 }
 """Settings of every driver that Seriatim starts. Sparse terms would allocate memory on write, and a write without free
