@@ -86,7 +86,7 @@ $(MODULES): | $(BIN)/python
 
 # The dependencies are installed while the native code compiles. The whole output goes to build/setup.log.
 .venv/installed: $(SOURCES) $(MODULES) | $(BIN)/python
-	@echo "Building the native code (Rust, and Aeron's C). The first build takes three to four minutes on two cores."
+	@echo "Building the native code (Rust, and Aeron's C). The first build takes several minutes."
 	@mkdir -p build
 	@$(call requirements,["dependencies"]) | $(PIP) --quiet --no-compile --requirement /dev/stdin & dependencies=$$!; \
 	$(PIP) --verbose --no-deps --editable . 2>&1 | tee build/setup.log | $(PROGRESS); built=$${PIPESTATUS[0]}; \
