@@ -3,6 +3,7 @@
 import logging
 import os
 import threading
+import time
 import warnings
 import weakref
 from collections import deque
@@ -26,6 +27,8 @@ from seriatim.aeron.subscription import Subscription
 _log = logging.getLogger("seriatim.aeron")
 _ERRORS_MAX = 1024
 _NAME_BYTES_MAX = 100
+_REPORT_TIMEOUT_S = 2.0
+"""Longest wait for the conductor to report why it has ended."""
 
 
 class Aeron:
@@ -116,10 +119,24 @@ class Aeron:
 
     def _close_error(self) -> AeronError | None:
         """A new instance of the error that ended the client, if any."""
+        deadline = time.monotonic() + _REPORT_TIMEOUT_S
         self._drain_inbox()
+        # The conductor closes all publications and subscriptions first, and only then reports the error.
+        while self._fatal is None and self._has_conductor_ended() and time.monotonic() < deadline:
+            time.sleep(0.001)
+            self._drain_inbox()
         fatal = self._fatal
         self._fatal_was_raised = fatal is not None
         return type(fatal)(str(fatal), fatal.code) if fatal is not None else None
+
+    def _has_conductor_ended(self) -> bool:
+        """True if the client has failed, but was not closed. A refusal of `with self._gate` would recurse."""
+        if lib.seriatim_gate_enter(self._gate.pointer) < 0:
+            return False
+        try:
+            return lib.aeron_is_closed(self._gate.resource)
+        finally:
+            lib.seriatim_gate_leave(self._gate.pointer)
 
     def _drain_inbox(self) -> None:
         if lib.seriatim_inbox_pending(self._inbox) == 0:

@@ -13,7 +13,7 @@ from subprocess import PIPE
 import pytest
 from aeron_help import run_program
 
-from seriatim.aeron import Aeron, DriverActiveError, MediaDriver, is_driver_active
+from seriatim.aeron import Aeron, DriverActiveError, DriverTimeoutError, MediaDriver, is_driver_active
 from seriatim.venue.supervisor.helpers import freeze
 from tests.waiting import TIMEOUT_S, wait_for
 
@@ -153,3 +153,15 @@ with MediaDriver() as driver:
 """)
     assert result.returncode == 0, result.stderr
     assert result.stdout.count("may not use the media driver in") == 3, result.stdout + result.stderr
+
+
+def test_a_call_names_the_driver_s_end_although_the_conductor_reports_it_late(monkeypatch: pytest.MonkeyPatch) -> None:
+    """The conductor's thread may lose its core between closing the subscriptions and reporting why."""
+    with MediaDriver() as driver, Aeron(driver) as aeron:
+        subscription = aeron.add_subscription("aeron:ipc", 1)
+        driver.close()
+        wait_for(lambda: aeron.closed)
+        too_early, drain = [True], aeron._drain_inbox
+        monkeypatch.setattr(aeron, "_drain_inbox", lambda: too_early.pop() if too_early else drain())
+        with pytest.raises(DriverTimeoutError):
+            wait_for(lambda: subscription.poll(lambda *_: None))
