@@ -70,7 +70,7 @@ static void apply_step(aeron_driver_conductor_t *conductor, int64_t wall_ms, int
     {
         shift_timestamp(conductor->clients.array[i].heartbeat_timestamp.value_addr, wall_ms, step_ms);
     }
-    /* Make the conductor read the clock and publish a heartbeat in this duty cycle, instead of once a second. */
+    /* Make the conductor read the clock and publish a heartbeat in this duty cycle, instead of on its timer. */
     conductor->clock_update_deadline_ns = 0;
     conductor->timeout_check_deadline_ns = 0;
 }

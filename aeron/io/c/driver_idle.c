@@ -105,7 +105,10 @@ static int driver_do_work(void *state)
     aeron_driver_conductor_t *conductor = &parking->driver->conductor;
     int64_t *received_bytes = parking->driver->receiver.total_bytes_received_counter;
     int64_t received_before = *received_bytes;
+    int64_t timer_deadline_ns = conductor->timeout_check_deadline_ns;
     int work_count = parking->do_work(parking->agent);
+    /* Aeron counts each check of its timeouts as work, which would keep an idle driver in its short parks. */
+    work_count -= conductor->timeout_check_deadline_ns != timer_deadline_ns;
     if (*received_bytes == received_before)
     {
         return work_count;
