@@ -14,7 +14,7 @@ use sequencer::client::missed::{LastEvent, Missed};
 use sequencer::client::rows::RowSink;
 use sequencer::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
 
-/// Timeout for finding a recorder if none is configured.
+/// Timeout for finding a recorder if none is configured. One that has subscribed to the requests is found.
 const DISCOVERY_TIMEOUT_NS: i64 = 2 * SECOND_NS;
 /// After a failed recorder discovery, the sessions of a shared link wait this long before trying again.
 const DISCOVERY_BACKOFF_NS: i64 = 60 * SECOND_NS;
@@ -106,6 +106,8 @@ struct Fetch<C> {
     /// request before that.
     awaits_end: bool,
     is_requested: bool,
+    /// True while a recorder is subscribed to the connection. Its response stream may take long to allocate.
+    is_subscribed: bool,
     recorder: usize,
     started_ns: i64,
     /// Earliest time of the next connection attempt.
@@ -198,7 +200,7 @@ impl<C: Connection> CatchUp<C> {
             (fetch.waiting_since_ns + paused_ns, fetch.deadline_ns.saturating_add(paused_ns));
         match fetch.poll(self.session, self.last, queue, Context { transport, recorders, config, now_ns }) {
             Some((reason, event)) => self.on_end(reason, event, queue, recorders),
-            None if now_ns > fetch.deadline_ns => {
+            None if fetch.has_timed_out(config, now_ns) => {
                 fetch.peer = None;
                 recorders.next_discovery_ns = if config.is_shared { now_ns + DISCOVERY_BACKOFF_NS } else { 0 };
                 self.give_up(queue, MissedReason::NoRecorder);
@@ -268,6 +270,7 @@ impl<C: Connection> Fetch<C> {
             peer: None,
             awaits_end: false,
             is_requested: false,
+            is_subscribed: false,
             recorder,
             started_ns: now_ns,
             reconnect_at_ns: now_ns,
@@ -279,6 +282,10 @@ impl<C: Connection> Fetch<C> {
             position: (0, 0),
             full_since_ns: None,
         }
+    }
+
+    fn has_timed_out(&self, config: &Config, now_ns: i64) -> bool {
+        now_ns > self.deadline_ns && !(self.is_subscribed && now_ns <= self.started_ns + progress_timeout_ns(config))
     }
 
     /// Passes the connection on to the link's next catch-up, once the response has all its events.
@@ -356,7 +363,9 @@ impl<C: Connection> Fetch<C> {
         let is_overdue = count > 1 && now_ns - self.waiting_since_ns > timeout_ns;
         let is_silent = (self.is_requested || self.awaits_end) && peer.handshake.silent_ns > NODE_SILENCE_NS;
         let is_lost = is_silent || matches!(status, Status::Failed(_));
-        if end.is_none() && !is_overdue && !is_lost {
+        let is_kept = end.is_none() && !is_overdue && !is_lost;
+        self.is_subscribed = is_kept && is_connected;
+        if is_kept {
             return None;
         }
         if matches!(end, Some(Received::Ended(FollowEnd::Complete, _))) {

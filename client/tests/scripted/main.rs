@@ -30,6 +30,8 @@ struct Wire {
     requests: Vec<Vec<u8>>,
     responses: VecDeque<Vec<u8>>,
     is_closed: bool,
+    /// True once the server has closed its subscription.
+    is_abandoned: bool,
 }
 
 type SharedWire = Rc<RefCell<Wire>>;
@@ -73,7 +75,7 @@ impl FrameOutput for ClientEnd {
 
 impl Connection for ClientEnd {
     fn status(&mut self) -> Status {
-        Status::Connected
+        if self.0.borrow().is_abandoned { Status::Unconnected } else { Status::Connected }
     }
 
     fn response_stream(&self) -> (&str, i32) {
@@ -348,6 +350,19 @@ fn catch_up_abandons_a_recorder_that_makes_no_progress() {
         recorder.borrow_mut().responses.push_back(position.clone());
         script.run(990);
     }
+    let [missed] = script.poll(slot).unwrap()[..] else { panic!("not one row") };
+    assert_eq!((missed.quantity, missed.reason), (5, MissedReason::NoRecorder as u8));
+}
+
+#[test]
+fn a_default_recorder_that_has_subscribed_is_waited_for_until_it_is_gone() {
+    let mut script = Script::new(Config { recorders: 1, uses_default_recorder: true, ..Config::default() });
+    let node = script.accept(NODE, None);
+    let slot = script.log_on(&node, 1, 5, None);
+    script.run(4_000);
+    assert_eq!(script.poll(slot), Ok(Vec::new()), "its challenge is late");
+    script.wires(Endpoint::Recorder(0)).next().unwrap().borrow_mut().is_abandoned = true;
+    script.run(1);
     let [missed] = script.poll(slot).unwrap()[..] else { panic!("not one row") };
     assert_eq!((missed.quantity, missed.reason), (5, MissedReason::NoRecorder as u8));
 }

@@ -108,6 +108,13 @@ class RecorderConnection:
             self.poll()
 
     @property
+    def is_subscribed(self) -> bool:
+        """True while a recorder is subscribed to the requests. Its response stream may take long to allocate."""
+        with suppress(AeronError):
+            return self.is_reached and self._streams.publication.is_connected
+        return False
+
+    @property
     def is_connected(self) -> bool:
         """True if the response stream is connected. Raises AeronError."""
         return self._streams.subscription.is_connected

@@ -31,7 +31,7 @@ class RecorderQuery:
     """A non-blocking query. `what` names the requested data in errors. `request` builds the request for each new
     connection, and may leave out data that has already arrived.
 
-    A recorder must respond within `timeout_s`; if none is configured, one must be found within `DISCOVERY_TIMEOUT_S`.
+    A recorder must respond within `timeout_s`; if none is configured, one must subscribe within `DISCOVERY_TIMEOUT_S`.
     With a `pool`, the query borrows a connection until the response is complete.
 
     It fails over to the next recorder when one is unreachable, lacks the data, or lags because its member is down.
@@ -96,7 +96,9 @@ class RecorderQuery:
         except (AeronError, Disconnected) as error:
             self.retry(str(error))
         if now > self._deadline and not self.is_in_flight:
-            raise self.timeout_error()
+            is_found = self._connection is not None and self._connection.is_subscribed
+            if not is_found or now > self._started_at + self._timeout_s:
+                raise self.timeout_error()
         responses, self._responses = self._responses, []
         return responses
 
