@@ -12,7 +12,8 @@ use sequencer::node::leadership::Leadership;
 const RECORDER_PROTOCOL_VERSION: u16 = 3;
 
 /// Initial interval between `Connect`s with new ids, in case the server that read the last one has died. Each costs the
-/// server a new response stream and invalidates the previous challenge, so the interval doubles.
+/// server a new response stream and invalidates the previous challenge, so the interval doubles. A recorder
+/// responds only to a connection's first `Connect`, so it gets the same id each time.
 const RESEND_MIN_NS: i64 = SECOND_NS;
 const RESEND_MAX_NS: i64 = 4 * SECOND_NS;
 
@@ -79,7 +80,9 @@ impl<C: Connection> Peer<C> {
             (Status::Unconnected | Status::Sending, Some(_)) => Status::Failed("its stream has closed".into()),
             (status @ (Status::Sending | Status::Connected), nonce) => {
                 if (nonce.is_none() || is_probing) && now_ns >= handshake.requested_ns + handshake.resend_interval_ns {
-                    self.send_connect(correlation_id(transport), now_ns);
+                    let keeps_id = handshake.is_to_recorder() && handshake.correlation_id != 0;
+                    let id = if keeps_id { handshake.correlation_id } else { correlation_id(transport) };
+                    self.send_connect(id, now_ns);
                 }
                 self.connection.flush();
                 status
@@ -107,14 +110,17 @@ impl<C: Connection> Peer<C> {
     fn push_connect(&mut self, now_ns: i64) {
         let handshake = &mut self.handshake;
         handshake.repeated_ns = now_ns;
-        let is_recorder = matches!(handshake.endpoint, Endpoint::Recorder(_) | Endpoint::FallbackRecorder);
-        let version = if is_recorder { RECORDER_PROTOCOL_VERSION } else { PROTOCOL_VERSION };
+        let version = if handshake.is_to_recorder() { RECORDER_PROTOCOL_VERSION } else { PROTOCOL_VERSION };
         let connect = requests::connect(handshake.correlation_id, version, self.connection.response_stream());
         self.connection.push_message(&connect);
     }
 }
 
 impl Handshake {
+    fn is_to_recorder(&self) -> bool {
+        matches!(self.endpoint, Endpoint::Recorder(_) | Endpoint::FallbackRecorder)
+    }
+
     /// Reads a `Challenge`. Returns false if it shows that the server has lost or ended this connection's state.
     pub fn on_challenge(&mut self, frame: &[u8]) -> bool {
         let Some(frame) = frame.get(..MESSAGE_HEADER_BYTES + challenge_codec::SBE_BLOCK_LENGTH as usize) else {

@@ -355,6 +355,19 @@ fn catch_up_abandons_a_recorder_that_makes_no_progress() {
 }
 
 #[test]
+fn a_late_challenge_to_the_first_connect_counts_because_a_recorder_sends_no_other() {
+    let mut script = Script::new(Config { recorders: 1, ..Config::default() });
+    let node = script.accept(NODE, None);
+    script.log_on(&node, 1, 5, None);
+    script.run(1_500);
+    let recorder = Rc::clone(script.wires(Endpoint::Recorder(0)).next().unwrap());
+    let [first, _] = requests(&recorder, connect_codec::SBE_TEMPLATE_ID)[..] else { panic!("not two connects") };
+    challenge(&recorder, first, None);
+    script.run(1);
+    assert_eq!(requests(&recorder, messages::events_request_codec::SBE_TEMPLATE_ID), [first]);
+}
+
+#[test]
 fn a_default_recorder_that_has_subscribed_is_waited_for_until_it_is_gone() {
     let mut script = Script::new(Config { recorders: 1, uses_default_recorder: true, ..Config::default() });
     let node = script.accept(NODE, None);

@@ -28,6 +28,7 @@ pub enum Outage {
 /// The recorder's side of one connection.
 #[derive(Default)]
 pub struct Replay {
+    /// That of the first `Connect`. Like a real recorder, it ignores later ones.
     correlation_id: u64,
     /// The session, and the events that remain to be sent.
     request: Option<(u32, Missed)>,
@@ -56,6 +57,7 @@ impl Replay {
     fn on_request(&mut self, request: &[u8], socket: &mut Socket) {
         let buffer = ReadBuf::new(request);
         match MessageHeader::read(request).map(|header| header.template) {
+            Some(connect_codec::SBE_TEMPLATE_ID) if self.correlation_id != 0 => {}
             Some(connect_codec::SBE_TEMPLATE_ID) => {
                 let fields = connect_codec::ConnectDecoder::default().wrap(buffer, MESSAGE_HEADER_BYTES, 0, 0);
                 *self = Self { correlation_id: fields.correlation_id(), request: None };
