@@ -1,7 +1,11 @@
-"""Media drivers owned by another user."""
+"""Seriatim's media drivers: their settings, and drivers owned by another user."""
 
+import os
 import subprocess
 import sys
+from pathlib import Path
+
+import pytest
 
 from tests.waiting import TIMEOUT_S
 
@@ -37,3 +41,21 @@ def test_an_inaccessible_driver_is_reported_as_a_permission_error():
     lines = result.stdout.splitlines()
     assert len(lines) == 3
     assert all("may not use" in line for line in lines), lines
+
+
+@pytest.mark.parametrize(
+    ("variables", "setting"),
+    [
+        ({}, "timer_interval_ns=100000000"),
+        ({"AERON_TIMER_INTERVAL": ""}, "timer_interval_ns=100000000"),
+        ({"AERON_TIMER_INTERVAL": "30ms"}, "timer_interval_ns=30000000"),
+        ({}, "sender_io_vector_capacity=32"),
+        ({"AERON_SENDER_IO_VECTOR_CAPACITY": "8"}, "sender_io_vector_capacity=8"),
+    ],
+)
+def test_aeron_s_variables_override_the_tuning(tmp_path: Path, variables: dict[str, str], setting: str):
+    program = "from seriatim._transport.drivers import start_driver; start_driver('./driver').close()"
+    environment = {**os.environ, **variables, "AERON_PRINT_CONFIGURATION": "true"}
+    command = [sys.executable, "-c", program]
+    printed = subprocess.check_output(command, cwd=tmp_path, env=environment, text=True, timeout=TIMEOUT_S)
+    assert setting in printed.split()
