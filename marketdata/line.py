@@ -9,6 +9,7 @@ from seriatim._core.route import response_channel
 from seriatim._transport.response_stream import subscribe_to_responses
 from seriatim.aeron import Aeron, Channel, ExclusivePublication, MessageBatch
 from seriatim.marketdata.books import Books, Gap
+from seriatim.marketdata.outbox import with_eviction
 from seriatim.marketdata.settings import (
     MARKET_STREAM,
     PROTOCOL_VERSION,
@@ -31,7 +32,7 @@ def subscriber_channel(uri: str) -> Channel:
     """Return a publisher's channel with a subscriber's defaults. It is untethered, so that a receiver that does not
     read is evicted and does not delay the others.
     """
-    channel = Channel.parse(uri).with_defaults(tether=False)
+    channel = with_eviction(Channel.parse(uri)).with_defaults(tether=False)
     if "control" in channel.parameters and "endpoint" not in channel.parameters:
         return channel.with_defaults(**Channel.parse(response_channel(uri)).parameters)
     return channel

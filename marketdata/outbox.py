@@ -21,13 +21,18 @@ TERM_BYTES = 4 << 20
 """The term length of each stream. A stream takes the memory of three terms."""
 
 
+def with_eviction(channel: Channel) -> Channel:
+    """Add the timeouts for untethered subscribers. Aeron takes them from the publication on IPC, but from the
+    subscription on UDP.
+    """
+    return channel.with_defaults(
+        untethered_window_limit_timeout_ns=EVICTION_TIMEOUT_NS, untethered_resting_timeout_ns=RESTING_TIMEOUT_NS
+    )
+
+
 def publisher_channel(uri: str) -> Channel:
     """Return the channel with a publisher's defaults, which keep slow subscribers from blocking it."""
-    channel = Channel.parse(uri).with_defaults(
-        untethered_window_limit_timeout_ns=EVICTION_TIMEOUT_NS,
-        untethered_resting_timeout_ns=RESTING_TIMEOUT_NS,
-        term_length_bytes=TERM_BYTES,
-    )
+    channel = with_eviction(Channel.parse(uri)).with_defaults(term_length_bytes=TERM_BYTES)
     is_multi_destination = channel.media == "udp" and (is_multicast(channel) or "control" in channel.parameters)
     return channel.with_defaults(flow_control="max") if is_multi_destination else channel
 

@@ -11,12 +11,15 @@ from types import SimpleNamespace
 import numpy as np
 import pytest
 
+from seriatim._common.limits import DRIVER_SETTINGS
 from seriatim._common.ports import free_ports
-from seriatim.aeron import Aeron
+from seriatim.aeron import Aeron, MediaDriver
 from seriatim.client import Client
 from seriatim.engine import NewOrder, ReduceOrder, SetPhase
 from seriatim.errors import FeedChanged, NoAnswer, NodeFailed
 from seriatim.marketdata import Indication, Receiver, UpdateKind
+from seriatim.marketdata.line import subscriber_channel
+from seriatim.marketdata.outbox import publisher_channel
 from seriatim.marketdata.settings import MARKET_STREAM, REQUEST_STREAM
 from seriatim.marketdata.snapshot_cycle import SnapshotCycle
 from seriatim.schemas import MarketRequest, MarketRequestKind, Side, TradingPhase
@@ -178,6 +181,24 @@ def test_a_slow_consumer_delays_no_other_receiver_and_recovers(tmp_path: Path, a
         trade_until(venue, fast, 160_000)  # a term buffer holds half of that
         venue.check(fast)
         venue.check(slow)
+
+
+@pytest.mark.parametrize("uri", ["aeron:ipc?term-length=64k", "aeron:udp?term-length=64k|endpoint=127.0.0.1:{port}"])
+def test_a_stalled_subscriber_is_evicted_and_rejoins_whatever_its_driver_s_timeouts(uri: str):
+    uri, hour_ns = uri.format(port=free_port()), 3_600 * 10**9
+    timeouts = {"untethered_window_limit_timeout_ns": hour_ns, "untethered_resting_timeout_ns": hour_ns}
+    with MediaDriver(**DRIVER_SETTINGS, **timeouts) as driver, Aeron(driver) as aeron:
+        stalled, reading = (aeron.add_subscription(subscriber_channel(uri), MARKET_STREAM) for _ in range(2))
+        publication = aeron.add_exclusive_publication(publisher_channel(uri), MARKET_STREAM)
+        wait_for(lambda: stalled.is_connected and reading.is_connected)
+
+        def send_and_read() -> int:
+            position = publication.offer(bytes(1_000))
+            reading.poll(lambda *_: None)
+            return position
+
+        wait_for(lambda: send_and_read() > 256 << 10)
+        wait_for(lambda: send_and_read() > 0 and stalled.poll(lambda *_: None))
 
 
 def test_the_first_snapshot_cycle_runs_even_if_the_interval_exceeds_the_uptime():
