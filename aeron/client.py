@@ -171,11 +171,7 @@ class Aeron:
     @property
     def closed(self) -> bool:
         """True if the client was closed, or has ended with an error."""
-        try:
-            with self._gate as client:
-                return lib.aeron_is_closed(client)
-        except AeronError:
-            return True
+        return self._has_conductor_ended() or self._gate.closed
 
     @property
     def pointer(self) -> Any:
