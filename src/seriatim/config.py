@@ -257,7 +257,7 @@ class ClientConfig:
         timeout_s: Timeout for a connection, a logon or a response.
         reconnect_s: How long to keep trying to reconnect to a node.
         recorder: Aeron channel of a recorder, from which the client replays events that it missed. By default a local
-            client looks for one on `aeron:ipc` for two seconds; "" for none.
+            client looks for one on `aeron:ipc` for two seconds, and longer while one is subscribed; "" for none.
         fallback: Transport to the node and its recorder for when UDP is blocked: a `Fallback`, or its address.
         members: For a cluster, in place of `ingress`: one ingress channel of each member, in the order of their ids.
         recorders: For a cluster, in place of `recorder`: the channels of several recorders, which are tried in turn.
