@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import Future, ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
-from threading import Event
+from threading import Event, Lock
 from typing import Any, Self
 
 import numpy as np
@@ -33,6 +33,8 @@ from tests.gateways.market_venue import open_socket
 from tests.waiting import TIMEOUT_S, wait_for
 
 PAUSE_S = 0.02
+IN_FLIGHT_MAX = 100
+"""QuickFIX reads nothing while it resends, so with a long backlog it would time out on a busy machine."""
 PRICE, PRICE_TICKS = "100", 10_000
 
 Fill = tuple[int, int]
@@ -53,18 +55,22 @@ def journal_orders(events: np.ndarray, quantities: Sequence[int]) -> tuple[dict[
 
 
 class FixBuyer:
-    """Stock QuickFIX with a failover host. It sends orders at a steady rate, whether or not it is logged on."""
+    """Stock QuickFIX with a failover host. It keeps sending, up to `IN_FLIGHT_MAX`, even while it is logged off."""
 
     def __init__(self, folder: Path, ports: Sequence[int], sender: str, heartbeat_s: int = 30) -> None:
         second_host = {"SocketConnectHost1": "127.0.0.1", "SocketConnectPort1": ports[1]}
         self.firm = QuickFixThreaded(folder, ports[0], sender, HeartBtInt=heartbeat_s, **second_host)
         self.sent: list[int] = []
+        self._lock, self._counted, self._acks = Lock(), 0, 0
 
     def acknowledged(self) -> int:
-        reports = self.firm.reports()
-        rejects = [str(report) for report in reports if report[150] == "8"]
-        assert not rejects, rejects[0]
-        return sum(report[150] == "0" for report in reports)
+        """Reads only new messages: polling all of them would keep the GIL from QuickFIX's callbacks."""
+        with self._lock:
+            for message in self.firm.inbound[self._counted :]:
+                assert message.get(150) != "8", str(message)
+                self._acks += message.get(150) == "0"
+                self._counted += 1
+            return self._acks
 
     def logons(self) -> int:
         """The number of `Logon` messages that this buyer has sent."""
@@ -72,8 +78,9 @@ class FixBuyer:
 
     def trade(self, stopped: Event) -> None:
         while not stopped.wait(PAUSE_S):
-            self.sent.append(next(steady_flow.quantities))
-            self.firm.send("D", fix_order(str(self.sent[-1]), 1, self.sent[-1], PRICE))
+            if len(self.sent) - self.acknowledged() < IN_FLIGHT_MAX:
+                self.sent.append(next(steady_flow.quantities))
+                self.firm.send("D", fix_order(str(self.sent[-1]), 1, self.sent[-1], PRICE))
 
     def check(self, events: np.ndarray) -> None:
         ids, fills = journal_orders(events, self.sent)
