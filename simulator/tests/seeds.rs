@@ -1,5 +1,6 @@
 //! Runs are deterministic, and no seed violates an invariant.
 
+use messages::durability::Durability;
 use simulator::run::run;
 use simulator::world::WorldConfig;
 
@@ -15,6 +16,13 @@ fn no_seed_violates_an_invariant() {
     for seed in 0..10 {
         let (_, violation) = run(config(seed), STEPS);
         assert_eq!(violation, None, "seed {seed}");
+    }
+}
+
+#[test]
+fn the_first_seeds_cover_both_durabilities_of_a_single_node() {
+    for durability in [Durability::Fsync, Durability::Relaxed] {
+        assert!((0..10).any(|seed| config(seed).durability == durability), "{durability:?}");
     }
 }
 

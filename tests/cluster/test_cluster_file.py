@@ -27,6 +27,7 @@ TEXT = f'id = "{"ab" * 16}"\nca = "ca.pem"\n' + "".join(
     f'journal = "journal"\ncertificate = "{n}.pem"\nkey = "{n}.key"\n'
     for n in (3, 1, 2)
 )
+STANDBY = '[standby.101]\npeer = "10.0.1.1:9401"\njournal = "copy"\ncertificate = "101.pem"\nkey = "101.key"\n'
 
 
 @pytest.mark.parametrize("data", [TEXT.encode(), codecs.BOM_UTF8 + TEXT.replace("\n", "\r\n").encode()], ids=len)
@@ -65,11 +66,16 @@ def test_paths_are_relative_to_the_file_and_members_are_sorted(
         ("10.0.0.2:9401", "0.0.0.0:9401", "others reach"),
         ('"aeron:ipc"', '"ipc"', "a channel looks like"),
         ('key = "2.key"', 'key = "2.key"\nmarket-channel = "aeron:ipc"', "both market-channel and market-requests"),
+        ("standby.101", "standby.65536", "from 1 to 65535"),
+        ("standby.101", "standby.far", "standby's id"),
+        ("standby.101", "standby.1", "id 1 .*twice"),
+        ('"10.0.1.1:9401"', "9401", r"\[standby.101\].*peer"),
+        ("10.0.1.1:9401", "10.0.0.1:9401", "10.0.0.1:9401 .*twice"),
     ],
     ids=lambda value: value[:20],
 )
 def test_the_error_for_an_invalid_cluster_file_includes_its_name(tmp_path: Path, old: str, new: str, message: str):
-    (tmp_path / "cluster.toml").write_text(TEXT.replace(old, new))
+    (tmp_path / "cluster.toml").write_text((TEXT + STANDBY).replace(old, new))
     with pytest.raises(ConfigError, match=rf"cluster\.toml.*{message}"):
         load_cluster(tmp_path / "cluster.toml")
 

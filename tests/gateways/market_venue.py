@@ -19,12 +19,14 @@ from tests.waiting import wait_for
 
 
 @contextmanager
-def open_socket(port: int, path: str, who: str, buffer_bytes: int = 0) -> Iterator[ClientConnection]:
-    """Open a WebSocket with a client's key, and optionally with a small receive buffer."""
+def open_socket(port: int, path: str, who: str, buffer_bytes: int = 0, source: str = "") -> Iterator[ClientConnection]:
+    """Open a WebSocket with a client's key, and optionally with a small receive buffer or a source address."""
     headers = {"Authorization": f"Bearer {KEYS.get(who, who)}"} if who else {}
     with socket.socket() as connection:
         if buffer_bytes:
             connection.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, buffer_bytes)
+        if source:
+            connection.bind((source, 0))
         connection.connect(("127.0.0.1", port))
         # With a full queue the library stops reading, and so answers no ping.
         options = {"additional_headers": headers, "max_queue": 16 if buffer_bytes else None, "open_timeout": 60}

@@ -59,10 +59,10 @@ def test_a_backup_includes_snapshots_even_if_the_source_replaces_them_meanwhile(
         snapshot_path(folder, 11).write_bytes(b"beyond the copy")
 
     write_blocks(folder, 10)
-    for index in (5, 6, 7, 8):
+    for index in (5, 6, 8, 10):
         snapshot_path(folder, index).write_bytes(b"state")
     backup(folder, tmp_path / "copy", replace_snapshots)
-    assert scan(tmp_path / "copy").snapshots == [6, 7, 8]
+    assert scan(tmp_path / "copy").snapshots == [6, 8, 10]
     assert snapshot_path(tmp_path / "copy", 8).read_bytes() == b"state"
 
 

@@ -21,6 +21,7 @@ from seriatim.journal import JournalClosed
 from seriatim.marketdata import AsyncReceiver, Receiver, UpdateKind
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.services import RecorderProcess
+from tests.bus.bus_help import suspended
 from tests.marketdata.market_help import UNKNOWN_ORDER_ID, PublishingVenue, assert_same, market
 from tests.waiting import TIMEOUT_S, wait_for
 
@@ -86,6 +87,20 @@ def test_a_receiver_loses_no_update_to_cancellations(venue: PublishingVenue):
     async def main() -> None:
         async with AsyncReceiver(aeron_dir=venue.venue.aeron_dir) as receiver:
             await check_receives_everything(receiver, venue, lambda: trade_in_bursts(venue))
+
+    asyncio.run(main())
+
+
+def test_a_receiver_yields_one_empty_batch_when_the_feed_falls_silent(venue: PublishingVenue):
+    async def main() -> None:
+        async with asyncio.timeout(TIMEOUT_S), AsyncReceiver(aeron_dir=venue.venue.aeron_dir) as receiver:
+            await receiver.wait_until_current(TIMEOUT_S)
+            with suspended(venue.publisher):
+                while len(await anext(receiver)):
+                    pass
+                assert not receiver.is_current
+                with pytest.raises(TimeoutError):
+                    await asyncio.wait_for(anext(receiver), 0.1)
 
     asyncio.run(main())
 

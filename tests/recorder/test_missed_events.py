@@ -34,7 +34,7 @@ from seriatim.sequencer.settings import venue_settings
 from seriatim.venue.supervisor.helpers import free_port, freeze
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, counters, flow, instrument, order, send_all
-from tests.recorder.recorder_help import WatchedRecorder, record_once, recording, running
+from tests.recorder.recorder_help import WatchedRecorder, node_without_ticks, record_once, recording, running
 from tests.waiting import TIMEOUT_S, wait_for
 
 ORDERS = 60
@@ -302,6 +302,15 @@ def test_a_drop_copy_session_is_notified_of_missed_copies(tmp_path: Path, aeron_
             row = poll_events(drop_copy, 1)[0]
             assert (row["kind"], row["quantity"], row["reason"]) == (EventKind.EVENTS_MISSED, 0, MissedReason.COPIES)
             assert drop_copy.last_event.number == 1, "copies do not use the recipient's event numbers"
+
+
+def test_a_session_without_events_does_not_count_as_truncated(tmp_path: Path):
+    with node_without_ticks(tmp_path / "journal") as silent, Client(silent.config) as later:
+        later.call(instrument())
+    record_once(tmp_path / "journal", tmp_path / "log")
+    with EventLog(tmp_path / "log") as log:
+        assert log.session_events(later.session, 1) is not None
+        assert log.session_events(silent.session, 1) is None
 
 
 def test_an_unknown_session_has_no_events_and_event_zero_is_refused(recorded: Path):

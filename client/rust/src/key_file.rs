@@ -59,7 +59,18 @@ fn as_text(content: &[u8]) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::parse_key;
+    use super::{KEY_BYTES_MAX, parse_key, read_key};
+
+    #[test]
+    fn a_blank_or_oversized_key_file_is_refused() {
+        let path = std::env::temp_dir().join(format!("seriatim-test-{}.key", std::process::id()));
+        let lengths = [0, KEY_BYTES_MAX, KEY_BYTES_MAX + 1].map(|length| {
+            std::fs::write(&path, "k".repeat(length)).expect("a writable directory");
+            read_key(&path).ok().map(|key| key.len())
+        });
+        std::fs::remove_file(path).expect("the file exists");
+        assert_eq!(lengths, [None, Some(KEY_BYTES_MAX), None]);
+    }
 
     #[test]
     fn a_binary_key_keeps_its_whitespace() {

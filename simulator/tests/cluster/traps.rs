@@ -321,3 +321,27 @@ fn a_member_that_has_copied_segments_rejoins_while_the_load_continues() {
     assert_eq!(scenario.count(Count::CatchUps), 1);
     scenario.finish();
 }
+
+/// By the time that the member leads again, one on an older release may have joined.
+#[test]
+fn an_upgrade_ends_with_the_leadership_in_which_it_was_requested() {
+    let older = engine::LOGIC_VERSION - 1;
+    let mut scenario = Scenario::with(3, 0, |profile| profile.initial_logic_version = older);
+    let upgrading = (0..50).find_map(|_| {
+        scenario.inject(Fault::Upgrade, 0, 1);
+        scenario.run(2 * FAILOVER);
+        let [leader] = scenario.roles();
+        scenario.try_request(leader, Request::Upgrade).ok()?;
+        scenario.cluster().member(leader)?.is_draining_for_request().then_some(leader)
+    });
+    let leader = upgrading.expect("all members run the new release");
+    scenario.inject(Fault::Partition, leader, FOR_EVER);
+    let successor = scenario.expect_successor(leader, FAILOVER);
+    scenario.world.clear_faults();
+    scenario.settle();
+    scenario.request(successor, Request::Transfer(id(leader)));
+    assert_eq!(scenario.expect_successor(successor, FAILOVER), leader);
+    scenario.expect_progress();
+    assert_eq!(scenario.world.committed().logic_version(), older);
+    scenario.finish();
+}

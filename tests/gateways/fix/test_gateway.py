@@ -6,6 +6,7 @@ import pytest
 
 from seriatim.errors import Disconnected, FixLogonRefused, NoAnswer
 from seriatim.gateways.fix.client import FixClient
+from seriatim.gateways.fix.status import CONNECTED
 from tests.bus.bus_help import has_logged, suspended
 from tests.gateways.deployment import TIME, Deployment, log_on, order
 from tests.waiting import TIMEOUT_S, wait_for
@@ -134,13 +135,14 @@ def test_a_client_stays_connected_while_its_resend_waits_for_the_recorder(deploy
         assert [client.receive()[11] for _ in range(3_999)] == [str(number) for number in range(1, 4_000)]
 
 
-@pytest.mark.system
+@pytest.mark.smoke
 def test_clients_stay_connected_while_the_node_is_down(deployment: Deployment):
     with deployment.client("PATIENT") as client:
         client.send("D", order("before", 1, 5, "3"))
         assert client.receive()[11] == "before"
         deployment.node.kill()
         client.send("D", order("meanwhile", 1, 5, "3"))
+        wait_for(lambda: deployment.status()["venue"] != CONNECTED)
         deployment.node.start()
         assert (client.receive(timeout_s=TIMEOUT_S)[11], client.next_in) == ("meanwhile", 4)
         client.send("2", {7: 1, 16: 0})

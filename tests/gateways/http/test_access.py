@@ -13,7 +13,7 @@ from seriatim.gateways.http.errors import HttpError
 from seriatim.gateways.http.public import PublicRequests
 from seriatim.gateways.http.settings import PublicAccess
 from tests.gateways.http.test_trade_socket import PLACE, call, live_prices, trading
-from tests.gateways.market_venue import MarketVenue, market
+from tests.gateways.market_venue import MarketVenue, market, open_socket
 from tests.waiting import TIMEOUT_S, wait_for
 
 
@@ -60,6 +60,8 @@ def test_subscribers_without_a_key_are_limited(venue: MarketVenue):
     with venue.socket("") as first:
         assert call(first, {})["whole"]
         assert (subscribe(), subscribe("viewer", depth=21)) == ("too_many_connections", "OAK")
+        with open_socket(venue.port, "/", "", source="127.0.0.2") as from_elsewhere:
+            assert call(from_elsewhere, {})["whole"]
     wait_for(lambda: subscribe() == "OAK")
 
 

@@ -1,5 +1,6 @@
 """A short run of `seriatim drill fix`, and tests of its checker with faults injected into that run's records."""
 
+import signal
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
@@ -9,7 +10,7 @@ import pytest
 
 from seriatim.engine import EventKind
 from seriatim.gateways.fix.message import SOH
-from seriatim.tools.drill.fix import VICTIMS, FixDrillOptions, trade
+from seriatim.tools.drill.fix import GATEWAY, RECORDER, VICTIMS, FixDrillOptions, FixRun, trade
 from seriatim.tools.drill.fix_checker import (
     SessionMessage,
     SessionRecord,
@@ -19,6 +20,8 @@ from seriatim.tools.drill.fix_checker import (
     outcome_of,
 )
 from seriatim.tools.output.labels import field_rows
+from tests.bus.bus_help import popen
+from tests.gateways.deployment import deployed
 
 pytestmark = pytest.mark.system
 
@@ -33,6 +36,16 @@ def records(tmp_path_factory: pytest.TempPathFactory) -> list[SessionRecord]:
     assert counts["kills"] == OPTIONS.times
     assert counts["logons"] > OPTIONS.clients
     return session_records
+
+
+@pytest.mark.smoke
+def test_a_double_kill_restarts_both_victims_and_no_other_process(tmp_path: Path):
+    with deployed(tmp_path) as venue:
+        processes = venue.node.venue, venue.gateway, venue.recorder
+        before = [popen(process) for process in processes]
+        FixRun(*processes, traders=[]).kill([RECORDER, GATEWAY])
+        assert [process.poll() for process in before] == [None, -signal.SIGKILL, -signal.SIGKILL]
+        assert all(process.is_running for process in processes)
 
 
 @pytest.mark.timeout(300)
