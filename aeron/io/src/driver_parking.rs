@@ -27,11 +27,15 @@ static WAKES: AtomicI64 = AtomicI64::new(0);
 /// Idles a driver that has had no work for `idle_cycles`, and returns the updated count.
 pub fn idle_driver(idle_cycles: u32) -> u32 {
     if idle_cycles < SHORT_PARKS {
-        std::thread::sleep((SHORT_PARK_MIN * (1 << idle_cycles.min(10))).min(SHORT_PARK_MAX));
+        std::thread::sleep(short_park(idle_cycles));
     } else if park(if NODES.load(Ordering::Relaxed) > 0 { PARK_WITH_NODE } else { PARK }) {
         return 0;
     }
     idle_cycles.saturating_add(1)
+}
+
+fn short_park(idle_cycles: u32) -> Duration {
+    (SHORT_PARK_MIN * (1 << idle_cycles.min(10))).min(SHORT_PARK_MAX)
 }
 
 /// Parks a driver without sockets. Returns true if a node woke it early.
@@ -80,8 +84,14 @@ impl Drop for DriverWaker {
 
 #[cfg(test)]
 mod tests {
-    use super::{DriverWaker, PARK_WITH_NODE, PARKED, park};
+    use super::{DriverWaker, PARK_WITH_NODE, PARKED, SHORT_PARKS, park, short_park};
     use std::sync::atomic::Ordering;
+
+    #[test]
+    fn short_parks_double_up_to_their_limit() {
+        let parks_us = [0, 1, 2, 3, 4, SHORT_PARKS - 1].map(|cycles| short_park(cycles).as_micros());
+        assert_eq!(parks_us, [100, 200, 400, 800, 800, 800]);
+    }
 
     #[test]
     fn a_node_wakes_a_parked_driver() {
