@@ -71,6 +71,8 @@ pub trait SessionHandler {
     fn is_busy(&self) -> bool {
         false
     }
+    /// Called with an invalid message, just before its `Reject` is sent.
+    fn on_invalid(&mut self, _message: &Message) {}
     /// Called when the client responds to the `TestRequest` with this `TestReqID` (112).
     fn on_test_response(&mut self, _id: &[u8]) {}
     /// Called when the client's `Logout` arrives, before any response is sent. `has_text` is true if it gives a reason
@@ -436,6 +438,7 @@ impl Session {
         let code = (reason as u8).to_string();
         let reasons = self.dictionary.field(tags::SESSION_REJECT_REASON).map_or(&[][..], |field| &field.values);
         let is_known = reasons.iter().any(|known| **known == *code.as_bytes());
+        handler.on_invalid(message);
         self.send_routed(tags::REJECT, Route::reply_to(message, ECHO_BYTES_MAX).fields(), false, handler, |body| {
             body.number(tags::REF_SEQ_NUM, number);
             body.field(tags::TEXT, reason.text().as_bytes());

@@ -14,6 +14,7 @@ pub mod order_fields;
 pub mod order_tags;
 pub mod orders;
 pub mod reasons;
+pub mod rejected_request;
 pub mod report;
 pub mod report_format;
 pub mod responses;

@@ -29,6 +29,7 @@ use crate::trading::order_tags::{
     CL_ORD_ID, SECURITY_LIST_REQUEST, SECURITY_STATUS_REQUEST, TRADING_SESSION_STATUS_REQUEST,
 };
 use crate::trading::reasons;
+use crate::trading::rejected_request::RejectedRequest;
 use crate::trading::report::{MissingData, ReportGenerator};
 use crate::trading::report_format::{MICROSECONDS_FIELD, ReportFormat};
 use crate::wire::message::{Message, Parser};
@@ -121,6 +122,7 @@ pub(super) struct OrderEntryHandler {
     first_command: u64,
     sent_commands: usize,
     command: Vec<u8>,
+    rejected: RejectedRequest,
     /// The client's next sequence number according to the last command.
     next_in: u64,
     /// The number of the last command that resets the sequence numbers.
@@ -185,6 +187,7 @@ impl SessionHandler for Context<'_> {
         if outbound.kind == LOGON && handler.options.has_microseconds {
             handler.command.extend_from_slice(MICROSECONDS_FIELD);
         }
+        handler.rejected.move_to(&mut handler.command);
         handler.push();
         if outbound.resets_sequence {
             (handler.reset_command, handler.receipt_requested, handler.batch) =
@@ -212,6 +215,7 @@ impl SessionHandler for Context<'_> {
                 fields: &fields,
                 resets_sequence: false,
             };
+            self.handler.rejected.record(message, RejectReason::NotAllowed);
             return self.send(&outbound, next_in);
         }
         let received_ns = self.now_ns;
@@ -234,6 +238,10 @@ impl SessionHandler for Context<'_> {
         self.handler.close_reason.get_or_insert_with(|| reason_text.into());
         self.handler.stop_carrying_over();
         self.handler.end_logout();
+    }
+
+    fn on_invalid(&mut self, message: &Message) {
+        self.handler.rejected.record(message, RejectReason::Malformed);
     }
 
     fn on_test_response(&mut self, id: &[u8]) {
@@ -265,6 +273,7 @@ impl OrderEntryHandler {
             first_command: logon.next_command,
             sent_commands: 0,
             command: Vec::new(),
+            rejected: RejectedRequest::default(),
             next_in: logon.next_in,
             reset_command: None,
             first_unsent_command: u64::MAX,

@@ -137,6 +137,18 @@ pub fn time_in_force_of(message: &Message) -> Result<TimeInForce, RequestError> 
 
 /// Returns the optional attributes, which most orders do not have.
 pub fn attributes_of(message: &Message, instrument: &Instrument) -> Result<Attributes, RequestError> {
+    let unscaled = unscaled_attributes_of(message)?;
+    Ok(Attributes {
+        stop_price: increments_of(message, STOP_PX, instrument.tick_size)?.into(),
+        display_quantity: display_quantity_of(message, instrument)?.into(),
+        minimum_quantity: increments_of(message, MIN_QTY, instrument.lot_size)?.filter(|lots| *lots != 0).into(),
+        ..unscaled
+    })
+}
+
+/// Returns the attributes that are neither prices nor quantities.
+#[inline]
+pub fn unscaled_attributes_of(message: &Message) -> Result<Attributes, RequestError> {
     let rejected = |text| RequestError::Invalid(RejectReason::InvalidInstructions, text);
     let number = |tag| message.get(tag).map(read_number);
     let self_trade_group = match number(SELF_TRADE_GROUP).map(|group| u32::try_from(group?).ok()) {
@@ -149,13 +161,11 @@ pub fn attributes_of(message: &Message, instrument: &Instrument) -> Result<Attri
         _ => return Err(rejected("SelfMatchPreventionInstruction (2964) must be 0, 1, 2, 3 or 4")),
     };
     Ok(Attributes {
-        stop_price: increments_of(message, STOP_PX, instrument.tick_size)?.into(),
-        display_quantity: display_quantity_of(message, instrument)?.into(),
-        minimum_quantity: increments_of(message, MIN_QTY, instrument.lot_size)?.filter(|lots| *lots != 0).into(),
         expire_time_ns: expire_time_of(message)?.into(),
         self_trade_group,
         instructions: instructions_of(message)?,
         self_trade_prevention,
+        ..Attributes::NONE
     })
 }
 

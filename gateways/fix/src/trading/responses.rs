@@ -12,6 +12,7 @@ use crate::trading::echo::{self, Echo};
 use crate::trading::execution::{OrderlessReport, Version};
 use crate::trading::order_fields::{RequestError, echoable};
 use crate::trading::order_tags::*;
+use crate::trading::rejected_request::RejectedRequest;
 use crate::trading::{field_rules, reasons};
 use crate::wire::message::Message;
 use crate::wire::route::Route;
@@ -31,6 +32,7 @@ pub struct Responder {
     fields: Vec<u8>,
     /// `Text` (58) of a reject. A security list reuses the buffer for its instrument entries.
     text: Vec<u8>,
+    rejected: RejectedRequest,
     command: Vec<u8>,
 }
 
@@ -44,6 +46,7 @@ impl Responder {
             status_subscription: None,
             fields: Vec::new(),
             text: Vec::new(),
+            rejected: RejectedRequest::default(),
             command: Vec::new(),
         }
     }
@@ -88,10 +91,12 @@ impl Responder {
         let reason = match *error {
             RequestError::Missing(tag) => {
                 self.describe_field(tag, " is required");
+                self.rejected.record(message, RejectReason::Malformed);
                 return self.reject(message, Reason::MissingField, next_in);
             }
             RequestError::TooLong(tag) => {
                 self.describe_field(tag, " must not exceed 64 bytes");
+                self.rejected.record(message, RejectReason::Malformed);
                 return self.reject(message, Reason::Other, next_in);
             }
             RequestError::NotMultiple(tag, size) => {
@@ -109,6 +114,7 @@ impl Responder {
                 RejectReason::InvalidInstructions
             }
         };
+        self.rejected.record(message, reason);
         let is_off_tick =
             self.version == Version::Fix50 && matches!(error, RequestError::NotMultiple(PRICE | STOP_PX, _));
         let code = |code| if is_off_tick { reasons::INVALID_PRICE_INCREMENT } else { code };
@@ -206,6 +212,7 @@ impl Responder {
             next_in,
             &mut self.command,
         );
+        self.rejected.move_to(&mut self.command);
         &self.command
     }
 }

@@ -1,8 +1,10 @@
 //! An invalid request gets the reject that FIX prescribes for its type, with a `Text` (58).
 
 use crate::harness::{OrderFixture, field};
+use engine::event::RejectReason;
 use engine::limits::PRICE_MAX_TICKS;
 use fix::trading::execution::Version::{Fix42, Fix44};
+use fix::trading::rejected_request::RejectedRequest;
 
 /// Sends a message, and returns the values of `tags` in its only report.
 fn respond(fixture: &mut OrderFixture, message: &str, tags: &[u32]) -> String {
@@ -150,4 +152,16 @@ fn the_largest_order_at_the_highest_price_keeps_all_its_digits() {
     fixture.send(1, &[&order(1, PRICE_MAX_TICKS)]);
     let report = fixture.clients[0].reports.last().expect("a fill");
     assert_eq!([6, 14, 31, 39].map(|tag| field(report, tag)), ["10000000000", "1000000000000", "10000000000", "2"]);
+}
+
+#[test]
+fn the_log_keeps_a_rejected_request_and_its_reject_does_not_show_it() {
+    let mut fixture = OrderFixture::new(&[Fix44]);
+    for (terms, reason) in [("40=2 44=50.005", RejectReason::InvalidPrice), ("40=4 44=50", RejectReason::Malformed)] {
+        let fields = format!("11=X 55=OAK 54=5 38=10 {terms} 1=ACME 453=1 448=C9 447=D 452=3");
+        assert_eq!(respond(&mut fixture, &format!("35=D 34=7 {fields}"), &[40, 44]), "|");
+        let (_, command) = fixture.clients[0].events.last().expect("the reject is logged");
+        let encoded = fields.replace(' ', "\x01") + "\x01";
+        assert_eq!(RejectedRequest::read(command), Some((reason, encoded.as_bytes())));
+    }
 }
