@@ -1,5 +1,6 @@
 """The venue's instruments, live orders and positions at a seq, from the event log alone."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 
 import numpy as np
@@ -47,6 +48,8 @@ class VenueState:
     """True if the recorder lacked the beginning of the history. Trades from that period are then missing from the
     positions, and orders from that period have no seq or time.
     """
+    trade_accounts: Sequence[tuple[int, int, int]] = ()
+    """Trade id, buyer's account and seller's account of the latest trades that have an account. A bust names none."""
 
 
 def venue_state(log: EventLog, at_seq: int | None = None) -> VenueState:
@@ -72,7 +75,8 @@ def venue_state(log: EventLog, at_seq: int | None = None) -> VenueState:
     instruments["phase"] = 0
     instruments = latest_rows(instruments)
     orders = orders[np.argsort(orders["state"]["order_id"])]
-    return VenueState(seq, epoch, time_ns, instruments, orders, dict(ledger.positions()), ledger.is_partial())
+    positions = dict(ledger.positions())
+    return VenueState(seq, epoch, time_ns, instruments, orders, positions, ledger.is_partial(), ledger.trade_accounts())
 
 
 def _checkpoint_for(log: EventLog, seq: int | None) -> VenueCheckpoint:

@@ -69,4 +69,5 @@ def _baseline_of(state: VenueState, proof: Proof) -> Baseline:
         [LiveOrder(order, *fields) for order, fields in zip(states, accepted, strict=True)],
         None if state.is_partial else state.positions,
         retirements(state.terms),
+        state.trade_accounts,
     )

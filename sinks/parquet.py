@@ -7,7 +7,7 @@ Readers open a file several times and cache its footer, so a file never changes 
 therefore adds files, and the pause between batches grows to limit their number.
 """
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from decimal import Decimal
 from itertools import chain
@@ -22,6 +22,7 @@ from seriatim._common.closeable import Closeable
 from seriatim.dataset.arrow import DIGITS
 from seriatim.dataset.tables import DECIMALS
 from seriatim.engine import Instrument, instrument_of
+from seriatim.engine.terms import retirements
 from seriatim.errors import ConfigError
 from seriatim.recorder.event_log import Events
 from seriatim.sinks import history
@@ -68,6 +69,7 @@ class ParquetStore(Closeable):
                 "decimals": scale,
                 "has_stop_price": True,
                 "has_names": True,
+                "first_ids": {},
                 **START._asdict(),
             }
             self._directory = ParquetDirectory(folder, initial)
@@ -86,6 +88,8 @@ class ParquetStore(Closeable):
         if (old := self._folder / FORMAT_1_INSTRUMENTS).exists():
             self._directory.commit({}, self._instruments_file(_read_instruments([old]).values()), [old.name])
         self._instruments = _read_instruments(self._folder.glob(f"{INSTRUMENTS}/*.parquet"))
+        self._first_ids: dict[str, int] | None = manifest.get("first_ids")
+        """For each successor, the id under which its instrument was first listed. An older directory has none."""
         self._unmerged = {day for name in history.TABLES for day in files.days_of(self._folder / name)}
         self._merge()
 
@@ -106,10 +110,21 @@ class ParquetStore(Closeable):
         Raises StoreUnavailable, and ConfigError if a price or quantity does not fit the decimal columns.
         """
         with _translated_errors(self._folder):
-            self._directory.commit(checkpoint._asdict(), self._new_files(events))
+            links = self._link(self._first_ids or {}, retirements(events.listings))
+            self._directory.commit(checkpoint._asdict() | links, self._new_files(events))
             if self._directory.manifest["moves"] and len(events) < self.events_max:
                 self.pause_s = min(max(FIRST_PAUSE_S, self.pause_s * PAUSE_GROWTH), self._interval_s)
             self._merge()
+
+    def _link(self, first_ids: Mapping[str, int], retired: Mapping[int, int | None]) -> dict[str, Any]:
+        """Adopt `first_ids` and the amendments in `retired`, and return the change of the manifest."""
+        if self._first_ids is None:
+            return {}
+        self._first_ids = linked = dict(first_ids)
+        for instrument, successor in sorted(retired.items()):  # a successor has a higher id
+            if successor is not None:
+                linked[str(successor)] = linked.get(str(instrument), instrument)
+        return {"first_ids": linked}
 
     def _new_files(self, events: Events) -> Iterator[File]:
         defined = {
@@ -179,6 +194,8 @@ class ParquetStore(Closeable):
                 arrays[name] = pa.array(column, pa.string() if column.dtype == object else None)
         if names is not None:
             arrays |= zip(names.schema.names, names.columns, strict=True)
+        if self._first_ids is not None:
+            arrays["first_id"] = pa.repeat(self._first_ids.get(str(instrument.id), instrument.id), len(columns["seq"]))
         return pa.table(arrays)
 
     def _decimal_column(self, counts: np.ndarray, size: Decimal, symbol: str) -> pa.Array:
@@ -216,7 +233,7 @@ class ParquetStore(Closeable):
                 self._instruments_file(baseline.instruments if is_changed else ()),
             )
             removals = [str(path.relative_to(self._folder)) for path in (*affected_files, *stale)]
-            self._directory.commit(baseline.checkpoint._asdict(), new, removals)
+            self._directory.commit(baseline.checkpoint._asdict() | self._link({}, baseline.retired), new, removals)
         self._instruments = instruments
 
     def _rows_before(self, seq: int, paths: Iterable[Path]) -> Iterator[File]:

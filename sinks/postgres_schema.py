@@ -75,6 +75,28 @@ MIGRATIONS = (
         )
         SELECT instrument, current_id, symbol AS current_symbol FROM ids JOIN seriatim.instruments ON id = current_id;
     """,
+    # A symbol does not identify an instrument. Of an instrument's ids, the highest is the latest.
+    """
+    CREATE TABLE seriatim.earlier_trades (
+        trade_id bigint PRIMARY KEY, buy_account bigint NOT NULL, sell_account bigint NOT NULL
+    );
+    CREATE OR REPLACE VIEW seriatim.executions AS
+        SELECT trade_id, trades.time, order_id, session, account, symbol,
+            CASE side WHEN 1 THEN 'buy' ELSE 'sell' END AS side,
+            trades.price * tick_size AS price, trades.quantity * lot_size AS quantity, busted, current_id
+        FROM seriatim.trades
+        JOIN seriatim.current_instruments USING (instrument)
+        CROSS JOIN LATERAL (VALUES (buy_order), (sell_order)) AS sides (order_id)
+        JOIN seriatim.orders USING (order_id)
+        JOIN seriatim.instruments ON id = trades.instrument;
+    CREATE OR REPLACE VIEW seriatim.daily_volume AS
+        SELECT day, symbol, trades, quantity, value, current_id FROM (
+            SELECT (time AT TIME ZONE 'UTC')::date AS day, current_id, max(id) AS last_id, count(*) AS trades,
+                sum(quantity * lot_size) AS quantity, sum(price * tick_size * quantity * lot_size) AS value
+            FROM seriatim.trades JOIN seriatim.instruments ON id = instrument
+            JOIN seriatim.current_instruments USING (instrument) WHERE NOT busted GROUP BY 1, 2
+        ) AS days JOIN seriatim.instruments ON id = last_id;
+    """,
 )
 """The tables hold ticks and lots; the views convert them to decimal prices and quantities. The table `place` holds the
 position in the event log from which the sink continues, and `busts` holds both sides of each bust, so that the bust can

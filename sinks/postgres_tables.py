@@ -37,24 +37,25 @@ UPDATE_STATES = f"""
 """
 ADD_TO_POSITIONS = """
     INSERT INTO seriatim.positions AS positions
-    SELECT sides.session, coalesce(account, 0), sides.instrument,
-        sum(CASE sides.side WHEN 1 THEN sides.quantity ELSE -sides.quantity END)
-    FROM sides LEFT JOIN seriatim.orders USING (order_id) GROUP BY 1, 2, 3
+    SELECT sides.session, coalesce(account, CASE sides.side WHEN 1 THEN buy_account ELSE sell_account END, 0),
+        sides.instrument, sum(CASE sides.side WHEN 1 THEN sides.quantity ELSE -sides.quantity END)
+    FROM sides LEFT JOIN seriatim.orders USING (order_id) LEFT JOIN seriatim.earlier_trades USING (trade_id)
+    GROUP BY 1, 2, 3
     ON CONFLICT (session, account, instrument) DO UPDATE SET lots = positions.lots + excluded.lots
 """
-"""Adds the trade sides of a preceding `WITH sides` to the positions. The join is a LEFT JOIN because a bust can name an
-order that is older than the database.
+"""Adds the trade sides of a preceding `WITH sides` to the positions. A bust can name an order that is older than the
+database; its account is then in `earlier_trades`.
 """
 GIVEN_SIDES = """
-    WITH sides (order_id, session, instrument, side, quantity) AS (
-        SELECT * FROM unnest(%s::bigint[], %s::bigint[], %s::bigint[], %s::smallint[], %s::bigint[])
+    WITH sides (trade_id, order_id, session, instrument, side, quantity) AS (
+        SELECT * FROM unnest(%s::bigint[], %s::bigint[], %s::bigint[], %s::bigint[], %s::smallint[], %s::bigint[])
     )
 """
 UNDONE_SIDES = """
     WITH sides AS (
-        SELECT order_id, session, instrument, side, price, quantity FROM seriatim.busts WHERE seq >= %(seq)s
+        SELECT trade_id, order_id, session, instrument, side, price, quantity FROM seriatim.busts WHERE seq >= %(seq)s
         UNION ALL
-        SELECT order_id, session, trades.instrument, side, trades.price, -trades.quantity
+        SELECT trade_id, order_id, session, trades.instrument, side, trades.price, -trades.quantity
         FROM seriatim.trades CROSS JOIN LATERAL (VALUES (buy_order), (sell_order)) AS parties (order_id)
         JOIN seriatim.orders USING (order_id) WHERE trades.seq >= %(seq)s
     )
@@ -97,10 +98,11 @@ def write_events(connection: Connection, events: Events) -> None:
 
 def load_baseline(connection: Connection, baseline: Baseline) -> None:
     """Replace all rows with those of a baseline."""
-    for table in ("instruments", "retirements", "orders", "trades", "busts", "positions"):
+    for table in ("instruments", "retirements", "orders", "trades", "earlier_trades", "busts", "positions"):
         connection.execute(f"DELETE FROM seriatim.{table}".encode())
     _add_instruments(connection, baseline.instruments, baseline.retired)
     _add_orders(connection, baseline.orders)
+    _copy(connection, "earlier_trades", baseline.trade_accounts)
     _copy(connection, "positions", ((*key, lots) for key, lots in (baseline.positions or {}).items()))
 
 
@@ -170,7 +172,7 @@ def _write_sides(connection: Connection, trades: np.ndarray) -> None:
         # A bust's row has the trade id in `orig_cl_ord_id`.
         fields = ["orig_cl_ord_id", "order_id", "seq", "session", "instrument", "side", "price", "quantity"]
         _copy(connection, "busts", sides[is_bust][fields].tolist())
-    columns = [sides[name] for name in ("order_id", "session", "instrument", "side")]
+    columns = [sides[name] for name in ("orig_cl_ord_id", "order_id", "session", "instrument", "side")]
     columns.append(np.where(is_bust, -sides["quantity"], sides["quantity"]))
     connection.execute((GIVEN_SIDES + ADD_TO_POSITIONS).encode(), [_array(column.tolist()) for column in columns])
 

@@ -1,6 +1,6 @@
 """The interface between a sink's main loop and its store."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from types import MappingProxyType
 from typing import NamedTuple, Protocol, Self
@@ -84,6 +84,8 @@ class Baseline(NamedTuple):
     """Lots by session, account and instrument. None if the log begins at a snapshot that has no positions."""
     retired: Mapping[int, int | None] = MappingProxyType({})
     """The retired instrument ids, each with its successor, or None if it was delisted."""
+    trade_accounts: Sequence[tuple[int, int, int]] = ()
+    """See `VenueState.trade_accounts`."""
 
 
 class Store(Protocol):

@@ -251,6 +251,11 @@ impl<G: GatewayState> Ledger<G> {
         self.sessions.iter().flat_map(|session| session.positions().map(|position| (session.id, position)))
     }
 
+    /// Returns the id, the buyer's account and the seller's account of the latest trades that have an account.
+    pub fn trade_accounts(&self) -> impl Iterator<Item = (u64, u32, u32)> {
+        self.trades.iter().map(|trade| (trade.trade_id, trade.buyer, trade.seller))
+    }
+
     /// Encodes the ledger. After [`Ledger::prune`] the bytes depend only on the log. Unless `with_names`, every session
     /// is written as if it had no name, and the day's volumes are omitted.
     pub fn encode(&self, with_names: bool) -> Vec<u8> {

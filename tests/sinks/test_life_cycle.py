@@ -11,14 +11,17 @@ from seriatim.engine.terms import retirements
 from seriatim.recorder.event_log import EventLog, Events
 from seriatim.recorder.venue_state import venue_state
 from seriatim.sinks import redis
+from seriatim.sinks.baseline import _baseline_of
 from seriatim.sinks.cursor import event_batch
+from seriatim.sinks.parquet import ParquetStore
 from seriatim.sinks.postgres import PostgresStore
+from seriatim.sinks.proof import Proof
 from seriatim.sinks.store import Baseline, Checkpoint, Store
 from tests.bus.bus_help import run_command
 from tests.dataset.timed_journals import scripted, write
 from tests.sinks.postgres_server import PostgresServer
 from tests.sinks.redis_server import RedisServer
-from tests.sinks.store_readers import events_of, write_batch
+from tests.sinks.store_readers import ParquetReader, events_of, write_batch
 from tests.sinks.test_redis import open_store
 
 FIRST_RENAME_SEQ = 14
@@ -33,7 +36,8 @@ def log(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """OAK is renamed to ASH, and then ELM is renamed to OAK."""
 
     def trade(instrument: int, lots: int) -> list[tuple[int, NewOrder]]:
-        return [(2, NewOrder(1, instrument, Side.BUY, lots, 100)), (4, NewOrder(1, instrument, Side.SELL, lots, 100))]
+        sides = (2, Side.BUY), (4, Side.SELL)
+        return [(session, NewOrder(1, instrument, side, lots, 100, account=10 * session)) for session, side in sides]
 
     entries = scripted(
         *(*trade(1, 1), *trade(1, 2), *trade(2, 5)),
@@ -93,5 +97,35 @@ def test_postgres_keeps_old_prices_and_links_the_ids(log: Path, postgres: Postgr
         assert postgres.fetch_all(POSITIONS, "amended") == [("ASH", 42), ("OAK", Decimal("7.5"))]
         prices = "SELECT symbol, price FROM seriatim.executions WHERE session = 2 AND NOT busted ORDER BY trade_id"
         assert postgres.fetch_all(prices, "amended") == [("OAK", 1), ("ELM", 50), ("ASH", 5), ("OAK", 100)]
+        volumes = "SELECT current_id, symbol, trades, quantity, value FROM seriatim.daily_volume ORDER BY 1"
+        assert postgres.fetch_all(volumes, "amended") == [(3, "ASH", 2, 42, 202), (4, "OAK", 2, Decimal("7.5"), 725)]
+        assert postgres.fetch_all(prices.replace("symbol, price", "current_id"), "amended") == [(3,), (4,)] * 2
         store.reset(after_first_rename(log))
         assert postgres.fetch_all(POSITIONS, "amended") == [("ASH", 3), ("ELM", Decimal("0.5"))]
+
+
+def test_postgres_takes_a_trade_from_before_its_start_out_of_its_accounts(log: Path, postgres: PostgresServer):
+    with EventLog(log) as opened:
+        baseline, events = _baseline_of(venue_state(opened, FIRST_RENAME_SEQ), Proof()), events_of(log)
+    positions = "SELECT account, lots FROM seriatim.positions WHERE instrument = 1 ORDER BY 1"
+    with PostgresStore(postgres.database("late"), "a journal") as store:
+        store.reset(baseline)
+        write_batch(store, event_batch(events.rows[events.rows["seq"] > FIRST_RENAME_SEQ], events.listings))
+        assert postgres.fetch_all(positions, "late") == [(20, 2), (40, -2)]
+        store.reset(baseline)
+        assert postgres.fetch_all(positions, "late") == [(20, 3), (40, -3)]
+
+
+@pytest.mark.parametrize(("is_late", "volumes"), [(False, [42, 7.5]), (True, [39, 7])])
+def test_parquet_rows_have_the_first_id_of_their_instrument(log: Path, tmp_path: Path, is_late: bool, volumes: list):
+    events = events_of(log)
+    is_early = events.rows["seq"] <= FIRST_RENAME_SEQ
+    with ParquetStore(tmp_path, "a journal") as store:
+        if is_late:
+            store.reset(after_first_rename(log))
+        else:
+            write_batch(store, event_batch(events.rows[is_early], events.listings))
+    with ParquetStore(tmp_path, "a journal") as store:
+        write_batch(store, event_batch(events.rows[~is_early], events.listings))
+    query = "SELECT first_id, sum(quantity) FROM trades GROUP BY 1 ORDER BY 1"
+    assert ParquetReader(tmp_path).fetch_all(query) == list(enumerate(volumes, 1))

@@ -3,7 +3,8 @@
 Each `golden/format-*` archive has the events before seq 400 of the golden journal `owned`: a Parquet directory, and the
 commands that recreate a Redis database. `golden/names` has an event log with attribution for both days in
 `test_parquet_names.py`, and a Parquet directory for the first. `golden/retirements` has an event log with an amendment
-and a delisting, and the Redis hashes and PostgreSQL dump exported from that log.
+and a delisting, and the Redis hashes and PostgreSQL dump exported from that log. `golden/first-ids` has the log of
+`test_life_cycle.py`, and a Parquet directory up to its first rename.
 """
 
 import json
@@ -118,3 +119,10 @@ def test_stores_with_retired_instruments_open_and_equal_new_ones(tmp_path: Path)
         assert databases[0].contents() == databases[1].contents()
         query = "SELECT * FROM seriatim.retirements ORDER BY 1"
         assert postgres.fetch_all(query, "earlier") == postgres.fetch_all(query, "later") != []
+
+
+def test_a_parquet_directory_with_first_ids_continues_across_an_amendment(tmp_path: Path):
+    store = ParquetReader(unpack("first-ids", tmp_path) / "tables")
+    write(tmp_path / "log", store)
+    symbols = store.fetch_all("SELECT DISTINCT first_id, symbol FROM trades ORDER BY ALL")
+    assert symbols == [(1, "ASH"), (1, "OAK"), (2, "ELM"), (2, "OAK")]

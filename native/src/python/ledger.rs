@@ -189,6 +189,10 @@ impl LedgerHandle {
         Ok(row_bytes(py, &self.call(py, |ledger| Vec::from_iter(ledger.orders_of(session).map(row)))?))
     }
 
+    fn trade_accounts(&self, py: Python<'_>) -> PyResult<Vec<(u64, u32, u32)>> {
+        self.call(py, |ledger| ledger.trade_accounts().collect())
+    }
+
     fn positions(&self, py: Python<'_>) -> PyResult<Vec<(PositionKey, i128)>> {
         self.call(py, |ledger| {
             ledger.positions().map(|(session, held)| ((session, held.account, held.instrument), held.lots)).collect()

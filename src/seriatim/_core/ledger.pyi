@@ -72,5 +72,8 @@ class Ledger:
     def orders_of(self, session: int) -> bytearray:
         """A session's live orders as `VENUE_ORDER` rows, by ascending id."""
 
+    def trade_accounts(self) -> list[tuple[int, int, int]]:
+        """The id, the buyer's account and the seller's account of the latest trades that have an account."""
+
     def positions(self) -> list[tuple[tuple[int, int, int], int]]:
         """The net lots of each session, account and instrument."""
