@@ -23,6 +23,7 @@ def schema_of(columns: Iterable[tuple[str, str]], decimals: int) -> pa.Schema:
         "bool": pa.bool_(),
         "u32": pa.uint32(),
         "u64": pa.uint64(),
+        "i64": pa.int64(),
         "time": pa.timestamp("ns", "UTC"),
         "decimal": pa.decimal128(DIGITS, decimals),
         "text": pa.string(),

@@ -1,8 +1,7 @@
 """The end-of-day report: open, high, low, close and volume of each instrument."""
 
-from collections import deque
 from collections.abc import Iterator
-from contextlib import closing, suppress
+from contextlib import suppress
 from datetime import UTC, date, datetime, time, timedelta, timezone, tzinfo
 from decimal import Context, Decimal
 from typing import Any, NamedTuple
@@ -11,13 +10,13 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.compute
 
+from seriatim.dataset._valid_trades import valid_trades
 from seriatim.dataset.source import JournalRange
 from seriatim.dataset.state import JournalState
 from seriatim.dataset.tables import Table
 from seriatim.dataset.times import SECOND_NS, parse_zone
 from seriatim.engine import InstrumentTable
 from seriatim.engine.settings import Settings
-from seriatim.engine.state.limits import TRADES_RETAINED
 from seriatim.errors import InvalidMoment, PositionGone
 
 pc: Any = pyarrow.compute
@@ -75,7 +74,7 @@ def day_report(source: JournalRange, day: date | None = None, zone: tzinfo | Non
     names = [("day", pa.date32()), ("zone", pa.string()), ("instrument", pa.uint32()), ("symbol", pa.string())]
     amounts = [(name, pa.decimal128(38, decimals)) for name in _Bar._fields[:-1]]
     rows.sort(key=lambda row: (row["symbol"], row["instrument"]))
-    return pa.Table.from_pylist(rows, pa.schema([*names, *amounts, ("trades", pa.uint64())]))
+    return pa.Table.from_pylist(rows, pa.schema([*names, *amounts, ("trades", pa.int64())]))
 
 
 def _ids_by_zone(source: JournalRange, day: date | None, latest: Settings) -> dict[tzinfo, set[int]]:
@@ -95,19 +94,34 @@ def _ids_by_zone(source: JournalRange, day: date | None, latest: Settings) -> di
 
 
 def _settings_around(source: JournalRange, day: date | None, latest: Settings) -> Iterator[Settings]:
-    """The settings at the end of `day` in the last time zone. A delisting removes an instrument's calendar, so after
-    any delisting this first yields the settings at the start of `day` in the first time zone. Truncated moments are
-    omitted.
+    """The settings at the end of `day` in the last time zone. A delisting removes an instrument's calendar, so this
+    first yields settings from before each delisting since the start of `day` in the first time zone. Truncated moments
+    are omitted.
     """
     last_s = source.end.time_ns // SECOND_NS
     end_s = last_s if day is None else min(last_s, int(datetime.combine(day, time.max, _LAST_ZONE).timestamp()))
-    has_delisting = None in latest.retired.values()
-    for time_s in (end_s - _DAY_IN_ALL_ZONES_S, end_s) if has_delisting else (end_s,):
-        if time_s == last_s:
-            yield latest
-        elif time_s * SECOND_NS >= source.start_ns:
-            with suppress(PositionGone):
-                yield JournalState(source, source.seq_at(datetime.fromtimestamp(time_s, UTC))).engine.settings()
+    if end_s < source.start_ns // SECOND_NS:
+        return
+    end_seq = source.last_seq if end_s == last_s else source.seq_at(datetime.fromtimestamp(end_s + 1, UTC))
+    if None in latest.retired.values():
+        start_s = end_s - _DAY_IN_ALL_ZONES_S
+        start = datetime.fromtimestamp(start_s, UTC) if start_s * SECOND_NS >= source.start_ns else None
+        with suppress(PositionGone):
+            yield from _settings_before_delistings(source.between(start).between(until=end_seq))
+    with suppress(PositionGone):
+        yield latest if end_s == last_s else JournalState(source, end_seq).engine.settings()
+
+
+def _settings_before_delistings(source: JournalRange) -> Iterator[Settings]:
+    """The settings before the first delisting, and before each one that follows a change of calendars or listings."""
+    kinds = ["delist_instrument", "define_instrument", "assign_calendar", "set_calendar"]
+    is_relevant, has_changed = pc.field("command").isin(kinds) & pc.field("reject_reason").is_null(), True
+    for batch in Table(source, "commands").select("seq", "command", "reject_reason").batches():
+        for row in pa.table(batch).filter(is_relevant).to_pylist():
+            is_delisting = row["command"] == "delist_instrument"
+            if is_delisting and has_changed:
+                yield JournalState(source, row["seq"] - 1).engine.settings()
+            has_changed = not is_delisting
 
 
 def _rows(source: JournalRange, day: date, zone: tzinfo, decimals: int) -> Iterator[dict[str, Any]]:
@@ -117,39 +131,13 @@ def _rows(source: JournalRange, day: date, zone: tzinfo, decimals: int) -> Itera
     with source.replica_at(last_seq) as replica:
         table = InstrumentTable.from_listings(replica.listings())
     bars: dict[int, _Bar] = {}
-    for trades in _valid_trades(source.between(start), last_seq, decimals):
+    for trades in valid_trades(source.between(start), last_seq, decimals):
         for instrument, bar in _bars(trades):
             current = table.current(instrument).id
             bars[current] = bars[current].followed_by(bar) if current in bars else bar
     for instrument in {*bars, *(terms.id for terms in table)}:
         values = bars[instrument]._asdict() if instrument in bars else {"volume": Decimal(0), "trades": 0}
         yield {"day": day, "zone": str(zone), "instrument": instrument, "symbol": table[instrument].symbol, **values}
-
-
-def _valid_trades(source: JournalRange, last_seq: int, decimals: int) -> Iterator[pa.RecordBatch]:
-    """The trades up to `last_seq` that were never busted. Each batch is held back until it is too old for a bust."""
-    busted: list[int] = []
-    held: deque[tuple[int, pa.RecordBatch]] = deque()
-
-    def release() -> pa.RecordBatch:
-        trades = held.popleft()[1]
-        return trades.filter(pc.invert(pc.is_in(trades["trade_id"], pa.array(busted, pa.uint64()))))
-
-    table = Table(source, "trades", decimals=decimals).select("seq", "trade_id", "instrument", "price", "quantity")
-    count = 0
-    with closing(table.batches()) as batches:
-        for batch in batches:
-            busts = batch["trade_id"].filter(pc.less(pc.sign(batch["quantity"]), 0))
-            busted += busts.to_pylist()
-            count += len(batch) - len(busts)
-            if len(of_day := batch.filter(pc.less_equal(batch["seq"], last_seq))):
-                held.append((count, of_day))
-            while held and count - held[0][0] >= TRADES_RETAINED:
-                yield release()
-            if not held:
-                return
-    while held:
-        yield release()
 
 
 def _bars(trades: pa.RecordBatch) -> Iterator[tuple[int, _Bar]]:

@@ -1,5 +1,6 @@
 """Compares a journal with another one, or with an event log: see `dataset/src/comparison.rs`."""
 
+from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from dataclasses import dataclass, field, replace
@@ -11,9 +12,10 @@ from typing import Literal, NamedTuple
 import numpy as np
 
 from seriatim._core.comparison import Comparison
+from seriatim.dataset.identity import current_ids
 from seriatim.dataset.source import JournalRange
 from seriatim.dataset.times import format_time
-from seriatim.engine import Event, EventKind, Instrument, instrument_of
+from seriatim.engine import Event, EventKind, Instrument, InstrumentTable
 from seriatim.engine.event_rows import EventValues, event_values
 from seriatim.engine.event_text import event_text
 from seriatim.errors import PositionGone
@@ -27,10 +29,11 @@ from seriatim.recorder.replica import RecordingReplica
 from seriatim.schemas import Side
 
 DifferenceKind = Literal["command", "events", "end", "state"]
+_TotalsRow = tuple[int, int, int, int, int, int, list[int] | None]
 
 EVENTS_SHOWN = 10
 """Maximum number of a command's events that are printed for a difference."""
-_AVERAGE = Context(prec=12)
+_AVERAGE, _EXACT = Context(prec=12), Context(prec=100)
 _HEADLINES: dict[DifferenceKind, str] = {
     "command": "the commands differ",
     "events": "the same command has different events",
@@ -58,7 +61,7 @@ class DifferingTrade(NamedTuple):
 
 
 class InstrumentTotals(NamedTuple):
-    """One instrument's activity. `volume` and `vwap` exclude busted trades; prices are None without a trade."""
+    """One instrument's activity under all its ids. Busted trades do not count; prices are None without a trade."""
 
     orders: int = 0
     cancels: int = 0
@@ -79,7 +82,7 @@ class ComparedLog:
     last_seq: int
     rejects: int
     totals: dict[str, InstrumentTotals]
-    """By symbol."""
+    """By current symbol. A delisted instrument that shares its symbol with another is `SYMBOL #ID`."""
     _references: np.ndarray = field(repr=False, compare=False)
     """The trades that the other side lacks, sorted: twice the trade id, plus 1 for a bust."""
     _read_events: Callable[[], Iterator[np.ndarray]] = field(repr=False, compare=False)
@@ -187,8 +190,10 @@ def diff_journals(a: JournalRange, b: JournalRange) -> Diff:
             else:
                 comparison.feed(side, run.data, replica.record(run.data).events.rows, starts[side])
         kind, *seqs = comparison.first_difference() or (None, None, None)
+        tables = [InstrumentTable.from_listings(replica.listings()) for replica, _ in replays]
+        tables = [_later(*tables), _later(*reversed(tables))]
         logs = [
-            _compared(comparison, side, source, replays[side][0], partial(_replayed_events, source, seqs[side]))
+            _compared(comparison, side, source, tables[side], partial(_replayed_events, source, seqs[side]))
             for side, source in enumerate(sources)
         ]
     if kind is None:
@@ -215,8 +220,9 @@ def diff_event_log(source: JournalRange, folder: Path) -> Diff:
         with source.replay(kind=RecordingReplica) as (replica, runs):
             hash_differs_at = _feed_log(comparison, source, replica, runs, log)
             kind, seq, _ = comparison.first_difference() or ("state", hash_differs_at, None)
-            a = _compared(comparison, 0, source, replica, partial(_replayed_events, source, seq))
-            b = _compared(comparison, 1, source, replica, partial(_logged_events, folder.absolute(), seq))
+            table = InstrumentTable.from_listings(replica.listings())
+            a = _compared(comparison, 0, source, table, partial(_replayed_events, source, seq))
+            b = _compared(comparison, 1, source, table, partial(_logged_events, folder.absolute(), seq))
         logs = a, replace(b, name=str(folder))
         if hash_differs_at is not None and hash_differs_at < (seq or 0):
             kind, seq = "state", hash_differs_at
@@ -294,25 +300,49 @@ def _events_of(events: Events, seq: int) -> list[Event]:
     return [each.event for each in events.where(events.rows["seq"] == seq).objects()]
 
 
+def _definitions(table: InstrumentTable) -> dict[int, Instrument]:
+    return {each: table[each] for each in current_ids(table)}
+
+
+def _later(own: InstrumentTable, other: InstrumentTable) -> InstrumentTable:
+    """`other` if it continues `own`, so that an instrument has one name on both sides of a rename; otherwise `own`."""
+    has_all = _definitions(own).items() <= _definitions(other).items() and own.retired.items() <= other.retired.items()
+    return other if has_all else own
+
+
 def _compared(
     comparison: Comparison,
     side: int,
     source: JournalRange,
-    replica: RecordingReplica,
+    table: InstrumentTable,
     read_events: Callable[[], Iterator[np.ndarray]],
 ) -> ComparedLog:
-    listed = {terms.id: terms for terms in map(instrument_of, replica.instruments())}
+    listed, current = _definitions(table), current_ids(table)
     rejects, rows = comparison.totals(side)
-    totals = {}
-    for instrument, orders, cancels, trades, lots, value, prices in rows:
-        terms = _terms_of(listed, instrument)
-        vwap = _AVERAGE.multiply(_AVERAGE.divide(value, lots), terms.tick_size) if lots > 0 else None
-        amounts = terms.to_quantity(lots), vwap, *map(terms.to_price, prices or ())
-        # Before logic version 7, two instruments could have the same symbol.
-        label = f"{terms.symbol} #{instrument}" if terms.symbol in totals else terms.symbol
-        totals[label] = InstrumentTotals(orders, cancels, trades, *amounts)
+    by_instrument: dict[int, list[_TotalsRow]] = {}
+    for row in rows:
+        by_instrument.setdefault(current.get(row[0], row[0]), []).append(row)
+    holders, totals = Counter(listed[each].symbol for each in set(current.values())), {}
+    for instrument, parts in by_instrument.items():
+        symbol = _terms_of(listed, instrument).symbol
+        # Before logic version 7, two listed instruments could have the same symbol.
+        is_taken = symbol in totals or (instrument in table.retired and holders[symbol] > 1)
+        totals[f"{symbol} #{instrument}" if is_taken else symbol] = _add_up(parts, listed)
     own = np.frombuffer(comparison.take_own_trades(side), np.uint64)
     return ComparedLog(str(source), source.first_seq, source.last_seq, rejects, totals, own, read_events, listed)
+
+
+def _add_up(parts: list[_TotalsRow], listed: dict[int, Instrument]) -> InstrumentTotals:
+    """The totals of one instrument, from those of its ids in ascending order."""
+    volume, value, prices = Decimal(0), Decimal(0), list[Decimal]()
+    for instrument, _, _, _, lots, tick_lots, ticks in parts:
+        terms = _terms_of(listed, instrument)
+        volume = _EXACT.add(volume, terms.to_quantity(lots))
+        value = _EXACT.fma(tick_lots, _EXACT.multiply(terms.tick_size, terms.lot_size), value)
+        prices += map(terms.to_price, ticks or ())
+    orders, cancels, trades = map(sum, zip(*(part[1:4] for part in parts), strict=True))
+    summary = (_AVERAGE.divide(value, volume), min(prices), max(prices), prices[-1]) if prices else ()
+    return InstrumentTotals(orders, cancels, trades, volume, *summary)
 
 
 def _terms_of(listed: dict[int, Instrument], instrument: int) -> Instrument:

@@ -1,6 +1,9 @@
 """One instrument's trades and book in equal intervals of time: the data of `seriatim journal plot`."""
 
+import math
 from dataclasses import dataclass, replace
+from decimal import Decimal
+from fractions import Fraction
 from typing import TYPE_CHECKING
 
 import numpy as np
@@ -8,6 +11,8 @@ import pyarrow as pa
 from numpy.typing import NDArray
 
 from seriatim._core.book_history import DepthSampler
+from seriatim.dataset._valid_trades import valid_trades
+from seriatim.dataset.identity import current_ids, holders_of, instruments_at_end
 from seriatim.dataset.times import SECOND_NS
 from seriatim.engine import Instrument, Side
 from seriatim.engine.instrument_table import InstrumentTable
@@ -25,7 +30,7 @@ WIDTHS_NS = (
     *(seconds * SECOND_NS for seconds in (1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800)),
     *(hours * 3600 * SECOND_NS for hours in (1, 2, 6, 12, 24, 7 * 24, 30 * 24, 365 * 24)),
 )
-DEPTH_ROW = np.dtype([("sample", "<u4"), ("side", "<u4"), ("price", "<i8"), ("quantity", "<i8")])
+DEPTH_ROW = np.dtype([("sample", "<u4"), ("side", "<u4"), ("price", "<i8"), ("quantity", "<i8"), ("instrument", "<u8")])
 """A `DepthRow` of `dataset/src/depth_samples.rs`."""
 
 
@@ -34,10 +39,11 @@ class MarketSeries:
     """Arrays with a value for each interval. Prices are in currency, and NaN where there is none."""
 
     instrument: Instrument
+    """The latest id and symbol, with a tick size and a lot size that divide those of every sample."""
     start_ns: int
     width_ns: int
     trades: int
-    """The number of trades. Like the prices and the volume, it includes those that were busted later."""
+    """The number of trades. Like the prices and the volume, it omits busted ones, even if the bust came later."""
     last: NDArray[np.float64]
     high: NDArray[np.float64]
     low: NDArray[np.float64]
@@ -60,55 +66,75 @@ class MarketSeries:
 
 def market_series(journal: "Journal", symbol: str | None = None) -> MarketSeries:
     """The series of an instrument, by default the one whose quote changed most often, from its first change to its
-    last. Raises ConfigError if no quote changed, and InstrumentLookupError for an unknown symbol.
+    last, across amendments. Raises ConfigError if no quote changed, and InstrumentLookupError for an unknown symbol.
     """
-    activity = _activity(journal)
+    instruments = instruments_at_end(journal.source)
+    current = current_ids(instruments)
+    activity = _activity(journal, current)
     if not activity and symbol is None:
         raise ConfigError(
             f"no book changed in {journal.source.folder} from seq {journal.first_seq} to {journal.last_seq}"
         )
-    with journal.source.replica_at(journal.last_seq) as replica:
-        instruments = InstrumentTable.from_listings(replica.listings())
-    active = list(activity) if symbol is None else [it.id for it in instruments.history(symbol) if it.id in activity]
-    instrument = instruments[max(active, key=activity.__getitem__) if active else str(symbol)]
-    if instrument.id not in activity:
+    named = activity.keys() if symbol is None else holders_of(instruments, symbol) or {instruments[symbol].id}
+    if not (active := [each for each in activity if each in named]):
         raise ConfigError(f"the book of {symbol} did not change from seq {journal.first_seq} to {journal.last_seq}")
+    instrument = instruments[max(active, key=activity.__getitem__)]
+    ids = [each for each in current if current[each] == instrument.id]
     _, first_ns, last_ns = activity[instrument.id]
     width_ns = next(width for width in WIDTHS_NS if last_ns // width - first_ns // width < INTERVALS_MAX)
     start_ns = first_ns - first_ns % width_ns
     ends_ns = range(start_ns + width_ns - 1, last_ns + width_ns, width_ns)
-    sampler = DepthSampler(instrument.id, LEVELS_MAX, ends_ns)
+    sampler = DepthSampler(min(ids), LEVELS_MAX, ends_ns)
     with journal.source.replay() as (replica, runs):
         for run in runs:
             sampler.apply(replica.release(), run.data)
         depth = np.frombuffer(sampler.finish(replica.release()), DEPTH_ROW)
+    instrument = _to_common_sizes(depth, instrument, instruments)
     bars = (np.full(len(ends_ns), initial) for initial in (np.nan, np.nan, np.nan, 0.0))
     series = MarketSeries(instrument, start_ns, width_ns, 0, *bars, depth=depth)
-    return replace(series, trades=_add_trades(journal, series))
+    return replace(series, trades=_add_trades(journal, series, ids))
 
 
-def _activity(journal: "Journal") -> dict[int, tuple[int, int, int]]:
-    """Map each instrument to the count, first time and last time of its quote changes, from its first order on."""
+def _to_common_sizes(depth: NDArray[np.void], latest: Instrument, instruments: InstrumentTable) -> Instrument:
+    """Convert all samples to one tick size and one lot size, and return `latest` with those sizes."""
+    sampled = [instruments[each] for each in np.unique(depth["instrument"]).tolist()] or [latest]
+    for column, name in (("price", "tick_size"), ("quantity", "lot_size")):
+        sizes: dict[int, Decimal] = {terms.id: getattr(terms, name) for terms in sampled}
+        exponent = min(int(size.as_tuple().exponent) for size in sizes.values())
+        units = {each: int(Fraction(size) / Fraction(10) ** exponent) for each, size in sizes.items()}
+        common = math.gcd(*units.values())
+        for each, size in units.items():
+            rows = depth["instrument"] == each
+            if int(depth[column][rows].max(initial=0)) * (size // common) >= 2**63:
+                problem = f"the {name.replace('_', ' ')}s of {latest.symbol} are too far apart for one plot"
+                raise ConfigError(f"{problem}; draw each part, with --until and --since")
+            depth[column][rows] *= size // common
+        latest = replace(latest, **{name: Decimal(f"{common}E{exponent}")})
+    return latest
+
+
+def _activity(journal: "Journal", current: dict[int, int]) -> dict[int, tuple[int, int, int]]:
+    """Map each current id to the count, first time and last time of its quote changes, from its first order on."""
     activity: dict[int, tuple[int, int, int]] = {}
     for batch in journal.quotes.select("time", "instrument", "bid_orders", "ask_orders").batches():
         ids, times_ns = batch["instrument"].to_numpy(), batch["time"].cast(pa.int64()).to_numpy()
         orders = batch["bid_orders"].fill_null(0).to_numpy() + batch["ask_orders"].fill_null(0).to_numpy()
-        for instrument in np.unique(ids).tolist():
-            rows = np.flatnonzero(ids == instrument)
+        for each in np.unique(ids).tolist():  # ascending, which is the order of an instrument's ids
+            instrument, rows = current[each], np.flatnonzero(ids == each)
             if instrument not in activity:
                 rows = rows[np.logical_or.accumulate(orders[rows] > 0)]
             if len(rows):
-                count, first_ns, _ = activity.get(instrument, (0, int(times_ns[rows[0]]), 0))
-                activity[instrument] = count + len(rows), first_ns, int(times_ns[rows[-1]])
+                count, first_ns, last_ns = activity.get(instrument, (0, int(times_ns[rows[0]]), 0))
+                activity[instrument] = count + len(rows), first_ns, max(last_ns, int(times_ns[rows[-1]]))
     return activity
 
 
-def _add_trades(journal: "Journal", series: MarketSeries) -> int:
+def _add_trades(journal: "Journal", series: MarketSeries, ids: list[int]) -> int:
     """Fill in the prices and volumes, and return the number of trades."""
-    count = 0
-    for batch in journal.trades.select("time", "instrument", "price", "quantity").batches():
+    count, decimals = 0, journal.trades.schema.field("price").type.scale
+    for batch in valid_trades(journal.source.to_end(), journal.last_seq, decimals):
         prices, quantities = (batch[name].cast(pa.float64()).to_numpy() for name in ("price", "quantity"))
-        is_wanted = (batch["instrument"].to_numpy() == series.instrument.id) & (quantities > 0)
+        is_wanted = np.isin(batch["instrument"].to_numpy(), ids)
         offsets_ns = batch["time"].cast(pa.int64()).to_numpy()[is_wanted] - series.start_ns
         intervals, prices = np.clip(offsets_ns // series.width_ns, 0, len(series.volume) - 1), prices[is_wanted]
         np.fmax.at(series.high, intervals, prices)

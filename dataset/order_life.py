@@ -226,7 +226,7 @@ def _queue_positions(part: "Journal", order_ids: set[int], events: pa.Schema) ->
             "order_id": rows["order_id"],
             "price": pa.array(prices, decimal),
             "leaves_quantity": pa.array(quantities("leaves"), decimal),
-            "orders_ahead": rows["orders_ahead"].astype(np.uint32),
+            "orders_ahead": rows["orders_ahead"].astype(np.int64),
             "quantity_ahead": pa.array(quantities("quantity_ahead"), decimal),
         }
     )

@@ -292,6 +292,12 @@ class JournalRange:
         other.first_seq, other.last_seq, other.has_since, other.has_until = first_seq, last_seq, True, True
         return other
 
+    def to_end(self) -> Self:
+        """This range continued to the end of the journal."""
+        other = copy.copy(self)
+        other.last_seq = self.end.next_seq - 1
+        return other
+
     def _replica_before(self, reader: JournalReader, seq: int, kind: type[R]) -> R:
         """A replica at the start of the block that holds `seq`, with the reader at that block."""
         if seq == 0:

@@ -177,6 +177,8 @@ class JournalState:
             )
 
     def _instrument(self, name: str | int | None) -> Instrument:
+        if isinstance(name, int) and self._terms.retired.get(name) is not None:
+            name = self._terms.current(name).id
         matches = [terms for terms in self.instruments if name in (None, terms.symbol, terms.id)]
         if len(matches) == 1:
             return matches[0]

@@ -27,6 +27,8 @@ DECIMALS_MAX = 18
 """The number of decimal places in the finest tick or lot size."""
 BATCH_BYTES = 2 << 20
 """Size at which a batch is complete: it stays in the processor's cache, yet Python's share of the work is small."""
+GATEWAY_COLUMNS = "client_order_id", "fix_account", "on_behalf_of", "parties", "capacity", "short_sale", "_exempt"
+"""Endings of the columns that come from an order's command, or from a ledger if the order is older than the scan."""
 
 Start = tuple[Replica, Ledger | None, Iterator[Run]]
 
@@ -77,7 +79,7 @@ class Table:
         oldest state to find that trade's ids.
         """
         first_seq = self._source.first_seq
-        has_ids = self._has_column_ending("client_order_id", "user", "_name")
+        has_ids = self._has_column_ending(*GATEWAY_COLUMNS, "user", "_name")
         may_restart = has_ids and self.name in ("order_events", "trades")
         for is_from_oldest in (False, True):
             with self._start(is_from_oldest=is_from_oldest) as (replica, ledger, runs):
@@ -104,13 +106,13 @@ class Table:
 
     @contextmanager
     def _start(self, *, is_from_oldest: bool) -> Iterator[Start]:
-        """Begin a replay. It includes a ledger if the scan needs the gateways' client order ids of earlier orders."""
+        """Begin a replay. It includes a ledger if the scan needs the gateways' fields of earlier orders."""
         source = self._source
         with ExitStack() as stack:
             from_seq = 0 if is_from_oldest else source.last_seq + 1 if self.name == "instruments" else None
             replica, runs = stack.enter_context(source.replay(from_seq))
             start: Start = replica, None, runs
-            has_ids = self._has_column_ending("client_order_id")
+            has_ids = self._has_column_ending(*GATEWAY_COLUMNS)
             if has_ids and (is_from_oldest or native.has_named_orders(replica.release())):
                 with suppress(PositionGone):  # the journal was truncated, and no snapshot has a ledger
                     other, runs = stack.enter_context(source.replay(from_seq, LedgerReplica))

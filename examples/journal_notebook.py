@@ -12,40 +12,47 @@ import duckdb
 import seriatim
 
 journal = seriatim.open_journal(os.environ.get("JOURNAL", "my-journal"))
-trades, order_events, quotes = journal.trades, journal.order_events, journal.quotes  # DuckDB finds them by name
+trades, quotes, instruments = journal.trades, journal.quotes, journal.instruments  # DuckDB finds them by name
 duckdb.sql("SET TimeZone = 'UTC'")
 print(journal)
 
+# %% Leave out busts and their trades. `current_id` identifies an instrument across amendments and renames.
+valid = duckdb.sql("""
+SELECT trades.*, current_id, current_symbol FROM trades JOIN instruments USING (instrument)
+ANTI JOIN (SELECT trade_id FROM trades WHERE quantity < 0) USING (trade_id)
+""")
+
 # %% Which instrument traded most?
-totals = duckdb.sql("SELECT symbol, sum(quantity) AS volume FROM trades GROUP BY symbol ORDER BY volume DESC")
-symbol, volume = totals.fetchall()[0]
+totals = duckdb.sql("SELECT current_id, current_symbol, sum(quantity) FROM valid GROUP BY ALL ORDER BY 3 DESC")
+current_id, symbol, volume = totals.fetchall()[0]
 print(f"{symbol} traded most: {volume.normalize():f}")
 
 # %% Its ten-minute bars.
 BARS = """
 SELECT strftime(time_bucket(INTERVAL 10 minutes, time), '%Y-%m-%d %H:%M') AS start, min(price) AS low,
        max(price) AS high, round(sum(price * quantity) / sum(quantity), 4) AS vwap, sum(quantity) AS volume
-FROM trades WHERE symbol = $symbol GROUP BY start ORDER BY start
+FROM valid WHERE current_id = $id GROUP BY start ORDER BY start
 """
-duckdb.sql(BARS, params={"symbol": symbol}).show()
+duckdb.sql(BARS, params={"id": current_id}).show()
 
 # %% What did the takers pay? Compare each trade with the mid price before its command.
 COSTS = """
 SELECT if(aggressor = 'buy', buy_user, sell_user) AS taker, count(*) AS trades,
        round(avg(abs(price - (bid_price + ask_price) / 2)), 4) AS mean_distance_from_mid
-FROM trades ASOF JOIN quotes ON trades.instrument = quotes.instrument AND trades.seq > quotes.seq
-WHERE aggressor IS NOT NULL AND trades.symbol = $symbol GROUP BY taker ORDER BY taker
+FROM valid ASOF JOIN quotes ON valid.instrument = quotes.instrument AND valid.seq > quotes.seq
+WHERE aggressor IS NOT NULL AND current_id = $id GROUP BY taker ORDER BY taker
 """
-duckdb.sql(COSTS, params={"symbol": symbol}).show()
+duckdb.sql(COSTS, params={"id": current_id}).show()
 
 # %% The command that traded most, and the book just before it.
 LARGEST = """
-SELECT seq, sum(quantity) AS quantity, first(if(aggressor = 'buy', sell_order_id, buy_order_id) ORDER BY event DESC)
-FROM trades WHERE aggressor IS NOT NULL AND symbol = $symbol GROUP BY seq ORDER BY quantity DESC, seq LIMIT 1
+SELECT seq, instrument, sum(quantity) AS quantity,
+       first(if(aggressor = 'buy', sell_order_id, buy_order_id) ORDER BY event DESC)
+FROM valid WHERE aggressor IS NOT NULL AND current_id = $id GROUP BY ALL ORDER BY quantity DESC, seq LIMIT 1
 """
-seq, quantity, last_maker = duckdb.sql(LARGEST, params={"symbol": symbol}).fetchall()[0]
+seq, instrument, quantity, last_maker = duckdb.sql(LARGEST, params={"id": current_id}).fetchall()[0]
 print(f"seq {seq} traded {quantity.normalize():f}")
-print(journal.at(seq - 1).book(symbol, depth=5))
+print(journal.at(seq - 1).book(instrument, depth=5))
 
 # %% The last order that it traded with: how did that one move up its queue?
 queue = journal.order(last_maker).queue

@@ -8,9 +8,12 @@ from typing import Any
 import click
 import numpy as np
 
+from seriatim.dataset.identity import current_ids, holders_of, instruments_at_end
 from seriatim.dataset.times import Moment
+from seriatim.engine import InstrumentTable
 from seriatim.marketdata import UPDATE, Books, UpdateKind
 from seriatim.schemas import Side
+from seriatim.tools.admin.instrument_names import BySymbol
 from seriatim.tools.admin.settings_tables import instrument_text, price
 from seriatim.tools.options.market_source import (
     IDLE_S,
@@ -76,6 +79,9 @@ def command(
     printer = TradePrinter(
         instruments, SHOWN_BY_DEFAULT if last is None and not (as_json or is_range) else last, as_json
     )
+    if journal is not None and any(isinstance(name, BySymbol) for name in instruments):
+        with journal_range(journal, source["key_file"], since, until) as past:
+            printer.resolve_symbols(instruments_at_end(past))
     if journal is not None and (once or is_range):
         check_one_source(journal, source["channel"], source["cluster"])
         with journal_range(journal, source["key_file"], since, until) as past:
@@ -90,7 +96,7 @@ def command(
             printer.end_past(market.books)
         while not stopped.is_set():
             updates = market.poll()
-            printer.print(market.books, trades_of(market.books, updates, instruments))
+            printer.print(market.books, printer.trades_of(market.books, updates))
             if not len(updates):
                 time.sleep(IDLE_S)
 
@@ -103,10 +109,27 @@ class TradePrinter:
         self._format = trade_json if as_json else trade_line
         self._header = [] if as_json else [HEADER]
         self._earlier = np.zeros(0, UPDATE)
+        self._is_selected: dict[int, bool] = {}
+
+    def resolve_symbols(self, table: InstrumentTable) -> None:
+        """Select all ids of each symbol's instrument, and none of another instrument that once had the symbol."""
+        symbols = [name.symbol for name in self._instruments if isinstance(name, BySymbol)]
+        ids = {name for name in self._instruments if not isinstance(name, BySymbol)}
+        holders = {each for symbol in symbols for each in holders_of(table, symbol)}
+        self._is_selected = {each: each in ids or current in holders for each, current in current_ids(table).items()}
+
+    def trades_of(self, books: Books, updates: np.ndarray) -> np.ndarray:
+        """Select the trades and voided trades of the instruments, or of all if none is named."""
+        trades = updates[np.isin(updates["kind"], (UpdateKind.TRADED, UpdateKind.TRADE_BROKEN))]
+        if not self._instruments:
+            return trades
+        traded = np.unique(trades["instrument"]).tolist()
+        selected = [each for each in traded if self._is_selected.get(each, is_named(books, each, self._instruments))]
+        return trades[np.isin(trades["instrument"], selected)]
 
     def on_past_updates(self, books: Books, updates: np.ndarray) -> None:
         """Print the trades in past updates, or keep the last ones for `end_past`."""
-        trades = trades_of(books, updates, self._instruments)
+        trades = self.trades_of(books, updates)
         if self._last is not None:
             earlier = np.concatenate((self._earlier, trades))
             self._earlier = earlier[max(len(earlier) - self._last, 0) :]
@@ -123,17 +146,6 @@ class TradePrinter:
         lines, self._header = [*self._header, *(self._format(books, trade) for trade in trades)], []
         if lines:
             print("\n".join(lines), flush=True)
-
-
-def trades_of(books: Books, updates: np.ndarray, instruments: tuple[int, ...]) -> np.ndarray:
-    """Select the trades and voided trades of these instruments, or of all if none is named."""
-    trades = updates[np.isin(updates["kind"], (UpdateKind.TRADED, UpdateKind.TRADE_BROKEN))]
-    if not instruments:
-        return trades
-    traded = np.unique(trades["instrument"]).tolist()
-    return trades[
-        np.isin(trades["instrument"], [instrument for instrument in traded if is_named(books, instrument, instruments)])
-    ]
 
 
 def aggressor(trade: Any) -> str | None:

@@ -13,6 +13,8 @@ pub enum Type {
     U32,
     /// `uint64`.
     U64,
+    /// `int64`.
+    I64,
     /// `timestamp[ns, tz=UTC]`.
     Time,
     /// `decimal128` with 38 digits.

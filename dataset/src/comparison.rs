@@ -3,17 +3,17 @@
 //! Each log is a sequence of commands, each followed by its events. The caller always feeds the log that lags, so
 //! memory grows only by a hash and an id for each trade that differs.
 
+use crate::totals::RunningTotals;
 use engine::order_state::trade_id;
 use engine::rows::EventRow;
 use messages::{
-    ReadBuf, accepted_codec, accepted_extended_codec, administered_codec, bust_trade_codec,
-    cancel_order_extended_codec, cancelled_codec, filled_codec, open_session_codec, rejected_codec,
+    ReadBuf, administered_codec, bust_trade_codec, cancel_order_extended_codec, open_session_codec, rejected_codec,
     replace_order_extended_codec, trade_busted_codec,
 };
 use sequencer::log::block::{BlockError, SealedBlock, split};
 use sequencer::log::frame::{CommandFrame, MESSAGE_HEADER_BYTES, MessageHeader, SequencedFrame};
 use std::collections::hash_map::Entry;
-use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::collections::{HashMap, VecDeque};
 use std::hash::{BuildHasher, RandomState};
 
 /// The relation between the two logs, which decides what counts as a difference.
@@ -45,23 +45,6 @@ pub struct Difference {
     pub seqs: [Option<u64>; 2],
 }
 
-/// The activity of one instrument in one log. Volume and value exclude busted trades.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Totals {
-    /// Accepted orders.
-    pub orders: u64,
-    /// Cancelled orders, for any reason.
-    pub cancels: u64,
-    /// Trades, including busted ones.
-    pub trades: u64,
-    /// Lots traded.
-    pub volume: i128,
-    /// Ticks × lots traded.
-    pub value: i128,
-    /// The lowest, highest and last trade price.
-    pub prices: Option<[i64; 3]>,
-}
-
 #[derive(Clone, Copy)]
 struct CommandDigest {
     seq: u64,
@@ -90,8 +73,8 @@ impl Item {
 /// One of the two logs.
 #[derive(Default)]
 pub struct Log {
-    /// The totals of each instrument that has had an order or a trade.
-    pub totals: BTreeMap<u32, Totals>,
+    /// The totals of each instrument.
+    pub totals: RunningTotals,
     /// The number of rejected commands.
     pub rejects: u64,
     /// Items that the other log has not reached yet, until the first difference.
@@ -355,30 +338,8 @@ impl Log {
 
     fn count(&mut self, row: &EventRow) {
         self.item_count += 1;
-        let (lots, value) = (i128::from(row.quantity), i128::from(row.quantity) * i128::from(row.price));
-        match u16::from(row.kind) {
-            rejected_codec::SBE_TEMPLATE_ID => self.rejects += 1,
-            accepted_codec::SBE_TEMPLATE_ID | accepted_extended_codec::SBE_TEMPLATE_ID => {
-                self.totals_of(row).orders += 1
-            }
-            cancelled_codec::SBE_TEMPLATE_ID => self.totals_of(row).cancels += 1,
-            filled_codec::SBE_TEMPLATE_ID => {
-                let totals = self.totals_of(row);
-                let [low, high, _] = totals.prices.unwrap_or([row.price; 3]);
-                totals.prices = Some([low.min(row.price), high.max(row.price), row.price]);
-                totals.trades += 1;
-                (totals.volume, totals.value) = (totals.volume + lots, totals.value.saturating_add(value));
-            }
-            trade_busted_codec::SBE_TEMPLATE_ID => {
-                let totals = self.totals_of(row);
-                (totals.volume, totals.value) = (totals.volume - lots, totals.value.saturating_sub(value));
-            }
-            _ => {}
-        }
-    }
-
-    fn totals_of(&mut self, row: &EventRow) -> &mut Totals {
-        self.totals.entry(row.instrument).or_default()
+        self.rejects += u64::from(u16::from(row.kind) == rejected_codec::SBE_TEMPLATE_ID);
+        self.totals.add(row);
     }
 }
 

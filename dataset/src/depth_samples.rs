@@ -1,7 +1,7 @@
-//! Samples one instrument's book at chosen times during a replay.
+//! Samples one instrument's book at chosen times during a replay, through its amendments.
 
-use engine::Engine;
 use engine::command::Side;
+use engine::{Engine, ListingStatus};
 
 /// A price level at one sample time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -15,6 +15,8 @@ pub struct DepthRow {
     pub price: i64,
     /// Displayed lots.
     pub quantity: i64,
+    /// The id that the instrument had, whose tick size and lot size apply.
+    pub instrument: u64,
 }
 
 /// Takes each sample when all commands up to its time have been executed.
@@ -37,9 +39,12 @@ impl DepthSampler {
     #[inline]
     pub fn before_command(&mut self, time_ns: i64, engine: &Engine) {
         while self.times_ns.get(self.taken).is_some_and(|&due_ns| due_ns < time_ns) {
+            while let Some(ListingStatus::Amended { successor }) = engine.listing_status(self.instrument) {
+                self.instrument = successor;
+            }
+            let (sample, instrument) = (self.taken as u32, self.instrument.into());
             for side in [Side::Buy, Side::Sell] {
-                let row =
-                    |(price, quantity, _)| DepthRow { sample: self.taken as u32, side: side as u32, price, quantity };
+                let row = |(price, quantity, _)| DepthRow { sample, side: side as u32, price, quantity, instrument };
                 self.rows.extend(engine.levels(self.instrument, side, self.depth).map(row));
             }
             self.taken += 1;

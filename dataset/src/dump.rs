@@ -1,7 +1,7 @@
 //! `seriatim journal dump`: the log as JSON lines, one for each message and one for each of its events.
 
 mod events;
-mod json;
+pub(crate) mod json;
 pub mod layout;
 
 use crate::gateway_ids::{client_order_id, orig_client_order_id};

@@ -1,17 +1,10 @@
-//! A client's request about one order: decoded from its command, or from a reject issued by the FIX gateway.
+//! A client's request about one order, decoded from its command.
 
 use crate::client_ids::{ClientId, ClientIds};
-use crate::gateway_ids::{client_order_id, fix_text, orig_client_order_id};
+use crate::gateway_ids::{client_order_id, orig_client_order_id};
 use crate::orders::{Order, Orders};
 use engine::command::{Attributes, Command, ExtendedReplace, Optional, OrderRef, Side};
 use engine::event::{Event, RejectReason};
-use engine::rows::EventRow;
-use fix::client::annotation::{Annotation, gateway_message};
-use fix::trading::client_id::numeric_id;
-use fix::trading::order_tags::*;
-use fix::wire::fields::field;
-use fix::wire::message::read_number;
-use fix::wire::tags::{BUSINESS_REJECT, BUSINESS_REJECT_REF_ID, MSG_TYPE, REF_MSG_TYPE, REJECT, TEXT};
 use messages::{
     cancel_order_codec, cancel_order_extended_codec, new_order_codec, new_order_extended_codec, reduce_order_codec,
     replace_order_codec, replace_order_extended_codec,
@@ -39,14 +32,6 @@ pub struct Request {
     pub order_id: Option<u64>,
     /// The stated terms. Their `cl_ord_id` is that of the new or the addressed order, or 0.
     pub terms: Order,
-}
-
-/// The fields of a FIX gateway's reject that have no counterpart in a command.
-pub struct GatewayReject {
-    /// `Symbol` (55).
-    pub symbol: Option<String>,
-    /// `Text` (58).
-    pub text: Option<String>,
 }
 
 impl Request {
@@ -113,36 +98,6 @@ impl Request {
         if self.id == ClientId::Unknown && cl_ord_id != 0 {
             self.id = ClientId::Number(cl_ord_id);
         }
-    }
-
-    /// Decodes the request that the FIX gateway has rejected with this command and its event, if any.
-    pub fn rejected_by_gateway(command: &CommandFrame, event: &Event) -> Option<(Self, GatewayReject)> {
-        let (annotation, fields) = gateway_message(&EventRow::from_event(event, 0, 0), command.body)?;
-        let (kind, id_tag) = match field(fields, MSG_TYPE)? {
-            _ if matches!(annotation, Some(Annotation::CopyOf(_) | Annotation::DropCopy { .. })) => return None,
-            EXECUTION_REPORT if field(fields, EXEC_TYPE)? == b"8" => (NEW_ORDER, CL_ORD_ID),
-            CANCEL_REJECT if field(fields, CXL_REJ_RESPONSE_TO)? == b"1" => (CANCEL_REQUEST, CL_ORD_ID),
-            CANCEL_REJECT => (REPLACE_REQUEST, CL_ORD_ID),
-            BUSINESS_REJECT | REJECT => (field(fields, REF_MSG_TYPE)?, BUSINESS_REJECT_REF_ID),
-            _ => return None,
-        };
-        let (action, order_tag) = match kind {
-            NEW_ORDER => (Action::New, id_tag),
-            CANCEL_REQUEST => (Action::Cancel, ORIG_CL_ORD_ID),
-            REPLACE_REQUEST => (Action::Replace, ORIG_CL_ORD_ID),
-            _ => return None,
-        };
-        let number = |tag| field(fields, tag).and_then(read_number);
-        let mut terms = Order::unknown(command.session, field(fields, order_tag).map_or(0, numeric_id));
-        terms.side = match number(SIDE) {
-            Some(1) => Side::Buy,
-            Some(2 | 5 | 6) => Side::Sell, // including short sales
-            _ => Side::NullVal,
-        };
-        let [id, orig_id] = [id_tag, ORIG_CL_ORD_ID].map(|tag| ClientId::of_text(fix_text(fields, tag)));
-        let [symbol, text] = [SYMBOL, TEXT].map(|tag| fix_text(fields, tag).map(String::from));
-        let order_id = number(ORDER_ID).filter(|order_id| *order_id != 0);
-        Some((Self { action, id, orig_id, order_id, terms }, GatewayReject { symbol, text }))
     }
 
     /// Completes the ids of the order that the request addresses, and returns that order if it is live. `orders` and

@@ -49,3 +49,10 @@ impl Scale {
         product.checked_mul(power).filter(|value| value.unsigned_abs() < VALUE_END).ok_or(ScaleError::TooManyDigits)
     }
 }
+
+/// Returns the column's integer for a number that a client has sent; `None` if the column cannot hold it exactly.
+pub fn stated_value(number: gateways::decimal::Decimal, decimals: u8) -> Option<i128> {
+    // A parsed number has no trailing zeros after the point, so a negative shift would drop a digit.
+    let power = 10_i128.checked_pow((number.exponent + i32::from(decimals)).try_into().ok()?)?;
+    number.mantissa.checked_mul(power).filter(|value| value.unsigned_abs() < VALUE_END)
+}

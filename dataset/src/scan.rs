@@ -2,6 +2,7 @@
 
 use crate::batch::Batch;
 use crate::client_ids::{ClientIds, may_be_named};
+use crate::fix_fields::FixOrders;
 use crate::identities::Identities;
 use crate::listings::Listings;
 use crate::tables::Table;
@@ -83,7 +84,7 @@ impl Scan {
         let ids = || ClientIds::of(replica, ledger);
         let mut table = match name {
             "commands" => boxed(Commands::new(replica, ids())),
-            "order_events" => boxed(OrderEvents::new(replica, ids())),
+            "order_events" => boxed(OrderEvents::new(replica, ids(), FixOrders::of(ledger))),
             "trades" => boxed(Trades::new(ids())),
             "quotes" => boxed(Quotes::new(replica)),
             "sessions" => boxed(Sessions::new(replica, first_seq)),

@@ -5,7 +5,9 @@ use crate::client_ids::ClientId;
 use crate::identities::Identities;
 use crate::listings::{Listing, Listings};
 use crate::names::{Label, Named};
-use crate::scale::{Scale, ScaleError};
+use crate::scale::{Scale, ScaleError, stated_value};
+use gateways::decimal::Decimal;
+use std::borrow::Cow;
 
 /// A batch, and the names and scales that its rows refer to.
 pub struct Output {
@@ -33,6 +35,21 @@ pub trait Priced {
     /// Returns true if the engine may have rejected the row's values, which can then be out of range.
     fn is_unchecked(&self) -> bool {
         false
+    }
+}
+
+/// A price or a quantity.
+pub enum Amount {
+    /// Ticks or lots.
+    Increments(i64),
+    /// A number that a gateway has not converted. It is null if it does not fit the column.
+    Stated(Decimal),
+}
+
+impl From<i64> for Amount {
+    #[inline]
+    fn from(count: i64) -> Self {
+        Self::Increments(count)
     }
 }
 
@@ -71,6 +88,11 @@ impl<'a, R> Writer<'a, R> {
         self.fixed(name, Type::U64, |row| value(row).into().map(u64::to_le_bytes));
     }
 
+    /// Writes a count. It is signed, so that the difference of two counts does not wrap around.
+    pub fn count(&mut self, name: &'static str, value: impl Fn(&R) -> Option<i64>) {
+        self.fixed(name, Type::I64, |row| value(row).map(i64::to_le_bytes));
+    }
+
     pub fn time<T: Into<Option<i64>>>(&mut self, name: &'static str, value: impl Fn(&R) -> T) {
         self.fixed(name, Type::Time, |row| value(row).into().map(i64::to_le_bytes));
     }
@@ -81,6 +103,14 @@ impl<'a, R> Writer<'a, R> {
 
     pub fn text(&mut self, name: &'static str, value: impl Fn(&R) -> Option<&str>) {
         self.texts(name, |row, _, _, out| value(row).map(|text| out.extend_from_slice(text.as_bytes())));
+    }
+
+    pub fn computed_text(&mut self, name: &'static str, value: impl Fn(&R) -> Option<Cow<'_, str>>) {
+        self.texts(name, |row, _, _, out| value(row).map(|text| out.extend_from_slice(text.as_bytes())));
+    }
+
+    pub fn symbol(&mut self, name: &'static str, instrument: impl Fn(&R) -> u32) {
+        self.texts(name, |row, _, listings, out| listings.get(instrument(row)).map(|it| it.symbol.append_to(out)));
     }
 
     pub fn name<T: Named>(&mut self, name: &'static str, value: impl Fn(&R) -> T) {
@@ -129,19 +159,28 @@ impl<R: Priced> Writer<'_, R> {
         });
     }
 
-    pub fn price(&mut self, name: &'static str, ticks: impl Fn(&R) -> Option<i64>) {
+    pub fn price<A: Into<Amount>>(&mut self, name: &'static str, ticks: impl Fn(&R) -> Option<A>) {
         self.decimal(name, |listing| &listing.tick, ticks);
     }
 
-    pub fn quantity(&mut self, name: &'static str, lots: impl Fn(&R) -> Option<i64>) {
+    pub fn quantity<A: Into<Amount>>(&mut self, name: &'static str, lots: impl Fn(&R) -> Option<A>) {
         self.decimal(name, |listing| &listing.lot, lots);
     }
 
-    fn decimal(&mut self, name: &'static str, scale: impl Fn(&Listing) -> &Scale, count: impl Fn(&R) -> Option<i64>) {
+    fn decimal<A: Into<Amount>>(
+        &mut self,
+        name: &'static str,
+        scale: impl Fn(&Listing) -> &Scale,
+        amount: impl Fn(&R) -> Option<A>,
+    ) {
         let mut error = None;
         self.column(name, Type::Decimal, |column, rows, _, listings| {
             column.extend_fixed(rows, |row| {
-                let (count, listing) = (count(row)?, listings.get(row.instrument()?)?);
+                let count = match amount(row)?.into() {
+                    Amount::Increments(count) => count,
+                    Amount::Stated(number) => return stated_value(number, listings.decimals).map(i128::to_le_bytes),
+                };
+                let listing = listings.get(row.instrument()?)?;
                 match scale(listing).apply(count) {
                     Ok(value) => return Some(value.to_le_bytes()),
                     Err(ScaleError::TooManyDigits) if row.is_unchecked() => {}

@@ -17,7 +17,7 @@ from tests.golden.reference_replica import ReferenceReplica
 
 Row = dict[str, Any]
 EXACT = Context(prec=100)
-PRICES = {"price", "stop_price", "trade_price", "bid_price", "ask_price"}
+PRICES = {"price", "stop_price", "request_price", "trade_price", "bid_price", "ask_price"}
 ENUMS = {"side": Side, "ord_type": schemas.OrdType, "time_in_force": schemas.TimeInForce}
 REJECTS = {10: "rejected", 15: "rejected", 11: "cancel_rejected", 110: "cancel_rejected", 12: "reduce_rejected"}
 REJECTS |= {13: "replace_rejected", 111: "replace_rejected"}
@@ -117,6 +117,7 @@ class ReferenceTables:
             case engine.Accepted() | engine.AcceptedExtended():
                 ids = {"order_id": event.order_id, "client_order_id": self._texts.get(11, str(event.cl_ord_id))}
                 order = {**terms_of(event), **ids, "session": event.session, "leaves_quantity": event.quantity}
+                order |= self._fix_fields(event)
                 self._live[event.order_id] = {**order, "minimum_quantity": None}
                 if b"oid=" in self._body:
                     self._http_orders.add(event.order_id)
@@ -127,6 +128,12 @@ class ReferenceTables:
                 yield from self._trade(event, number)
             case engine.Reduced() | engine.Cancelled() | engine.Replaced() | engine.Triggered() | engine.Refreshed():
                 yield self._change(event, self._live[event.order_id])
+
+    def _fix_fields(self, order: Any) -> Row:
+        """Those of a FIX order without optional fields, which `test_order_record.py` covers."""
+        is_fix = 11 in self._texts and b"oid=" not in self._body
+        flags = dict.fromkeys(("short_sale", "short_sale_exempt"), False if is_fix else None)
+        return {**flags, "fix_account": str(order.account) if is_fix and order.account else None}
 
     def _change(self, event: Any, order: Row) -> Row:
         row: Row = {"kind": type(event).__name__.lower()}
@@ -164,6 +171,7 @@ class ReferenceTables:
                 order = self._live[party.order_id]
                 order |= {"filled_quantity": order["filled_quantity"] + quantity, "leaves_quantity": party.leaves}
                 kept = "order_id", "cl_ord_id", "client_order_id", "session", "account", "side"
+                kept += "fix_account", "short_sale", "short_sale_exempt"
                 self._parties.setdefault(event.trade_id, []).append({column: order[column] for column in kept})
                 row = {**order, "kind": "filled", "liquidity": "auction" if is_auction else ("removed", "added")[index]}
                 if not party.leaves:
@@ -185,9 +193,13 @@ class ReferenceTables:
             return {**reason, "cl_ord_id": 0}
         if isinstance(command, engine.NewOrder):
             own_id = self._texts.get(11, str(command.cl_ord_id))
-            return {**reason, **terms_of(command), "client_order_id": own_id, "leaves_quantity": 0}
+            terms = terms_of(command) | self._fix_fields(command)
+            return {**reason, **terms, "client_order_id": own_id, "leaves_quantity": 0}
         new_id, order_id = getattr(command, "cl_ord_id", None), getattr(command, "order_id", 0)
         reason["request_id"] = self._texts.get(11, str(new_id) if new_id else None)
+        prices = (getattr(command, column, None) for column in ("price", "stop_price"))
+        reason["request_price"] = next((price for price in prices if price is not None), None)
+        reason["request_quantity"] = getattr(command, "quantity", None)
         for order in self._live.values():
             is_own = order["session"] == event.session
             if order["order_id"] == order_id or (is_own and not order_id and order["cl_ord_id"] == event.cl_ord_id):

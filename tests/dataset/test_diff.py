@@ -156,7 +156,7 @@ def test_commands_that_name_shifted_ids_reach_the_same_orders_and_trades(tmp_pat
     assert other.at(7).state_hash == journal.at(7).state_hash
     diff = journal.diff(other)
     assert ([(it.trade_id, it.is_bust) for it in diff.gone], diff.new) == ([(1, False), (1, True)], [])
-    assert (diff.a.totals["OAK"].trades, diff.b.totals["OAK"].trades, diff.b.rejects) == (3, 2, 3)
+    assert (diff.a.totals["OAK"].trades, diff.b.totals["OAK"].trades, diff.b.rejects) == (1, 1, 3)
     assert [it.seq for it in journal.between(16).diff(other.between(16)).gone] == [18]
     assert other.trades.to_arrow()["seq"].to_pylist() == [16, 17, 19]
     assert other.between(17).trades.to_arrow()["trade_id"].to_pylist() == [2, 2]

@@ -41,7 +41,7 @@ def test_the_tables_have_every_request_of_a_live_venue_under_its_clients_id(tmp_
         ("accepted", 1, "a-1", None, None, "OAK", None),
         ("rejected", None, "=1+1", None, None, "NOSUCH", "gateway"),
         ("rejected", None, "a-1", None, None, "OAK", "duplicate_cl_ord_id"),
-        ("rejected", None, "a-2", None, None, None, "gateway"),
+        ("rejected", None, "a-2", None, None, "OAK", "gateway"),
         ("replace_rejected", 1, "a-1", None, "a-3", "OAK", "gateway"),
         ("replaced", 1, "a-4", "a-1", None, "OAK", None),
         ("accepted", 2, "注文", None, None, "OAK", None),
@@ -52,7 +52,7 @@ def test_the_tables_have_every_request_of_a_live_venue_under_its_clients_id(tmp_
         ("cancelled", 2, "注文", None, None, "OAK", "requested"),
         ("accepted", 3, "17", None, None, "OAK", None),
         ("cancelled", 3, "17", None, "a-6", "OAK", "requested"),
-        ("rejected", None, None, None, None, None, "gateway"),
+        ("rejected", None, "a-7", None, None, "OAK", "gateway"),
     ]
     commands = journal.commands.select("command", "client_order_id").to_arrow().to_pylist()
     assert {"command": "mass_cancel", "client_order_id": "all"} in commands

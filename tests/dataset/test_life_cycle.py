@@ -76,7 +76,7 @@ def test_a_report_defaults_to_the_last_day_and_uses_historical_symbols(folder: P
 
 def test_a_batch_is_held_back_for_as_long_as_its_trades_can_be_busted(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr(tables, "BATCH_BYTES", 1)
-    monkeypatch.setattr("seriatim.dataset.day_report.TRADES_RETAINED", 2)
+    monkeypatch.setattr("seriatim.dataset._valid_trades.TRADES_RETAINED", 2)
     monday, tuesday = ns("2026-01-05T12:00Z"), ns("2026-01-06T12:00Z")
     entries, later = opening(monday), trade(tuesday, 1, 1, 700)
     trades = [trade(monday, 1, 1, ticks) for ticks in (200, 100, 900)]
@@ -112,9 +112,10 @@ def test_a_trader_can_neither_amend_nor_delist(tmp_path: Path):
     assert journal.commands.to_arrow()["reject_reason"].to_pylist()[-2:] == ["not_allowed"] * 2
 
 
+@pytest.mark.parametrize("listed", ["2026-01-01T12:00Z", "2026-01-05T12:00Z"])
 @pytest.mark.parametrize("when", ["2026-01-06T03:00Z", "2026-01-20T12:00Z"])
-def test_a_days_report_outlasts_a_delisting_and_a_change_of_calendar(tmp_path: Path, when: str):
-    start, evening = ns("2026-01-01T12:00Z"), ns("2026-01-06T02:00Z")
+def test_a_days_report_outlasts_a_delisting_and_a_change_of_calendar(tmp_path: Path, listed: str, when: str):
+    start, evening = ns(listed), ns("2026-01-06T02:00Z")
     calendars = *ALWAYS_OPEN.commands(), *replace(ALWAYS_OPEN, name="jp", zone="Asia/Tokyo").commands()
     entries = [
         *opening(start),

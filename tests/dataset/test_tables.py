@@ -14,8 +14,18 @@ import pytest
 
 from seriatim import open_journal, schemas
 from seriatim.dataset import tables
+from seriatim.dataset.day_report import day_report
 from seriatim.dataset.tables import TABLE_NAMES, Table
-from seriatim.engine import BustTrade, CancelOrder, Instrument, NewOrder, ReduceOrder, ReplaceOrder, Side
+from seriatim.engine import (
+    BustTrade,
+    CancelOrder,
+    Instrument,
+    InstrumentTable,
+    NewOrder,
+    ReduceOrder,
+    ReplaceOrder,
+    Side,
+)
 from seriatim.errors import ConfigError
 from seriatim.journal.format.layout import scan
 from seriatim.sequencer.replica import Replica
@@ -52,6 +62,7 @@ def assert_matches_the_reference(folder: Path) -> ReferenceTables:
     assert_same(rows_of(journal.commands.select(*reference.commands[0])), commands)
     owners = journal.sessions.select("session", "user", "session_name").to_arrow().to_pylist()
     assert owners == list(reference.owners.values())
+    table = InstrumentTable((book.terms for book in reference.books.values()), reference.retired)
     assert [tuple(row.values()) for row in journal.instruments.to_arrow().to_pylist()] == [
         (
             id_,
@@ -62,6 +73,8 @@ def assert_matches_the_reference(folder: Path) -> ReferenceTables:
             book.last and book.last * terms.tick_size,
             "amended" if reference.retired.get(id_) else "delisted" if id_ in reference.retired else "listed",
             reference.retired.get(id_),
+            table.current(id_).id,
+            table.current(id_).symbol,
         )
         for id_, book in sorted(reference.books.items())
         for terms in [book.terms]
@@ -98,8 +111,16 @@ def test_the_manual_lists_the_columns_in_order_with_their_types(table: str, venu
     schema = getattr(open_journal(venues[0]), table).schema
     assert list(listed) == schema.names
     types = {"time": "timestamp[ns, tz=UTC]", "decimal": "decimal128(38, 9)", "u32": "uint32", "u64": "uint64"}
-    types |= {"text": "string", "name": "string", "bool": "bool"}
+    types |= {"text": "string", "name": "string", "bool": "bool", "count": "int64"}
     assert [column for column, kind in listed.items() if kind and types[kind] != str(schema.field(column).type)] == []
+
+
+def test_only_ids_and_positions_are_unsigned_so_that_counts_can_be_subtracted(tmp_path: Path):
+    journal = open_journal(journal_with_one_trade(tmp_path, "1", "1", 1, 1))
+    results = *(getattr(journal, table) for table in TABLE_NAMES), journal.order(1).queue, day_report(journal.source)
+    unsigned = {field.name for each in results for field in each.schema if pa.types.is_unsigned_integer(field.type)}
+    ids = "_id", "session", "account", "instrument", "successor", "group"
+    assert {column for column in unsigned if not column.endswith(ids)} == {"seq", "event", "epoch", "number"}
 
 
 def test_commands_and_order_events_agree(venues: list[Path]):

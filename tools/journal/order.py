@@ -91,7 +91,7 @@ def title(events: list[Row]) -> str:
     name = f"Order {first['order_id']}" if first["order_id"] else "Rejected request"
     terms = " ".join(first[term] for term in ("side", "quantity", "symbol", "ord_type", "time_in_force") if first[term])
     session = f"session {first['session']}" + (f" ({first['session_name']})" if first["session_name"] else "")
-    account = f", account {first['account']}" if first["account"] else ""
+    account = f", account {first['fix_account'] or first['account']}" if first["account"] else ""
     return f"{name}: {terms}{'; ' * bool(terms)}user {first['user']}, {session}{account}"
 
 
@@ -123,6 +123,8 @@ def details(row: Row) -> str:
     if kind in ("accepted", "rejected"):
         parts += [f"{term.replace('_', ' ')} {row[term]}" for term in TERMS if row[term]]
         parts += ["post only"] if row["post_only"] else []
+    if kind in ("accepted", "rejected", "replaced") and row["short_sale"]:
+        parts.append("short sale")
     if kind == "replaced":
         previous = row["orig_client_order_id"]
         parts += [f"was {previous}"] if previous not in (None, row["client_order_id"]) else []

@@ -114,7 +114,7 @@ impl Table for Commands {
         out.price("stop_price", |row| row.terms.stop_price());
         out.quantity("quantity", |row| row.terms.quantity.get());
         out.name("reject_reason", |row| row.reject_reason);
-        out.u32("events", |row| row.events);
+        out.count("events", |row| Some(row.events.into()));
     }
 }
 

@@ -6,12 +6,15 @@ use engine::ListingStatus;
 use engine::command::TradingPhase;
 use sequencer::log::frame::SequencedFrame;
 use sequencer::replica::Replica;
+use std::collections::BTreeMap;
 
 pub struct Row {
     id: u32,
     phase: TradingPhase,
     last_price: Option<i64>,
     status: Option<ListingStatus>,
+    /// The id after all amendments.
+    current_id: u32,
 }
 
 impl Priced for Row {
@@ -34,8 +37,17 @@ impl Table for Instruments {
             phase: engine.phase(id).unwrap_or_default(),
             last_price: engine.last_price(id),
             status: engine.listing_status(id),
+            current_id: id,
         };
         rows.extend(engine.instruments().map(|instrument| row(instrument.id)));
+        // A successor has a higher id, so it is resolved first.
+        let mut current_ids = BTreeMap::new();
+        for row in rows.iter_mut().rev() {
+            if let Some(ListingStatus::Amended { successor }) = row.status {
+                row.current_id = current_ids.get(&successor).copied().unwrap_or(successor);
+                current_ids.insert(row.id, row.current_id);
+            }
+        }
     }
 
     fn write(out: &mut Writer<Row>) {
@@ -55,5 +67,7 @@ impl Table for Instruments {
             Some(ListingStatus::Amended { successor }) => Some(successor),
             _ => None,
         });
+        out.u32("current_id", |row| row.current_id);
+        out.symbol("current_symbol", |row| row.current_id);
     }
 }

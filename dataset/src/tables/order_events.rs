@@ -1,17 +1,24 @@
 //! The table `order_events`.
 
 use crate::client_ids::{ClientId, ClientIds};
+use crate::fix_fields::{FieldsOfEvent, FixFields, FixOrders};
 use crate::gateway_ids::client_order_id;
-use crate::names::{Named, command_name};
+use crate::gateway_rejects::GatewayReject;
+use crate::names::{Label, Named, command_name};
 use crate::orders::{Order, Orders};
-use crate::requests::{Action, GatewayReject, Request};
+use crate::requests::{Action, Request};
 use crate::tables::{Table, event_number};
-use crate::writer::{Priced, SESSION, Writer};
-use engine::command::{Side, TradingPhase};
+use crate::writer::{Amount, Priced, SESSION, Writer};
+use engine::ListingStatus;
+use engine::command::{Instrument, Optional, Side, TradingPhase};
 use engine::event::{CancelReason, Event, Fill, TradeBusted};
+use fix::trading::commands::fix_fields;
+use fix::trading::order_tags::*;
+use fix::wire::tags::Tag;
 use messages::liquidity::Liquidity;
 use sequencer::log::frame::{CommandFrame, SequencedFrame};
 use sequencer::replica::Replica;
+use std::collections::BTreeMap;
 
 #[derive(Clone, Copy)]
 struct Trade {
@@ -28,7 +35,17 @@ enum Detail {
     Removed { quantity: i64, reason: CancelReason, request_id: ClientId },
     Replaced { priority_kept: bool, orig_id: ClientId },
     Refreshed { shown: i64 },
-    Rejected { reason: &'static str, request_id: ClientId, gateway: Option<Box<GatewayReject>> },
+    Rejected(Box<Reject>),
+}
+
+struct Reject {
+    reason: &'static str,
+    action: Action,
+    request_id: ClientId,
+    /// The request's price, or else its stop price.
+    price: Optional,
+    quantity: Optional,
+    gateway: Option<GatewayReject>,
 }
 
 pub struct Row {
@@ -41,6 +58,7 @@ pub struct Row {
     order: Order,
     phase: TradingPhase,
     detail: Detail,
+    fix: Option<FixFields>,
 }
 
 impl Row {
@@ -48,8 +66,28 @@ impl Row {
         if let Detail::Trade(trade) = &self.detail { Some(trade) } else { None }
     }
 
+    fn reject(&self) -> Option<&Reject> {
+        if let Detail::Rejected(reject) = &self.detail { Some(reject) } else { None }
+    }
+
     fn gateway_reject(&self) -> Option<&GatewayReject> {
-        if let Detail::Rejected { gateway, .. } = &self.detail { gateway.as_deref() } else { None }
+        self.reject()?.gateway.as_ref()
+    }
+
+    /// Returns a term of the order. One that the gateway has rejected has it in one of `tags`.
+    #[inline]
+    fn term(&self, increments: Option<i64>, tags: &[Tag]) -> Option<Amount> {
+        let stated = || self.reject().filter(|it| it.action == Action::New)?.gateway.as_ref()?.amount(tags);
+        increments.map(Amount::from).or_else(|| stated().map(Amount::Stated))
+    }
+
+    /// Returns a term of a rejected replace or reduce.
+    fn requested(&self, increments: impl Fn(&Reject) -> Optional, tags: &[Tag]) -> Option<Amount> {
+        let reject = self.reject().filter(|it| matches!(it.action, Action::Replace | Action::Reduce))?;
+        match &reject.gateway {
+            Some(gateway) => gateway.amount(tags).map(Amount::Stated),
+            None => increments(reject).get().map(Amount::from),
+        }
     }
 }
 
@@ -59,7 +97,7 @@ impl Priced for Row {
     }
 
     fn is_unchecked(&self) -> bool {
-        matches!(self.detail, Detail::Rejected { .. })
+        self.reject().is_some()
     }
 }
 
@@ -68,6 +106,8 @@ struct EventRows<'a> {
     frame: &'a SequencedFrame<'a>,
     replica: &'a Replica,
     index: usize,
+    /// The FIX fields of the next two rows.
+    fix: FieldsOfEvent,
     rows: &'a mut Vec<Row>,
 }
 
@@ -77,7 +117,9 @@ impl EventRows<'_> {
     fn push(&mut self, kind: &'static str, order_id: Option<u64>, id: ClientId, order: Order, detail: Detail) {
         let phase = order.instrument.and_then(|id| self.replica.engine().phase(id)).unwrap_or_default();
         let (seq, time_ns, event) = (self.frame.seq, self.frame.time_ns, event_number(self.index, false));
-        self.rows.push(Row { seq, time_ns, event, kind, order_id, id, order, phase, detail });
+        let [fix, next] = std::mem::take(&mut self.fix);
+        self.fix[0] = next;
+        self.rows.push(Row { seq, time_ns, event, kind, order_id, id, order, phase, detail, fix });
     }
 
     /// Adds the rows of a trade's taker and maker.
@@ -95,11 +137,23 @@ impl EventRows<'_> {
 pub struct OrderEvents {
     orders: Orders,
     ids: ClientIds,
+    fix: FixOrders,
+    /// The last id that was listed under each symbol.
+    by_symbol: BTreeMap<Label, u32>,
+}
+
+fn symbol_entry(instrument: &Instrument) -> Option<(Label, u32)> {
+    Some((Label::from_padded(&instrument.symbol)?, instrument.id))
+}
+
+fn is_listed(instrument: u32, replica: &Replica) -> bool {
+    matches!(replica.engine().listing_status(instrument), Some(ListingStatus::Listed))
 }
 
 impl OrderEvents {
-    pub fn new(replica: &Replica, ids: ClientIds) -> Self {
-        Self { orders: Orders::of(replica), ids }
+    pub fn new(replica: &Replica, ids: ClientIds, fix: FixOrders) -> Self {
+        let listed = replica.engine().instruments().filter(|instrument| is_listed(instrument.id, replica));
+        Self { orders: Orders::of(replica), ids, fix, by_symbol: listed.filter_map(symbol_entry).collect() }
     }
 
     #[inline]
@@ -127,11 +181,15 @@ impl OrderEvents {
     fn reject(&self, mut request: Request, reason: &'static str, gateway: Option<GatewayReject>, out: &mut EventRows) {
         let addressed = request.resolve(&self.orders, &self.ids, out.replica);
         let Request { action, id, orig_id, order_id, terms } = request;
-        let gateway = gateway.map(Box::new);
+        let (price, quantity) = (terms.price.get().or(terms.stop_price()).into(), terms.quantity);
+        let reject = Reject { reason, action, request_id: ClientId::Unknown, price, quantity, gateway };
         let kind = match action {
             Action::New => {
-                let detail = Detail::Rejected { reason, request_id: ClientId::Unknown, gateway };
-                return out.push("rejected", None, id, terms, detail);
+                out.fix[0] = match &reject.gateway {
+                    Some(gateway) => gateway.fields.clone(),
+                    None => FixFields::new(fix_fields(out.frame.command.body)),
+                };
+                return out.push("rejected", None, id, terms, Detail::Rejected(Box::new(reject)));
             }
             Action::Cancel => "cancel_rejected",
             Action::Reduce => "reduce_rejected",
@@ -142,7 +200,8 @@ impl OrderEvents {
             Some((order_id, order)) => (self.ids.get(order_id, order.cl_ord_id), order),
             None => (orig_id, Order { instrument, side, ..Order::unknown(session, cl_ord_id) }),
         };
-        out.push(kind, order_id, own_id, order, Detail::Rejected { reason, request_id: id, gateway });
+        out.fix[0] = order_id.and_then(|order_id| self.fix.get(order_id));
+        out.push(kind, order_id, own_id, order, Detail::Rejected(Box::new(Reject { request_id: id, ..reject })));
     }
 
     /// Adds the row of an event that changes one order.
@@ -179,8 +238,8 @@ impl Table for OrderEvents {
     fn apply(&mut self, frame: &SequencedFrame, replica: &Replica, rows: &mut Vec<Row>) {
         let command = &frame.command;
         for (index, event) in replica.events().iter().enumerate() {
-            let (ids, out) =
-                (self.ids.apply(event, command.body, replica), &mut EventRows { frame, replica, index, rows });
+            let (ids, fix) = (self.ids.apply(event, command.body, replica), self.fix.apply(event, command.body));
+            let out = &mut EventRows { frame, replica, index, fix, rows };
             match event {
                 Event::Filled(fill) => out.push_both("filled", self.fill(fill), ids),
                 Event::TradeBusted(bust) => out.push_both("busted", self.bust(bust, replica), ids),
@@ -190,10 +249,13 @@ impl Table for OrderEvents {
                     }
                 }
                 Event::Administered(_) => {
-                    if let Some((request, fields)) = Request::rejected_by_gateway(command, event) {
+                    if let Some((mut request, fields)) = GatewayReject::decode(command, event) {
+                        let named = fields.symbol.as_ref().and_then(|symbol| self.by_symbol.get(&Label::new(symbol)));
+                        request.terms.instrument = named.copied().filter(|id| is_listed(*id, replica));
                         self.reject(request, "gateway", Some(fields), out);
                     }
                 }
+                Event::InstrumentDefined(defined) => self.by_symbol.extend(symbol_entry(&defined.instrument)),
                 _ => self.change(event, ids, out),
             }
         }
@@ -217,10 +279,14 @@ impl Table for OrderEvents {
         out.name("phase", |row| row.phase);
         out.text("reason", |row| match row.detail {
             Detail::Removed { reason, .. } => Some(reason.label()?.as_str()),
-            Detail::Rejected { reason, .. } => Some(reason),
-            _ => None,
+            _ => Some(row.reject()?.reason),
         });
         out.text("text", |row| row.gateway_reject()?.text.as_deref());
+        out.label("gateway_reason", |row| row.gateway_reject()?.reason?.label());
+        out.computed_text("gateway_request", |row| Some(row.gateway_reject()?.request_text()?.into()));
+        out.price("request_price", |row| row.requested(|reject| reject.price, &[PRICE, STOP_PX]));
+        out.quantity("request_quantity", |row| row.requested(|reject| reject.quantity, &[ORDER_QTY]));
+        write_fix_fields(out);
     }
 }
 
@@ -233,7 +299,8 @@ fn write_ids(out: &mut Writer<Row>) {
         _ => &NO_ID,
     });
     out.client_id("request_id", |row| match &row.detail {
-        Detail::Removed { request_id, .. } | Detail::Rejected { request_id, .. } => request_id,
+        Detail::Removed { request_id, .. } => request_id,
+        Detail::Rejected(reject) => &reject.request_id,
         _ => &NO_ID,
     });
     out.u64("cl_ord_id", |row| row.order.cl_ord_id);
@@ -246,9 +313,9 @@ fn write_terms(out: &mut Writer<Row>) {
     out.name("side", |row| row.order.side);
     out.name("ord_type", |row| row.order.ord_type);
     out.name("time_in_force", |row| row.order.time_in_force);
-    out.price("price", |row| row.order.price.get());
-    out.price("stop_price", |row| row.order.stop_price());
-    out.quantity("quantity", |row| row.order.quantity.get());
+    out.price("price", |row| row.term(row.order.price.get(), &[PRICE]));
+    out.price("stop_price", |row| row.term(row.order.stop_price(), &[STOP_PX]));
+    out.quantity("quantity", |row| row.term(row.order.quantity.get(), &[ORDER_QTY]));
     out.quantity("filled_quantity", |row| row.order.filled.get());
     out.quantity("leaves_quantity", |row| row.order.leaves.get());
     out.quantity("removed_quantity", |row| match row.detail {
@@ -256,12 +323,28 @@ fn write_terms(out: &mut Writer<Row>) {
         _ => None,
     });
     out.quantity("display_quantity", |row| match row.detail {
-        Detail::Refreshed { shown } => Some(shown),
-        _ => row.order.attributes?.display_quantity.get(),
+        Detail::Refreshed { shown } => Some(Amount::from(shown)),
+        _ => row.term(row.order.attributes.and_then(|it| it.display_quantity.get()), &[DISPLAY_QTY, MAX_FLOOR]),
     });
-    out.quantity("minimum_quantity", |row| row.order.attributes?.minimum_quantity.get());
+    out.quantity("minimum_quantity", |row| {
+        row.term(row.order.attributes.and_then(|it| it.minimum_quantity.get()), &[MIN_QTY])
+    });
     out.time("expire_time", |row| row.order.attributes?.expire_time_ns.get());
     out.bool("post_only", |row| Some(row.order.attributes?.instructions.get_post_only()));
     out.u32("self_trade_group", |row| Some(row.order.attributes?.self_trade_group));
     out.label("self_trade_prevention", |row| row.order.attributes?.self_trade_prevention.label());
+}
+
+fn write_fix_fields(out: &mut Writer<Row>) {
+    out.computed_text("fix_account", |row| {
+        // The gateway does not log a text that the engine's number reproduces.
+        let number = || row.order.account.filter(|account| *account != 0).map(|account| account.to_string().into());
+        row.fix.as_ref()?.text(&[ACCOUNT]).or_else(number)
+    });
+    // An accepted request's firm is logged as the route of its reports.
+    out.computed_text("on_behalf_of", |row| row.fix.as_ref()?.text(&[ON_BEHALF_OF_COMP_ID, DELIVER_TO_COMP_ID]));
+    out.computed_text("parties", |row| Some(row.fix.as_ref()?.parties_json()?.into()));
+    out.computed_text("capacity", |row| row.fix.as_ref()?.text(&[ORDER_CAPACITY, RULE_80A]));
+    out.bool("short_sale", |row| Some(matches!(row.fix.as_ref()?.text(&[SIDE]).as_deref(), Some("5" | "6"))));
+    out.bool("short_sale_exempt", |row| Some(row.fix.as_ref()?.text(&[SIDE]).as_deref() == Some("6")));
 }

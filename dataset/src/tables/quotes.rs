@@ -71,10 +71,10 @@ impl Table for Quotes {
         out.instrument(|_| None);
         out.price("bid_price", |row| Some(row.quote.bid?.0));
         out.quantity("bid_quantity", |row| Some(row.quote.bid?.1));
-        out.u32("bid_orders", |row| Some(row.quote.bid?.2));
+        out.count("bid_orders", |row| Some(row.quote.bid?.2.into()));
         out.price("ask_price", |row| Some(row.quote.ask?.0));
         out.quantity("ask_quantity", |row| Some(row.quote.ask?.1));
-        out.u32("ask_orders", |row| Some(row.quote.ask?.2));
+        out.count("ask_orders", |row| Some(row.quote.ask?.2.into()));
         out.name("phase", |row| row.quote.phase);
     }
 }

@@ -23,8 +23,8 @@ pub struct Row {
     session: u32,
     tenant: Option<Label>,
     status: Status,
-    logons: u64,
-    commands: u64,
+    logons: i64,
+    commands: i64,
     first_logon_ns: Option<i64>,
     last_logon_ns: Option<i64>,
     last_logoff_ns: Option<i64>,
@@ -78,7 +78,7 @@ impl Table for Sessions {
         let row = self.rows.entry(id).or_insert_with(|| Row { session: id, ..Row::default() });
         row.update(session, time_ns);
         if time_ns.is_some() {
-            row.commands += u64::from(node_template.is_none());
+            row.commands += i64::from(node_template.is_none());
             if node_template == Some(open_session_codec::SBE_TEMPLATE_ID) {
                 row.logons += 1;
                 (row.first_logon_ns, row.last_logon_ns) = (row.first_logon_ns.or(time_ns), time_ns);
@@ -100,8 +100,8 @@ impl Table for Sessions {
                 Status::Expired => "expired",
             })
         });
-        out.u64("logons", |row| row.logons);
-        out.u64("commands", |row| row.commands);
+        out.count("logons", |row| Some(row.logons));
+        out.count("commands", |row| Some(row.commands));
         out.time("first_logon_time", |row| row.first_logon_ns);
         out.time("last_logon_time", |row| row.last_logon_ns);
         out.time("last_logoff_time", |row| row.last_logoff_ns);

@@ -88,8 +88,9 @@ impl ComparisonHandle {
 
     fn totals(&self, side: usize) -> (u64, Vec<TotalsFields>) {
         let log = self.0.log(side);
+        let totals = log.totals.by_instrument();
         let rows =
-            log.totals.iter().map(|(id, it)| (*id, it.orders, it.cancels, it.trades, it.volume, it.value, it.prices));
+            totals.iter().map(|(id, it)| (*id, it.orders, it.cancels, it.trades, it.volume, it.value, it.prices));
         (log.rejects, rows.collect())
     }
 }

@@ -111,6 +111,7 @@ pub mod tables {
             Type::Bool => "bool",
             Type::U32 => "u32",
             Type::U64 => "u64",
+            Type::I64 => "i64",
             Type::Time => "time",
             Type::Decimal => "decimal",
             Type::Text => "text",

@@ -17,7 +17,7 @@ class QueueWatch:
 
 @final
 class DepthSampler:
-    """Samples the best `depth` levels of each side of a book, at times in ascending order."""
+    """Samples the best `depth` levels of each side of a book, at times in ascending order. It follows amendments."""
 
     def __new__(cls, instrument: int, depth: int, times_ns: Sequence[int]) -> Self: ...
     def apply(self, replica: Replica, blocks: Buffer) -> None:
