@@ -6,7 +6,7 @@ use crate::gateway_ids::{client_order_id, decode_text, id_in_trailer};
 use engine::event::{Event, Fill, Party, Replaced, TradeBusted};
 use engine::limits::TRADES_KEPT;
 use fix::client::SessionState;
-use fix::trading::client_id::numeric_id;
+use fix::trading::client_id::{Firm, firm_id, firm_in};
 use fix::trading::order_tags::CL_ORD_ID;
 use fix::wire::fields::field;
 use recorder::checkpoint::LiveOrder;
@@ -98,15 +98,24 @@ impl ClientIds {
             let live = ledger.orders_of(session).filter(|order| order.now.traded != 0);
             let executed = ledger.executions_of(session).map(|execution| (execution.order_id, &execution.fields));
             for (order_id, fields) in live.map(|order| (order.now.order_id, &order.fields)).chain(executed) {
-                if let Some(text) = id_in_trailer(fields) {
-                    let number = field(fields, CL_ORD_ID).filter(|_| from_trailer(fields).is_none()).map(numeric_id);
-                    self.unseen.insert((order_id, number), text.into());
+                let Some(text) = id_in_trailer(fields) else { continue };
+                match field(fields, CL_ORD_ID).filter(|_| from_trailer(fields).is_none()) {
+                    Some(id) => self.add_unseen_fix_id(order_id, firm_in(fields), id),
+                    None => _ = self.unseen.insert((order_id, None), text.into()),
                 }
             }
         }
-        for order in ledger.gateway_states().flat_map(|(_, session)| session.orders().traded()) {
-            let text = order.id.text();
-            self.unseen.insert((order.order_id, Some(numeric_id(text))), decode_text(text).into());
+        for orders in ledger.gateway_states().map(|(_, session)| session.orders()) {
+            for order in orders.traded() {
+                self.add_unseen_fix_id(order.order_id, orders.firm_of(order), order.id.text());
+            }
+        }
+    }
+
+    /// Adds a ClOrdID under both of its possible numeric ids: older gateways ignored the firm.
+    fn add_unseen_fix_id(&mut self, order_id: u64, firm: Firm, id: &[u8]) {
+        for firm in [None, firm] {
+            self.unseen.insert((order_id, Some(firm_id(firm, id))), decode_text(id).into());
         }
     }
 

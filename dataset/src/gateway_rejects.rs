@@ -9,7 +9,7 @@ use engine::command::Side;
 use engine::event::{Event, RejectReason};
 use engine::rows::EventRow;
 use fix::client::annotation::{Annotation, gateway_message};
-use fix::trading::client_id::numeric_id;
+use fix::trading::client_id::{firm_id, firm_in};
 use fix::trading::instruments::symbol_of;
 use fix::trading::order_fields::{account_of, ord_type_of, side_of, time_in_force_of, unscaled_attributes_of};
 use fix::trading::order_tags::*;
@@ -44,7 +44,8 @@ impl GatewayReject {
         let stated = parser.read(recorded.unwrap_or(reject))?;
         let (id, orig_id) = (stated.get(CL_ORD_ID).or(stated.get(BUSINESS_REJECT_REF_ID)), stated.get(ORIG_CL_ORD_ID));
         let own_id = if action == Action::New { id } else { orig_id };
-        let mut terms = Order::unknown(command.session, own_id.map_or(0, numeric_id));
+        let firm = recorded.and(firm_in(reject)); // the numeric ids of older gateways do not depend on the firm
+        let mut terms = Order::unknown(command.session, own_id.map_or(0, |id| firm_id(firm, id)));
         terms.side = side_of(&stated).unwrap_or(Side::NullVal);
         if action == Action::New && recorded.is_some() {
             terms = with_terms(terms, &stated);

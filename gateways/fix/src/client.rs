@@ -9,6 +9,7 @@ mod delivery;
 pub mod drop_copy;
 mod handler;
 mod history;
+mod numbering;
 mod profile;
 mod query;
 mod recorded_events;
@@ -100,6 +101,7 @@ impl Client {
                 ScanResult::Message(message) => {
                     self.throttle.acquire(now_ns);
                     context.handler.offsets.consumed = start + (consumed + message.len()) as u64;
+                    context.handler.entry.fills_gap = self.session.awaits_resend();
                     self.session.receive(message, now_ns, &mut context);
                     message.len()
                 }

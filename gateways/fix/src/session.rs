@@ -169,6 +169,11 @@ impl Session {
         self.is_stale = true;
     }
 
+    /// Returns true if the next inbound message is one that the client has to resend.
+    pub fn awaits_resend(&self) -> bool {
+        self.gap.is_requested(self.next_in)
+    }
+
     /// Returns true if the client is logged on.
     pub fn is_logged_on(&self) -> bool {
         self.state == State::LoggedOn

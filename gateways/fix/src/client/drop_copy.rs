@@ -12,6 +12,7 @@ use crate::client::history::{HistoryRead, NO_CHECKPOINT};
 use crate::client::query::Query;
 use crate::client::recorded_events::{RecordedEvent, RecordedEvents};
 use crate::client::state::SessionState;
+use crate::session::dictionary::Dictionary;
 use crate::session::resend::is_gap_filled;
 use crate::session::{OutboundMessage, news};
 use crate::trading::execution::Version;
@@ -21,6 +22,7 @@ use crate::trading::report_format::ReportFormat;
 use crate::wire::tags::{HEARTBEAT, NEWS, Tag};
 use crate::wire::write::Body;
 use std::collections::{BTreeMap, VecDeque};
+use std::rc::Rc;
 
 /// A `Heartbeat` that records a source position in the log when there is no report copy to annotate.
 const MARKER: OutboundMessage = OutboundMessage { kind: HEARTBEAT, route: &[], fields: &[], resets_sequence: false };
@@ -69,6 +71,7 @@ struct SourceRead {
 /// Turns the sources' events into the messages that a drop copy session logs.
 pub struct Copier {
     version: Version,
+    dictionary: Rc<Dictionary>,
     reporter: ReportGenerator,
     /// Lists that have yet to be adopted: the oldest, which decides where copying begins, and the newest.
     lists: VecDeque<SourceList>,
@@ -84,11 +87,12 @@ pub struct Copier {
 }
 
 impl Copier {
-    pub(super) fn new(version: Version, format: ReportFormat) -> Self {
+    pub(super) fn new(version: Version, dictionary: Rc<Dictionary>, format: ReportFormat) -> Self {
         let mut reporter = ReportGenerator::new(version);
         reporter.fixed_format = Some(format);
         Self {
             version,
+            dictionary,
             reporter,
             lists: VecDeque::new(),
             sources: BTreeMap::new(),
@@ -199,7 +203,7 @@ impl Copier {
             let stored = gateway_message(event, command);
             let is_carried_over = stored.is_some_and(|(annotation, _)| annotation.is_some());
             if report_copy::is_copied(&report) && !is_carried_over {
-                report_copy::write(&report, stored.is_some(), source, self.version, &mut self.fields);
+                report_copy::write(&report, stored.is_some(), source, self.version, &self.dictionary, &mut self.fields);
                 let copy = Report::parse(&self.fields).expect("a copy begins with its type");
                 log(
                     position(number),

@@ -35,13 +35,14 @@ use crate::trading::report_format::{MICROSECONDS_FIELD, ReportFormat};
 use crate::wire::message::{Message, Parser};
 use crate::wire::outbox::Outbox;
 use crate::wire::route::Route;
-use crate::wire::tags::{BUSINESS_REJECT, LOGON, LOGOUT, NEWS, ORIG_SENDING_TIME, POSS_DUP};
+use crate::wire::tags::{BUSINESS_REJECT, LOGON, LOGOUT, NEWS, ORIG_SENDING_TIME, POSS_DUP, SENDING_TIME};
 use crate::wire::time::read_time;
 use crate::wire::write::{Body, CompIds, Header, Writer};
 use engine::event::RejectReason;
 use engine::rows::EventRow;
 use messages::{outcome_codec, rejected_codec, session_closed_codec};
 use std::collections::VecDeque;
+use std::rc::Rc;
 
 /// Input is blocked while this many commands are unacknowledged.
 const COMMANDS_MAX: usize = 4_096;
@@ -112,7 +113,7 @@ struct Resend {
 pub(super) struct OrderEntryHandler {
     session: u32,
     comp_ids: CompIds,
-    entry: CommandEncoder,
+    pub entry: CommandEncoder,
     reporter: ReportGenerator,
     state: SessionState,
     /// Unacknowledged commands; the first has the command number `first_command`.
@@ -204,7 +205,7 @@ impl SessionHandler for Context<'_> {
     }
 
     fn command(&mut self, message: &Message, next_in: u64) {
-        if let Some((reason, text)) = self.handler.refusal(message) {
+        if let Some((reason, text)) = self.handler.refusal(message, self.now_ns) {
             let mut fields = Vec::new();
             let id = message.get(CL_ORD_ID).filter(|id| id.len() <= ID_BYTES_MAX);
             business_reject::write(message, id, reason, text.as_bytes(), &mut Body::new(&mut fields));
@@ -297,7 +298,8 @@ impl OrderEntryHandler {
             cancel_after_ns: profile.cancel_after_ns,
             options: profile.options,
             copier: profile.options.is_drop_copy.then(|| {
-                Box::new(Copier::new(profile.version, ReportFormat::of_setting(profile.options.has_microseconds)))
+                let format = ReportFormat::of_setting(profile.options.has_microseconds);
+                Box::new(Copier::new(profile.version, Rc::clone(&profile.dictionary), format))
             }),
             waits_for_instruments: false,
             awaits_logon_response: true,
@@ -377,18 +379,23 @@ impl OrderEntryHandler {
     }
 
     /// Returns the reason if the session may not send this application message.
-    fn refusal(&self, message: &Message) -> Option<(Reason, &'static str)> {
+    fn refusal(&self, message: &Message, now_ns: i64) -> Option<(Reason, &'static str)> {
         if self.options.is_drop_copy {
             return Some((Reason::UnsupportedMessage, "A drop copy session is read-only"));
         }
-        self.predates_reset(message).then_some((Reason::Other, "PossDup message predates the sequence reset; ignored"))
+        self.predates_reset(message, now_ns)
+            .then_some((Reason::Other, "PossDup message predates the sequence reset; ignored"))
     }
 
     /// Returns true for a `PossDup` message that was first sent before the last sequence reset, as happens when a
     /// client starts its day later than the venue. Yesterday's order must not trade today.
-    fn predates_reset(&self, message: &Message) -> bool {
-        let first_sent = || message.get(ORIG_SENDING_TIME).and_then(read_time);
-        message.is_set(POSS_DUP) && first_sent().is_some_and(|time_ns| time_ns < self.sequence_start_ns())
+    fn predates_reset(&self, message: &Message, now_ns: i64) -> bool {
+        let time = |tag| message.get(tag).and_then(read_time);
+        let first_sent = || {
+            let clock_ahead_ns = time(SENDING_TIME)?.saturating_sub(now_ns).max(0);
+            Some(time(ORIG_SENDING_TIME)?.saturating_sub(clock_ahead_ns))
+        };
+        message.is_set(POSS_DUP) && first_sent().is_some_and(|time_ns| time_ns < self.state.inbound_start_ns)
     }
 
     /// Returns what the message must wait for, if anything.

@@ -1,9 +1,9 @@
-//! An operator's change of a session's sequence numbers: a sequence reset after which the numbers begin at chosen
-//! values. As after any reset, no unconfirmed report is lost and no earlier order is executed again.
+//! An operator's change of a session's sequence numbers. It is logged as a sequence reset, but acts as one only in the
+//! directions that it sets, and outbound numbers below the new one keep their messages.
 
 use crate::client::annotation::Annotation;
 use crate::session::{OutboundMessage, news};
-use crate::trading::commands::encode_message;
+use crate::trading::commands::{NUMBERS_SET, encode_message};
 use crate::wire::tags::{LOGOUT, NEWS, TEXT};
 use crate::wire::write::Body;
 
@@ -30,6 +30,11 @@ impl Renumbering {
             fields.clear();
         }
         Body::new(&mut fields).field(TEXT, b"The operator has set the sequence numbers");
+        if !is_stale {
+            // After a restore, the earlier numbers of both directions are void.
+            let directions = [self.next_in.map_or("", |_| "I"), self.next_out.map_or("", |_| "O")].concat();
+            Body::new(&mut fields).field(NUMBERS_SET, directions.as_bytes());
+        }
         let reset = OutboundMessage { kind: LOGOUT, route: &[], fields: &fields, resets_sequence: true };
         Annotation::NextOut(self.next_out.unwrap_or(0)).write(&reset, self.next_in.unwrap_or(next_in), &mut command);
         commands.push(command);

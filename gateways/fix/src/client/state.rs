@@ -4,9 +4,10 @@ use crate::client::annotation::{Annotation, gateway_message};
 use crate::client::copy_positions::CopyPositions;
 use crate::client::cursor::LogCursor;
 use crate::client::delivery::Delivery;
+use crate::client::numbering::{NumberSpan, end_span};
 use crate::client::resend_cache::ResendCache;
 use crate::session::resend::SentMessage;
-use crate::trading::commands::{decode_cancel_on_disconnect, fix_fields, resets_sequence};
+use crate::trading::commands::{NumbersSet, decode_cancel_on_disconnect, fix_fields, numbers_set, resets_sequence};
 use crate::trading::instruments::Instruments;
 use crate::trading::orders::Orders;
 use crate::trading::report::{MissingData, ReportGenerator};
@@ -23,6 +24,8 @@ const CHECKPOINT_FORMAT: u8 = 1;
 /// The first byte of an optional section in front of a checkpoint, for a drop copy or a session that an operator has
 /// renumbered.
 const POSITIONS_SECTION: u8 = 128;
+/// The first byte of an optional section in front of all others, with what a renumbering has kept.
+const RENUMBERING_SECTION: u8 = 129;
 
 /// A client's state as of one session event. A gateway keeps it for the client's next connection. A recorder derives
 /// the same state with [`GatewayState`], and stores it in the session's checkpoints.
@@ -37,7 +40,11 @@ pub struct SessionState {
     /// Number of the event with which the outbound sequence began.
     pub sequence_start: u64,
     /// `MsgSeqNum` (34) of the `sequence_start` event: 1, unless that event is an operator's reset.
-    pub(super) first_number: u64,
+    first_number: u64,
+    /// The numbers before `sequence_start` that can still be resent, in ascending order.
+    earlier_spans: Vec<NumberSpan>,
+    /// Time at which the inbound sequence began.
+    pub(super) inbound_start_ns: i64,
     /// Time of the `sequence_start` event; 0 until it is applied.
     pub sequence_start_ns: i64,
     /// The value of [`Profile::cancel_after_ns`](crate::client::Profile) last sent to the node.
@@ -70,6 +77,8 @@ impl SessionState {
             copies: CopyPositions::default(),
             sequence_start: 1,
             first_number: 1,
+            earlier_spans: Vec::new(),
+            inbound_start_ns: 0,
             sequence_start_ns: 0,
             cancel_after_ns: 0,
             secret,
@@ -96,9 +105,24 @@ impl SessionState {
         self.number_of(self.cursor.next_event)
     }
 
-    /// Returns the `MsgSeqNum` (34) of an event of the current sequence.
+    /// Returns the `MsgSeqNum` (34) of an event whose message can be resent.
     pub(super) fn number_of(&self, event: u64) -> u64 {
-        (event + self.first_number).saturating_sub(self.sequence_start)
+        match event.checked_sub(self.sequence_start) {
+            Some(distance) => self.first_number + distance,
+            None => self.earlier_spans.iter().find_map(|span| span.number_of(event)).unwrap_or_default(),
+        }
+    }
+
+    /// Returns the span that has this sequence number, or the next one if an operator has skipped the number.
+    pub(super) fn span_from(&self, number: u64) -> NumberSpan {
+        let current =
+            NumberSpan { first_event: self.sequence_start, first_number: self.first_number, last_number: u64::MAX };
+        self.earlier_spans.iter().copied().find(|span| number <= span.last_number).unwrap_or(current)
+    }
+
+    /// Returns true if message 1 may be other than a `Logon`.
+    pub(super) fn is_renumbered(&self) -> bool {
+        self.first_number == 0 || !self.earlier_spans.is_empty()
     }
 
     /// Returns the last event that may be a report.
@@ -149,20 +173,36 @@ impl SessionState {
                 self.copies.apply(annotation);
             }
             if resets_sequence(command) {
-                self.first_number = match annotation {
-                    Some(Annotation::NextOut(0)) => self.number_of(event_number).saturating_sub(1),
-                    Some(Annotation::NextOut(next)) => next - 1,
-                    _ => 1,
-                };
-                self.sequence_start = event_number;
-                self.delivery.reset(event_number);
+                self.begin_sequence(annotation, numbers_set(command), event.time_ns);
             }
             self.cancel_after_ns = decode_cancel_on_disconnect(command).unwrap_or(self.cancel_after_ns);
         }
-        if event_number == self.sequence_start {
-            self.sequence_start_ns = event.time_ns;
+        if event_number == 1 {
+            (self.sequence_start_ns, self.inbound_start_ns) = (event.time_ns, event.time_ns);
         }
         self.number_of(event_number)
+    }
+
+    /// Accounts for the sequence reset just applied.
+    fn begin_sequence(&mut self, annotation: Option<Annotation>, set: Option<NumbersSet>, time_ns: i64) {
+        let event = self.cursor.next_event - 1;
+        let ended = NumberSpan { last_number: self.number_of(event).saturating_sub(1), ..self.span_from(u64::MAX) };
+        self.first_number = match annotation {
+            Some(Annotation::NextOut(0)) => ended.last_number,
+            Some(Annotation::NextOut(next)) => next - 1,
+            _ => 1,
+        };
+        (self.sequence_start, self.sequence_start_ns) = (event, time_ns);
+        match set {
+            Some(_) => end_span(&mut self.earlier_spans, ended, self.first_number + 1),
+            None => self.earlier_spans.clear(),
+        }
+        if set.is_none_or(|set| set.outbound) {
+            self.delivery.reset(event);
+        }
+        if set.is_none_or(|set| set.inbound) {
+            self.inbound_start_ns = time_ns;
+        }
     }
 }
 
@@ -181,6 +221,12 @@ impl GatewayState for SessionState {
     }
 
     fn write(&self, out: &mut Vec<u8>) {
+        if !self.earlier_spans.is_empty() || self.inbound_start_ns != self.sequence_start_ns {
+            out.push(RENUMBERING_SECTION);
+            Encoder(out).signed(self.inbound_start_ns);
+            Encoder(out).count(self.earlier_spans.len());
+            self.earlier_spans.iter().for_each(|span| span.write(&mut Encoder(out)));
+        }
         if self.first_number != 1 || !self.copies.is_empty() {
             out.push(POSITIONS_SECTION);
             Encoder(out).unsigned(self.first_number);
@@ -195,6 +241,10 @@ impl GatewayState for SessionState {
     }
 
     fn read(bytes: &[u8], secret: Secret) -> Option<Self> {
+        let (inbound_start_ns, earlier_spans, bytes) = match bytes.strip_prefix(&[RENUMBERING_SECTION]).map(Decoder) {
+            Some(mut input) => (Some(input.signed()?), input.list(NumberSpan::read)?, input.0),
+            None => (None, Vec::new(), bytes),
+        };
         let (first_number, copies, bytes) = match bytes.strip_prefix(&[POSITIONS_SECTION]).map(Decoder) {
             Some(mut input) => (input.unsigned()?, CopyPositions::read(&mut input)?, input.0),
             None => (1, CopyPositions::default(), bytes),
@@ -208,6 +258,8 @@ impl GatewayState for SessionState {
             copies,
             sequence_start,
             first_number,
+            earlier_spans,
+            inbound_start_ns: inbound_start_ns.unwrap_or(sequence_start_ns),
             sequence_start_ns,
             cancel_after_ns,
             ..Self::at(cursor, delivery, secret)

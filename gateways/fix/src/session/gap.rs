@@ -57,12 +57,17 @@ impl Gap {
         must_request
     }
 
+    /// Returns true if the client was asked to resend the message with this number.
+    pub fn is_requested(&self, number: u64) -> bool {
+        number < self.requested_below
+    }
+
     /// Returns true if a resend request has made no progress for too long.
     pub fn is_stalled(&mut self, next_in: u64, now_ns: i64) -> bool {
         if next_in != self.progress_number {
             (self.progress_number, self.progress_ns) = (next_in, now_ns);
         }
-        next_in < self.requested_below && now_ns - self.progress_ns >= RESEND_TIMEOUT_NS
+        self.is_requested(next_in) && now_ns - self.progress_ns >= RESEND_TIMEOUT_NS
     }
 
     /// Restarts the resend timeout.

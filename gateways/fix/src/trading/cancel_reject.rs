@@ -1,5 +1,6 @@
 //! `OrderCancelReject` (9), for a cancel or replace that was not carried out.
 
+use crate::trading::client_id::firm_in;
 use crate::trading::echo::Echo;
 use crate::trading::execution::{Version, status};
 use crate::trading::order_tags::*;
@@ -24,7 +25,7 @@ impl<'a> Target<'a> {
     /// whichever id the request used.
     pub fn of(fields: &'a [u8], orders: &'a Orders) -> Self {
         let (order_id, id) = (field(fields, ORDER_ID).and_then(read_number), field(fields, ORIG_CL_ORD_ID));
-        let order = orders.find(order_id, id).filter(|order| order.state != State::Rejected);
+        let order = orders.find(firm_in(fields), order_id, id).filter(|order| order.state != State::Rejected);
         Self { original_id: order.map(|order| order.id.text()).or(id).unwrap_or_default(), order }
     }
 }

@@ -1,6 +1,9 @@
 //! Client order ids. `ClOrdID` (11) is a string and the engine's id is a number. The number is derived from the string
-//! alone, so a cancel needs no lookup table.
+//! and the firm alone, so a cancel needs no lookup table.
 
+use crate::trading::order_tags::DELIVER_TO_COMP_ID;
+use crate::wire::fields::field;
+use crate::wire::frames::SOH;
 use crate::wire::message::read_number;
 use sha2::{Digest, Sha256};
 
@@ -53,10 +56,26 @@ impl std::fmt::Debug for ClientOrderId {
 /// probability of any collision is 1 in 18.
 pub fn numeric_id(text: &[u8]) -> u64 {
     let numeric = read_number(text).filter(|_| text[0] != b'0');
-    numeric.unwrap_or_else(|| {
-        let hash = Sha256::digest(text);
-        u64::from_le_bytes(std::array::from_fn(|index| hash[index])) | HASHED
-    })
+    numeric.unwrap_or_else(|| hashed_id(&[text]))
+}
+
+/// The OnBehalfOfCompID (115) of a firm behind a hub; None for the session's own client.
+pub type Firm<'a> = Option<&'a [u8]>;
+
+/// Returns the firm in the fields of a logged command or a stored order, which hold the route of its reports.
+pub fn firm_in(fix_fields: &[u8]) -> Firm<'_> {
+    field(fix_fields, DELIVER_TO_COMP_ID)
+}
+
+/// Returns the engine's client order id for a firm's `ClOrdID`. No field contains SOH, so no other firm's id, and none
+/// of the hub's, hashes the same bytes.
+pub fn firm_id(firm: Firm, text: &[u8]) -> u64 {
+    firm.map_or_else(|| numeric_id(text), |firm| hashed_id(&[firm, &[SOH], text]))
+}
+
+fn hashed_id(parts: &[&[u8]]) -> u64 {
+    let hash = parts.iter().fold(Sha256::new(), Digest::chain_update).finalize();
+    u64::from_le_bytes(std::array::from_fn(|index| hash[index])) | HASHED
 }
 
 #[cfg(test)]

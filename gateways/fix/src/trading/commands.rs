@@ -3,7 +3,8 @@
 //! regenerate every message sent to the client.
 
 use crate::session::OutboundMessage;
-use crate::wire::tags;
+use crate::wire::fields::field;
+use crate::wire::tags::{self, Tag};
 use crate::wire::write::Body;
 use engine::limits::COMMAND_BODY_BYTES_MAX;
 use engine::message;
@@ -66,6 +67,25 @@ pub fn resets_sequence(command: &[u8]) -> bool {
     let is_complete = command.len() >= ENCODED_LENGTH + usize::from(set_numbers_codec::SBE_BLOCK_LENGTH);
     let fields = || set_numbers_codec::SetNumbersDecoder::default().wrap(ReadBuf::new(command), ENCODED_LENGTH, 0, 0);
     is_complete && template(command) == set_numbers_codec::SBE_TEMPLATE_ID && fields().restarts() == Boolean::True
+}
+
+/// A private field of an operator's reset, with `I` if it sets the inbound number and `O` if it sets the outbound one.
+/// Journals store the tag, so it never changes.
+pub const NUMBERS_SET: Tag = 20_007;
+
+/// The directions whose sequence numbers an operator has set.
+#[derive(Clone, Copy, Debug)]
+pub struct NumbersSet {
+    /// From the client.
+    pub inbound: bool,
+    /// To the client.
+    pub outbound: bool,
+}
+
+/// Returns the [`NUMBERS_SET`] of a reset; None if it leaves nothing of the previous sequence.
+pub fn numbers_set(command: &[u8]) -> Option<NumbersSet> {
+    let directions = field(fix_fields(command), NUMBERS_SET)?;
+    Some(NumbersSet { inbound: directions.contains(&b'I'), outbound: directions.contains(&b'O') })
 }
 
 /// Returns the SBE template id of a command, or 0 if it has no header.

@@ -1,6 +1,10 @@
 //! Echo: the order fields that reports return to the client although the engine does not keep them. They are appended
 //! to the order's logged command and stored with the order, so every gateway returns the same values.
 
+mod defined;
+
+pub use defined::write_defined;
+
 use crate::trading::order_fields::is_account_text;
 use crate::trading::order_tags::*;
 use crate::trading::version::Version;
@@ -141,40 +145,5 @@ impl<'a> Echo<'a> {
         if let Some(id) = self.get(SECONDARY_CL_ORD_ID).filter(|_| version != Version::Fix42) {
             body.field(SECONDARY_CL_ORD_ID, id);
         }
-    }
-}
-
-/// Writes a report's `fields` for a drop copy, without the echoed components that have a value which `version` does not
-/// define. The recipient's dictionary would reject such a report.
-pub fn write_defined(fields: &[u8], version: Version, body: &mut Body) {
-    let undefined = || all_fields(fields).filter(move |&(tag, value)| !defines_value(version, tag, value));
-    if version == Version::Fix50 || undefined().next().is_none() {
-        return body.fields(fields);
-    }
-    let omitted = ENUMERATED_COMPONENTS
-        .map(|component| undefined().any(|(tag, _)| component_of(tag) == Some(component)).then_some(component));
-    for (tag, value) in all_fields(fields) {
-        if component_of(tag).is_none_or(|component| !omitted.contains(&Some(component))) {
-            body.field(tag, value);
-        }
-    }
-}
-
-/// The components whose fields [`defines_value`] restricts.
-const ENUMERATED_COMPONENTS: [Tag; 5] =
-    [SECURITY_ID, NO_PARTY_IDS, ORDER_CAPACITY, ORDER_RESTRICTIONS, CUST_ORDER_CAPACITY];
-
-/// Returns true if FIX 4.2 or 4.4 defines this value for one of its fields.
-fn defines_value(version: Version, tag: Tag, value: &[u8]) -> bool {
-    match tag {
-        SECURITY_ID_SOURCE if version == Version::Fix42 => matches!(value, [b'1'..=b'9']),
-        SECURITY_ID_SOURCE => matches!(value, [b'1'..=b'9' | b'A'..=b'J']),
-        PARTY_ID_SOURCE => matches!(value, [b'1'..=b'9' | b'A'..=b'I']),
-        PARTY_ROLE => matches!(read_number(value), Some(1..=22 | 24..=38)),
-        PARTY_SUB_ID_TYPE => matches!(read_number(value), Some(1..=26)),
-        ORDER_CAPACITY => matches!(value, b"A" | b"G" | b"I" | b"P" | b"R" | b"W"),
-        ORDER_RESTRICTIONS => value.iter().all(|code| matches!(code, b'1'..=b'9' | b'A' | b' ')),
-        CUST_ORDER_CAPACITY => matches!(value, [b'1'..=b'4']),
-        _ => true,
     }
 }

@@ -2,10 +2,10 @@
 //! gateway, which goes through the log like every outbound message.
 
 mod changes;
+mod hubs;
 mod mass;
 mod resends;
 
-use crate::trading::client_id::{ClientOrderId, numeric_id};
 use crate::trading::commands::{ENCODE_BUFFER, add_next_in};
 use crate::trading::execution::Version;
 use crate::trading::field_rules;
@@ -15,7 +15,7 @@ use crate::trading::order_tags::*;
 use crate::trading::orders::Orders;
 use crate::trading::responses::Responder;
 use crate::wire::message::Message;
-use crate::wire::tags::{POSS_RESEND, Tag};
+use crate::wire::tags::Tag;
 use crate::wire::write::Body;
 use engine::command::{Command, ExtendedOrder, NewOrder, OrdType, TimeInForce};
 use engine::event::RejectReason;
@@ -23,8 +23,15 @@ use engine::logic::ORDER_ADDRESSING;
 use engine::{LOGIC_VERSION, encode_order_command};
 
 /// Ids that a response echoes.
-const ECHOED_IDS: [Tag; 6] =
-    [CL_ORD_ID, ORIG_CL_ORD_ID, ORD_STATUS_REQ_ID, MASS_STATUS_REQ_ID, SECURITY_REQ_ID, SECURITY_STATUS_REQ_ID];
+const ECHOED_IDS: [Tag; 7] = [
+    CL_ORD_ID,
+    ORIG_CL_ORD_ID,
+    ORD_STATUS_REQ_ID,
+    MASS_STATUS_REQ_ID,
+    SECURITY_REQ_ID,
+    SECURITY_STATUS_REQ_ID,
+    ON_BEHALF_OF_COMP_ID,
+];
 
 /// Fields of a status request that are logged.
 const STATUS_REQUEST_TAGS: [Tag; 5] = [CL_ORD_ID, ORDER_ID, SIDE, SYMBOL, ORD_STATUS_REQ_ID];
@@ -37,19 +44,32 @@ pub struct CommandEncoder {
     pub market_port: u16,
     /// The logic version under which the node executes commands.
     pub logic_version: u32,
+    /// The next message fills a gap in the client's sequence numbers.
+    pub(crate) fills_gap: bool,
+    /// A request was for a firm, whose order may still be in flight.
+    has_seen_firm: bool,
 }
 
 impl CommandEncoder {
     /// Creates an encoder for a client of this FIX version.
     pub fn new(version: Version) -> Self {
-        Self { command: Vec::new(), responder: Responder::new(version), market_port: 0, logic_version: LOGIC_VERSION }
+        Self {
+            command: Vec::new(),
+            responder: Responder::new(version),
+            market_port: 0,
+            logic_version: LOGIC_VERSION,
+            fills_gap: false,
+            has_seen_firm: false,
+        }
     }
 
     /// Returns true if the message depends on the gateway's view of the orders, and so must wait until all earlier
     /// commands are acknowledged.
     pub fn must_wait(&self, message: &Message, orders: &Orders) -> bool {
         let is_checked_by_gateway = self.logic_version < ORDER_ADDRESSING;
-        message.is_set(POSS_RESEND)
+        let is_hub = self.has_seen_firm || orders.has_firms() || message.get(ON_BEHALF_OF_COMP_ID).is_some();
+        self.may_be_copy(message)
+            || (is_hub && hubs::is_owner_uncertain(message, orders))
             || match message.kind() {
                 MASS_STATUS_REQUEST => true,
                 MASS_CANCEL_REQUEST => {
@@ -72,7 +92,12 @@ impl CommandEncoder {
         instruments: &Instruments,
         send: &mut impl FnMut(&[u8]),
     ) {
+        let firm = hubs::acting_firm(message, orders);
+        self.has_seen_firm |= firm.is_some();
         self.responder.begin(message);
+        if let Some(firm) = firm.filter(|_| message.get(ON_BEHALF_OF_COMP_ID).is_none()) {
+            self.responder.deliver_to(message, firm);
+        }
         if message.kind() == TRADING_SESSION_STATUS_REQUEST {
             return send(self.responder.session_status(message, next_in, instruments));
         }
@@ -80,12 +105,10 @@ impl CommandEncoder {
         if let Some(error) = ECHOED_IDS.iter().find_map(|tag| optional_id(message, *tag).err()) {
             return send(self.responder.reject_request(message, &error, next_in));
         }
-        if message.is_set(POSS_RESEND)
-            && let Some(order) = resends::already_received(message, orders, instruments)
+        if self.may_be_copy(message)
+            && let Some(response) = self.respond_to_copy(message, next_in, orders, instruments)
         {
-            let order_id = ClientOrderId::of_number(order.order_id);
-            let value = |tag| if tag == ORDER_ID { Some(order_id.text()) } else { echoable(message, tag) };
-            return send(self.responder.status_request(&STATUS_REQUEST_TAGS.map(|tag| (tag, value(tag))), next_in));
+            return send(response);
         }
         // A list by product or security type has a reject of its own, SecurityRequestResult (560).
         let is_unsupported_list_type = || {
@@ -98,7 +121,7 @@ impl CommandEncoder {
             return send(self.responder.reject_request(message, &RequestError::Unsupported(field), next_in));
         }
         let encoded = match message.kind() {
-            NEW_ORDER => self.new_order(message, next_in, instruments),
+            NEW_ORDER => self.new_order(message, next_in, orders, instruments),
             CANCEL_REQUEST => self.cancel(message, next_in, orders, instruments),
             REPLACE_REQUEST => self.replace(message, next_in, orders, instruments),
             MASS_CANCEL_REQUEST => self.mass_cancel(message, next_in, orders, instruments),
@@ -126,7 +149,13 @@ impl CommandEncoder {
         }
     }
 
-    fn new_order(&mut self, message: &Message, next_in: u64, instruments: &Instruments) -> Result<(), RequestError> {
+    fn new_order(
+        &mut self,
+        message: &Message,
+        next_in: u64,
+        orders: &Orders,
+        instruments: &Instruments,
+    ) -> Result<(), RequestError> {
         let id = required_id(message, CL_ORD_ID)?;
         let instrument = instrument_of(message, instruments)?;
         let (ord_type, time_in_force) = (ord_type_of(message)?, time_in_force_of(message)?);
@@ -144,7 +173,7 @@ impl CommandEncoder {
             }
         }
         let order = NewOrder {
-            cl_ord_id: numeric_id(id),
+            cl_ord_id: orders.engine_id(message.get(ON_BEHALF_OF_COMP_ID), id),
             price: increments_of(message, PRICE, instrument.tick_size)?,
             quantity: required_increments(message, ORDER_QTY, instrument.lot_size)?,
             instrument: instrument.id,

@@ -2,15 +2,14 @@
 //! exactly.
 
 mod checkpoint;
+mod firms;
 mod lookup;
 
 pub use lookup::IdUse;
 
 use crate::trading::client_id::ClientOrderId;
 use crate::trading::echo::Echo;
-use crate::trading::order_tags::DELIVER_TO_COMP_ID;
 use crate::trading::report_format::ReportFormat;
-use crate::wire::fields::field;
 use crate::wire::route::route_of;
 use engine::command::{Optional, OrdType, TimeInForce};
 use engine::index::{Index, Secret, hash_of};
@@ -19,7 +18,7 @@ pub use engine::order_state::{State, trade_id};
 use engine::rows::EventRow;
 use messages::{accepted_codec, accepted_extended_codec, filled_codec, replaced_codec};
 use sequencer::replica::generation::{IDS_PER_GENERATION, RESTORED_GENERATION_MIN};
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 /// An order of a FIX client, with a string id.
 pub type Order = engine::order_state::Order<ClientOrderId>;
@@ -109,7 +108,10 @@ pub struct Orders {
     /// Client order ids that orders had before they were replaced.
     former: VecDeque<Alias<IdAssignment>>,
     /// Fingerprints of the ClOrdIDs of cancels and of rejected replaces, each with the time of its execution.
+    /// An entry with the order id 0 is a mass cancel.
     requests: VecDeque<Alias<i64>>,
+    /// The firms for which the session has entered orders.
+    firms: BTreeSet<Box<[u8]>>,
     /// Ended orders without a trade that can be busted.
     retired: VecDeque<u32>,
     /// The highest trade id that the session has seen.
@@ -137,6 +139,7 @@ impl Orders {
             bustable: VecDeque::new(),
             former: VecDeque::new(),
             requests: VecDeque::new(),
+            firms: BTreeSet::new(),
             retired: VecDeque::new(),
             last_trade: 0,
             reset_seq: 0,
@@ -186,11 +189,6 @@ impl Orders {
         self.slots.iter().filter(|record| record.last_trade > 0).map(|record| &record.order)
     }
 
-    /// Returns the OnBehalfOfCompID (115) with which an order was entered or last replaced.
-    pub fn firm_of(&self, order: &Order) -> Option<&[u8]> {
-        field(&self.record(order.order_id)?.fields, DELIVER_TO_COMP_ID)
-    }
-
     /// Returns the fields that an order's reports echo.
     pub fn echo_of(&self, order: &Order) -> Echo<'_> {
         let slot =
@@ -228,7 +226,9 @@ impl Orders {
                 self.by_cl_ord_id.remove(hash_of(self.secret, 0, cl_ord_id), slot);
             }
             record.order.id = id();
-            route_of(fix_fields).clone_into(&mut self.replaced_fields);
+            // A replace that did not come over FIX leaves the order with its firm.
+            route_of(if fix_fields.is_empty() { &record.fields } else { fix_fields })
+                .clone_into(&mut self.replaced_fields);
             Echo::of(&record.fields).append_updated(
                 Echo::of(fix_fields),
                 !fix_fields.is_empty(),
@@ -263,22 +263,31 @@ impl Orders {
     }
 
     /// Records an order that the engine rejected with `event`, as an ended order.
-    pub fn add_rejected(&mut self, order: Order, echo: Echo, event: &EventRow) {
-        let slot = self.store(order, echo.bytes(), event);
+    pub fn add_rejected(&mut self, order: Order, fix_fields: &[u8], event: &EventRow) {
+        let slot = self.store(order, fix_fields, event);
         self.claim_cl_ord_id(slot);
         self.retire(slot);
     }
 
-    /// Reconstructs an unknown order from the bust of its trade. A checkpoint that was made without the session's
-    /// earlier events lacks the orders that had already ended.
+    /// Reconstructs an unknown order, or a further fill of it, from the bust of the trade. A checkpoint that was made
+    /// without the session's earlier events lacks the orders that had already ended.
     pub fn add_from_bust(&mut self, bust: &EventRow) {
+        let value = i128::from(bust.price) * i128::from(bust.quantity);
+        if let Some(slot) = self.slot(bust.order_id) {
+            let order = &mut self.slots[slot as usize].order;
+            if order.traded < bust.quantity {
+                order.quantity += bust.quantity - order.traded;
+                (order.traded, order.value) = (bust.quantity, value);
+            }
+            return;
+        }
         let order = Order {
             state: State::Filled,
             ord_type: OrdType::Limit as u8,
             time_in_force: TimeInForce::Day as u8,
             leaves: 0,
             traded: bust.quantity,
-            value: i128::from(bust.price) * i128::from(bust.quantity),
+            value,
             ..Order::accepted(bust, ClientOrderId::of_number(bust.cl_ord_id))
         };
         let slot = self.store(order, &[], bust);
@@ -334,6 +343,7 @@ impl Orders {
             self.slots[previous_slot as usize].owns_cl_ord_id = false;
         }
         self.slots[slot as usize].owns_cl_ord_id = true;
+        self.add_firm_of(slot);
         let key = |slot: u32| &self.slots[slot as usize].order;
         self.by_cl_ord_id.insert(hash_of(secret, 0, cl_ord_id), slot, key, |order| hash_of(secret, 0, order.cl_ord_id));
     }

@@ -228,7 +228,7 @@ impl ReportGenerator {
         };
         let is_requested = kind == cancelled_codec::SBE_TEMPLATE_ID && CANCELS.contains(&template);
         // A response to a request is routed like that request. Any other report uses the route stored with the order.
-        if previous_id.is_some() && !is_replaced && !is_requested {
+        if previous_id.is_some() && (fix_fields.is_empty() || !(is_replaced || is_requested)) {
             self.route.clear();
             self.route.extend_from_slice(route_of(stored));
         }
@@ -308,7 +308,7 @@ fn apply<'a>(
 ) -> Result<(Option<ClientOrderId>, &'a Order, &'a [u8]), MissingData> {
     let (kind, missing) = (u16::from(event.kind), MissingData::Order(event.order_id));
     let is_new = [accepted_codec::SBE_TEMPLATE_ID, accepted_extended_codec::SBE_TEMPLATE_ID].contains(&kind);
-    if kind == trade_busted_codec::SBE_TEMPLATE_ID && orders.get(event.order_id).is_none() {
+    if kind == trade_busted_codec::SBE_TEMPLATE_ID {
         orders.add_from_bust(event);
     }
     let previous_id = orders.get(event.order_id).map(|order| order.id);

@@ -58,6 +58,20 @@ impl Responder {
         Route::reply_to(message, ID_BYTES_MAX).fields().iter().for_each(|(tag, value)| body.field(*tag, value));
     }
 
+    /// Addresses the responses to `message`, which names no firm, to `firm`.
+    pub fn deliver_to(&mut self, message: &Message, firm: &[u8]) {
+        let route = Route::reply_to(message, ID_BYTES_MAX);
+        let (before, after) =
+            route.fields().split_at(route.fields().partition_point(|(tag, _)| *tag < DELIVER_TO_COMP_ID));
+        self.route.clear();
+        let mut body = Body::new(&mut self.route);
+        before
+            .iter()
+            .chain(&[(DELIVER_TO_COMP_ID, firm)])
+            .chain(after)
+            .for_each(|(tag, value)| body.field(*tag, value));
+    }
+
     /// Collects the fields of `message` that its reports echo.
     pub fn read_echo(&mut self, message: &Message) {
         echo::encode(message, self.version, &mut self.echo);
@@ -191,6 +205,20 @@ impl Responder {
         }
         business_reject::write(message, id, reason, &self.text, body);
         self.encode_message(BUSINESS_REJECT, next_in)
+    }
+
+    /// Encodes the report for a copy of a mass cancel that was executed.
+    pub fn repeated_mass_cancel(&mut self, message: &Message, next_in: u64) -> &[u8] {
+        let kind = message.get(MASS_CANCEL_REQUEST_TYPE).unwrap_or_default();
+        self.fields.clear();
+        let mut body = Body::new(&mut self.fields);
+        body.field(CL_ORD_ID, message.get(CL_ORD_ID).unwrap_or_default());
+        body.field(ORDER_ID, b"NONE");
+        body.field(TEXT, b"this request was already executed; no further order is cancelled");
+        Echo::of(&self.echo).write_secondary_id(self.version, &mut body);
+        body.field(MASS_CANCEL_REQUEST_TYPE, kind);
+        body.field(MASS_CANCEL_RESPONSE, kind);
+        self.encode_message(MASS_CANCEL_REPORT, next_in)
     }
 
     fn write_mass_cancel_reject(&mut self, message: &Message, reason: u8) {

@@ -9,14 +9,27 @@ use recorder::gateway_state::GatewayState;
 
 const TIME: &str = "60=20270115-08:00:00";
 
+/// Logs a request on behalf of HUB as older gateways did, with numeric ids that do not depend on the firm.
+fn request_with_shared_id(firm: &mut Firm, kind: &str, fields: &str) {
+    firm.read();
+    firm.send(kind, &format!("128=HUB|{fields}"));
+    firm.deliver();
+    let mut command = firm.client.command().expect("a command").to_vec();
+    let route = command.windows(7).position(|field| field == b"115=HUB").expect("the route");
+    command[route..route + 3].copy_from_slice(b"128");
+    firm.node.execute(&command);
+    firm.client.command_sent();
+    firm.read();
+}
+
 /// A firm with a partly filled and replaced order, a filled one, a cancelled one and a rejected one.
 fn varied_orders() -> Firm {
     let mut firm = Firm::logged_on();
     firm.buy("filled");
     firm.node.sell_as_operator();
-    firm.request("D", &format!("115=HUB|1=7|11=first|38=5|40=2|44=1.5|54=1|55=OAK|59=1|111=2|{TIME}"));
+    request_with_shared_id(&mut firm, "D", &format!("1=7|11=first|38=5|40=2|44=1.5|54=1|55=OAK|59=1|111=2|{TIME}"));
     firm.node.sell_as_operator();
-    firm.request("G", &format!("115=HUB|11=second|41=first|38=6|40=2|44=1.25|54=1|55=OAK|{TIME}"));
+    request_with_shared_id(&mut firm, "G", &format!("11=second|41=first|38=6|40=2|44=1.25|54=1|55=OAK|{TIME}"));
     firm.buy("cancelled");
     firm.request("F", &format!("11=off|41=cancelled|54=1|55=OAK|{TIME}"));
     assert_eq!(values(&firm.request("D", &format!("11=rejected|38=0|40=2|44=1|54=1|55=OAK|{TIME}")), 39), "8");
@@ -54,7 +67,7 @@ fn a_stored_checkpoint_with_every_optional_section_stays_readable() {
         firm.node.execute(&command);
     }
     for command in (Renumbering { next_in: None, next_out: Some(500) }).commands(firm.node.next_in(), false) {
-        firm.node.execute(&command);
+        firm.node.execute(command.strip_suffix(b"20007=O\x01").expect("the field that older gateways lack"));
     }
     let state = check_golden(&firm, "checkpoint_sections.txt");
     assert_eq!(
@@ -166,4 +179,63 @@ fn a_connection_ends_if_no_checkpoint_replaces_the_deleted_events() {
     assert!(client.take_query().is_some() && client.on_events_gone(1).is_ok() && client.take_query().is_some());
     assert!(client.on_checkpoint(last, SessionState::new(0), 0).is_ok() && client.take_query().is_some());
     assert!(client.on_events_gone(1).is_err());
+}
+
+#[test]
+fn a_stored_checkpoint_of_a_renumbered_session_stays_readable() {
+    let mut firm = Firm::logged_on();
+    crate::renumbering::renumber(&mut firm, None, Some(500), false);
+    check_golden(&firm, "checkpoint_renumbered.txt");
+}
+
+#[test]
+fn an_order_from_an_older_gateway_stays_with_its_firm() {
+    for gateway in [Gateway::Restarted, Gateway::FromCheckpoint] {
+        let mut firm = varied_orders();
+        for (kind, ids, expected) in [
+            ("F", "115=B|11=x|41=second", "|NONE"),
+            ("F", "115=B|11=x|41=second|37=3", "|NONE"),
+            ("D", "115=B|11=second", "0|6"),
+            ("D", "115=HUB|11=second", "8|3"),
+            ("D", "115=HUB|97=Y|11=first", "I|3"),
+            ("G", "115=HUB|11=third|41=second", "5|3"),
+            ("G", "115=HUB|97=Y|11=third|41=second", "I|3"),
+            ("F", "115=HUB|11=x|41=third", "4|3"),
+            ("F", "115=B|11=x|41=second", "4|6"),
+        ] {
+            firm.reconnect(gateway);
+            firm.request("A", RESUME);
+            let terms = if kind == "F" { "" } else { "38=9|40=2|44=1|" };
+            let response = firm.request(kind, &format!("{ids}|{terms}54=1|55=OAK|{TIME}"));
+            assert_eq!([150, 37].map(|tag| values(&response, tag)).join("|"), expected, "{kind} {ids}");
+        }
+    }
+}
+
+#[test]
+fn a_resent_mass_cancel_is_recognised_by_any_gateway() {
+    for gateway in GATEWAYS {
+        let mut firm = Firm::logged_on();
+        firm.request("q", &format!("11=all|530=7|{TIME}"));
+        firm.buy("later");
+        firm.reconnect(gateway);
+        firm.request("A", RESUME);
+        firm.wait(2);
+        for flag in ["97=Y", "43=Y|122=20270115-08:00:01"] {
+            assert_eq!(kinds(&firm.request("q", &format!("{flag}|11=all|530=7|{TIME}"))), "r");
+        }
+    }
+}
+
+#[test]
+fn busts_of_an_order_whose_history_is_lost_leave_no_negative_quantity() {
+    let mut firm = Firm::logged_on();
+    firm.request("D", &format!("11=a|38=2|40=2|44=1|54=1|55=OAK|{TIME}"));
+    (0..2).for_each(|_| firm.node.sell_as_operator());
+    let logon = firm.node.open();
+    let state = SessionState::resume(logon.next_event, std::iter::empty(), 0);
+    firm.client = Client::new(&firm.profile, logon, state, firm.node.now_ns);
+    firm.request("A", RESUME);
+    (1..=2).for_each(|trade| firm.node.bust(trade));
+    assert_eq!(values(&firm.read(), 14), "0 0");
 }

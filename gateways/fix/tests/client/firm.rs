@@ -41,6 +41,8 @@ pub struct Firm {
     pub next_out: u64,
     /// Number of commands that the node still executes before it stalls.
     pub commands_left: usize,
+    /// How far the firm's clock is ahead of the venue's.
+    pub clock_ahead_ns: i64,
     input: Vec<u8>,
     received: Vec<u8>,
 }
@@ -66,7 +68,16 @@ impl Firm {
         };
         let mut node = Node::new();
         let client = Client::new(&profile, node.open(), SessionState::new(0), node.now_ns);
-        Self { profile, node, client, next_out: 1, commands_left: usize::MAX, input: Vec::new(), received: Vec::new() }
+        Self {
+            profile,
+            node,
+            client,
+            next_out: 1,
+            commands_left: usize::MAX,
+            clock_ahead_ns: 0,
+            input: Vec::new(),
+            received: Vec::new(),
+        }
     }
 
     pub fn logged_on() -> Self {
@@ -107,7 +118,7 @@ impl Firm {
         if fields.contains("141=Y") {
             self.next_out = 1;
         }
-        let (kind, number, sending_ns) = (kind.as_bytes(), self.next_out, self.node.now_ns);
+        let (kind, number, sending_ns) = (kind.as_bytes(), self.next_out, self.node.now_ns + self.clock_ahead_ns);
         let fields: String = fields.split_terminator('|').map(|field| format!("{field}\x01")).collect();
         let (header, mut writer) =
             (Header { kind, number, sending_ns, original_ns: None, route: &[] }, Writer::default());

@@ -222,3 +222,15 @@ fn a_duplicate_symbol_resolves_to_the_lowest_id_and_orders_in_the_other_book_can
     let chain = ["35=G 11=Y 41=X 55=OAK 54=1 38=7 40=2 44=50", "35=F 11=C 41=Y 55=OAK 54=1"];
     assert_eq!(fixture.exchange(&chain, &[150]), ["5", "4"]);
 }
+
+#[test]
+fn a_busted_trade_leaves_every_figure_of_its_order() {
+    let mut fixture = OrderFixture::new(&[Fix50, Fix50]);
+    fixture.send(2, &["35=D 11=S 55=OAK 54=2 38=4 40=2 44=10", "35=D 11=T 55=OAK 54=2 38=2 40=2 44=40"]);
+    fixture.send(1, &[BUY]);
+    for (trade_id, expected) in [(2, "1|8|4|10|4"), (1, "0|4|0|0|4")] {
+        fixture.run_operator_command(Command::BustTrade(BustTrade { trade_id }));
+        let requests = ["35=H 11=X", "35=AF 584=M 585=7", &format!("{BUY} 97=Y")];
+        assert_eq!(fixture.exchange(&requests, &[39, 38, 14, 6, 151]), [expected; 3]);
+    }
+}

@@ -1,6 +1,7 @@
 //! Order fields that are echoed in reports, and account names.
 
 use crate::harness::OrderFixture;
+use fix::session::dictionary::Dictionary;
 use fix::trading::echo::write_defined;
 use fix::trading::execution::Version::{Fix42, Fix44, Fix50};
 use fix::wire::write::Body;
@@ -30,16 +31,26 @@ fn a_replace_updates_the_echoed_fields_unless_it_is_rejected() {
 #[test]
 fn parties_are_echoed_in_standard_field_order_and_only_if_the_version_defines_their_values() {
     let mut fixture = OrderFixture::new(&[Fix50]);
-    let parties = "453=2 448=X 802=1 523=S 803=2 452=3 447=D 448=Y 452=83";
+    let parties = "453=3 448=Z 452=122 448=X 802=1 523=S 803=2 452=3 447=D 448=Y 452=83";
     fixture.send(1, &[&format!("35=D 11=A 54=1 {TERMS} {parties} 528=A")]);
-    for (version, end) in [
-        (Fix50, "|151=10|453=2|448=X|447=D|452=3|802=1|523=S|803=2|448=Y|452=83|528=A|"),
-        (Fix44, "|151=10|528=A|"),
-        (Fix42, "|151=10|"),
+    for (version, own, end) in [
+        (
+            Fix50,
+            "field 452 PartyRole INT 122",
+            "|453=3|448=Z|452=122|448=X|447=D|452=3|802=1|523=S|803=2|448=Y|452=83|528=A|",
+        ),
+        (Fix50, "", "|151=10|453=2|448=X|447=D|452=3|802=1|523=S|803=2|448=Y|452=83|528=A|"),
+        (Fix44, "", "|151=10|453=1|448=X|447=D|452=3|802=1|523=S|803=2|528=A|"),
+        (Fix42, "", "|151=10|"),
     ] {
         fixture.clients[0].version = version;
         let (fields, mut copy) = (fixture.replay_reports(1, 1)[0].replace('|', "\x01"), Vec::new());
-        write_defined(fields.as_bytes(), version, &mut Body::new(&mut copy));
+        write_defined(
+            fields.as_bytes(),
+            version,
+            &Dictionary::read(own).expect("a dictionary"),
+            &mut Body::new(&mut copy),
+        );
         let report = String::from_utf8_lossy(&copy).replace('\x01', "|");
         assert!(report.ends_with(end), "{report}");
     }

@@ -8,6 +8,7 @@ mod log;
 mod matrices;
 mod random;
 mod rejects;
+mod resends;
 mod resets;
 mod routing;
 mod schema_5;

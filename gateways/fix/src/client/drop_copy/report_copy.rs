@@ -2,6 +2,7 @@
 
 use super::Source;
 use crate::client::copy_batch::STATUS_EXEC_ID;
+use crate::session::dictionary::Dictionary;
 use crate::trading::echo;
 use crate::trading::execution::Version;
 use crate::trading::order_tags::*;
@@ -24,7 +25,14 @@ pub fn is_copied(report: &Report) -> bool {
 
 /// Writes the copy in the format of [`Report::parse`]. `is_stored` is true if the report's fields come from the log,
 /// in the source's FIX version. Otherwise the report was generated for `version`.
-pub fn write(report: &Report, is_stored: bool, source: &Source, version: Version, copy: &mut Vec<u8>) {
+pub fn write(
+    report: &Report,
+    is_stored: bool,
+    source: &Source,
+    version: Version,
+    dictionary: &Dictionary,
+    copy: &mut Vec<u8>,
+) {
     copy.clear();
     let mut body = Body::new(copy);
     body.field(MSG_TYPE, report.kind);
@@ -33,7 +41,7 @@ pub fn write(report: &Report, is_stored: bool, source: &Source, version: Version
     if is_stored && source.version != version {
         convert_reject(report.fields, version, &mut body);
     } else {
-        echo::write_defined(report.fields, version, &mut body);
+        echo::write_defined(report.fields, version, dictionary, &mut body);
     }
     if version != Version::Fix42 {
         body.field(COPY_MSG_INDICATOR, b"Y");

@@ -15,13 +15,17 @@ impl OrderEntryHandler {
         if self.replay.is_some() || self.has_missed_events() || !self.resends.front().is_some_and(is_ready) {
             return false;
         }
-        let Some(Resend { first, last, .. }) = self.resends.pop_front() else { return false };
+        let Some(Resend { first, last, after_command }) = self.resends.pop_front() else { return false };
         let last_sent = self.state.next_number() - 1;
         let last = if last == 0 { last_sent } else { last.min(last_sent) };
         if first > last {
             return true;
         }
-        let (mut resender, start) = (Resender::default(), self.state.first_number);
+        let span = self.state.span_from(first);
+        if last > span.last_number {
+            self.resends.push_front(Resend { first: span.last_number + 1, last, after_command });
+        }
+        let (mut resender, start, last) = (Resender::default(), span.first_number, last.min(span.last_number));
         if first < start {
             resender.skip(first, last.min(start - 1), now_ns); // an operator has skipped these numbers
         }
@@ -30,8 +34,10 @@ impl OrderEntryHandler {
             return true;
         }
         let first = first.max(start);
-        let [first_event, last_event] = [first, last].map(|number| number - start + self.state.sequence_start);
-        self.state.delivery.resend(first_event, last_event);
+        let [first_event, last_event] = [first, last].map(|number| span.event_of(number));
+        // The events up to the next number's, such as an operator's command, have no message to resend.
+        let next = self.state.span_from(last + 1);
+        self.state.delivery.resend(first_event, next.event_of(next.first_number.max(last + 1)) - 1);
         if first_event >= self.state.resend_cache.first() {
             let (comp_ids, writer) = (&self.comp_ids, &mut self.outbox.writer);
             for (event, number) in (first_event..=last_event).zip(first..) {
@@ -89,7 +95,7 @@ impl OrderEntryHandler {
         let is_resending =
             self.replay.as_ref().is_some_and(|replay| matches!(replay.purpose, ReplayPurpose::Resend(_)));
         let may_have_gap = is_resending || !self.resends.is_empty() || self.state.delivery.may_have_gap();
-        if may_have_gap && self.state.first_number == 0 {
+        if may_have_gap && self.state.is_renumbered() {
             return false; // after an operator's reset, message 1 may be a report, which a gap fill would replace
         }
         let expected = (!may_have_gap).then(|| self.state.next_number());

@@ -2,7 +2,7 @@
 //! execution.
 
 use super::CommandEncoder;
-use crate::trading::client_id::numeric_id;
+use super::hubs::acting_firm;
 use crate::trading::instruments::{Instrument, Instruments, symbol_of};
 use crate::trading::mismatch;
 use crate::trading::order_fields::*;
@@ -27,7 +27,7 @@ pub(super) fn needs_order(message: &Message, orders: &Orders) -> bool {
 /// Returns true if a cancel's Account (1) is absent or matches that of its live target order. The engine does not check
 /// the account of a cancel.
 pub(super) fn account_matches(message: &Message, orders: &Orders) -> bool {
-    let order = || order_ref_of(message).ok().and_then(|named| live_order(&named, orders));
+    let order = || order_ref_of(message, orders).ok().and_then(|named| live_order(&named, orders));
     message.get(ACCOUNT).is_none() || order().is_some_and(|order| account_of(message).ok() == Some(order.account))
 }
 
@@ -39,7 +39,7 @@ impl CommandEncoder {
         orders: &Orders,
         instruments: &Instruments,
     ) -> Result<(), RequestError> {
-        let (id, mut named) = (required_id(message, CL_ORD_ID)?, order_ref_of(message)?);
+        let (id, mut named) = (required_id(message, CL_ORD_ID)?, order_ref_of(message, orders)?);
         if symbol_of(message).is_some() {
             named.instrument = Some(expected_instrument(message, &named, orders, instruments)?.id);
         }
@@ -56,7 +56,7 @@ impl CommandEncoder {
         orders: &Orders,
         instruments: &Instruments,
     ) -> Result<(), RequestError> {
-        let (id, mut named) = (required_id(message, CL_ORD_ID)?, order_ref_of(message)?);
+        let (id, mut named) = (required_id(message, CL_ORD_ID)?, order_ref_of(message, orders)?);
         let instrument = expected_instrument(message, &named, orders, instruments)?;
         named.instrument = Some(instrument.id);
         let ord_type = if message.get(ORD_TYPE).is_some() { ord_type_of(message)? } else { OrdType::Limit };
@@ -64,7 +64,7 @@ impl CommandEncoder {
         let price = price_of(message, ord_type, &attributes, instrument)?;
         let mut lots = required_increments(message, ORDER_QTY, instrument.lot_size)?;
         let mut replace = ExtendedReplace {
-            cl_ord_id: numeric_id(id),
+            cl_ord_id: orders.engine_id(acting_firm(message, orders), id),
             price,
             stop_price: attributes.stop_price,
             expected: expected_terms_of(message, ord_type, &attributes)?,
@@ -92,7 +92,8 @@ impl CommandEncoder {
     ) -> Result<(), RequestError> {
         if self.logic_version < ORDER_ADDRESSING {
             command = for_logic_version(command, self.logic_version, live_order(named, orders)).map_err(|reason| {
-                let order = orders.find(Some(named.order_id), message.get(ORIG_CL_ORD_ID));
+                let order =
+                    orders.find(acting_firm(message, orders), Some(named.order_id), message.get(ORIG_CL_ORD_ID));
                 let (reason, text) = mismatch::explain(reason, Some(&command), order);
                 RequestError::Invalid(reason, text)
             })?;
@@ -111,8 +112,9 @@ impl CommandEncoder {
 
 /// Returns the ids and the side that a request states. Clients send `NONE` or `0` as the OrderID (37) of an order that
 /// has none yet.
-pub(super) fn order_ref_of(message: &Message) -> Result<OrderRef, RequestError> {
-    let orig_cl_ord_id = message.get(ORIG_CL_ORD_ID).map_or(0, numeric_id);
+pub(super) fn order_ref_of(message: &Message, orders: &Orders) -> Result<OrderRef, RequestError> {
+    let (firm, original_id) = (acting_firm(message, orders), message.get(ORIG_CL_ORD_ID));
+    let orig_cl_ord_id = original_id.map_or(0, |id| orders.engine_id(firm, id));
     let order_id = match message.get(ORDER_ID) {
         None | Some(b"NONE" | b"0") if orig_cl_ord_id == 0 => return Err(RequestError::Missing(ORIG_CL_ORD_ID)),
         None | Some(b"NONE" | b"0") => 0,
@@ -121,7 +123,14 @@ pub(super) fn order_ref_of(message: &Message) -> Result<OrderRef, RequestError> 
             .ok_or(RequestError::Invalid(RejectReason::ClOrdIdMismatch, "no order has this OrderID (37)"))?,
     };
     let side = optional_side_of(message)?;
-    Ok(OrderRef { order_id, orig_cl_ord_id, instrument: None, side })
+    let named = OrderRef { order_id, orig_cl_ord_id, instrument: None, side };
+    // The engine lets a session address any of its orders by OrderID. Another firm's counts as unknown.
+    if firm.is_some() && order_id != 0 && orders.get_for(firm, order_id, original_id).is_none() {
+        let (command, own) = (Command::CancelExtended(named), orders.find(firm, None, original_id));
+        let (reason, text) = mismatch::explain(RejectReason::UnknownOrder, Some(&command), own);
+        return Err(RequestError::Invalid(reason, text));
+    }
+    Ok(named)
 }
 
 /// Returns the gateway's view of the order, looked up as the engine does.

@@ -2,7 +2,7 @@
 
 use super::{MissingData, Report, ReportGenerator};
 use crate::trading::cancel_reject::{CancelReject, Target};
-use crate::trading::client_id::numeric_id;
+use crate::trading::client_id::{firm_in, numeric_id};
 use crate::trading::commands;
 use crate::trading::echo::Echo;
 use crate::trading::execution::{ExecKind, ExecutionReport, OrderlessReport, Version};
@@ -30,19 +30,21 @@ impl ReportGenerator {
         orders: &Orders,
         instruments: &Instruments,
     ) -> Result<Report<'a>, MissingData> {
-        let Some(mut report) = Report::parse(commands::fix_fields(command)) else {
+        let fix_fields = commands::fix_fields(command);
+        let Some(mut report) = Report::parse(fix_fields) else {
             return Ok(Report { kind: tags::HEARTBEAT, route: Route::default(), fields: &[] });
         };
         let (kind, rest) = (report.kind, report.fields);
         let predates_schema_6 = commands::predates_schema_6(command);
         if kind == STATUS_REQUEST {
-            self.status(event, rest, predates_schema_6, orders, instruments)?;
+            self.status(event, fix_fields, predates_schema_6, orders, instruments)?;
             return Ok(Report { kind: EXECUTION_REPORT, route: report.route, fields: &self.body });
         }
         match kind {
-            CANCEL_REJECT => self.cancel_reject(event, rest, predates_schema_6, orders),
+            CANCEL_REJECT => self.cancel_reject(event, fix_fields, predates_schema_6, orders),
             EXECUTION_REPORT => {
-                let live = field(rest, CL_ORD_ID).and_then(|id| orders.live_by_cl_ord_id(numeric_id(id)));
+                let cl_ord_id = field(rest, CL_ORD_ID).map(|id| orders.engine_id(firm_in(fix_fields), id));
+                let live = cl_ord_id.and_then(|cl_ord_id| orders.live_by_cl_ord_id(cl_ord_id));
                 match live.filter(|_| !predates_schema_6 && field(rest, EXEC_ID).is_none()) {
                     Some(live) => self.duplicate_reject(event, live, orders, instruments)?,
                     None => self.copy_with_generated_fields(event, rest, &[EXEC_ID, TRANSACT_TIME]),
@@ -77,7 +79,7 @@ impl ReportGenerator {
         let (requested_id, order_id) = (field(request, CL_ORD_ID), field(request, ORDER_ID).and_then(read_number));
         let order = match requested_id {
             Some(id) if predates_schema_6 => orders.by_any_cl_ord_id(numeric_id(id)),
-            _ => orders.find(order_id, requested_id),
+            _ => orders.find(firm_in(request), order_id, requested_id),
         };
         let mut extra_fields = [(0, &[][..]); 3];
         let tags = [MASS_STATUS_REQ_ID, ORD_STATUS_REQ_ID, TOT_NUM_REPORTS, LAST_RPT_REQUESTED];
