@@ -154,7 +154,8 @@ def disconnect(*, session: str, as_json: bool, aeron_dir: str) -> None:
 def set_numbers(*, session: str, next_in: int | None, next_out: int | None, as_json: bool, aeron_dir: str) -> None:
     """Log a session out, and set its sequence numbers.
 
-    Earlier messages can no longer be resent. Unconfirmed reports follow the next logon, with PossResend (97).
+    Messages below the venue's next number can still be resent. After --next-out, unconfirmed reports follow the next
+    logon, with PossResend (97).
 
     \b
     Example:
