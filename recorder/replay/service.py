@@ -231,7 +231,7 @@ class ReplayService(Closeable):
     def _response(self, request: Query) -> Response:
         if isinstance(request, InstrumentsRequest):
             return TableSource(
-                self._config.journal, self._replica, self._replica.instruments, Instruments, self._may_be_stale
+                self._config.journal, self._replica, self._replica.listings, Instruments, self._may_be_stale
             )
         name = request.user or ""
         if isinstance(request, NamedSessionsRequest):
