@@ -25,11 +25,14 @@ class InstrumentTable:
         self._instruments: list[Instrument] = []
         # Several per key, because a venue that ran early logic versions can have instruments that share a symbol.
         self._by_key: dict[str | int, list[Instrument]] = {}
+        self._retired_by_symbol: dict[str, list[Instrument]] = {}
         for instrument in dict.fromkeys(instruments):
             self._by_key.setdefault(instrument.id, []).append(instrument)
             if instrument.id not in self.retired:
                 self._instruments.append(instrument)
                 self._by_key.setdefault(instrument.symbol, []).append(instrument)
+            else:
+                self._retired_by_symbol.setdefault(instrument.symbol, []).append(instrument)
 
     @classmethod
     def from_listings(cls, terms: np.ndarray) -> Self:
@@ -51,7 +54,7 @@ class InstrumentTable:
 
     def history(self, symbol: str) -> list[Instrument]:
         """Return the retired definitions with this symbol by ascending id, and then the listed ones."""
-        retired = [self[each] for each in sorted(self.retired) if self[each].symbol == symbol]
+        retired = sorted(self._retired_by_symbol.get(symbol, ()), key=lambda each: each.id)
         return retired + self._by_key.get(symbol, [])
 
     @property

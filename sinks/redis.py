@@ -218,8 +218,7 @@ class RedisStore(Closeable):
     ) -> tuple[dict[str, str], set[str]]:
         """Return the positions that a batch changes, and the fields to delete because their instrument was renamed."""
         changes = values.position_changes(events.rows, instruments)
-        listed = self._instruments if len(events.listings) else ()
-        renames = {old.symbol: new for old in listed if (new := instruments.current(old.id).symbol) != old.symbol}
+        renames = values.position_renames(self._instruments, instruments) if len(events.listings) else {}
         moved = values.move_positions(pipe.hgetall(POSITIONS) if renames else {}, renames, changes)
         stored = zip(changes, pipe.hmget(POSITIONS, list(changes)) if changes else (), strict=True)
         return values.positions_after(changes, (None if key in moved else value for key, value in stored)), moved

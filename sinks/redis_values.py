@@ -80,15 +80,31 @@ def position_changes(events: np.ndarray, instruments: InstrumentTable) -> dict[s
 
 
 def _by_symbol(lots_held: Iterable[tuple[int, ...]], instruments: InstrumentTable) -> dict[str, Decimal]:
-    """Add up rows of session, instrument id and lots, under each instrument's latest symbol."""
+    """Add up rows of session, instrument id and lots, under each instrument's `_position_name`."""
     net: dict[tuple[int, int], int] = defaultdict(int)
     for session, instrument, lots in lots_held:
         net[session, instrument] += lots
     totals: dict[str, Decimal] = defaultdict(Decimal)
     for (session, instrument), lots in net.items():
-        key = f"{session}/{instruments.current(instrument).symbol}"
+        key = f"{session}/{_position_name(instrument, instruments)}"
         totals[key] = EXACT.fma(instruments[instrument].lot_size, lots, totals[key])
     return totals
+
+
+def _position_name(instrument: int, instruments: InstrumentTable) -> str:
+    """Return an instrument's latest symbol. If it is delisted and another has that symbol, append its id."""
+    current = instruments.current(instrument)
+    if current.id not in instruments.retired:
+        return current.symbol
+    holders = [each for each in instruments.history(current.symbol) if instruments.retired.get(each.id) is None]
+    return current.symbol if current == holders[-1] else f"{current.symbol} {current.id}"
+
+
+def position_renames(before: InstrumentTable, after: InstrumentTable) -> dict[str, str]:
+    """Return the old and the new `_position_name` of each instrument for which they differ."""
+    ids = *(each.id for each in before), *before.retired
+    names = ((_position_name(each, before), _position_name(each, after)) for each in ids)
+    return {old: new for old, new in names if old != new}
 
 
 def move_positions(stored: Mapping[str, str], renames: Mapping[str, str], changes: dict[str, Decimal]) -> set[str]:

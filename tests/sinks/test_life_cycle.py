@@ -6,11 +6,20 @@ from pathlib import Path
 
 import pytest
 
-from seriatim.engine import AmendInstrument, BustTrade, DelistInstrument, Instrument, NewOrder, Side, instrument_of
+from seriatim.engine import (
+    AmendInstrument,
+    BustTrade,
+    DelistInstrument,
+    Instrument,
+    InstrumentTable,
+    NewOrder,
+    Side,
+    instrument_of,
+)
 from seriatim.engine.terms import retirements
 from seriatim.recorder.event_log import EventLog, Events
 from seriatim.recorder.venue_state import venue_state
-from seriatim.sinks import redis
+from seriatim.sinks import redis, redis_values
 from seriatim.sinks.baseline import _baseline_of
 from seriatim.sinks.cursor import event_batch
 from seriatim.sinks.parquet import ParquetStore
@@ -89,6 +98,14 @@ def test_redis_moves_positions_to_the_new_symbols(log: Path):
                 assert [json.loads(each).get("successor", "listed") for each in stored] == [3, 4, "listed", None]
                 store.reset(after_first_rename(log))
                 assert client.hgetall(redis.POSITIONS) == {"2/ASH": "3", "4/ASH": "-3", "2/ELM": "0.5", "4/ELM": "-0.5"}
+
+
+def test_redis_keeps_a_delisted_position_apart_from_the_next_holder_of_its_symbol():
+    old, new = (Instrument(number, "OAK", Decimal(1), Decimal(1)) for number in (7, 3))
+    delisted, reused = InstrumentTable([old], {7: None}), InstrumentTable([old, new], {7: None})
+    assert redis_values.position_fields({(2, 0, 7): 5, (2, 0, 3): 1}, reused) == {"2/OAK 7": "5", "2/OAK": "1"}
+    assert redis_values.position_renames(InstrumentTable([old]), delisted) == {}
+    assert redis_values.position_renames(delisted, reused) == {"OAK": "OAK 7"}
 
 
 def test_postgres_keeps_old_prices_and_links_the_ids(log: Path, postgres: PostgresServer):
