@@ -1,64 +1,56 @@
 """Positions with their average price and realized profit, from the cost basis that the native core keeps."""
 
-from dataclasses import dataclass
 from decimal import Decimal, localcontext
 
 from seriatim._core.http_orders import COST_SCALE
 
-Size = tuple[int, int]
-"""The mantissa and the exponent of a tick or lot size."""
-NativePosition = tuple[int, bytes, Size, Size, int, tuple[int, int] | None]
-"""The position under one instrument id: latest id, latest symbol, tick size, lot size, lots and cost basis."""
+Sizes = list[tuple[int, int]]
+"""The mantissas and exponents of a tick size and a lot size."""
+LotsHeld = list[tuple[Sizes, int]]
+"""The net lots under each traded id of an instrument, oldest first."""
+Holding = tuple[Sizes, list[int]]
+"""The units of a cost basis, and its lots, cost and net payment."""
+NativePosition = tuple[bytes, bool, LotsHeld, Holding | None]
+"""An instrument's latest symbol, whether it is delisted, and the position in it."""
 PRECISION = 160
 """Enough digits for a 128-bit cost in the largest and the smallest ticks and lots."""
 AVERAGE_DIGITS = 6
 """Decimal places beyond those of the tick size, as in an order's average price."""
 
 
-@dataclass
-class _Position:
-    """A position, summed over an instrument's ids. Each amendment adds an id, perhaps with new tick and lot sizes."""
-
-    symbol: str
-    tick: Decimal
-    quantity: Decimal = Decimal(0)
-    cost: Decimal = Decimal(0)
-    paid: Decimal = Decimal(0)
-    has_cost: bool = True
-
-    def add(self, quantity: Decimal, cost: Decimal, paid: Decimal) -> None:
-        """Merge in the position under a later instrument id, as if it were one trade at its average price."""
-        total = self.quantity + quantity
-        if self.quantity * quantity >= 0:
-            self.cost += cost
-        elif total * quantity > 0:
-            self.cost = cost * total / quantity
-        else:
-            self.cost = self.cost * total / self.quantity
-        self.quantity, self.paid = total, self.paid + paid
-
-    def fields(self) -> dict[str, str]:
-        fields = {"instrument": self.symbol, "quantity": f"{self.quantity:f}"}
-        if self.has_cost:
-            if self.quantity:
-                fields["average_price"] = _text(self.cost / self.quantity, self.tick, self.tick)
-            value = self.tick * self.quantity
-            fields["cost"] = _text(self.cost, self.tick, value)
-            fields["realized_profit"] = _text(self.cost - self.paid, self.tick, value)
-        return fields
-
-
-def positions_of(rows: list[NativePosition]) -> list[dict[str, str]]:
-    """Return a `schema.Position` for each instrument."""
-    positions: dict[int, _Position] = {}
+def positions_of(rows: list[NativePosition]) -> list[dict[str, str | bool]]:
+    """Return a `schema.Position` for each instrument. Delisted ones come first, so that a client that stores them by
+    symbol keeps the listed one.
+    """
     with localcontext(prec=PRECISION):
-        for current, symbol, tick_size, lot_size, lots, basis in rows:
-            tick, lot = (Decimal(mantissa).scaleb(exponent) for mantissa, exponent in (tick_size, lot_size))
-            position = positions.setdefault(current, _Position(symbol.partition(b"\0")[0].decode("latin-1"), tick))
-            position.tick, position.has_cost = tick, position.has_cost and basis is not None
-            cost, paid = basis or (0, 0)
-            position.add(lots * lot, cost * tick * lot / COST_SCALE, paid * tick * lot)
-        return [position.fields() for position in positions.values()]
+        return [
+            {
+                "instrument": symbol.partition(b"\0")[0].decode("latin-1"),
+                **_amounts(lots_held, holding),
+                **({"delisted": True} if is_delisted else {}),
+            }
+            for symbol, is_delisted, lots_held, holding in sorted(rows, key=lambda row: not row[1])
+        ]
+
+
+def _amounts(lots_held: LotsHeld, holding: Holding | None) -> dict[str, str]:
+    quantity = sum((lots * _decimals(sizes)[1] for sizes, lots in lots_held), Decimal(0))
+    fields = {"quantity": f"{quantity:f}"}
+    if holding is None:
+        return fields
+    (tick, lot), (lots, scaled_cost, paid) = _decimals(holding[0]), holding[1]
+    if lots * lot != quantity:  # a checkpoint of version 1 has no costs
+        return fields
+    cost, latest_tick = scaled_cost * tick * lot / COST_SCALE, _decimals(lots_held[-1][0])[0]
+    if quantity:
+        fields["average_price"] = _text(cost / quantity, latest_tick, tick)
+    fields["cost"] = _text(cost, latest_tick, tick * quantity)
+    fields["realized_profit"] = _text(cost - paid * tick * lot, latest_tick, tick * quantity)
+    return fields
+
+
+def _decimals(sizes: Sizes) -> list[Decimal]:
+    return [Decimal(mantissa).scaleb(exponent) for mantissa, exponent in sizes]
 
 
 def _text(value: Decimal, tick: Decimal, unit: Decimal) -> str:

@@ -155,6 +155,7 @@ class Position(BaseModel):
     average_price: str | None = Field(None, description="by the average cost method; omitted if the quantity is 0")
     cost: str | None = Field(None, description="the cost basis; unrealized profit is quantity times price minus cost")
     realized_profit: str | None = Field(None, description="the profit on all quantity closed since the first trade")
+    delisted: bool | None = Field(None, description="true or omitted; another instrument may have taken the symbol")
 
 
 def _normalize_query_time(text: str) -> str:

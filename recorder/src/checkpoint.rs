@@ -42,9 +42,11 @@ pub struct SessionCheckpoint {
     pub executions: Vec<Execution>,
     /// No execution after this event is missing from `executions`.
     pub last_evicted: u64,
-    /// The encoded [`GatewayState`](crate::gateway_state::GatewayState); empty if the session has none.
+    /// The encoded [`GatewayState`](crate::gateway_state::GatewayState) of a FIX session, or the
+    /// [`Holdings`](crate::holdings::Holdings) of an HTTP session; empty if the session has neither.
     pub gateway: Vec<u8>,
-    /// The cost basis of each instrument's position, over all accounts.
+    /// The cost basis by instrument id, with each bust as the opposite trade. Release 0.3.0 has this in place of the
+    /// holdings, so it is needed to upgrade from that release, and to return to it.
     pub costs: BTreeMap<u32, CostBasis>,
 }
 

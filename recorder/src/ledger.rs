@@ -5,6 +5,7 @@ use crate::checkpoint::{Execution, LiveOrder, Position, SessionCheckpoint};
 use crate::day_volumes::DayVolumes;
 use crate::encoding::{Decoder, Encoder};
 use crate::gateway_state::GatewayState;
+use crate::lineages::Lineages;
 use crate::session::SessionLedger;
 use engine::Recipient;
 use engine::command::Side;
@@ -21,6 +22,9 @@ use std::collections::{BTreeSet, VecDeque};
 /// The versions of the encoding.
 const WITHOUT_VOLUMES: u8 = 1;
 const WITH_VOLUMES: u8 = 2;
+
+/// The names of the HTTP gateway's sessions begin with one of these: a user's, and that of a key without a user.
+const HTTP_NAMES: [&[u8]; 2] = [b"http\0", b"http "];
 
 /// The events of consecutive commands of one epoch, as the event log holds them.
 #[derive(Clone, Copy)]
@@ -54,15 +58,17 @@ pub struct Ledger<G> {
     due: BTreeSet<u32>,
     is_partial: bool,
     day_volumes: Option<DayVolumes>,
+    /// Copied from the engine whenever an HTTP session trades an id that is missing here.
+    lineages: Lineages,
     secret: Secret,
 }
 
 impl<G: GatewayState> Ledger<G> {
     /// Creates the ledger of an empty log. `secret` keys the hashes of ids that clients choose.
     pub fn new(secret: Secret) -> Self {
-        let (slots, trades, due) = Default::default();
+        let (slots, trades, due, lineages) = Default::default();
         let day_volumes = Some(DayVolumes::default());
-        Self { sessions: Vec::new(), slots, trades, due, is_partial: false, day_volumes, secret }
+        Self { sessions: Vec::new(), slots, trades, due, is_partial: false, day_volumes, lineages, secret }
     }
 
     /// Applies the next record. `replica` has executed at least that far; without one, no new session counts as named.
@@ -99,6 +105,9 @@ impl<G: GatewayState> Ledger<G> {
         let maker =
             EventRow { number: if is_response { frame.number } else { 0 }, ..row.for_recipient(Recipient::Maker) };
         let (taker, trade_id) = (row.for_recipient(Recipient::Owner), trade_id(row));
+        if let Some(replica) = frame.replica {
+            [&maker, &taker].into_iter().for_each(|event| self.update_holdings(event, replica));
+        }
         let by_side = |maker, taker| if row.side == Side::Buy as u8 { (taker, maker) } else { (maker, taker) };
         if u16::from(row.kind) == filled_codec::SBE_TEMPLATE_ID {
             let (buyer, seller) = by_side(self.deliver(&maker, frame), self.deliver(&taker, frame));
@@ -115,6 +124,23 @@ impl<G: GatewayState> Ledger<G> {
             let account =
                 trade.map_or(0, |trade| if event.side == Side::Buy as u8 { trade.buyer } else { trade.seller });
             self.receive(&event, frame).apply(&EventRow { account, ..event }, &[]);
+        }
+    }
+
+    /// Applies a fill or a bust to an HTTP session's holdings, before it is delivered. No other client reads holdings.
+    fn update_holdings(&mut self, event: &EventRow, replica: &Replica) {
+        let name = replica.sessions().get(event.session).and_then(|session| session.name.as_ref());
+        if !name.is_some_and(|name| HTTP_NAMES.iter().any(|prefix| name.starts_with(prefix))) {
+            return;
+        }
+        if self.lineages.sizes(event.instrument).is_none() {
+            self.lineages = Lineages::of(replica.engine());
+        }
+        let slot = self.slot_or_add(event.session, Some(replica));
+        if let Some(named) = &mut self.sessions[slot].named {
+            let holdings = named.holdings();
+            holdings.apply(event);
+            holdings.settle(&self.lineages);
         }
     }
 

@@ -4,6 +4,7 @@ use crate::checkpoint::{EXECUTIONS_KEPT, Execution, Fields, LiveOrder, Position,
 use crate::cost_basis::CostBasis;
 use crate::encoding::Encoder;
 use crate::gateway_state::GatewayState;
+use crate::holdings::Holdings;
 use crate::order_table::OrderTable;
 use engine::command::{ExtendedOrder, NewOrder, Side};
 use engine::index::Secret;
@@ -37,6 +38,7 @@ pub struct NamedState<G> {
     pub executions: VecDeque<Execution>,
     last_evicted: u64,
     costs: BTreeMap<u32, CostBasis>,
+    holdings: Option<Holdings>,
     pub gateway: Option<G>,
     /// The event at which the next checkpoint is due.
     due_event: u64,
@@ -53,6 +55,7 @@ impl<G: GatewayState> SessionLedger<G> {
             last_cl_ord_id,
             executions: checkpoint.executions.into(),
             costs: checkpoint.costs,
+            holdings: Holdings::decode(&checkpoint.gateway),
             last_evicted,
             gateway: Some(&checkpoint.gateway)
                 .filter(|bytes| !bytes.is_empty())
@@ -107,6 +110,8 @@ impl<G: GatewayState> SessionLedger<G> {
             let bought = if (event.side == Side::Buy as u8) == is_fill { event.quantity } else { -event.quantity };
             *self.positions.entry((account, event.instrument)).or_default() += i128::from(bought);
             if let Some(named) = &mut self.named {
+                let cost = named.costs.entry(event.instrument).or_default();
+                *cost = cost.after(CostBasis::of_trade(bought, event.price)).unwrap_or(*cost);
                 named.add_execution(event, found.as_ref().map(|(_, order)| order.fields.clone()).unwrap_or_default());
             }
         }
@@ -172,6 +177,14 @@ impl<G: GatewayState> NamedState<G> {
         self.due_event = self.last_event + CHECKPOINT_EVENTS_MIN.max(stored_bytes as u64 / CHECKPOINT_BYTES_PER_EVENT);
     }
 
+    /// Returns the holdings, and keeps them from here on.
+    pub fn holdings(&mut self) -> &mut Holdings {
+        if self.holdings.is_none() {
+            self.holdings = Some(Holdings::resume(&self.checkpoint()));
+        }
+        self.holdings.get_or_insert_default()
+    }
+
     #[inline(always)]
     fn note_cl_ord_id(&mut self, cl_ord_id: u64) {
         if i64::try_from(cl_ord_id).is_ok() {
@@ -180,7 +193,6 @@ impl<G: GatewayState> NamedState<G> {
     }
 
     fn add_execution(&mut self, event: &EventRow, fields: Fields) {
-        self.costs.entry(event.instrument).or_default().apply(event);
         if self.executions.len() >= EXECUTIONS_KEPT
             && let Some(evicted) = self.executions.pop_front()
         {
@@ -208,6 +220,8 @@ impl<G: GatewayState> NamedState<G> {
         let mut gateway = Vec::new();
         if let Some(state) = &self.gateway {
             state.write(&mut gateway);
+        } else if let Some(holdings) = &self.holdings {
+            gateway = holdings.encode();
         }
         SessionCheckpoint {
             last_event: self.last_event,

@@ -142,10 +142,13 @@ proptest! {
 }
 
 #[test]
-fn a_renamed_instrument_is_found_under_both_symbols() {
+fn a_renamed_instrument_is_found_under_both_symbols_until_another_takes_one() {
     let mut listings = Listings::default();
     listings.add(&oak(7));
     listings.retire(7, Some(8));
     listings.add(&Instrument { symbol: *b"ELM\0\0\0\0\0\0\0\0\0\0\0\0\0", ..oak(8) });
     assert_eq!(["OAK", "ELM", "EL"].map(|symbol| listings.ids_named(symbol)), [vec![7], vec![7, 8], vec![]]);
+    listings.add(&oak(3));
+    listings.retire(8, None);
+    assert_eq!(["OAK", "ELM"].map(|symbol| listings.ids_named(symbol)), [vec![3], vec![7, 8]]);
 }

@@ -84,8 +84,8 @@ fn to_problem((status, code, message): ProblemFields) -> Problem {
 /// The mantissa and the exponent of a tick or lot size.
 type SizeFields = (i64, i8);
 
-/// A position: the instrument's current id and symbol, the traded id's tick and lot size, the lots, and the cost basis.
-type PositionFields = (u32, Vec<u8>, SizeFields, SizeFields, i64, Option<(i128, i128)>);
+/// A position; see `NativePosition` in `gateways/http/positions.py`.
+type PositionFields = (Vec<u8>, bool, Vec<([SizeFields; 2], i64)>, Option<([SizeFields; 2], [i128; 3])>);
 
 /// A batch's unsent commands, and an `(index, key)` pair for each command with an idempotency key.
 type Unsent<'py> = (Vec<Bound<'py, PyBytes>>, Vec<(usize, Vec<u8>)>);
@@ -160,10 +160,10 @@ impl OrderTracker {
     fn read<T: Send>(
         &self,
         py: Python<'_>,
-        read: impl FnOnce(&orders::OrderTracker, &Listings) -> T + Send,
+        read: impl FnOnce(&mut orders::OrderTracker, &Listings) -> T + Send,
     ) -> PyResult<T> {
         let (orders, listings) = (&self.orders, &self.codec.try_borrow(py)?.listings);
-        py.detach(|| checked(|| read(&orders.lock(), listings)))
+        py.detach(|| checked(|| read(&mut orders.lock(), listings)))
     }
 
     fn list(&self, py: Python<'_>, query: AccountQuery) -> Response {
@@ -293,6 +293,7 @@ impl OrderTracker {
         let (codec, mut results) = (self.codec.try_borrow(py)?, Vec::new());
         let is_complete = checked(|| {
             let (mut batches, mut orders) = (self.batches(), self.orders.lock());
+            orders.holdings.settle(codec.listings.lineages());
             events.chunks(1).all(|event| {
                 let earlier = results.len();
                 let is_complete = orders.on_events(event, &mut results);
@@ -336,14 +337,19 @@ impl OrderTracker {
 
     fn positions(&self, py: Python<'_>) -> PyResult<Option<Vec<PositionFields>>> {
         self.read(py, |orders, listings| {
-            let fields = |(&id, &lots): (&u32, &i64)| {
-                let (terms, current) = (listings.terms(id)?, listings.current(id));
-                let [tick, lot] = [terms.tick_size, terms.lot_size].map(|size| (size.mantissa, size.exponent));
-                let basis = orders.costs.get(&id).filter(|basis| basis.lots == i128::from(lots));
-                let symbol = listings.terms(current)?.symbol.to_vec();
-                Some((current, symbol, tick, lot, lots, basis.map(|basis| (basis.cost, basis.paid))))
+            let totals = orders.holdings.totals(listings.lineages())?;
+            let fields = |sizes: recorder::lineages::Sizes| sizes.map(|size| (size.mantissa, size.exponent));
+            let mut lots_held = BTreeMap::<u32, Vec<_>>::new();
+            for (&id, &lots) in &orders.positions {
+                let sizes = listings.terms(id).map(|terms| [terms.tick_size, terms.lot_size])?;
+                lots_held.entry(listings.lineages().first_id(id)).or_default().push((fields(sizes), lots));
+            }
+            let position = |(first_id, lots)| {
+                let (current, holding) = (listings.current(first_id), totals.get(&first_id).copied().flatten());
+                let holding = holding.map(|it| (fields(it.sizes), [it.basis.lots, it.basis.cost, it.basis.paid]));
+                Some((listings.terms(current)?.symbol.to_vec(), listings.is_retired(current), lots, holding))
             };
-            orders.positions.iter().map(fields).collect()
+            lots_held.into_iter().map(position).collect()
         })
     }
 

@@ -1,5 +1,7 @@
 //! Tests the ledger on synthetic records. `tests/recorder/test_checkpoints.py` tests it on real sessions.
 
+mod holdings;
+
 use engine::index::Secret;
 use engine::order_state::Order;
 use engine::rows::EventRow;

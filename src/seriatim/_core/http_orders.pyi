@@ -98,7 +98,9 @@ class OrderTracker:
         """Whether the session has an event at this point; None if it is too old to check."""
 
     def executions(self, after: _Point) -> bytes | None: ...
-    def positions(self) -> list[tuple[int, bytes, _Size, _Size, int, tuple[int, int] | None]] | None: ...
+    def positions(
+        self,
+    ) -> list[tuple[bytes, bool, list[tuple[list[_Size], int]], tuple[list[_Size], list[int]] | None]] | None: ...
     @property
     def is_partial(self) -> bool:
         """True if the venue has lost the session's first trades."""

@@ -2,6 +2,7 @@
 
 use engine::command::Instrument;
 use marketdata::Terms;
+use recorder::lineages::Lineages;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Instrument terms, by id and by symbol.
@@ -12,6 +13,7 @@ pub struct Listings {
     symbols: BTreeSet<([u8; 16], u32)>,
     /// The ids that were delisted or amended, each with its successor.
     retired: BTreeMap<u32, Option<u32>>,
+    lineages: Lineages,
 }
 
 impl Listings {
@@ -22,11 +24,16 @@ impl Listings {
         if !self.retired.contains_key(&id) {
             self.symbols.insert((symbol, id));
         }
+        self.lineages.add(instrument);
     }
 
     /// Retires an id, which frees its symbol. Its terms stay.
     pub fn retire(&mut self, id: u32, successor: Option<u32>) {
-        self.retired.insert(id, successor.filter(|successor| *successor > id));
+        let known = self.retired.entry(id).or_default();
+        if let Some(successor) = successor.filter(|successor| *successor > id) {
+            *known = Some(successor);
+            self.lineages.link(id, successor);
+        }
         if let Some(terms) = self.by_id.get(&id) {
             self.symbols.remove(&(terms.symbol, id));
         }
@@ -37,12 +44,28 @@ impl Listings {
         std::iter::successors(Some(id), |id| *self.retired.get(id)?).last().unwrap_or(id)
     }
 
-    /// Returns the ids that had this symbol, or whose instrument has it now, in ascending order.
+    /// Returns true if the id was delisted or amended.
+    pub fn is_retired(&self, id: u32) -> bool {
+        self.retired.contains_key(&id)
+    }
+
+    /// Returns the links between each instrument's ids.
+    pub fn lineages(&self) -> &Lineages {
+        &self.lineages
+    }
+
+    /// Returns the ids of the instrument that has this symbol, or else of the newest that had it, in ascending order.
+    /// A former symbol selects only the ids that had it.
     pub fn ids_named(&self, symbol: &str) -> Vec<u32> {
-        let is_named = |id| {
-            self.terms(id).is_some_and(|terms| terms.symbol.split(|byte| *byte == 0).next() == Some(symbol.as_bytes()))
+        let is_named = |id: &u32| {
+            self.terms(*id).is_some_and(|terms| terms.symbol.split(|byte| *byte == 0).next() == Some(symbol.as_bytes()))
         };
-        self.by_id.keys().copied().filter(|id| is_named(*id) || is_named(self.current(*id))).collect()
+        let ids = self.by_id.keys().copied();
+        let Some(holder) = self.find(symbol).map(|(id, _)| id).or_else(|| ids.clone().rfind(is_named)) else {
+            return Vec::new();
+        };
+        let current = self.current(holder);
+        ids.filter(|id| self.current(*id) == current && (is_named(id) || is_named(&current))).collect()
     }
 
     /// Returns the terms of an instrument.

@@ -13,7 +13,7 @@ use messages::{
     mass_cancel_response::MassCancelResponse, mass_cancelled_codec, outcome_codec, session_closed_codec, side::Side,
     trade_busted_codec,
 };
-use recorder::cost_basis::CostBasis;
+use recorder::holdings::Holdings;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 
@@ -95,8 +95,8 @@ pub struct OrderTracker {
     executions: VecDeque<Execution>,
     /// By instrument: lots bought less lots sold.
     pub positions: BTreeMap<u32, i64>,
-    /// By instrument: the cost of the position. An entry is valid only if its lots match `positions`.
-    pub costs: BTreeMap<u32, CostBasis>,
+    /// The costs of the positions. One is valid only if its quantity matches `positions`.
+    pub holdings: Holdings,
     /// True if the venue has lost the session's first events, so that `positions` may lack trades.
     pub is_partial: bool,
     /// The cursors of the recent events.
@@ -254,7 +254,7 @@ impl OrderTracker {
         let is_buy = event.side == Side::Buy as u8;
         *self.positions.entry(event.instrument).or_default() +=
             if is_buy == is_busted { -event.quantity } else { event.quantity };
-        self.costs.entry(event.instrument).or_default().apply(event);
+        self.holdings.apply(event);
         self.push_execution(Execution {
             client_order_id: self.find(event.order_id).and_then(|known| known.client_order_id.clone()),
             liquidity: event.liquidity.into(),

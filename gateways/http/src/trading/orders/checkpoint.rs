@@ -4,6 +4,7 @@ use super::{Execution, OrderTracker, TrackedOrder};
 use crate::trading::client_order_id::from_trailer;
 use crate::trading::timeline::{Cursor, Timeline};
 use recorder::checkpoint::SessionCheckpoint;
+use recorder::holdings::Holdings;
 
 impl OrderTracker {
     /// Returns the state after the checkpoint's last event. Epochs from `restored_epoch` on follow a restore.
@@ -17,7 +18,7 @@ impl OrderTracker {
             timeline: Timeline::after(checkpoint.last_event, last),
             last_cl_ord_id: checkpoint.last_cl_ord_id,
             is_partial: checkpoint.is_partial,
-            costs: checkpoint.costs.clone(),
+            holdings: Holdings::resume(checkpoint),
             ..Self::default()
         };
         for order in &checkpoint.orders {

@@ -1,0 +1,172 @@
+//! The cost of an HTTP session's positions, through amendments and without busted trades.
+//!
+//! An average cost depends on the order of all trades, so a bust cannot be subtracted from it. A fill is therefore kept
+//! until the engine can no longer bust it, and only then settled.
+
+use crate::checkpoint::SessionCheckpoint;
+use crate::cost_basis::{CostBasis, Holding};
+use crate::encoding::{Decoder, Encoder};
+use crate::lineages::Lineages;
+use engine::command::Side;
+use engine::limits::TRADES_KEPT;
+use engine::order_state::trade_id;
+use engine::rows::EventRow;
+use messages::trade_busted_codec;
+use std::collections::{BTreeMap, VecDeque};
+
+/// The first byte of the encoding. A FIX gateway's state, which has the same place in a checkpoint, never has it.
+const FORMAT: u8 = 64;
+
+/// Holdings by the instrument's [first id](Lineages::first_id). `None` marks a cost that has overflowed.
+pub type Totals = BTreeMap<u32, Option<Holding>>;
+
+/// The session's side of a trade.
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Fill {
+    trade_id: u64,
+    instrument: u32,
+    /// Negative for a sale; 0 once it is busted.
+    lots: i64,
+    price: i64,
+}
+
+/// A session's holdings.
+#[derive(Default)]
+pub struct Holdings {
+    /// The costs by id from a checkpoint without holdings, until they are settled.
+    inherited: BTreeMap<u32, CostBasis>,
+    settled: Totals,
+    /// The fills after `settled`, by ascending trade id.
+    fills: VecDeque<Fill>,
+    /// The sum of [`trades_between`] over `fills`.
+    span: u64,
+    /// The result of the last query, and the number of `fills` that it includes.
+    cache: Option<(Totals, usize)>,
+}
+
+impl Holdings {
+    /// Returns the holdings in a checkpoint, or derives them if an earlier release wrote it.
+    pub fn resume(checkpoint: &SessionCheckpoint) -> Self {
+        if let Some(holdings) = Self::decode(&checkpoint.gateway) {
+            return holdings;
+        }
+        if checkpoint.last_evicted != 0 {
+            return Self { inherited: checkpoint.costs.clone(), ..Self::default() };
+        }
+        let mut holdings = Self::default();
+        for it in &checkpoint.executions {
+            let lots = signed(it.side, it.quantity);
+            holdings.add(Fill { trade_id: it.trade_id, instrument: it.instrument, lots, price: it.price }, it.is_bust);
+        }
+        holdings
+    }
+
+    /// Applies a fill or a bust.
+    pub fn apply(&mut self, event: &EventRow) {
+        let lots = signed(event.side, event.quantity);
+        let fill = Fill { trade_id: trade_id(event), instrument: event.instrument, lots, price: event.price };
+        self.add(fill, u16::from(event.kind) == trade_busted_codec::SBE_TEMPLATE_ID);
+    }
+
+    fn add(&mut self, fill: Fill, is_bust: bool) {
+        if !is_bust {
+            return self.push(fill);
+        }
+        let first = self.fills.partition_point(|kept| kept.trade_id < fill.trade_id);
+        match self.fills.range_mut(first..).take(2).find(|kept| **kept == fill) {
+            Some(busted) => (busted.lots, self.cache) = (0, None),
+            // The trade is part of an inherited cost. The opposite trade at least corrects the total profit.
+            None => self.push(Fill { lots: -fill.lots, ..fill }),
+        }
+    }
+
+    fn push(&mut self, mut fill: Fill) {
+        if let Some(last) = self.fills.back() {
+            fill.trade_id = fill.trade_id.max(last.trade_id);
+            self.span += trades_between(last, &fill);
+        }
+        self.fills.push_back(fill);
+    }
+
+    /// Settles the fills that are too old for a bust, as far as their instruments are known. This bounds the memory.
+    pub fn settle(&mut self, lineages: &Lineages) {
+        while let Some(entry) = self.inherited.first_entry() {
+            let Some(()) = add_trade(&mut self.settled, *entry.key(), *entry.get(), lineages) else { return };
+            entry.remove();
+        }
+        while self.span >= TRADES_KEPT as u64 && self.fills[0].add_to(&mut self.settled, lineages).is_some() {
+            self.span -= trades_between(&self.fills[0], &self.fills[1]);
+            self.fills.pop_front();
+            self.cache = self.cache.take().and_then(|(totals, count)| Some((totals, count.checked_sub(1)?)));
+        }
+    }
+
+    /// Returns the current holdings, or `None` if `lineages` lacks an instrument.
+    pub fn totals(&mut self, lineages: &Lineages) -> Option<&Totals> {
+        self.settle(lineages);
+        if !self.inherited.is_empty() {
+            return None;
+        }
+        let (mut totals, count) = self.cache.take().unwrap_or_else(|| (self.settled.clone(), 0));
+        self.fills.range(count..).try_for_each(|fill| fill.add_to(&mut totals, lineages))?;
+        Some(&self.cache.insert((totals, self.fills.len())).0)
+    }
+
+    /// Encodes the holdings. [`Holdings::settle`] must have been called with all of their instruments.
+    pub fn encode(&self) -> Vec<u8> {
+        let mut bytes = vec![FORMAT];
+        let out = &mut Encoder(&mut bytes);
+        out.count(self.settled.len());
+        for (first_id, holding) in &self.settled {
+            out.unsigned(*first_id);
+            out.unsigned(holding.is_some());
+            holding.inspect(|holding| holding.write(out));
+        }
+        out.count(self.fills.len());
+        let mut previous_id = 0;
+        for fill in &self.fills {
+            out.unsigned(fill.trade_id - std::mem::replace(&mut previous_id, fill.trade_id));
+            out.unsigned(fill.instrument);
+            out.signed(fill.lots);
+            out.signed(fill.price);
+        }
+        bytes
+    }
+
+    pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
+        let input = &mut Decoder(bytes.strip_prefix(&[FORMAT])?);
+        let settled = input
+            .list(|input| Some((input.unsigned()?, if input.flag()? { Some(Holding::read(input)?) } else { None })))?;
+        let (mut holdings, mut trade_id) = (Self { settled: Totals::from_iter(settled), ..Self::default() }, 0_u64);
+        for _ in 0..input.unsigned::<usize>()? {
+            trade_id = trade_id.checked_add(input.unsigned()?)?;
+            let (instrument, lots, price) = (input.unsigned()?, input.signed()?, input.signed()?);
+            holdings.push(Fill { trade_id, instrument, lots, price });
+        }
+        Some(holdings)
+    }
+}
+
+impl Fill {
+    fn add_to(&self, totals: &mut Totals, lineages: &Lineages) -> Option<()> {
+        add_trade(totals, self.instrument, CostBasis::of_trade(self.lots, self.price), lineages)
+    }
+}
+
+/// Returns `None`, and changes nothing, if the instrument is unknown.
+fn add_trade(totals: &mut Totals, instrument: u32, basis: CostBasis, lineages: &Lineages) -> Option<()> {
+    let trade = Holding { sizes: lineages.sizes(instrument)?, basis };
+    let entry = totals.entry(lineages.first_id(instrument));
+    entry.and_modify(|held| *held = held.and_then(|held| held.after(trade))).or_insert(Some(trade));
+    Some(())
+}
+
+/// Returns a lower bound of the venue's trades from one fill to a later one. A restore skips ids, in multiples of
+/// `TRADES_KEPT`, and the trades before it can still be busted.
+fn trades_between(earlier: &Fill, later: &Fill) -> u64 {
+    (later.trade_id - earlier.trade_id) % TRADES_KEPT as u64
+}
+
+fn signed(side: u8, quantity: i64) -> i64 {
+    if side == Side::Buy as u8 { quantity } else { -quantity }
+}
