@@ -162,6 +162,10 @@ class BaseReceiver:
         """Return the current instrument id of a symbol, or None. Amending an instrument changes its id."""
         return self.books.find(symbol)
 
+    def current(self, instrument: int) -> int | None:
+        """Return the id that an instrument has after its amendments and renames, or None if it was never listed."""
+        return self.books.current(instrument)
+
     def terms(self, instrument: int) -> Instrument | None:
         """Return an instrument's symbol, tick size and lot size, or None if it is not listed."""
         return self.books.terms(instrument)

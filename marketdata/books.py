@@ -170,6 +170,10 @@ class Books:
         """Return the current instrument id of a symbol, or None. Amending an instrument changes its id."""
         return self._native.find(symbol)
 
+    def current(self, instrument: int) -> int | None:
+        """Return the id that an instrument has after its amendments and renames, or None if it was never listed."""
+        return self._native.current(instrument)
+
     def terms(self, instrument: int) -> Instrument | None:
         """Return an instrument's symbol, tick size and lot size, or None if it is not listed."""
         terms = self._native.terms(instrument)

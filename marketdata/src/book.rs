@@ -1,11 +1,13 @@
 //! The public order books, built from public messages alone. Publisher and receivers use the same implementation.
 
+mod amendments;
+
 use crate::listing::{Listing, Terms};
-use crate::message::{EventPosition, Message, RETIRED, Side, TradingPhase};
+use crate::message::{EventPosition, Message, RETIRED, Side};
 use crate::slab::{NONE, Slab};
 use engine::index::{Index, hash_of};
 use engine::limits::{INSTRUMENTS_MAX, ORDERS_MAX, PRICE_MAX_TICKS, QUANTITY_MAX_LOTS};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 const PRICES: RangeInclusive<i64> = 1..=PRICE_MAX_TICKS;
@@ -83,6 +85,8 @@ pub struct Book {
     listings: Vec<Listing>,
     /// Symbol and id of each instrument that is not retired.
     symbols: BTreeSet<([u8; 16], u32)>,
+    /// The next id of each amended one. Snapshots may list them in any order.
+    successors: BTreeMap<u32, u32>,
     /// Levels touched since [`Book::flush_levels`], in order of first change.
     changed: Vec<u32>,
 }
@@ -185,12 +189,7 @@ impl Book {
         }
         let listing = self.listing_mut(instrument).ok_or(BookError::Instrument)?;
         match *message {
-            Message::MarketPhase { phase } => {
-                listing.phase = phase;
-                if matches!(phase, TradingPhase::Continuous | TradingPhase::Closed) {
-                    listing.indication = None;
-                }
-            }
+            Message::MarketPhase { phase } => listing.set_phase(phase),
             Message::Indicative(indication) => listing.indication = indication,
             Message::Statistics(statistics) => listing.statistics = statistics,
             _ => {}

@@ -385,7 +385,11 @@ impl Builder {
             return Ok(()); // an identical redefinition
         }
         let (symbol, tick_size, lot_size) = (terms.symbol, terms.tick_size, terms.lot_size);
-        self.publish(terms.id, Message::InstrumentListed { symbol, tick_size, lot_size })
+        self.publish(terms.id, Message::InstrumentListed { symbol, tick_size, lot_size })?;
+        match &self.messages[..] {
+            [.., (previous, _), (listed, _)] => self.book.link_amended(previous, listed),
+            _ => Ok(()),
+        }
     }
 
     /// Publishes the remainder of the incoming order, if it can rest, once it has finished trading.

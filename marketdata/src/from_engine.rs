@@ -4,6 +4,7 @@ use crate::book::BookError;
 use crate::builder::{Auction, BUSTS_CORRECT_PRICES, Builder};
 use crate::hidden::Stop;
 use crate::history::PriceHistory;
+use crate::listing::Predecessor;
 use crate::message::{EventPosition, Message, Side, Statistics, TradingPhase};
 use engine::command::Instrument;
 use engine::{Engine, ListingStatus};
@@ -49,7 +50,19 @@ impl Builder {
         }
         builder.book.flush_levels(|_, _, _| {});
         builder.copy_hidden(engine);
+        builder.link_amendments(engine)?;
         Ok(builder)
+    }
+
+    /// Links the ids of each amended instrument. A publisher's snapshot has these links only in its engine.
+    pub fn link_amendments(&mut self, engine: &Engine) -> Result<(), BookError> {
+        for &Instrument { id: instrument, .. } in engine.instruments() {
+            if let Some(ListingStatus::Amended { successor }) = engine.listing_status(instrument) {
+                let is_same_day = !self.days.boundaries.contains_key(&successor);
+                self.book.link(successor, Predecessor { instrument, is_same_day })?;
+            }
+        }
+        Ok(())
     }
 
     fn copy_instrument(

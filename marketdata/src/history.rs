@@ -69,7 +69,7 @@ impl PriceHistory {
     }
 
     /// Returns the number of bars that an instrument may have of each length.
-    fn capacity(&self) -> usize {
+    pub(crate) fn capacity(&self) -> usize {
         (ALL_BARS_KEPT / self.bars.len().max(1)).clamp(1, BARS_KEPT)
     }
 }

@@ -29,6 +29,7 @@ pub mod receiver;
 mod slab;
 pub mod snapshot;
 mod statistics;
+pub mod summary;
 pub mod update;
 
 pub use book::{Book, BookError, Level, RestingOrder};
@@ -38,7 +39,7 @@ pub use diff::diff_levels;
 pub use encode::encode;
 pub use health::FeedHealth;
 pub use history::{HistorySnapshot, PriceHistory};
-pub use listing::{Listing, Terms};
+pub use listing::{Listing, Predecessor, Terms};
 pub use message::{EventPosition, Indication, Message, Statistics};
 pub use packet::Packetizer;
 pub use publisher_state::{FORMAT_VERSION as SNAPSHOT_FORMAT_VERSION, load, save};

@@ -14,6 +14,15 @@ pub struct Terms {
     pub lot_size: Decimal,
 }
 
+/// The id that an instrument had before an amendment.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Predecessor {
+    /// The retired id.
+    pub instrument: u32,
+    /// True until the instrument begins a new trading day.
+    pub is_same_day: bool,
+}
+
 /// Reference data and trading state of one instrument.
 #[derive(Clone, Debug)]
 pub struct Listing {
@@ -27,6 +36,8 @@ pub struct Listing {
     pub phase: TradingPhase,
     /// True if the instrument was delisted, or continues under another id.
     pub is_retired: bool,
+    /// The previous id, if an amendment listed this one.
+    pub predecessor: Option<Predecessor>,
     /// Indicative auction result.
     pub indication: Option<Indication>,
     /// Level slots by price, for bids and for asks.
@@ -39,6 +50,21 @@ impl Listing {
         if self.is_retired { RETIRED } else { 0 }
     }
 
+    /// Returns true if the predecessor's statistics belong to this id's trading day.
+    pub(crate) fn continues_day(&self) -> bool {
+        self.predecessor.is_some_and(|predecessor| predecessor.is_same_day)
+    }
+
+    pub(crate) fn set_phase(&mut self, phase: TradingPhase) {
+        if let Some(predecessor) = &mut self.predecessor {
+            predecessor.is_same_day &= self.phase != TradingPhase::Closed || phase == TradingPhase::Closed;
+        }
+        self.phase = phase;
+        if matches!(phase, TradingPhase::Continuous | TradingPhase::Closed) {
+            self.indication = None;
+        }
+    }
+
     pub(crate) fn new(instrument: u32, terms: Terms) -> Self {
         Self {
             instrument,
@@ -46,6 +72,7 @@ impl Listing {
             statistics: Statistics::default(),
             phase: TradingPhase::Continuous,
             is_retired: false,
+            predecessor: None,
             indication: None,
             sides: Default::default(),
         }

@@ -77,6 +77,12 @@ impl PacketBuffer {
         self.bounds.clear();
     }
 
+    /// Removes all packets, and sets the length of the next ones' headers.
+    pub(crate) fn reset(&mut self, header_bytes: usize) {
+        self.clear();
+        self.header_bytes = header_bytes;
+    }
+
     /// Returns all packets, back to back.
     pub fn bytes(&self) -> &[u8] {
         &self.bytes

@@ -49,7 +49,7 @@ pub fn save(builder: &Builder, packets: &Packetizer, replica: &[u8]) -> Vec<u8> 
 }
 
 /// Restores the builder and the packetizer, and returns them with the replica's snapshot. `feed` is the feed id for
-/// format 1, which has none.
+/// format 1, which has none. Pass the replica's engine to [`Builder::link_amendments`] next.
 pub fn load(bytes: &[u8], mut feed: u64) -> Result<(Builder, Packetizer, &[u8]), SnapshotError> {
     let mut sections = Sections::open(bytes, MAGIC)?;
     let mut builder = Builder::default();

@@ -59,6 +59,8 @@ pub struct Receiver {
     book: Book,
     /// Number of the next message to apply; 0 before the first packet.
     next_number: u64,
+    /// Number of the first message after joining, or after the last skipped gap.
+    joined_number: u64,
     /// The highest known message number plus one.
     end_number: u64,
     /// Number of instruments listed before `next_number`.
@@ -166,7 +168,7 @@ impl Receiver {
                 self.listed = self.listed.max(self.listed_by_end); // otherwise the next packet has the count
             }
             self.valid.clear();
-            self.valid_from = 0;
+            (self.valid_from, self.joined_number) = (0, self.next_number);
             self.history.begin(self.next_number);
             self.drain_buffered();
         }
@@ -255,7 +257,7 @@ impl Receiver {
 
     fn on_decoded(&mut self, packet: &Packet, messages: &[(EventPosition, Message)]) {
         if self.next_number == 0 {
-            self.next_number = packet.first_number;
+            (self.next_number, self.joined_number) = (packet.first_number, packet.first_number);
             self.history.begin(self.next_number);
         }
         let had_gap = self.gap().is_some();
@@ -329,13 +331,19 @@ impl Receiver {
 
     #[inline]
     fn apply(&mut self, number: u64, position: &EventPosition, message: &Message) {
-        self.position = *position;
-        if is_listing(message) && !self.valid.contains_key(&position.instrument) {
+        let previous = std::mem::replace(&mut self.position, *position);
+        // A receiver that joins in the middle of an amendment has missed the predecessor, and so needs a snapshot.
+        let is_partial = || number == self.joined_number && position.index > 0;
+        if is_listing(message) && !self.valid.contains_key(&position.instrument) && !is_partial() {
             self.book.clear(position.instrument);
             self.mark_valid(position.instrument, number);
         }
         if self.valid.get(&position.instrument).is_some_and(|&from| from <= number) {
-            match self.book.apply(position, message) {
+            let mut result = self.book.apply(position, message);
+            if is_listing(message) && result.is_ok() {
+                result = self.book.link_amended(&previous, position);
+            }
+            match result {
                 Ok(()) => {
                     self.counts.applied += 1;
                     self.updates.push(Update::of(number, position, message));

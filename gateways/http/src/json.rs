@@ -7,10 +7,10 @@ use crate::market::summary::InstrumentSummary;
 use crate::market::trades::Trade;
 use engine::command::Decimal;
 use gateways::decimal::{append_amount, append_integer};
-use marketdata::bars::Bar;
 use marketdata::calendar::from_epoch_day;
 use marketdata::message::TradingPhase;
-use marketdata::{Indication, Statistics, Terms};
+use marketdata::summary::{Amount, DaySummary, Ohlcv};
+use marketdata::{Book, Indication, Terms};
 
 const SECOND_NS: i64 = 1_000_000_000;
 const DAY_S: i64 = 86_400;
@@ -98,7 +98,12 @@ impl<'a> Object<'a> {
 
     /// Writes the field `instrument` with the symbol.
     pub fn instrument(&mut self, terms: &Terms) {
-        let text = self.name("instrument");
+        self.symbol("instrument", terms);
+    }
+
+    /// Writes a symbol.
+    pub fn symbol(&mut self, name: &str, terms: &Terms) {
+        let text = self.name(name);
         text.push(b'"');
         for byte in terms.symbol.iter().take_while(|byte| **byte != 0) {
             match byte {
@@ -135,15 +140,20 @@ impl<'a> Object<'a> {
         }
     }
 
-    /// Writes the fields of a day's statistics.
-    pub fn statistics(&mut self, day: &Statistics, indication: Option<Indication>, terms: &Terms) {
-        let Terms { tick_size: tick, lot_size: lot, .. } = *terms;
-        for (name, price) in [("open", day.open), ("high", day.high), ("low", day.low), ("last", day.last)] {
-            if let Some(price) = price {
-                self.amount(name, price, tick);
+    fn ohlcv(&mut self, values: &Ohlcv, close_name: &str) {
+        let Ohlcv { open, high, low, close, volume } = *values;
+        for (name, price) in [("open", open), ("high", high), ("low", low), (close_name, close)] {
+            if let Some(Amount { count, size }) = price {
+                self.amount(name, count, size);
             }
         }
-        self.amount("volume", day.volume, lot);
+        self.amount("volume", volume.count, volume.size);
+    }
+
+    /// Writes the fields of a day's statistics.
+    pub fn statistics(&mut self, day: &DaySummary, indication: Option<Indication>, terms: &Terms) {
+        let Terms { tick_size: tick, lot_size: lot, .. } = *terms;
+        self.ohlcv(&day.values, "last");
         self.number("trades", day.trades);
         if let Some(Indication { price, volume, surplus }) = indication {
             self.amount("auction_price", price, tick);
@@ -153,9 +163,10 @@ impl<'a> Object<'a> {
     }
 }
 
-/// Writes an array of trades.
-pub fn write_trades<'a>(text: &mut Vec<u8>, trades: impl Iterator<Item = &'a Trade>, terms: &Terms) {
-    list(text, trades, |trade, text| {
+/// Writes an array of trades, each in the sizes of its instrument id.
+pub fn write_trades<'a>(text: &mut Vec<u8>, trades: impl Iterator<Item = &'a (u32, Trade)>, book: &Book) {
+    let trades = trades.filter_map(|(instrument, trade)| Some((&book.listing(*instrument)?.terms, trade)));
+    list(text, trades, |(terms, trade), text| {
         let mut fields = Object::new(text);
         fields.number("number", trade.number);
         fields.number("trade_id", trade.id);
@@ -172,22 +183,20 @@ pub fn write_trades<'a>(text: &mut Vec<u8>, trades: impl Iterator<Item = &'a Tra
     });
 }
 
-/// Writes an array of bars.
-pub fn write_bars<'a>(text: &mut Vec<u8>, bars: impl Iterator<Item = &'a Bar>, terms: &Terms) {
-    list(text, bars, |bar, text| {
+/// Writes an array of the bars that have trades.
+pub fn write_bars(text: &mut Vec<u8>, bars: &[(i64, Ohlcv)]) {
+    list(text, bars.iter().filter(|(_, values)| values.open.is_some()), |(time_s, values), text| {
         let mut fields = Object::new(text);
-        write_time(bar.time_s.saturating_mul(SECOND_NS), fields.name("time"));
-        for (name, price) in [("open", bar.open), ("high", bar.high), ("low", bar.low), ("close", bar.close)] {
-            fields.amount(name, price, terms.tick_size);
-        }
-        fields.amount("volume", bar.volume, terms.lot_size);
+        write_time(time_s.saturating_mul(SECOND_NS), fields.name("time"));
+        fields.ohlcv(values, "close");
         fields.end();
     });
 }
 
 /// Writes the times of bars whose trades were all busted.
-pub fn write_empty_bars<'a>(text: &mut Vec<u8>, bars: impl Iterator<Item = &'a Bar>) {
-    list(text, bars, |bar, text| write_time(bar.time_s.saturating_mul(SECOND_NS), text));
+pub fn write_empty_bars(text: &mut Vec<u8>, bars: &[(i64, Ohlcv)]) {
+    let empty = bars.iter().filter(|(_, values)| values.open.is_none());
+    list(text, empty, |(time_s, _), text| write_time(time_s.saturating_mul(SECOND_NS), text));
 }
 
 /// Writes an array, calling `write` for each item.

@@ -1,7 +1,10 @@
 //! Subscribers that apply their updates end up with the venue's books and see no trade twice, however slowly they read.
 
 use engine::Engine;
-use engine::command::{CancelOrder, Command, Decimal, Instrument, NewOrder, OrdType, Side, TimeInForce};
+use engine::command::{
+    AmendInstrument, BustTrade, CancelOrder, Command, Decimal, DelistInstrument, Instrument, NewOrder, OrdType, Side,
+    TimeInForce,
+};
 use engine::event::Event;
 use marketdata::{Builder, Packetizer, Receiver};
 use proptest::prelude::*;
@@ -18,6 +21,13 @@ use web::market::topic::SharedFrame;
 const START_NS: i64 = 1_800_000_000_000_000_000;
 const SECOND_NS: i64 = 1_000_000_000;
 const SYMBOLS: [&str; 2] = ["OAK", "ELM"];
+
+fn terms(id: u32, name: &str) -> Instrument {
+    let mut symbol = [0; 16];
+    symbol[..name.len()].copy_from_slice(name.as_bytes());
+    let (tick_size, lot_size) = (Decimal { mantissa: 1, exponent: -2 }, Decimal { mantissa: 1, exponent: 0 });
+    Instrument { id, symbol, tick_size, lot_size }
+}
 
 /// An engine, and a gateway that follows its public messages.
 struct MarketFixture {
@@ -50,10 +60,7 @@ impl MarketFixture {
             events: Vec::new(),
         };
         for (id, name) in (1..).zip(SYMBOLS) {
-            let mut symbol = [0; 16];
-            symbol[..name.len()].copy_from_slice(name.as_bytes());
-            let (tick_size, lot_size) = (Decimal { mantissa: 1, exponent: -2 }, Decimal { mantissa: 1, exponent: 0 });
-            venue.execute(&Command::DefineInstrument(Instrument { id, symbol, tick_size, lot_size }));
+            venue.execute(&Command::DefineInstrument(terms(id, name)));
         }
         venue.publish();
         venue
@@ -83,6 +90,10 @@ impl MarketFixture {
             ord_type: OrdType::Limit,
             time_in_force: TimeInForce::GoodTillCancel,
         }));
+    }
+
+    fn trade(&mut self, instrument: u32, quantity: i64, price: i64) {
+        [Side::Buy, Side::Sell].into_iter().for_each(|side| self.order(instrument, side, quantity, price));
     }
 
     /// Delivers the pending public messages to the gateway.
@@ -141,13 +152,30 @@ impl Client {
 
     /// Reads and applies all pending messages. Returns their number.
     fn read(&mut self, venue: &mut MarketFixture) -> usize {
+        self.messages(venue).len()
+    }
+
+    /// Waits for the next round. Returns the symbol, retirement, volume and trade prices of each message.
+    fn next_round(&mut self, venue: &mut MarketFixture) -> Value {
+        venue.now_ns += SECOND_NS;
+        venue.publish();
+        let outline = |message: &Value| {
+            let prices = Vec::from_iter(message["trades"].as_array().into_iter().flatten().map(|it| &it["price"]));
+            let retirement = message.get("renamed_to").or(message.get("delisted"));
+            json!([message["instrument"], retirement, message["statistics"]["volume"], prices])
+        };
+        self.messages(venue).iter().map(outline).collect()
+    }
+
+    fn messages(&mut self, venue: &mut MarketFixture) -> Vec<Value> {
         let view = MarketView { cache: &venue.cache, book: venue.receiver.book() };
         let mut frames: Vec<SharedFrame> = Vec::new();
         if venue.registry.has_updates(&self.subscription) {
             venue.registry.deliver(&mut self.subscription, view, &mut |frame| frames.push(frame));
         }
-        frames.iter().for_each(|frame| self.apply_message(&serde_json::from_slice(frame).expect("JSON")));
-        frames.len()
+        let messages: Vec<Value> = frames.iter().map(|frame| serde_json::from_slice(frame).expect("JSON")).collect();
+        messages.iter().for_each(|message| self.apply_message(message));
+        messages
     }
 
     fn apply_message(&mut self, message: &Value) {
@@ -366,4 +394,57 @@ fn a_duplicate_symbol_shows_the_book_of_the_lowest_instrument_id() {
     venue.poll();
     assert_eq!(client.read(&mut venue), SYMBOLS.len() + 1);
     assert_eq!(client.instruments["YEW"].sides[0].keys().collect::<Vec<_>>(), [&5]);
+}
+
+#[test]
+fn trades_and_statistics_continue_through_an_amendment_and_an_earlier_trade_can_be_busted() {
+    let mut venue = MarketFixture::new();
+    let mut client = Client::new(&mut venue, &json!({"subscribe": ["OAK"]}));
+    client.next_round(&mut venue);
+    venue.trade(1, 3, 1_001);
+    let (tick_size, lot_size) = (Decimal { mantissa: 5, exponent: -3 }, Decimal { mantissa: 10, exponent: 0 });
+    let successor = Instrument { tick_size, lot_size, ..terms(9, "OAK") };
+    venue.execute(&Command::AmendInstrument(AmendInstrument { instrument: 1, successor }));
+    venue.trade(9, 2, 2_001);
+    assert_eq!(client.next_round(&mut venue), json!([["OAK", null, "23", ["10.01", "10.005"]]]));
+    assert_eq!(venue.query(MarketQuery::Statistics, "OAK")["high"], "10.01");
+    venue.execute(&Command::BustTrade(BustTrade { trade_id: 1 }));
+    assert_eq!(client.next_round(&mut venue), json!([["OAK", null, "20", ["10.01"]]]));
+    assert_eq!(venue.query(MarketQuery::Statistics, "OAK")["high"], "10.005");
+    assert_eq!(venue.query(MarketQuery::Trades(0), "OAK")[2]["busted"], true);
+}
+
+#[test]
+fn an_instrument_that_takes_an_old_symbol_gets_neither_its_subscribers_nor_its_trades() {
+    let mut venue = MarketFixture::new();
+    let [mut oak, mut all] = [json!({"subscribe": ["OAK"]}), json!({})].map(|it| Client::new(&mut venue, &it));
+    oak.next_round(&mut venue);
+    all.next_round(&mut venue);
+    venue.trade(1, 3, 1_001);
+    venue.execute(&Command::AmendInstrument(AmendInstrument { instrument: 1, successor: terms(9, "OAKS") }));
+    venue.execute(&Command::DefineInstrument(terms(0, "OAK")));
+    venue.trade(0, 5, 700);
+    let renamed = json!(["OAK", "OAKS", "3", ["10.01"]]);
+    assert_eq!(oak.next_round(&mut venue), json!([renamed]));
+    assert_eq!(all.next_round(&mut venue), json!([renamed, ["OAK", null, "5", ["7.00"]], ["OAKS", null, "3", []]]));
+    let mut oaks = Client::new(&mut venue, &json!({"subscribe": ["OAKS"]}));
+    assert_eq!(oaks.next_round(&mut venue), json!([["OAKS", null, "3", ["10.01"]]]));
+    venue.execute(&Command::BustTrade(BustTrade { trade_id: 1 }));
+    for (client, symbol) in [(&mut oak, "OAK"), (&mut oaks, "OAKS"), (&mut all, "OAKS")] {
+        assert_eq!(client.next_round(&mut venue), json!([[symbol, null, "0", ["10.01"]]]));
+    }
+    let snapshots = Client::new(&mut venue, &json!({})).messages(&mut venue);
+    let ids = Value::from_iter(snapshots.iter().map(|message| json!([message["instrument"], message["first_id"]])));
+    assert_eq!(ids, json!([["ELM", 2], ["OAK", 0], ["OAKS", 1]]));
+    venue.execute(&Command::DelistInstrument(DelistInstrument { instrument: 0 }));
+    assert_eq!(all.next_round(&mut venue), json!([["OAK", true, "5", []]]));
+    venue.execute(&Command::BustTrade(BustTrade { trade_id: 2 }));
+    assert_eq!(all.next_round(&mut venue), json!([["OAK", null, "0", ["7.00"]]]));
+}
+
+#[test]
+fn the_bars_of_an_unknown_symbol_do_not_wait_for_the_price_history() {
+    let (venue, query) = (MarketFixture::new(), MarketQuery::Bars { interval_s: 60, after: 0 });
+    let view = MarketView { cache: &venue.cache, book: venue.receiver.book() };
+    assert_eq!([b"OAK", b"FIR"].map(|symbol| query.is_ready(symbol, view)), [false, true]);
 }

@@ -45,7 +45,7 @@ impl Receiver {
             self.book.apply(&position, &message)?;
             self.loads.set_position(piece.instrument, position);
         }
-        Ok(())
+        piece.predecessor.map_or(Ok(()), |predecessor| self.book.link(piece.instrument, predecessor))
     }
 
     /// Completes a snapshot and replays the messages received since it was taken.

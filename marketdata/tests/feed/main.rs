@@ -1,5 +1,6 @@
 //! Tests the builder and receivers over a lossy channel, with the engine as the oracle.
 
+mod amendments;
 mod anonymity;
 mod busts;
 mod channel;

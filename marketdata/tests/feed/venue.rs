@@ -79,8 +79,9 @@ impl PublishingEngine {
             return;
         }
         let saved = marketdata::save(&self.builder, &self.packets, b"replica");
-        let (builder, packets, replica) =
+        let (mut builder, packets, replica) =
             marketdata::load(&saved, self.packets.feed()).expect("a saved snapshot loads");
+        builder.link_amendments(&self.engine).expect("the books match the engine");
         assert_eq!(replica, b"replica");
         assert_eq!(marketdata::save(&builder, &packets, b"replica"), saved, "after seq {}", self.seq);
         (self.builder, self.packets) = (builder, packets);
@@ -166,6 +167,7 @@ pub fn check_listings(venue: &PublishingEngine, receiver: &Receiver) {
     for listing in venue.builder.book().listings() {
         let actual = receiver.book().listing(listing.instrument).expect("it is current");
         assert_eq!((actual.terms, actual.phase), (listing.terms, listing.phase));
+        assert_eq!(actual.predecessor, listing.predecessor);
         assert_eq!((actual.statistics, actual.indication), (listing.statistics, listing.indication));
     }
 }

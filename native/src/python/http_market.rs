@@ -38,7 +38,7 @@ pub struct MarketGateway {
 impl MarketGateway {
     fn query(&self, py: Python<'_>, symbol: &[u8], query: MarketQuery) -> Response {
         let found = detached(py, || {
-            Ok(self.shared.source.read(|view, _| query.is_ready(view.cache).then(|| run_query(query, symbol, view))))
+            Ok(self.shared.source.read(|view, _| query.is_ready(symbol, view).then(|| run_query(query, symbol, view))))
         })?;
         found.map(|text| text.ok_or_else(|| PyKeyError::new_err(symbol.to_vec()))).transpose()
     }

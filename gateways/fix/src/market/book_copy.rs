@@ -2,6 +2,7 @@
 
 use crate::market::statistics::{StatisticsByType, statistics};
 use marketdata::message::{Side, TradingPhase};
+use marketdata::summary::{Amount, DaySummary};
 use marketdata::{Book, Level};
 use std::cmp::Reverse;
 
@@ -26,7 +27,7 @@ pub struct BookCopy {
     /// The instrument's statistics.
     pub statistics: StatisticsByType,
     /// Last trade price.
-    pub last: Option<i64>,
+    pub last: Option<Amount>,
     /// Trading phase.
     pub phase: TradingPhase,
 }
@@ -55,8 +56,9 @@ impl BookCopies {
                 levels.clear();
                 levels.extend(book.levels(instrument, side).take(depth));
             }
-            (copy.instrument, copy.statistics) = (instrument, statistics(listing));
-            (copy.last, copy.phase) = (listing.statistics.last, listing.phase);
+            let day = DaySummary::of(listing, book).values;
+            (copy.instrument, copy.statistics) = (instrument, statistics(listing, &day));
+            (copy.last, copy.phase) = (day.close, listing.phase);
             self.count += 1;
         }
         self.buffers.truncate(self.count.max(COPIES_RETAINED));

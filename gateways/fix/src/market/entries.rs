@@ -35,6 +35,10 @@ pub struct Entry {
     pub price: Option<i64>,
     /// Quantity in lots.
     pub quantity: Option<i64>,
+    /// The tick size of `price`, by default the instrument's. It differs for a price from before an amendment.
+    pub tick: Option<Size>,
+    /// The lot size of `quantity`, likewise.
+    pub lot: Option<Size>,
     /// `MDEntryTime` (273).
     pub time_ns: Option<i64>,
     /// `TradeCondition` (277).
@@ -79,7 +83,7 @@ impl Entries {
     /// Adds an entry. Its fields follow the order of the standard dictionaries, because some engines reject any other
     /// order within a group.
     pub fn add(&mut self, entry: &Entry) {
-        let Entry { kind, action, trade, price, quantity, time_ns, condition, orders } = *entry;
+        let Entry { kind, action, trade, price, quantity, tick, lot, time_ns, condition, orders } = *entry;
         self.count += 1;
         let mut body = Body::new(&mut self.bytes);
         if let Some(action) = action {
@@ -94,10 +98,10 @@ impl Entries {
             body.fields(&self.symbol);
         }
         if let Some(price) = price {
-            body.decimal(MD_ENTRY_PX, Decimal::of(price, self.tick));
+            body.decimal(MD_ENTRY_PX, Decimal::of(price, tick.unwrap_or(self.tick)));
         }
         if let Some(quantity) = quantity {
-            body.decimal(MD_ENTRY_SIZE, Decimal::of(quantity, self.lot));
+            body.decimal(MD_ENTRY_SIZE, Decimal::of(quantity, lot.unwrap_or(self.lot)));
         }
         if let Some(time_ns) = time_ns {
             body.field(MD_ENTRY_TIME, &write_time(time_ns)[TIME_OF_DAY_OFFSET..]);
@@ -108,14 +112,6 @@ impl Entries {
         if let Some(orders) = orders {
             body.number(NUMBER_OF_ORDERS, orders.into());
         }
-    }
-
-    /// Adds an entry using the tick and lot sizes of `terms`, which may differ for a trade from before an amendment.
-    pub fn add_with_terms(&mut self, terms: &Instrument, entry: &Entry) {
-        let sizes = (self.tick, self.lot);
-        (self.tick, self.lot) = (terms.tick_size, terms.lot_size);
-        self.add(entry);
-        (self.tick, self.lot) = sizes;
     }
 
     /// Writes the body of a snapshot or an incremental refresh. Only a snapshot has `updated_ns`, its LastUpdateTime

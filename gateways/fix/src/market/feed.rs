@@ -43,8 +43,10 @@ pub struct Feed {
     /// Trades not yet sent to every client, oldest first. The first has position `dropped_trades`.
     trades: VecDeque<Trade>,
     dropped_trades: u64,
-    /// Maps each retired instrument id to the id that now has its symbol.
+    /// Maps a retired id to its instrument's latest id with the same symbol.
     moved: BTreeMap<u32, u32>,
+    /// The next id of each amended one.
+    successors: BTreeMap<u32, u32>,
     /// Number of listings already added to `instruments`.
     listed: usize,
     /// By instrument: the last cycle in which it changed.
@@ -63,7 +65,7 @@ impl Feed {
         self.cycle += 1;
         self.changed.clear();
         self.rebuilt.clear();
-        receiver.updates().iter().for_each(|update| self.apply_update(update));
+        receiver.updates().iter().for_each(|update| self.apply_update(update, receiver.book()));
         receiver.drop_updates(receiver.updates().len());
         while self.trades.len() > TRADES_MAX {
             self.trades.pop_front();
@@ -91,7 +93,12 @@ impl Feed {
         self.updated_ns.get(instrument as usize).copied().filter(|time_ns| *time_ns > 0)
     }
 
-    /// Returns the id that has taken over a retired instrument's symbol, or else `instrument` itself.
+    /// Returns the id that an amendment has replaced this one with.
+    pub fn successor(&self, instrument: u32) -> Option<u32> {
+        self.successors.get(&instrument).copied()
+    }
+
+    /// Returns the instrument's latest id that has the symbol of this one.
     pub fn current_id(&self, instrument: u32) -> u32 {
         self.moved.get(&instrument).copied().unwrap_or(instrument)
     }
@@ -130,8 +137,7 @@ impl Feed {
         self.health.has_changed()
     }
 
-    fn apply_update(&mut self, update: &Update) {
-        let Update { instrument, trade_id: id, price, quantity, time_ns, kind, .. } = *update;
+    fn mark_changed(&mut self, instrument: u32, time_ns: i64) {
         let index = instrument as usize;
         self.changed_in_cycle.resize(self.changed_in_cycle.len().max(index + 1), 0);
         self.updated_ns.resize(self.changed_in_cycle.len(), 0);
@@ -139,6 +145,12 @@ impl Feed {
         if std::mem::replace(&mut self.changed_in_cycle[index], self.cycle) != self.cycle {
             self.changed.push(instrument);
         }
+    }
+
+    fn apply_update(&mut self, update: &Update, book: &Book) {
+        let Update { instrument, trade_id: id, price, quantity, time_ns, kind, .. } = *update;
+        // A bust under a retired id also changes the statistics of the later ones.
+        book.with_successors(instrument).for_each(|listing| self.mark_changed(listing.instrument, time_ns));
         match kind {
             SNAPSHOT => drop(self.rebuilt.insert(instrument)),
             TRADED | TRADE_BROKEN => {
@@ -151,21 +163,23 @@ impl Feed {
 
     fn follow_listings(&mut self, book: &Book) {
         let new = &book.listings()[self.listed..];
-        let mut has_changed = !new.is_empty();
         for listing in self.changed.iter().filter_map(|instrument| book.listing(*instrument)).chain(new) {
             self.instruments.set_phase(listing.instrument, listing.phase);
-            has_changed |= listing.is_retired && self.instruments.retire(listing.instrument);
+            if listing.is_retired {
+                self.instruments.retire(listing.instrument);
+            }
         }
         for listing in new {
             let marketdata::Terms { symbol, tick_size, lot_size } = listing.terms;
             self.instruments.define(Instrument { id: listing.instrument, symbol, tick_size, lot_size });
+            self.successors.extend(listing.predecessor.map(|earlier| (earlier.instrument, listing.instrument)));
         }
         self.listed = book.listings().len();
-        if has_changed {
-            for (retired, current) in self.instruments.moved_symbols() {
-                if self.moved.insert(retired, current) != Some(current) && !self.changed.contains(&retired) {
-                    self.changed.push(retired);
-                }
+        let ids = new.iter().flat_map(|listing| book.with_predecessors(listing.instrument));
+        for retired in BTreeSet::from_iter(ids.map(|listing| listing.instrument)) {
+            let current = book.latest_with_symbol(retired).map_or(retired, |listing| listing.instrument);
+            if current != retired && self.moved.insert(retired, current) != Some(current) {
+                self.mark_changed(retired, 0);
             }
         }
     }

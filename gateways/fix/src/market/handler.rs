@@ -31,8 +31,8 @@ const OUT_BYTES_MAX: usize = 256 * 1024;
 const TRADES_PER_CYCLE: usize = 512;
 /// Input is blocked while this many bytes of requests are waiting.
 const WAITING_BYTES_MAX: usize = 64 * 1024;
-/// Time that a request waits for an instrument that may have just been defined.
-const UNKNOWN_SYMBOL_TIMEOUT_NS: i64 = 1_000_000_000;
+/// Time that a request waits for a listing that the venue has acknowledged, but the feed may not have delivered yet.
+const UNKNOWN_SYMBOL_TIMEOUT_NS: i64 = 100_000_000;
 /// Time that a request waits for the feed, which the gateway joins only when its first client logs on.
 const NO_DATA_TIMEOUT_NS: i64 = 5_000_000_000;
 
@@ -50,6 +50,8 @@ pub(super) struct MarketDataHandler {
     /// Requests that cannot be served yet. The first has been at the front since `waiting_since_ns`.
     waiting: SliceQueue,
     waiting_since_ns: i64,
+    /// False once a request has waited for a listing in vain, so that unknown symbols never stall a session.
+    waits_for_listings: bool,
     parser: Parser,
     entries: Entries,
     update_time: UpdateTime,
@@ -107,6 +109,7 @@ impl MarketDataHandler {
             subscriptions: Subscriptions::default(),
             waiting: SliceQueue::default(),
             waiting_since_ns: 0,
+            waits_for_listings: true,
             parser: Parser::default(),
             entries: Entries::default(),
             update_time: UpdateTime::new(version),
@@ -253,7 +256,9 @@ impl MarketDataHandler {
     /// if `is_timed_out` is set.
     fn respond(&mut self, message: &Message, feed: &Feed, now_ns: i64, is_timed_out: bool) -> bool {
         let is_unknown = |symbol| feed.instruments.find(symbol).is_none();
-        let must_wait = !is_timed_out && (!feed.is_current() || symbols_of(message).any(is_unknown));
+        let lacks_listing = self.waits_for_listings && feed.is_current() && symbols_of(message).any(is_unknown);
+        self.waits_for_listings &= !(lacks_listing && is_timed_out);
+        let must_wait = !is_timed_out && (!feed.is_current() || lacks_listing);
         let mut encoded_reject = None;
         self.responder.begin(message);
         if let Some(text) = unsupported_field(message) {

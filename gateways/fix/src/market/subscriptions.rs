@@ -151,6 +151,14 @@ impl Subscriptions {
                 mark_due(&mut self.due, *key, subscription);
             }
         }
+        for instrument in std::iter::successors(trade.is_bust.then_some(trade.instrument), |id| feed.successor(*id)) {
+            for (key, subscription) in self.all.range_mut(keys_of(instrument)) {
+                if let Subject::Book(view) = &mut subscription.subject {
+                    view.correct_last_price(position, trade.id);
+                    mark_due(&mut self.due, *key, subscription);
+                }
+            }
+        }
     }
 
     /// Returns true if any subscription includes trades.

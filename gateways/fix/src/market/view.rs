@@ -28,6 +28,8 @@ pub struct BookView {
     trades: Vec<Trade>,
     /// Position of the first trade to send; the first snapshot covers the earlier ones. None until that snapshot.
     first_trade: Option<u64>,
+    /// Id of the first trade that was queued.
+    first_trade_id: Option<u64>,
     /// The next message must be a snapshot.
     needs_snapshot: bool,
     /// The client was sent an empty snapshot because the feed is lost.
@@ -47,6 +49,7 @@ impl BookView {
             statistics: StatisticsByType::default(),
             trades: Vec::new(),
             first_trade: None,
+            first_trade_id: None,
             needs_snapshot: true,
             is_cleared: false,
             is_dirty: true,
@@ -67,10 +70,26 @@ impl BookView {
 
     /// Queues the trade at `position`, if the client needs it. A full refresh cannot express a bust.
     pub fn add_trade(&mut self, position: u64, trade: &Trade) {
-        let is_after_snapshot = self.first_trade.is_some_and(|first| position >= first);
-        if self.request.entry_types.trades && is_after_snapshot && !(self.request.is_full_refresh && trade.is_bust) {
+        if self.needs_trade(position) && !(self.request.is_full_refresh && trade.is_bust) {
             self.trades.push(*trade);
+            self.first_trade_id = self.first_trade_id.or((!trade.is_bust).then_some(trade.id));
         }
+    }
+
+    /// Requires a snapshot after the bust at `position`, unless the client can delete the trade by its id. The last
+    /// price in an earlier snapshot may be that trade's.
+    pub fn correct_last_price(&mut self, position: u64, trade_id: u64) {
+        if self.request.is_full_refresh {
+            self.trades.retain(|trade| trade.id != trade_id);
+        }
+        let can_delete = !self.request.is_full_refresh && self.first_trade_id.is_some_and(|first| first <= trade_id);
+        if self.needs_trade(position) && !can_delete {
+            self.mark_changed(true);
+        }
+    }
+
+    fn needs_trade(&self, position: u64) -> bool {
+        self.wants_trades() && self.first_trade.is_some_and(|first| position >= first)
     }
 
     /// Returns true if the client has subscribed to trades.
@@ -137,7 +156,8 @@ impl BookView {
             let entry = Entry { kind: TRADE, action: is_update.then_some(action), trade: Some(id), ..Entry::default() };
             let (price, quantity, time_ns) = (Some(price), Some(quantity), Some(time_ns));
             let Some(terms) = feed.instruments.get(trade.instrument) else { continue };
-            entries.add_with_terms(terms, &if is_bust { entry } else { Entry { price, quantity, time_ns, ..entry } });
+            let (tick, lot) = (Some(terms.tick_size), Some(terms.lot_size));
+            entries.add(&if is_bust { entry } else { Entry { price, quantity, tick, lot, time_ns, ..entry } });
         }
     }
 
@@ -185,7 +205,7 @@ impl BookView {
         }
         let last = copy.last.filter(|_| self.request.entry_types.trades && self.trades.is_empty());
         if last.is_some() {
-            entries.add(&Entry { kind: TRADE, price: last, ..Entry::default() });
+            entries.add(&statistic_entry(TRADE, Statistic { price: last, quantity: None }));
         }
         self.write_trades(false, feed, entries);
         for (statistic, kind) in self.statistics.iter().zip(TYPES) {
@@ -200,9 +220,10 @@ fn level_entry(kind: u8, level: &Level) -> Entry {
 }
 
 fn statistic_entry(kind: u8, statistic: Statistic) -> Entry {
-    let Statistic { price, quantity } = statistic;
+    let (price, tick) = statistic.price.map(|price| (price.count, price.size)).unzip();
+    let (quantity, lot) = statistic.quantity.map(|quantity| (quantity.count, quantity.size)).unzip();
     let is_buy_imbalance = quantity.is_some_and(|quantity| quantity > 0);
     let condition: &[u8] = if is_buy_imbalance { b"P" } else { b"Q" }; // more buyers, or more sellers
     let condition = (kind == IMBALANCE).then_some(condition);
-    Entry { kind, price, quantity: quantity.map(i64::abs), condition, ..Entry::default() }
+    Entry { kind, price, quantity: quantity.map(i64::abs), tick, lot, condition, ..Entry::default() }
 }

@@ -68,11 +68,6 @@ impl Instruments {
         is_new
     }
 
-    /// Returns each retired id whose symbol is in use again, and the id that has it now.
-    pub fn moved_symbols(&self) -> impl Iterator<Item = (u32, u32)> {
-        self.retired.iter().filter_map(|id| Some((*id, *self.by_symbol.get(&self.get(*id)?.symbol)?)))
-    }
-
     /// Sets an instrument's trading phase; `NullVal` means unknown.
     pub fn set_phase(&mut self, id: u32, phase: TradingPhase) {
         let previous = self.phases.insert(id, phase);

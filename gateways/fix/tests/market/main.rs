@@ -5,6 +5,7 @@ mod books;
 mod client_book;
 mod conformance;
 mod harness;
+mod life_cycle;
 #[path = "../fuzz/memory.rs"]
 mod memory;
 mod requests;

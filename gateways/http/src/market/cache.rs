@@ -1,26 +1,25 @@
-//! State derived from the public feed: symbols, the order of changes, recent trades and bars.
+//! State derived from the public feed: the order of changes, recent trades and bars.
 
 use crate::limits::{ALL_TRADES_KEPT, TRADES_KEPT};
 use crate::market::bars::BarCache;
 use crate::market::trades::{Trade, Trades};
 use marketdata::{Book, FeedHealth, HistorySnapshot, Listing, PriceHistory, Receiver, Update};
-use messages::snapshot_packet_codec;
+use messages::{instrument_listed_codec, snapshot_packet_codec};
 use std::collections::BTreeMap;
 
+const LISTED: u8 = instrument_listed_codec::SBE_TEMPLATE_ID as u8;
 const SNAPSHOT: u8 = snapshot_packet_codec::SBE_TEMPLATE_ID as u8;
 
 /// The market data that the gateway keeps in addition to the books.
 #[derive(Debug, Default)]
 pub struct MarketCache {
     health: FeedHealth,
-    by_symbol: BTreeMap<[u8; 16], u32>,
-    /// Number of listings already added to `by_symbol`.
-    listing_count: usize,
     /// By instrument: the value of `change_counter` at its last change.
     change_by_instrument: Vec<u64>,
     /// The inverse of `change_by_instrument`.
     instrument_by_change: BTreeMap<u64, u32>,
     change_counter: u64,
+    /// By id: its trades and those of its predecessors.
     trades: BTreeMap<u32, Trades>,
     bars: BarCache,
     no_trades: Trades,
@@ -34,33 +33,51 @@ impl MarketCache {
     /// Consumes the updates that the receiver has applied since the last call. `received` counts everything that has
     /// arrived from the publisher.
     pub fn follow(&mut self, receiver: &mut Receiver, received: u64, now_ns: i64) {
-        receiver.updates().iter().for_each(|update| self.apply(update));
+        receiver.updates().iter().for_each(|update| self.apply(update, receiver.book()));
         receiver.drop_updates(receiver.updates().len());
-        let listings = receiver.book().listings();
-        for listing in &listings[self.listing_count..] {
-            self.by_symbol.entry(listing.terms.symbol).or_insert(listing.instrument);
-        }
-        self.listing_count = listings.len();
         self.feed = receiver.feed().unwrap_or(0);
         self.number = receiver.next_number().saturating_sub(1);
         self.health.update(receiver, received, now_ns);
         self.has_books |= self.health.is_current();
     }
 
-    fn apply(&mut self, update: &Update) {
-        let index = update.instrument as usize;
+    fn apply(&mut self, update: &Update, book: &Book) {
+        if matches!(update.kind, LISTED | SNAPSHOT) {
+            self.inherit_trades(update.instrument, book);
+        }
+        let trade = Trade::of(update);
+        if let Some(trade) = trade {
+            self.bars.add(update.instrument, trade);
+            self.trades.entry(update.instrument).or_default();
+        } else if update.kind == SNAPSHOT {
+            self.bars.invalidate(update.number);
+        }
+        // A bust under a retired id also changes the trades and statistics of the later ones.
+        for &Listing { instrument, .. } in book.with_successors(update.instrument) {
+            self.mark_changed(instrument);
+            if let Some(trade) = trade
+                && let Some(trades) = self.trades.get_mut(&instrument)
+            {
+                trades.add(update.instrument, trade, (ALL_TRADES_KEPT / book.listings().len()).clamp(1, TRADES_KEPT));
+            }
+        }
+    }
+
+    fn inherit_trades(&mut self, instrument: u32, book: &Book) {
+        let Some(listing) = book.listing(instrument).filter(|listing| listing.predecessor.is_some()) else { return };
+        let inherited = book.with_predecessors(instrument).find_map(|earlier| {
+            Some(self.trades.get(&earlier.instrument)?.inherit(earlier.terms.symbol != listing.terms.symbol))
+        });
+        self.trades.insert(instrument, inherited.unwrap_or_default());
+    }
+
+    fn mark_changed(&mut self, instrument: u32) {
+        let index = instrument as usize;
         self.change_by_instrument.resize(self.change_by_instrument.len().max(index + 1), 0);
         self.change_counter += 1;
         let previous = std::mem::replace(&mut self.change_by_instrument[index], self.change_counter);
         self.instrument_by_change.remove(&previous);
-        self.instrument_by_change.insert(self.change_counter, update.instrument);
-        if let Some(trade) = Trade::of(update) {
-            let capacity = (ALL_TRADES_KEPT / self.listing_count.max(1)).clamp(1, TRADES_KEPT);
-            self.bars.add(update.instrument, trade);
-            self.trades.entry(update.instrument).or_default().add(trade, capacity);
-        } else if update.kind == SNAPSHOT {
-            self.bars.invalidate(update.number);
-        }
+        self.instrument_by_change.insert(self.change_counter, instrument);
     }
 
     /// Returns true if the publisher's price history is missing, and the feed is current and so can extend it.
@@ -111,11 +128,6 @@ impl MarketCache {
         self.instrument_by_change.range(change + 1..).map(|(_, instrument)| *instrument)
     }
 
-    /// Returns the topic of a listing: the first id that had its symbol. Subscriptions thus outlast an amendment.
-    pub fn topic(&self, listing: &Listing) -> u32 {
-        self.by_symbol.get(&listing.terms.symbol).copied().unwrap_or(listing.instrument)
-    }
-
     /// Returns the recent trades of an instrument.
     pub fn trades(&self, instrument: u32) -> &Trades {
         self.trades.get(&instrument).unwrap_or(&self.no_trades)
@@ -134,4 +146,13 @@ pub struct MarketView<'a> {
     pub cache: &'a MarketCache,
     /// The books.
     pub book: &'a Book,
+}
+
+impl MarketView<'_> {
+    /// Returns the topic of a listing: its instrument's first id with that symbol. A subscription thus outlasts an
+    /// amendment, and never passes to another instrument that takes the symbol.
+    pub fn topic(&self, listing: &Listing) -> u32 {
+        let ids = self.book.with_predecessors(listing.instrument);
+        ids.filter(|earlier| earlier.terms.symbol == listing.terms.symbol).last().unwrap_or(listing).instrument
+    }
 }

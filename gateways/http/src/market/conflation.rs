@@ -59,7 +59,7 @@ impl ConflationGroup {
         match selection {
             Selection::All => {
                 self.all_subscribers += 1;
-                self.unpublished.extend(view.book.listings().iter().map(|listing| view.cache.topic(listing)));
+                self.unpublished.extend(view.book.listings().iter().map(|listing| view.topic(listing)));
             }
             Selection::Only(instruments) => {
                 for instrument in instruments {
@@ -108,7 +108,11 @@ impl ConflationGroup {
             dirty.extend(self.topics.keys());
         }
         if cache.is_current() {
-            let changed = cache.changed_since(self.change).filter_map(|id| Some(cache.topic(view.book.listing(id)?)));
+            let changed = cache.changed_since(self.change).filter_map(|id| view.book.listing(id));
+            // In an old journal, a retirement may leave the symbol to a duplicate.
+            let with_owners =
+                changed.flat_map(|listing| view.book.find(&listing.terms.symbol).into_iter().chain([listing]));
+            let changed = with_owners.map(|listing| view.topic(listing));
             dirty.extend(
                 changed.filter(|instrument| self.all_subscribers > 0 || self.subscribers.contains_key(instrument)),
             );
@@ -116,18 +120,19 @@ impl ConflationGroup {
         }
         let (round, mut has_updates) = (self.round + 1, false);
         for instrument in dirty {
-            let current = view.book.listing(instrument).and_then(|first| view.book.find(&first.terms.symbol));
-            let published = self.topics.get(&instrument).and_then(|topic| view.book.listing(topic.instrument));
-            // The last trades under a retired id are published before its successor's snapshot.
-            let unfinished =
-                published.filter(|listing| listing.is_retired && self.topics[&instrument].has_new_trades(view));
-            self.unpublished.extend(unfinished.map(|_| instrument));
-            let Some(listing) = unfinished.or(current).or(published) else { continue };
+            let Some(listing) = view.book.latest_with_symbol(instrument) else { continue };
+            if listing.is_retired
+                && !self.topics.contains_key(&instrument)
+                && !self.subscribers.contains_key(&instrument)
+            {
+                continue;
+            }
             let topic = self.topics.entry(instrument).or_insert_with(|| Topic::new(listing));
             if topic.update(listing, self.settings.depth, view, staleness_changed, writer) {
                 self.by_round.remove(&(topic.rounds[0], instrument));
                 self.by_round.insert((round, instrument));
                 topic.rounds = [round, topic.rounds[0]];
+                topic.retired_round = topic.is_retired().then(|| topic.retired_round.unwrap_or(round));
                 has_updates = true;
             }
         }
@@ -164,17 +169,23 @@ impl ConflationGroup {
             }
             let trades = view.cache.trades(topic.instrument);
             let window = match subscription.after.get(&instrument) {
-                _ if seen_round > 0 => TradeWindow::capped(trades.count_between(number, topic.number)),
+                _ if seen_round > 0 => TradeWindow::capped(trades.count_new(number, topic.number)),
                 Some(after) => TradeWindow::all(trades.count_between(*after, topic.number)),
                 None => TradeWindow::all(INITIAL_TRADES),
             };
-            send(topic.snapshot(window, trades, writer));
+            send(topic.snapshot(window, view, writer));
         };
         match &subscription.selection {
             Selection::All => {
-                for (_, instrument) in self.by_round.range((seen_round + 1, 0)..) {
-                    if let Some(topic) = self.topics.get_mut(instrument) {
-                        send_topic(*instrument, topic);
+                // An instrument's last message under a symbol precedes the first of another that has taken the symbol.
+                for is_retired in [true, false] {
+                    for (_, instrument) in self.by_round.range((seen_round + 1, 0)..) {
+                        if let Some(topic) = self.topics.get_mut(instrument)
+                            && topic.retired_round.is_some() == is_retired
+                            && topic.is_broadcast(seen_round, view)
+                        {
+                            send_topic(*instrument, topic);
+                        }
                     }
                 }
             }

@@ -2,8 +2,8 @@
 
 use crate::json::{Object, list, phase_name, write_bars, write_empty_bars, write_trades};
 use crate::market::cache::{MarketCache, MarketView};
-use crate::market::summary::InstrumentSummary;
 use marketdata::message::Side;
+use marketdata::summary::{self, DaySummary};
 use marketdata::{Book, Listing};
 
 /// A market data query.
@@ -25,9 +25,10 @@ pub enum MarketQuery {
 }
 
 impl MarketQuery {
-    /// Returns true if the cache has what the query needs.
-    pub fn is_ready(&self, cache: &MarketCache) -> bool {
-        cache.is_current() && (!matches!(self, Self::Bars { .. }) || cache.history().is_some())
+    /// Returns true if the cache has what the query needs. An unknown symbol needs no history.
+    pub fn is_ready(&self, symbol: &[u8], MarketView { cache, book }: MarketView) -> bool {
+        let needs_history = matches!(self, Self::Bars { .. }) && book.find(symbol).is_some();
+        cache.is_current() && (!needs_history || cache.history().is_some())
     }
 }
 
@@ -41,7 +42,7 @@ pub fn run_query(query: MarketQuery, symbol: &[u8], view: MarketView) -> Option<
         MarketQuery::Trades(after) => {
             let trades = cache.trades(instrument);
             // All retained trades after `after`; `u64::MAX` means no upper bound.
-            write_trades(&mut text, trades.last_until(trades.count_between(after, u64::MAX), u64::MAX), &listing.terms);
+            write_trades(&mut text, trades.last_until(trades.count_between(after, u64::MAX), u64::MAX), book);
         }
         MarketQuery::Book(depth) => {
             let mut message = begin_response(&mut text, listing, cache);
@@ -52,16 +53,15 @@ pub fn run_query(query: MarketQuery, symbol: &[u8], view: MarketView) -> Option<
         }
         MarketQuery::Statistics => {
             let mut message = begin_response(&mut text, listing, cache);
-            if let Some((day, indication)) = InstrumentSummary::of(listing).day {
-                message.statistics(&day, indication, &listing.terms);
-            }
+            message.statistics(&DaySummary::of(listing, book), listing.indication, &listing.terms);
             message.end();
         }
         MarketQuery::Bars { interval_s, after } => {
             let mut message = begin_response(&mut text, listing, cache);
-            let bars = cache.history().into_iter().flat_map(|history| history.bars(instrument, interval_s, after));
-            write_bars(message.name("bars"), bars.clone().filter(|bar| !bar.is_empty()), &listing.terms);
-            write_empty_bars(message.name("removed"), bars.filter(|bar| bar.is_empty()));
+            let bars = cache.history().map(|history| summary::bars(history, book, instrument, interval_s, after));
+            let bars = bars.unwrap_or_default();
+            write_bars(message.name("bars"), &bars);
+            write_empty_bars(message.name("removed"), &bars);
             message.end();
         }
     }
@@ -83,7 +83,7 @@ pub fn tickers(MarketView { cache, book }: MarketView) -> Vec<u8> {
                 ticker.amount(name, level.price, listing.terms.tick_size);
             }
         }
-        ticker.statistics(&listing.statistics, listing.indication, &listing.terms);
+        ticker.statistics(&DaySummary::of(listing, book), listing.indication, &listing.terms);
         ticker.end();
     });
     text

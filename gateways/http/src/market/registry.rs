@@ -22,7 +22,7 @@ impl SubscriberRegistry {
     /// Adds a subscriber. If the request has an unknown symbol, returns that symbol as the error.
     pub fn join<'a>(&mut self, request: &'a SubscribeRequest, view: MarketView) -> Result<Subscription, &'a str> {
         let find = |symbol: &'a String| {
-            view.book.find(symbol.as_bytes()).map(|listing| view.cache.topic(listing)).ok_or(symbol.as_str())
+            view.book.find(symbol.as_bytes()).map(|listing| view.topic(listing)).ok_or(symbol.as_str())
         };
         let selection = match &request.subscribe {
             None => Selection::All,

@@ -4,7 +4,7 @@ use crate::json::{Object, write_trades};
 use crate::limits::{INITIAL_TRADES, SNAPSHOTS_CACHED};
 use crate::market::cache::MarketView;
 use crate::market::summary::InstrumentSummary;
-use crate::market::trades::{TradeWindow, Trades};
+use crate::market::trades::TradeWindow;
 use marketdata::message::Side;
 use marketdata::{Level, Listing, Terms, diff_levels};
 use std::collections::BTreeMap;
@@ -35,7 +35,21 @@ impl MessageWriter {
     }
 }
 
-/// The state of an instrument as last published to a conflation group.
+/// The reason why an instrument has lost a symbol.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Retirement {
+    Renamed(Terms),
+    Delisted,
+}
+
+impl Retirement {
+    fn of(listing: &Listing, view: MarketView) -> Option<Self> {
+        let latest = view.book.with_successors(listing.instrument).last().filter(|_| listing.is_retired)?;
+        Some(if latest.is_retired { Self::Delisted } else { Self::Renamed(latest.terms) })
+    }
+}
+
+/// The state of an instrument under one symbol, as last published to a conflation group.
 #[derive(Debug)]
 pub struct Topic {
     /// The instrument's id as of the last update.
@@ -43,6 +57,11 @@ pub struct Topic {
     terms: Terms,
     sides: [Vec<Level>; 2],
     summary: InstrumentSummary,
+    /// True if a lower listed id has the same symbol, which only old journals allow.
+    is_shadowed: bool,
+    retirement: Option<Retirement>,
+    /// The conflation group's round in which `retirement` was published.
+    pub retired_round: Option<u64>,
     feed: u64,
     /// Number of the last public message that this state covers.
     pub number: u64,
@@ -62,6 +81,9 @@ impl Topic {
             terms: listing.terms,
             sides: Default::default(),
             summary: InstrumentSummary::default(),
+            is_shadowed: false,
+            retirement: None,
+            retired_round: None,
             feed: 0,
             number: 0,
             rounds: [0; 2],
@@ -70,9 +92,17 @@ impl Topic {
         }
     }
 
-    /// Returns true if there are trades that have not been published.
-    pub fn has_new_trades(&self, view: MarketView) -> bool {
-        view.cache.trades(self.instrument).count_between(self.number, view.cache.number()) > 0
+    /// Returns true if the instrument has lost the topic's symbol.
+    pub fn is_retired(&self) -> bool {
+        self.retirement.is_some()
+    }
+
+    /// Returns true if a subscriber to all instruments gets this topic after `seen_round`. It gets the retirement, and
+    /// later busts unless they come under a new symbol or would pass for those of another instrument.
+    pub fn is_broadcast(&self, seen_round: u64, view: MarketView) -> bool {
+        let is_latest = || view.book.with_successors(self.instrument).nth(1).is_none();
+        self.retired_round.map_or(!self.is_shadowed, |round| (1..round).contains(&seen_round))
+            || (is_latest() && view.book.find(&self.terms.symbol).is_none())
     }
 
     /// Encodes the changes since the last update, or a snapshot if this is the first update or `force_snapshot` is set.
@@ -87,28 +117,27 @@ impl Topic {
     ) -> bool {
         let (cache, is_first) = (view.cache, self.rounds[0] == 0);
         self.feed = cache.feed();
-        let has_new_id = self.instrument != listing.instrument;
-        if has_new_id {
-            (self.instrument, self.terms, self.number) = (listing.instrument, listing.terms, 0);
-        }
+        let retirement = if cache.is_lost() { self.retirement } else { Retirement::of(listing, view) };
+        let is_other = |owner: &Listing| owner.instrument != listing.instrument;
+        let is_shadowed = !listing.is_retired && view.book.find(&listing.terms.symbol).is_some_and(is_other);
+        let was_shadowed = std::mem::replace(&mut self.is_shadowed, is_shadowed);
+        let is_relisted = was_shadowed || (self.instrument, self.retirement) != (listing.instrument, retirement);
+        (self.instrument, self.terms, self.retirement) = (listing.instrument, listing.terms, retirement);
         let previous_number = std::mem::replace(&mut self.number, cache.number());
-        let trades = cache.trades(listing.instrument);
-        let window = if is_first {
-            TradeWindow::all(INITIAL_TRADES)
-        } else {
-            TradeWindow::capped(trades.count_between(previous_number, self.number))
-        };
-        let summary = if cache.is_lost() { InstrumentSummary::default() } else { InstrumentSummary::of(listing) };
+        let count = cache.trades(listing.instrument).count_new(previous_number, self.number);
+        let window = if is_first { TradeWindow::all(count.min(INITIAL_TRADES)) } else { TradeWindow::capped(count) };
+        let summary =
+            if cache.is_lost() { InstrumentSummary::default() } else { InstrumentSummary::of(listing, view.book) };
         let mut current =
             SIDES.map(|(side, _)| view.book.levels(listing.instrument, side).take(depth).collect::<Vec<_>>());
-        if cache.is_lost() {
+        if cache.is_lost() || listing.is_retired {
             current.iter_mut().for_each(Vec::clear);
         }
         let previous = std::mem::replace(&mut self.summary, summary);
         let previous_levels = std::mem::replace(&mut self.sides, current);
-        if is_first || has_new_id || force_snapshot {
+        if is_first || is_relisted || force_snapshot {
             self.snapshots.clear();
-            self.latest = self.snapshot(window, trades, writer);
+            self.latest = self.snapshot(window, view, writer);
             return true;
         }
         let mut message = Object::new(&mut writer.text);
@@ -129,7 +158,7 @@ impl Topic {
                 has_updates = true;
             }
         }
-        write_recent_trades(&mut message, window, trades, self);
+        write_recent_trades(&mut message, window, view, self);
         message.end();
         if !has_updates {
             writer.text.clear();
@@ -141,7 +170,8 @@ impl Topic {
     }
 
     /// Returns a snapshot with the given recent trades. Subscribers with the same `window` share one encoding.
-    pub fn snapshot(&mut self, window: TradeWindow, trades: &Trades, writer: &mut MessageWriter) -> SharedFrame {
+    pub fn snapshot(&mut self, window: TradeWindow, view: MarketView, writer: &mut MessageWriter) -> SharedFrame {
+        let trades = view.cache.trades(self.instrument);
         let window = TradeWindow { included: window.included.min(trades.count_between(0, self.number)), ..window };
         if let Some(frame) = self.snapshots.get(&window) {
             return Rc::clone(frame);
@@ -150,12 +180,20 @@ impl Topic {
         message.instrument(&self.terms);
         message.number("number", self.number);
         message.feed(self.feed);
+        if let Some(first) = view.book.with_predecessors(self.instrument).last() {
+            message.number("first_id", first.instrument.into());
+        }
         message.flag("whole");
+        match &self.retirement {
+            Some(Retirement::Renamed(terms)) => message.symbol("renamed_to", terms),
+            Some(Retirement::Delisted) => message.flag("delisted"),
+            None => {}
+        }
         message.summary(&self.summary, None, &self.terms);
         for ((_, name), levels) in SIDES.into_iter().zip(&self.sides) {
             message.levels(name, levels.iter().map(|level| (level.price, level.quantity)), &self.terms);
         }
-        write_recent_trades(&mut message, window, trades, self);
+        write_recent_trades(&mut message, window, view, self);
         message.end();
         let frame = writer.finish_frame();
         if self.snapshots.len() < SNAPSHOTS_CACHED {
@@ -165,9 +203,10 @@ impl Topic {
     }
 }
 
-fn write_recent_trades(message: &mut Object, window: TradeWindow, trades: &Trades, topic: &Topic) {
+fn write_recent_trades(message: &mut Object, window: TradeWindow, view: MarketView, topic: &Topic) {
     if window.included > 0 {
-        write_trades(message.name("trades"), trades.last_until(window.included, topic.number), &topic.terms);
+        let trades = view.cache.trades(topic.instrument).last_until(window.included, topic.number);
+        write_trades(message.name("trades"), trades, view.book);
     }
     if window.skipped > 0 {
         message.number("trades_skipped", window.skipped as u64);

@@ -60,15 +60,33 @@ impl TradeWindow {
 
 /// The retained trades, ordered by public message number.
 #[derive(Clone, Debug, Default)]
-pub struct Trades(VecDeque<Trade>);
+pub struct Trades {
+    /// Each with the instrument id that it traded under.
+    trades: VecDeque<(u32, Trade)>,
+    /// The trades up to this number were published under an earlier symbol.
+    renamed_after: u64,
+}
 
 impl Trades {
     /// Adds a trade, dropping the oldest beyond `capacity`.
-    pub fn add(&mut self, trade: Trade, capacity: usize) {
-        self.0.push_back(trade);
-        while self.0.len() > capacity {
-            self.0.pop_front();
+    pub fn add(&mut self, instrument: u32, trade: Trade, capacity: usize) {
+        // An instrument's ids catch up with the stream one by one, so a trade may be older than the last.
+        let later = self.trades.iter().rev().take_while(|(_, other)| other.number > trade.number).count();
+        self.trades.insert(self.trades.len() - later, (instrument, trade));
+        while self.trades.len() > capacity {
+            self.trades.pop_front();
         }
+    }
+
+    /// Returns a copy for the instrument's next id.
+    pub fn inherit(&self, is_renamed: bool) -> Self {
+        let last = self.trades.back().filter(|_| is_renamed);
+        Self { trades: self.trades.clone(), renamed_after: last.map_or(self.renamed_after, |(_, trade)| trade.number) }
+    }
+
+    /// Like [`Trades::count_between`], without those that were published under an earlier symbol.
+    pub fn count_new(&self, after: u64, until: u64) -> usize {
+        self.count_between(after.max(self.renamed_after), until)
     }
 
     /// Counts the trades with a number above `after` and up to `until`.
@@ -77,13 +95,13 @@ impl Trades {
     }
 
     /// Returns the last `count` trades with a number up to `until`.
-    pub fn last_until(&self, count: usize, until: u64) -> impl Iterator<Item = &Trade> {
+    pub fn last_until(&self, count: usize, until: u64) -> impl Iterator<Item = &(u32, Trade)> {
         let end = self.count_up_to(until);
-        self.0.range(end.saturating_sub(count)..end)
+        self.trades.range(end.saturating_sub(count)..end)
     }
 
     /// Counts the trades up to a number.
     fn count_up_to(&self, number: u64) -> usize {
-        self.0.partition_point(|trade| trade.number <= number)
+        self.trades.partition_point(|(_, trade)| trade.number <= number)
     }
 }

@@ -179,6 +179,10 @@ impl Books {
         self.with(py, |feed| feed.receiver.book().find(symbol.as_bytes()).map(|listing| listing.instrument))
     }
 
+    fn current(&self, py: Python<'_>, instrument: u32) -> Option<u32> {
+        self.with(py, |feed| feed.receiver.book().with_successors(instrument).last().map(|listing| listing.instrument))
+    }
+
     fn instruments(&self, py: Python<'_>) -> Vec<u32> {
         self.with(py, |feed| feed.receiver.book().listings().iter().map(|listing| listing.instrument).collect())
     }

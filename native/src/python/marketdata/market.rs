@@ -80,9 +80,12 @@ impl Market {
     ) -> PyResult<(Self, ReplicaHandle)> {
         let snapshot = &*snapshot;
         detached(py, || {
-            let (builder, packets, replica) = marketdata::load(snapshot, feed)?;
-            let replica = ReplicaHandle::of(loaded_replica(replica, &cluster_id)?);
-            Ok((Self::of(builder, packets), replica))
+            let (mut builder, packets, replica) = marketdata::load(snapshot, feed)?;
+            let replica = loaded_replica(replica, &cluster_id)?;
+            builder.link_amendments(replica.engine()).map_err(|error| {
+                Error::new(Code::BadSnapshot, format!("the public books do not match the engine's ({error:?})"))
+            })?;
+            Ok((Self::of(builder, packets), ReplicaHandle::of(replica)))
         })
     }
 
