@@ -25,6 +25,13 @@ REFUSED = 1008
 """The close code after which a reconnect would not help."""
 
 
+def is_stale(quotes: set[int], update: dict[str, Any]) -> bool:
+    """True if a quote has traded or was cancelled, or a bust has changed the position."""
+    return any(execution["busted"] for execution in update["executions"]) or any(
+        order["id"] in quotes and order["left"] != order["quantity"] for order in update["orders"]
+    )
+
+
 class Bot:
     """Quotes one instrument."""
 
@@ -39,9 +46,6 @@ class Bot:
 
     def trade(self) -> None:
         """Quote until a connection fails."""
-        terms = next((each for each in self.get("/instruments") if each["symbol"] == self.symbol), None)
-        if terms is None:
-            sys.exit(f"the venue does not trade {self.symbol}")
         base = self.url.replace("http", "ws", 1)
         with (
             connect(f"{base}/trade?cancel_on_disconnect=0", additional_headers=self.headers) as orders,
@@ -49,22 +53,24 @@ class Bot:
         ):
             orders.recv(TIMEOUT_S)  # from now on, the orders are protected
             updates.recv(TIMEOUT_S)  # and no fill is missed
-            while quotes := self.quote(orders, Decimal(terms["tick_size"]), Decimal(terms["lot_size"])):
-                while not any(
-                    order["id"] in quotes and order["left"] != order["quantity"]
-                    for order in json.loads(updates.recv())["orders"]
-                ):
+            while quotes := self.quote(orders):
+                while not is_stale(quotes, json.loads(updates.recv())):
                     pass
 
-    def quote(self, orders: ClientConnection, tick: Decimal, lot: Decimal) -> set[int]:
+    def quote(self, orders: ClientConnection) -> set[int]:
         """Replace the quotes with one message, and return their order ids."""
-        held = {position["instrument"]: position for position in self.get("/positions")}.get(self.symbol, {})
+        terms = next((each for each in self.get("/instruments") if each["symbol"] == self.symbol), None)
+        if terms is None:
+            sys.exit(f"the venue does not trade {self.symbol}")
+        tick, lot = Decimal(terms["tick_size"]), Decimal(terms["lot_size"])  # an amendment changes them
+        positions = {each["instrument"]: each for each in self.get("/positions") if not each.get("delisted")}
+        held = positions.get(self.symbol, {})
         lots = int(Decimal(held.get("quantity", 0)) / lot)
-        print("position", lots * lot, "realized", held.get("realized_profit", 0), flush=True)
+        print("position", held.get("quantity", 0), "realized", held.get("realized_profit", 0), flush=True)
         requests: list[dict[str, Any]] = [{"id": "cancel", "op": "cancel_all", "instrument": self.symbol}]
         for side, sign in (("buy", 1), ("sell", -1)):
             if sign * lots + LOTS <= POSITION_MAX_LOTS:
-                price = self.price - (sign * HALF_SPREAD_TICKS + round(lots / LOTS)) * tick
+                price = (round(self.price / tick) - sign * HALF_SPREAD_TICKS - round(lots / LOTS)) * tick
                 order = {"instrument": self.symbol, "side": side, "quantity": str(LOTS * lot), "price": str(price)}
                 requests.append({"id": side, "op": "place", "order": {**order, "post_only": True}})
         orders.send(json.dumps(requests))

@@ -4,8 +4,8 @@ import asyncio
 from contextlib import suppress
 from itertools import count
 
-from seriatim import AsyncClient
-from seriatim.engine import ConfigureSession, EventsMissed, Filled, MassCancel, NewOrder, Rejected, SessionClosed, Side
+from seriatim import AsyncClient, engine
+from seriatim.engine import ConfigureSession, Filled, MassCancel, NewOrder, Side, TradeBusted
 from seriatim.marketdata import AsyncReceiver
 from seriatim.schemas import CancelOn
 
@@ -20,17 +20,18 @@ class MarketMaker:
     async def follow_trades(self) -> None:
         async for _ in self.feed:
             day = self.feed.statistics(INSTRUMENT)
-            if self.feed.is_current and day and day.last is not None and day.last != self.last_price:
-                self.last_price = day.last
+            if self.feed.is_current and day and (price := day.last or FIRST_PRICE) != self.last_price:
+                self.last_price = price
                 self.is_stale.set()
 
     async def follow_fills(self) -> None:
         async for event in self.client:
             match event:
-                case Filled(side=side, quantity=quantity):
-                    self.position += quantity if side == Side.BUY else -quantity
+                case Filled(side=side, quantity=quantity) | TradeBusted(side=side, quantity=quantity):
+                    bought = quantity if side == Side.BUY else -quantity
+                    self.position += bought if isinstance(event, Filled) else -bought
                     self.is_stale.set()
-                case Rejected() | EventsMissed() | SessionClosed():
+                case engine.Rejected() | engine.EventsMissed() | engine.SessionClosed():
                     print(event, flush=True)
 
     async def quote(self) -> None:

@@ -27,13 +27,12 @@ from seriatim.tools.admin.settings_tables import instrument_text, price
 from seriatim.tools.options.market_source import (
     IDLE_S,
     MarketView,
+    Selection,
     check_one_source,
     current_instruments,
-    is_named,
     market_source_options,
     market_view,
     past_books,
-    resolve_instruments,
 )
 from seriatim.tools.options.moments import at_option, journal_range
 from seriatim.tools.options.param_types import Integer
@@ -86,7 +85,7 @@ def command(
     if source["journal"] is not None and (once or at is not None):
         check_one_source(source["journal"], source["channel"], source["cluster"])
         books, moment = journal_books(source["journal"], source["key_file"], at)
-        instruments = resolve_instruments(books, instruments)
+        instruments = Selection(books, instruments).current(books)
         if as_json:
             print_books(books, instruments or current_instruments(books), depth, moment)
         else:
@@ -98,14 +97,15 @@ def command(
     with stop_signals() as stopped, market_view(stopped=stopped, **source) as market:
         if stopped.is_set():
             return
-        names, instruments = instruments, resolve_instruments(market.books, instruments)
+        selection = Selection(market.books, instruments)
+        instruments = selection.current(market.books)
         if as_json:
             print_books(market.books, instruments or current_instruments(market.books), depth)
             while not once and not stopped.is_set():
                 changed = np.unique(market.poll()["instrument"]).tolist()
                 print_books(
                     market.books,
-                    [instrument for instrument in changed if not names or is_named(market.books, instrument, names)],
+                    [instrument for instrument in changed if selection.includes(market.books, instrument)],
                     depth,
                 )
                 if not changed:
@@ -113,7 +113,7 @@ def command(
         elif once:
             console.print(render_books(market.books, instruments, depth))
         else:
-            follow(market, names, depth, stopped)
+            follow(market, selection, depth, stopped)
 
 
 def journal_books(journal: Path, key_file: Path | None, at: Moment | None) -> tuple[Books, PastMoment | None]:
@@ -141,11 +141,11 @@ def day_volume(books: Books, instrument: int, moment: PastMoment | None) -> tupl
     return stats.volume, stats.trades
 
 
-def follow(market: MarketView, names: tuple[int, ...], depth: int, stopped: Event) -> None:
+def follow(market: MarketView, selection: Selection, depth: int, stopped: Event) -> None:
     """Redraw the books until stopped."""
     with Live(console=console, auto_refresh=False) as live:
         while not stopped.is_set():
-            live.update(render_books(market.books, resolve_instruments(market.books, names), depth), refresh=True)
+            live.update(render_books(market.books, selection.current(market.books), depth), refresh=True)
             next_refresh = time.monotonic() + REFRESH_S
             while time.monotonic() < next_refresh and not stopped.is_set():
                 if not len(market.poll()):

@@ -8,21 +8,19 @@ from typing import Any
 import click
 import numpy as np
 
-from seriatim.dataset.identity import current_ids, holders_of, instruments_at_end
 from seriatim.dataset.times import Moment
-from seriatim.engine import InstrumentTable
 from seriatim.marketdata import UPDATE, Books, UpdateKind
+from seriatim.marketdata.journal_books import FEED, books_of
+from seriatim.marketdata.replica import MarketReplica
 from seriatim.schemas import Side
-from seriatim.tools.admin.instrument_names import BySymbol
 from seriatim.tools.admin.settings_tables import instrument_text, price
 from seriatim.tools.options.market_source import (
     IDLE_S,
+    Selection,
     check_one_source,
-    is_named,
     market_source_options,
     market_view,
     past_books,
-    resolve_instruments,
 )
 from seriatim.tools.options.moments import journal_range, range_options
 from seriatim.tools.options.param_types import Integer
@@ -76,27 +74,27 @@ def command(
     is_range = since is not None or until is not None
     if journal is None and (once or is_range):
         raise click.UsageError("--since and --until require JOURNAL." if is_range else "--once requires JOURNAL.")
-    printer = TradePrinter(
-        instruments, SHOWN_BY_DEFAULT if last is None and not (as_json or is_range) else last, as_json
-    )
-    if journal is not None and any(isinstance(name, BySymbol) for name in instruments):
+    check_one_source(journal, source["channel"], source["cluster"])
+    printer = TradePrinter(SHOWN_BY_DEFAULT if last is None and not (as_json or is_range) else last, as_json)
+    if journal is not None and (once or is_range or instruments):
         with journal_range(journal, source["key_file"], since, until) as past:
-            printer.resolve_symbols(instruments_at_end(past))
-    if journal is not None and (once or is_range):
-        check_one_source(journal, source["channel"], source["cluster"])
-        with journal_range(journal, source["key_file"], since, until) as past:
-            books = past_books(past, printer.on_past_updates)
-        printer.end_past(books)
-        return
+            if instruments:  # a symbol means the instrument that has it at the end
+                with MarketReplica.continuing(past.replica_at(past.last_seq), FEED) as end:
+                    printer.selection = Selection(books_of(end), instruments)
+            if once or is_range:
+                printer.end_past(past_books(past, printer.on_past_updates))
+                return
     with (
         stop_signals() as stopped,
         market_view(journal, on_updates=printer.on_past_updates, stopped=stopped, **source) as market,
     ):
+        if journal is None and instruments:
+            printer.selection = Selection(market.books, instruments)
         if not stopped.is_set():
             printer.end_past(market.books)
         while not stopped.is_set():
             updates = market.poll()
-            printer.print(market.books, printer.trades_of(market.books, updates))
+            printer.print(market.books, trades_of(market.books, updates, printer.selection))
             if not len(updates):
                 time.sleep(IDLE_S)
 
@@ -104,32 +102,16 @@ def command(
 class TradePrinter:
     """Prints the trades of the selected instruments. `last` limits the number of past trades; None prints all."""
 
-    def __init__(self, instruments: tuple[int, ...], last: int | None, as_json: bool) -> None:
-        self._instruments, self._last = instruments, last
+    def __init__(self, last: int | None, as_json: bool) -> None:
+        self.selection: Selection | None = None
+        self._last = last
         self._format = trade_json if as_json else trade_line
         self._header = [] if as_json else [HEADER]
         self._earlier = np.zeros(0, UPDATE)
-        self._is_selected: dict[int, bool] = {}
-
-    def resolve_symbols(self, table: InstrumentTable) -> None:
-        """Select all ids of each symbol's instrument, and none of another instrument that once had the symbol."""
-        symbols = [name.symbol for name in self._instruments if isinstance(name, BySymbol)]
-        ids = {name for name in self._instruments if not isinstance(name, BySymbol)}
-        holders = {each for symbol in symbols for each in holders_of(table, symbol)}
-        self._is_selected = {each: each in ids or current in holders for each, current in current_ids(table).items()}
-
-    def trades_of(self, books: Books, updates: np.ndarray) -> np.ndarray:
-        """Select the trades and voided trades of the instruments, or of all if none is named."""
-        trades = updates[np.isin(updates["kind"], (UpdateKind.TRADED, UpdateKind.TRADE_BROKEN))]
-        if not self._instruments:
-            return trades
-        traded = np.unique(trades["instrument"]).tolist()
-        selected = [each for each in traded if self._is_selected.get(each, is_named(books, each, self._instruments))]
-        return trades[np.isin(trades["instrument"], selected)]
 
     def on_past_updates(self, books: Books, updates: np.ndarray) -> None:
         """Print the trades in past updates, or keep the last ones for `end_past`."""
-        trades = self.trades_of(books, updates)
+        trades = trades_of(books, updates, self.selection)
         if self._last is not None:
             earlier = np.concatenate((self._earlier, trades))
             self._earlier = earlier[max(len(earlier) - self._last, 0) :]
@@ -137,8 +119,7 @@ class TradePrinter:
             self.print(books, trades)
 
     def end_past(self, books: Books) -> None:
-        """Print the trades that were kept. Raises ConfigError if an instrument is not listed by now."""
-        resolve_instruments(books, self._instruments)
+        """Print the trades that were kept."""
         self.print(books, self._earlier)
 
     def print(self, books: Books, trades: np.ndarray) -> None:
@@ -146,6 +127,17 @@ class TradePrinter:
         lines, self._header = [*self._header, *(self._format(books, trade) for trade in trades)], []
         if lines:
             print("\n".join(lines), flush=True)
+
+
+def trades_of(books: Books, updates: np.ndarray, selection: Selection | None) -> np.ndarray:
+    """Select the trades and voided trades of these instruments, or of all if none is named."""
+    trades = updates[np.isin(updates["kind"], (UpdateKind.TRADED, UpdateKind.TRADE_BROKEN))]
+    if selection is None:
+        return trades
+    traded = np.unique(trades["instrument"]).tolist()
+    return trades[
+        np.isin(trades["instrument"], [instrument for instrument in traded if selection.includes(books, instrument)])
+    ]
 
 
 def aggressor(trade: Any) -> str | None:

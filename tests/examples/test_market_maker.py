@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from seriatim.engine import NewOrder, Side
+from seriatim.engine import BustTrade, NewOrder, Side
 from seriatim.marketdata import Receiver
 from tests.marketdata.market_help import market
 from tests.waiting import TIMEOUT_S, wait_for
@@ -43,6 +43,10 @@ def test_it_quotes_requotes_and_leaves_no_order(tmp_path: Path, aeron_dir: str):
             venue.client.call(NewOrder(2, 1, Side.SELL, 1, 10_008))
             venue.client.call(NewOrder(3, 1, Side.BUY, 1, 10_008))
             wait_for_book([(10_004, 10)], [(10_014, 10)])
+            venue.client.call(BustTrade(1))  # the maker is flat again
+            wait_for_book([(10_003, 10)], [(10_013, 10)])
+            venue.client.call(BustTrade(2))  # and nothing has traded
+            wait_for_book([(9_995, 10)], [(10_005, 10)])
             maker.send_signal(signal.SIGINT)
             assert (maker.communicate(timeout=TIMEOUT_S)[0], maker.returncode) == ("", 0)
             wait_for_book([], [])

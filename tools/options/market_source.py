@@ -142,10 +142,27 @@ def resolve_instruments(books: Books, names: tuple[int, ...]) -> tuple[int, ...]
     return ids
 
 
-def is_named(books: Books, instrument: int, names: tuple[int, ...]) -> bool:
-    """True if the listed instrument is one of `names`."""
-    symbol = symbol_of(books, instrument)
-    return any(name.symbol == symbol if isinstance(name, BySymbol) else name == instrument for name in names)
+class Selection:
+    """The instruments that `names` mean in `books`. A symbol selects an instrument under all of its IDs, also after a
+    rename. Raises ConfigError for an instrument that is not listed.
+    """
+
+    def __init__(self, books: Books, names: tuple[int, ...]) -> None:
+        self._names = names
+        first_ids = {books.current(each): each for each in sorted(books.instruments, reverse=True)}
+        self._first_ids = [first_ids[books.current(each)] for each in resolve_instruments(books, names)]
+
+    def current(self, books: Books) -> tuple[int, ...]:
+        """The ID of each name in `books`, which may be from later."""
+        pairs = zip(self._names, self._first_ids, strict=True)
+        return tuple((books.current(first) or first) if isinstance(name, BySymbol) else name for name, first in pairs)
+
+    def includes(self, books: Books, instrument: int) -> bool:
+        """True if the ID is selected, or nothing is named. `books` may be from earlier or later."""
+        return not self._names or any(
+            books.current(first) == books.current(instrument) if isinstance(name, BySymbol) else name == instrument
+            for name, first in zip(self._names, self._first_ids, strict=True)
+        )
 
 
 def symbol_of(books: Books, instrument: int) -> str:

@@ -1,5 +1,6 @@
 // The user's orders, executions and positions, from the gateway's private stream.
 
+import { markBusted } from "./busts.js";
 import { multiply, rounded, subtract } from "./decimal.js";
 import { cells, requestRedraw, find, make, Rows, write } from "./dom.js";
 import { decimalPlaces, grouped, sideOf, timeOf } from "./format.js";
@@ -55,7 +56,9 @@ export class Account {
       if (order.status === "open") this.orders.set(order.id, order);
       else this.orders.delete(order.id);
     }
-    if (executions.length) this.executions = [...executions.toReversed(), ...this.executions].slice(0, EXECUTIONS_MAX);
+    if (executions.length) {
+      this.executions = markBusted([...executions.toReversed(), ...this.executions].slice(0, EXECUTIONS_MAX));
+    }
     if (executions.length || !this.hasSnapshot) this.loadPositions();
     this.hasSnapshot = true;
     this.isStale = false;
@@ -169,12 +172,13 @@ export class Holdings {
     );
   }
 
-  #fillPosition(row, { instrument, quantity, cost, average_price: average, realized_profit: realized, isLatest }) {
-    const last = isLatest && this.tickers.bySymbol.get(instrument)?.last;
+  #fillPosition(row, { instrument, quantity, cost, average_price: average, realized_profit: realized, delisted }) {
+    const last = !delisted && this.tickers.bySymbol.get(instrument)?.last;
     const unrealized = last && average && subtract(multiply(quantity, last), cost);
     const digits = Math.max(decimalPlaces(last || average || realized || ""), 2);
     const amounts = [average, unrealized, realized].map((value) => (value ? grouped(rounded(value, digits)) : "–"));
-    cells(row, [instrument, ""], ...[grouped(quantity), ...amounts].map((text) => [text, "numeric"]));
+    const name = delisted ? `${instrument} (delisted)` : instrument;
+    cells(row, [name, ""], ...[grouped(quantity), ...amounts].map((text) => [text, "numeric"]));
     [unrealized, realized].forEach((profit, index) => {
       row.cells[3 + index].className = `numeric ${profit > 0 ? "gain" : profit < 0 ? "loss" : ""}`;
     });
@@ -184,10 +188,7 @@ export class Holdings {
     const { executions, positions } = this.account;
     find("#restored").hidden = !this.account.wasRestored;
     this.executions.show(executions);
-    const latest = new Map(positions?.map(({ instrument }, index) => [instrument, index]));
-    this.positions.show(
-      positions?.map((each, index) => ({ ...each, index, isLatest: latest.get(each.instrument) === index })) ?? [],
-    );
+    this.positions.show(positions?.map((each, index) => ({ ...each, index })) ?? []);
     find("#executions .empty").hidden = executions.length > 0;
     find("#positions .empty").hidden = positions?.length > 0;
     write(find("#positions .empty"), positions ? "None" : "Unknown");

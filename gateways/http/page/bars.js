@@ -1,5 +1,6 @@
 // OHLC bars: the gateway's history, extended with live trades.
 
+import { decimalPlaces } from "./format.js";
 import { pause } from "./gateway.js";
 
 const BARS_MAX = 1_000;
@@ -12,6 +13,7 @@ export class Bars {
     Object.assign(this, { gateway, interval, redraw });
     this.path = `instruments/${encodeURIComponent(symbol)}/bars?interval=${interval}`;
     this.all = [];
+    this.digits = 0; // decimal places of the loaded prices, which may predate an amendment
     this.isLoaded = false;
     this.number = 0; // number of the last trade in the loaded bars
     this.duringLoad = null;
@@ -69,6 +71,8 @@ export class Bars {
       close: Number(close),
       volume: Number(volume),
     }));
+    const prices = response.bars.flatMap(({ open, high, low, close }) => [open, high, low, close]);
+    this.digits = Math.max(this.digits, ...prices.map(decimalPlaces));
     const firstTime = Math.min(bars[0]?.time ?? Infinity, ...response.removed.map((time) => Date.parse(time) / 1000));
     const firstReplaced = this.all.findIndex(({ time }) => time >= firstTime);
     this.all.splice(firstReplaced < 0 ? this.all.length : firstReplaced, Infinity, ...bars);

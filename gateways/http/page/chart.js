@@ -71,6 +71,7 @@ export class Chart {
     const { all, interval, isLoaded } = this.bars;
     if (!isLoaded) return;
     find("#chart .empty").hidden = all.length > 0;
+    if (!all.length) write(find("#bar"), "");
     if (!canvas.begin() || !all.length) return;
     const count = Math.floor((canvas.width - GUTTER) / BAR_WIDTH);
     const bars = withoutGaps(all, interval, count);
@@ -82,7 +83,7 @@ export class Chart {
     const yOf = (price) => priceHeight - ((price - low + margin) / (high - low + 2 * margin)) * priceHeight;
     const right = canvas.width - GUTTER;
     const xOf = (index) => right - (bars.length - index) * BAR_WIDTH;
-    const digits = decimalPlaces(this.market.instrument.tick_size);
+    const digits = Math.max(decimalPlaces(this.market.instrument.tick_size), this.bars.digits);
     const lastY = yOf(bars.at(-1).close);
     for (const price of axisTicks(low - margin, high + margin, Math.max(priceHeight / 44, 5))) {
       const y = yOf(price);

@@ -1,5 +1,6 @@
 // The view of closed orders and past executions, newest first.
 
+import { markBusted } from "./busts.js";
 import { cells, find, make, write } from "./dom.js";
 import { grouped, humanized, sentence, sideOf } from "./format.js";
 
@@ -44,6 +45,7 @@ function midnight(date, days) {
 export class History {
   #query = null;
   #kind = "orders";
+  #bustedIds = new Set();
 
   constructor(gateway) {
     this.gateway = gateway;
@@ -70,6 +72,7 @@ export class History {
     const heading = ([title, classes]) => Object.assign(make("th", classes, title), { scope: "col" });
     find("#history thead tr").replaceChildren(...COLUMNS[this.#kind].map(heading));
     this.body.replaceChildren();
+    this.#bustedIds.clear();
     this.#load();
   }
 
@@ -82,7 +85,7 @@ export class History {
       this.#showState(sentence(page.problem.message), query.has("page"), "problem");
       return;
     }
-    for (const entry of page[this.#kind]) {
+    for (const entry of markBusted(page[this.#kind], this.#bustedIds)) {
       const row = this.body.insertRow();
       row.className = entry.busted ? "busted" : entry.side;
       cells(row, ...COLUMNS[this.#kind].map(([, classes, text]) => [text(entry), classes]));

@@ -5,10 +5,11 @@ import { Book } from "./book.js";
 import { Changes } from "./changes.js";
 import { Chart } from "./chart.js";
 import { Controls } from "./controls.js";
-import { find, ignoreRepeats, make, requestRedraw, write } from "./dom.js";
+import { find, ignoreRepeats, requestRedraw, write } from "./dom.js";
 import { sentence } from "./format.js";
 import { Gateway, pause } from "./gateway.js";
 import { History } from "./history.js";
+import { InstrumentSelector, instruments } from "./instruments.js";
 import { Market } from "./market.js";
 import { Markets, Tickers } from "./markets.js";
 import { Ticket } from "./ticket.js";
@@ -16,9 +17,7 @@ import { Headline, Trades } from "./trades.js";
 import { OperatorView } from "./operator.js";
 
 const STORED_KEY = "key";
-const STORED_SYMBOL = "instrument";
 const POLL_MS = 2_000;
-const INSTRUMENTS_POLL_MS = 10_000;
 const TIMEOUT_MS = 5_000;
 const VIEWS = ["trading", "history", "venue"];
 
@@ -36,37 +35,6 @@ async function pollStatus() {
   }
 }
 
-/** Returns the instruments, waiting until the venue is reachable and lists at least one. */
-async function instruments(gateway) {
-  for (;;) {
-    const listed = await gateway.get("instruments").catch(() => []);
-    if (listed.length) return listed;
-    await pause(POLL_MS);
-  }
-}
-
-/** Fills the selector. If the selected instrument is gone or has new terms, the panels start over. */
-function setOptions(selector, listed) {
-  const previous = JSON.stringify(selector.selectedOptions[0]?.instrument);
-  const option = (instrument) =>
-    Object.assign(make("option", "", instrument.symbol), { instrument, value: instrument.symbol });
-  selector.replaceChildren(...listed.map(option));
-  find("#symbols").replaceChildren(...listed.map(option));
-  const selected = listed.find(({ symbol }) => symbol === sessionStorage.getItem(STORED_SYMBOL)) ?? listed[0];
-  selector.value = selected.symbol;
-  if (JSON.stringify(selected) !== previous) selector.onchange();
-}
-
-/** Calls `onChange` with the instruments now, and whenever they have changed. */
-async function pollInstruments(gateway, listed, onChange) {
-  let known = "";
-  for (let current = listed; ; current = await instruments(gateway)) {
-    if (JSON.stringify(current) !== known) onChange(current);
-    known = JSON.stringify(current);
-    await pause(INSTRUMENTS_POLL_MS);
-  }
-}
-
 /** Creates and connects the trading panels. */
 function createPanels(gateway, tickers, listed) {
   const market = new Market(gateway);
@@ -80,23 +48,25 @@ function createPanels(gateway, tickers, listed) {
   const selector = find("#instrument");
   const markets = new Markets(tickers, selector);
   tickers.views.push(markets, holdings);
-  selector.onchange = () => {
-    sessionStorage.setItem(STORED_SYMBOL, selector.value);
-    market.follow(selector.selectedOptions[0].instrument);
-    chart.clear();
-    book.clear();
-    ticket.clear();
-    requestRedraw(markets);
-  };
-  pollInstruments(gateway, listed, (current) => {
-    const symbol = selector.value;
-    setOptions(selector, current);
-    if (symbol && symbol !== selector.value) {
-      ticket.warn(`${symbol} was renamed or delisted. This order is for ${selector.value}.`);
-    }
-    account.loadPositions();
-    requestRedraw(markets);
+  const selection = new InstrumentSelector(gateway, selector, {
+    onSelect: (instrument) => {
+      market.follow(instrument);
+      chart.clear();
+      book.clear();
+      ticket.clear();
+      requestRedraw(markets);
+    },
+    onRefresh: () => {
+      account.loadPositions();
+      requestRedraw(markets);
+    },
+    warn: (text) => ticket.warn(text),
   });
+  market.onRetired = (symbol, renamedTo) => {
+    ticket.clear(); // the symbol may already mean another instrument
+    selection.retire(symbol, renamedTo);
+  };
+  selection.poll(listed);
   new History(gateway);
 }
 

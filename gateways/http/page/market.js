@@ -1,5 +1,6 @@
 // The book, trades and statistics of one instrument, from the conflated market data stream.
 
+import { markBusted } from "./busts.js";
 import { requestRedraw } from "./dom.js";
 import { pause, Stream } from "./gateway.js";
 
@@ -36,7 +37,7 @@ export class Market {
     this.views = [];
     this.stream = null;
     this.isPublished = false;
-    this.feed = null;
+    this.onRetired = () => {}; // called with the symbol, and with the new one after a rename
     this.#clear("");
   }
 
@@ -76,6 +77,7 @@ export class Market {
 
   #clear(instrument) {
     this.instrument = instrument;
+    this.source = null;
     this.bids = new Side(-1);
     this.asks = new Side(1);
     this.trades = [];
@@ -85,7 +87,7 @@ export class Market {
 
   #onMessage(message) {
     if (message.instrument !== this.instrument.symbol) return;
-    if (message.feed) this.#setFeed(message.feed);
+    if (message.feed) this.#setSource(message);
     // `whole` marks a snapshot of the book.
     if (message.whole) {
       this.bids = new Side(-1);
@@ -97,22 +99,25 @@ export class Market {
     this.statistics = message.statistics ?? this.statistics;
     this.phase = message.phase ?? this.phase;
     this.#redraw();
+    if (message.renamed_to || message.delisted) this.onRetired(message.instrument, message.renamed_to);
   }
 
-  /** Starts over if the feed id has changed: the venue was restored, which may have undone trades. */
-  #setFeed(feed) {
-    if (this.feed && this.feed !== feed) {
+  /** Starts over if the venue was restored, which may have undone trades, or another instrument has the symbol. */
+  #setSource({ instrument: symbol, feed, first_id: id }) {
+    const previous = this.source;
+    if (previous && (previous.feed !== feed || previous.id !== id)) {
       this.#clear(this.instrument);
       for (const view of this.views) view.restart?.();
+      if (previous.id !== id) this.onRetired(symbol);
     }
-    this.feed = feed;
+    this.source = { feed, id };
   }
 
   /** Adds a message's trades, except those that are repeated after a reconnect. */
   #addTrades({ trades = [], trades_skipped: skipped = 0, whole = false }) {
     const last = this.trades[0]?.number ?? 0;
     const fresh = trades.filter(({ number }) => number > last);
-    this.trades = [...fresh.toReversed(), ...this.trades].slice(0, TRADES_MAX);
+    this.trades = markBusted([...fresh.toReversed(), ...this.trades].slice(0, TRADES_MAX));
     const valid = fresh.filter(({ busted }) => !busted);
     for (const view of this.views) view.trade?.(valid, skipped, whole || valid.length < fresh.length);
   }

@@ -238,7 +238,7 @@ def test_the_page_shows_markets_profit_and_history(browser: Browser, venue: Mark
     await_text(browser, "#history", "<b>mine</b>")
 
 
-def test_the_page_reports_that_its_instrument_was_renamed_or_delisted(browser: Browser, venue: MarketVenue):
+def test_the_page_follows_its_instrument_through_a_rename_a_bust_and_a_delisting(browser: Browser, venue: MarketVenue):
     def select_and_quote(symbol: str, price: str) -> None:
         venue.wait_until_published()  # the stream refuses a symbol that it does not have yet
         await_text(browser, "#phase", "continuous")  # the panels move when the phase notice disappears
@@ -250,13 +250,30 @@ def test_the_page_reports_that_its_instrument_was_renamed_or_delisted(browser: B
     resize(browser, *SCREENS["desktop"])  # stacked panels move while the orders and positions load
     log_in(browser, venue.web.port, KEYS["alice"])
     select_and_quote("PINE", "7.01")
+    venue.web.order("buy", 2, "9.00", instrument="PINE", who="bob")
+    venue.web.order("sell", 1, "9.00", instrument="PINE")
+    venue.web.order("sell", 2, "7.01", instrument="PINE")
     with venue.deployment.node.client() as operator:
-        administer(operator, AmendInstrument(20, Instrument(21, "PINES", Decimal("0.01"), Decimal(1))))
-        await_text(browser, "#entry", "PINE was renamed or delisted. This order is for OAK.")
+        administer(operator, AmendInstrument(20, Instrument(21, "PINES", Decimal("0.02"), Decimal(1))))
+        await_text(browser, "#entry", "PINE was renamed to PINES.")
+        await_text(browser, "#statistics", "High 9.00 Low 7.01 Volume 3")
+        await_text(browser, "#bar", "C 7.01")
+        administer(operator, BustTrade(venue.query("PINES/trades").body[-1]["trade_id"]))
+        await_text(browser, "#statistics", "High 9.00 Low 9.00 Volume 2")
+        await_text(browser, "#bar", "C 9.00")
+        await_text(browser, "#positions", "PINES −2 9.00 0.00 0.00")
+        for panel in "#trades", "#executions":
+            struck = f"[...document.querySelectorAll('{panel} .busted')]"
+            browser.until(f"{struck}.filter((row) => row.innerText.includes('7.01')).length === 2")
         select_and_quote("PINES", "7.02")
         administer(operator, DelistInstrument(21))
+        administer(operator, Instrument(22, "PINES", Decimal("0.02"), Decimal(1)))
     await_text(browser, "#entry", "PINES was renamed or delisted.")
     assert "7.02" not in browser.run("document.querySelector('#book').innerText")
+    select_and_quote("PINES", "3.00")
+    await_text(browser, "#statistics", "Volume 0")
+    await_text(browser, "#positions", "PINES (delisted) −2 9.00 – 0.00")
+    assert browser.run("document.querySelector('#trades tbody').rows.length") == 0
 
 
 def test_the_operator_halts_resumes_disables_and_enables(browser: Browser, venue: MarketVenue):
