@@ -47,7 +47,7 @@ impl Orders {
     pub fn last_mass_cancel(&self, firm: Firm, id: &[u8]) -> Option<(i64, bool)> {
         let key = firm_id(firm, id);
         let alias = self.requests.iter().rev().find(|alias| (alias.key, alias.order_id) == (key, 0))?;
-        Some((alias.origin, alias.seq < self.reset_seq))
+        Some((alias.origin, self.reset_seq > alias.seq))
     }
 
     /// Returns the time up to which executed requests may have been forgotten; None if all are known.
