@@ -8,7 +8,7 @@ from typing import Self
 import numpy as np
 
 from seriatim._core.ledger import Ledger
-from seriatim.client._named_sessions import FIX_SESSION
+from seriatim.client._named_sessions import FIX_SESSION, GATEWAY_SESSION
 from seriatim.journal import JournalError, JournalReader
 from seriatim.journal.storage.claims import WarningLogger
 from seriatim.recorder.event_log import EventLog
@@ -77,8 +77,13 @@ class LedgerReplica(RecordingReplica):
 
     def fix_sessions(self, user: str, *, is_gateway: bool) -> np.ndarray:
         """The FIX sessions that the user may log on to, as a FIX_SESSION array."""
+        rows = self.gateway_sessions(user, is_gateway=is_gateway)
+        return rows[rows["name"].astype("S3") == b"FIX"][list(FIX_SESSION.names or ())].astype(FIX_SESSION)
+
+    def gateway_sessions(self, user: str, *, is_gateway: bool) -> np.ndarray:
+        """The FIX and HTTP sessions that the user may log on to, as a GATEWAY_SESSION array."""
         assert self.ledger is not None, "a recorder rebuilds a missing ledger before it serves"
-        return np.frombuffer(self.ledger.fix_sessions(self._native, native_name(user), is_gateway), FIX_SESSION)
+        return np.frombuffer(self.ledger.fix_sessions(self._native, native_name(user), is_gateway), GATEWAY_SESSION)
 
     def encode_ledger(self) -> bytes:
         """All sessions' orders and positions, as the event log stores them."""

@@ -105,6 +105,7 @@ def settings_files(directory: Path, venue: VenueFile, users_file: Path | None, a
 
     def generate(purpose: str, name: str, table: Mapping[str, Any], read: Callable[[Path], Any]) -> None:
         path, text = directory / f".venue.{purpose}.toml", HEADER + tomli_w.dumps(table)
+        text += _supersession(directory, venue.embedded.get(name, {})) if purpose == "http" else ""
         files.paths[purpose], files.generated[purpose], candidate = path, text, _write_candidate(path, text)
         try:
             files.configs[purpose] = read(candidate)
@@ -172,9 +173,21 @@ def _gateway_table(directory: Path, name: str, given: Mapping[str, Any]) -> dict
     if isinstance(own := table.get("venue", {}), dict):
         table["venue"] = connection | own
     keys, secret = table.get("key", {}), read_secret(directory)
-    if name == "http" and secret and isinstance(keys, dict) and hash_of(secret) not in str(keys).lower():
+    if name == "http" and secret and isinstance(keys, dict) and not _supersession(directory, given):
         table["key"] = _first_key(secret) | keys
     return table
+
+
+def _supersession(directory: Path, given: Mapping[str, Any]) -> str:
+    """Return a comment for the generated file if a table has ever had the first API key's name or hash; otherwise "".
+    It keeps that key from returning, with all scopes, when the table is rotated, renamed or removed.
+    """
+    keys, secret, generated = given.get("key", {}), read_secret(directory), directory / ".venue.http.toml"
+    if not secret or not isinstance(keys, dict):
+        return ""
+    comment = f"# The key in {KEY_FILE} is valid only if a table lists it: {hash_of(secret)}\n"
+    was_listed = generated.exists() and comment in generated.read_text("utf-8")
+    return comment if was_listed or "first" in keys or hash_of(secret) in str(keys).lower() else ""
 
 
 def _read_gateway(name: str, path: Path, aeron_dir: str) -> Any:

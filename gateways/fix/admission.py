@@ -82,6 +82,7 @@ class AdmittedClient:
     name: str
     logon: Logon
     user: str
+    """The user that the settings name. The session may be a former user's."""
     is_drop_copy: bool
     day: datetime | None
     """Start of the trading day in which it was admitted; None without [hours]."""

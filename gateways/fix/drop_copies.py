@@ -5,8 +5,10 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import NamedTuple
 
 from seriatim._core.fix import Gateway
+from seriatim.client._named_sessions import GatewaySession
 from seriatim.errors import SeriatimError
-from seriatim.gateways.fix.session_list import FixSession, SessionListQuery, parse_session_name
+from seriatim.gateways.fix.session_list import SessionListQuery, parse_session_name
+from seriatim.gateways.fix.session_owners import SessionOwners
 from seriatim.gateways.fix.settings import FixConfig
 
 POLL_INTERVAL_S = 0.04
@@ -25,13 +27,14 @@ class Source(NamedTuple):
     last_event: int
 
 
-def sources_of(comp_id: str, sessions: Iterable[FixSession], config: FixConfig) -> Iterator[Source]:
-    """Yield the sources of a drop copy client. The owner must match too: any user can give a session any name."""
+def sources_of(
+    comp_id: str, sessions: Iterable[GatewaySession], config: FixConfig, owners: SessionOwners
+) -> Iterator[Source]:
+    """Yield the sources of a drop copy client, including the sessions of removed clients and of former users."""
     watched = {source for party in config.counterparties if party.comp_id == comp_id for source in party.drop_copy_of}
-    owners = {party.comp_id: config.owner_of(party) for party in config.counterparties if party.comp_id in watched}
     for session in sessions:
         logon = parse_session_name(session.name, config.comp_id)
-        if logon is not None and owners.get(logon.comp_id) == session.owner:
+        if logon is not None and logon.comp_id in watched and owners.is_authentic(session, logon.comp_id):
             ids = ((tag, logon.fields.get(sender_tag)) for tag, sender_tag in ON_BEHALF_OF.items())
             route = [(tag, value.encode("latin-1", "replace")) for tag, value in ids if value]
             yield Source(session.session, session.name, logon.version, route, session.last_event)
@@ -40,12 +43,12 @@ def sources_of(comp_id: str, sessions: Iterable[FixSession], config: FixConfig) 
 class DropCopies:
     """Polls a recorder while a drop copy session is connected."""
 
-    def __init__(self, gateway: Gateway, new_query: Callable[[], SessionListQuery]) -> None:
-        self._gateway, self._new_query = gateway, new_query
+    def __init__(self, gateway: Gateway, new_query: Callable[[], SessionListQuery], owners: SessionOwners) -> None:
+        self._gateway, self._new_query, self._owners = gateway, new_query, owners
         self._comp_ids: dict[int, str] = {}
         self._query: SessionListQuery | None = None
         self._next_query_at = 0.0
-        self._delivered: tuple[list[FixSession], FixConfig] | None = None
+        self._delivered: tuple[list[GatewaySession], FixConfig] | None = None
 
     @property
     def is_pending(self) -> bool:
@@ -87,10 +90,11 @@ class DropCopies:
         if sessions and self._delivered != (sessions, config):
             self._deliver(sessions, config)
 
-    def _deliver(self, sessions: list[FixSession], config: FixConfig) -> None:
+    def _deliver(self, sessions: list[GatewaySession], config: FixConfig) -> None:
         self._delivered = sessions, config
         for client, comp_id in self._comp_ids.items():
-            self._gateway.deliver_sources(client, list(sources_of(comp_id, sessions, config)), sessions[-1].session)
+            sources = list(sources_of(comp_id, sessions, config, self._owners))
+            self._gateway.deliver_sources(client, sources, sessions[-1].session)
 
     def close(self) -> None:
         """Drop the query in progress."""

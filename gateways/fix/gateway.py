@@ -35,8 +35,9 @@ from seriatim.gateways.fix.metrics import GatewayMetrics
 from seriatim.gateways.fix.native_gateway import Admission, create_gateway, read_dictionaries
 from seriatim.gateways.fix.operations import Operations
 from seriatim.gateways.fix.session_list import SessionListQuery
+from seriatim.gateways.fix.session_owners import SessionOwners
 from seriatim.gateways.fix.session_queries import SessionQueries
-from seriatim.gateways.fix.settings import RELOADABLE, FixConfig
+from seriatim.gateways.fix.settings import RELOADABLE, FixConfig, check_new_drop_copies, unlisted_sources
 from seriatim.gateways.fix.status import CONNECTED, DISCONNECTED, LOGGED_ON, REFUSED, Entry, Status, now
 from seriatim.gateways.market_feed import MarketFeed
 from seriatim.gateways.retirement_watch import RetirementWatch
@@ -84,7 +85,9 @@ class FixGateway:
         self._clients: dict[int, AdmittedClient] = {}
         self._subscribers: set[int] = set()
         self._recorder_pool = RecorderConnectionPool()
+        self._owners = SessionOwners(config, self._query_sessions, has_custom_admit=admit is not None)
         self._pending_logons: dict[int, tuple[float, Logon]] = {}
+        """The logons that are not admitted yet, each with the time at which its wait began."""
         self.has_started = False
         """True once it has reached the venue."""
         self._outage_timeout_s = outage_timeout(config.outage_timeout_s, config.venue) or math.inf
@@ -113,7 +116,9 @@ class FixGateway:
                 self._recorder_config, self._recorder_pool, self._gateway.deliver_instruments
             )
             self._queries = SessionQueries(self._recorder_config, self._recorder_pool, self._gateway)
-            self._drop_copies = DropCopies(self._gateway, self._query_sessions)
+            self._drop_copies = DropCopies(self._gateway, self._query_sessions, self._owners)
+            for name in sorted(unlisted_sources(self.config)):
+                log.warning("drop-copy-of names a client that is not listed; check the spelling", client=name)
             self.operations = Operations(
                 self._gateway, self._clients, lambda: self.config, self._query_sessions, self.run
             )
@@ -168,6 +173,7 @@ class FixGateway:
         check_gateway_reload(self.config, config, RELOADABLE)
         if self.config.counterparties and not config.counterparties and self._custom_admit is None:
             raise ConfigError("without any [client.NAME], anyone could log on; keep one, with disabled = true")
+        check_new_drop_copies(self.config, config)
         dictionaries = self._add_dictionaries(read_dictionaries(config))
         if config.tls is not None:
             self._gateway.replace_tls(tls_pems(config.tls))
@@ -179,21 +185,26 @@ class FixGateway:
             self._update_routes()
             self._lookup.set_config(self._recorder_config)
             self._queries.set_config(self._recorder_config)
+            self._owners.close()
+        self._owners.configure(config)
         for client, admitted in self._clients.items():
-            if reason := self._revocation(admitted):
-                self._gateway.refuse(client, f"revoked by a reload: {reason}")
+            self._readmit(client, admitted)
 
-    def _revocation(self, admitted: AdmittedClient) -> str:
-        """Return the reason for which the current settings revoke a client's admission, or "" if they do not."""
+    def _readmit(self, client: int, admitted: AdmittedClient) -> None:
+        """End a connection unless the current settings admit it as before."""
         try:
-            rights = self._admit(admitted.logon), self._is_drop_copy(admitted.logon)
+            has_new_user = self._admit(admitted.logon) != admitted.user
+            if self._is_drop_copy(admitted.logon) != admitted.is_drop_copy or (has_new_user and self._custom_admit):
+                raise NotAdmitted("its user or its kind of session has changed")
         except NotAdmitted as error:
-            return str(error) or "not admitted"
-        return "" if rights == (admitted.user, admitted.is_drop_copy) else "its user or its kind of session has changed"
+            self._gateway.refuse(client, f"revoked by a reload: {str(error) or 'not admitted'}")
+            return
+        if has_new_user:  # the Logout exchange confirms its reports, which would otherwise defer the change
+            self._gateway.log_out(client, "The session's settings have changed")
 
     def _is_drop_copy(self, logon: Logon) -> bool:
         counterparty = self._counterparties.get(logon.comp_id)
-        return counterparty is not None and bool(counterparty.drop_copy_of) and not logon.wants_market_data
+        return counterparty is not None and not counterparty.may_trade and not logon.wants_market_data
 
     def _run_orders(self) -> None:
         try:
@@ -217,6 +228,7 @@ class FixGateway:
                     self._handle(request)
         self._queries.close()
         self._drop_copies.close()
+        self._owners.close()
         self._lookup.close()
         self._recorder_pool.close()
 
@@ -235,6 +247,7 @@ class FixGateway:
             self._lookup.poll()
             self._drop_copies.poll(self.config)
             self._queries.poll()
+            self._owners.poll()
             self._admit_pending()
             self._check_outage()
             self._add_members()
@@ -249,7 +262,7 @@ class FixGateway:
     def _handle(self, request: Request) -> None:
         match request:
             case Request.Admit(client, logon, address):
-                self._pending_logons[client] = time.monotonic() + RECONNECT_WAIT_S, Logon.read(logon, address)
+                self._pending_logons[client] = time.monotonic(), Logon.read(logon, address)
             case Request.AdmitSubscriber(client, logon, address):
                 self._admit_subscriber(client, Logon.read(logon, address, wants_market_data=True))
             case Request.Events() | Request.Checkpoint():
@@ -297,8 +310,9 @@ class FixGateway:
         self._gateway.serve(connection)
         self._lookup.resume()
         self._lost_at, self._is_refusing = None, False
-        deadline = time.monotonic() + RECONNECT_WAIT_S
-        self._pending_logons = {client: (deadline, logon) for client, (_, logon) in self._pending_logons.items()}
+        self._pending_logons = {
+            client: (time.monotonic(), logon) for client, (_, logon) in self._pending_logons.items()
+        }
         event = "venue connection restored" if self.has_started else "gateway started"
         log.info(event, ports=self.ports, market_ports=self.market_ports, venue=channel)
         self._status.venue, self.has_started = CONNECTED, True
@@ -322,10 +336,12 @@ class FixGateway:
         if not self._pending_logons:
             return
         connected = {admitted.name: client for client, admitted in self._clients.items()}
-        for client, (deadline, logon) in list(self._pending_logons.items()):
+        for client, (since, logon) in list(self._pending_logons.items()):
             if logon.name == self.operations.renumbering:
                 continue
-            is_duplicate = logon.name in connected
+            if not (self._is_refusing or self._owners.can_choose(logon, since)):
+                continue
+            is_duplicate, deadline = logon.name in connected, since + RECONNECT_WAIT_S
             if not is_duplicate or self._is_refusing or (self._lost_at is None and time.monotonic() >= deadline):
                 del self._pending_logons[client]
                 self._admit_trader(client, logon, 0 if is_duplicate else TAKEOVER_WAIT_NS)
@@ -352,15 +368,17 @@ class FixGateway:
                 raise NotAdmitted("the venue is closed: see [hours]")
             if self._is_refusing and not logon.wants_market_data:
                 raise NotAdmitted(OUTAGE)
-            user = self._admit(logon)
+            listed = self._owners.with_listed_version(logon)
+            user = self._admit(listed)
             check_user(self.config.venue, user, f"client {logon.comp_id!r}")
-            claim = claim_of(logon, user)
+            owner = self._owners.choose_user(logon, user)
+            claim = replace(claim_of(logon, owner), client_tag=self._owners.tag(logon.name, owner))
         except (NotAdmitted, ConfigError) as error:
             log.warning("a logon was refused", client=name, address=logon.address, why=str(error))
             self._status.record(name, Entry(REFUSED, now(), logon.address, why=str(error)))
             self._gateway.refuse(client, str(error))
             return None
-        self._clients[client] = AdmittedClient(name, logon, user, self._is_drop_copy(logon), day)
+        self._clients[client] = AdmittedClient(name, listed, user, self._is_drop_copy(logon), day)
         return claim
 
     def _admission(self, client: int, comp_id: str, takeover_wait_ns: int = 0) -> Admission:

@@ -7,9 +7,10 @@ from typing import Any
 
 from seriatim._common.log import Log
 from seriatim._core.fix import Gateway
+from seriatim.client._named_sessions import GatewaySession
 from seriatim.errors import ConfigError, NoAnswer, SeriatimError
 from seriatim.gateways.fix.admission import AdmittedClient, Logon, claim_of
-from seriatim.gateways.fix.session_list import FixSession, SessionListQuery, parse_session_name
+from seriatim.gateways.fix.session_list import SessionListQuery, parse_session_name
 from seriatim.gateways.fix.settings import SEQUENCE_NUMBER_MAX, FixConfig
 
 log = Log("seriatim.fix")
@@ -49,7 +50,7 @@ class Operations:
 
     def sessions(self, after: int = 0) -> list[dict[str, Any]]:
         """Describe the next page of sessions, whose ids are above `after`."""
-        drop_copies = {party.comp_id for party in self._config().counterparties if party.drop_copy_of}
+        drop_copies = {party.comp_id for party in self._config().counterparties if not party.may_trade}
         addresses = {client.name: client.logon.address for client in self._clients.values()}
         page = [(session, logon) for session, logon in self._list() if session.session > after][:PAGE_SESSIONS]
         return [
@@ -89,7 +90,7 @@ class Operations:
         if not found:
             raise ConfigError(f"session {session} is not a FIX session of this gateway")
         (owner, logon), config = found[0], self._config()
-        has_user = any(party.comp_id == logon.comp_id and party.user for party in config.counterparties)
+        has_user = any((party.comp_id, party.user) == (logon.comp_id, owner) for party in config.counterparties)
         self.renumbering = logon.name
         try:
             self.disconnect(logon.name, "The operator is setting the sequence numbers")
@@ -106,8 +107,8 @@ class Operations:
         """Record the result from the order entry loop."""
         self.renumbering, self._error = None, error
 
-    def _list(self) -> list[tuple[FixSession, Logon]]:
-        sessions: list[FixSession] = []
+    def _list(self) -> list[tuple[GatewaySession, Logon]]:
+        sessions: list[GatewaySession] = []
         deadline = time.monotonic() + LIST_TIMEOUT_S
 
         def has_arrived() -> bool:

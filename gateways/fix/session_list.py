@@ -2,32 +2,25 @@
 
 import re
 from functools import lru_cache
-from typing import NamedTuple
 
 import numpy as np
 
 from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim._transport.recorder_query import FINAL_REASONS, RecorderQuery
-from seriatim.client._named_sessions import FIX_SESSION
+from seriatim.client._named_sessions import (
+    FIX_SESSION,
+    GATEWAY_SESSION,
+    GATEWAYS_TRAILER,
+    GatewaySession,
+    decode_sessions,
+)
 from seriatim.config import ClientConfig
 from seriatim.gateways.fix.admission import BEGIN_STRING, SENDER_COMP_ID, TARGET_COMP_ID, Logon
 from seriatim.gateways.fix.settings import VERSIONS
 from seriatim.schemas import FixSessionsRequest, FollowEnd, FollowEnded
 
 SUB_ID = re.compile(r"/(\d+)=((?:[^/]|//)+)", re.ASCII)
-
-
-class FixSession(NamedTuple):
-    """A FIX session as recorded in the log."""
-
-    session: int
-    is_connected: bool
-    last_event: int
-    next_in: int
-    next_out: int
-    name: str
-    owner: str
-    """The venue user. Names are unique only within a user."""
+ROW_TYPES = {row.itemsize: row for row in (FIX_SESSION, GATEWAY_SESSION)}
 
 
 @lru_cache(maxsize=16_384)
@@ -45,30 +38,22 @@ class SessionListQuery:
 
     def __init__(self, config: ClientConfig, pool: RecorderConnectionPool, timeout_s: float) -> None:
         self._user = config.user
-        self._rows = bytearray()
-        self._query = RecorderQuery(config, "the FIX sessions", self._request, timeout_s, pool)
+        self._rows, self._row_type = bytearray(), GATEWAY_SESSION
+        self._query = RecorderQuery(
+            config, "the FIX sessions", self._request, timeout_s, pool, trailer=GATEWAYS_TRAILER
+        )
 
-    def poll(self) -> list[FixSession] | None:
+    def poll(self) -> list[GatewaySession] | None:
         """Return the sessions by ascending id, or None until they have arrived. Raises NoRecorder and FollowRefused."""
         for head, data in self._query.poll():
             if not isinstance(head, FollowEnded):
-                if head.row_bytes != FIX_SESSION.itemsize:
+                if head.row_bytes not in ROW_TYPES:
                     raise self._query.refusal_error(FollowEnd.UNSUPPORTED_VERSION)
+                self._row_type = ROW_TYPES[head.row_bytes]
                 self._rows += data
             elif head.reason is FollowEnd.COMPLETE:
-                rows = np.frombuffer(self._rows, FIX_SESSION).tolist()
-                return [
-                    FixSession(
-                        session,
-                        bool(is_connected),
-                        last_event,
-                        next_in,
-                        next_out,
-                        name.decode(errors="replace"),
-                        owner.decode(),
-                    )
-                    for session, is_connected, last_event, next_in, next_out, name, owner in rows
-                ]
+                rows = np.frombuffer(self._rows, self._row_type)
+                return decode_sessions(rows[rows["name"].astype("S3") == b"FIX"])
             elif head.reason in FINAL_REASONS:
                 raise self._query.refusal_error(head.reason)
         return None

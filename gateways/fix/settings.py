@@ -57,6 +57,7 @@ class Counterparty:
     trading_session_status: Send `TradingSessionStatus` (h) after each order entry logon and whenever it changes.
     disabled: Refuse its logons.
     messages_per_second: Inbound rate limit, and also the burst size. Excess messages wait. 0 means no limit.
+    read_only: It is a drop copy even if `drop_copy_of` is empty. In a file, that is `drop-copy-of = []`.
     """
 
     comp_id: str
@@ -73,6 +74,7 @@ class Counterparty:
     microseconds: bool = False
     trading_session_status: bool = False
     disabled: bool = False
+    read_only: bool = False
 
     def __post_init__(self) -> None:
         check_comp_id(self.comp_id)
@@ -89,12 +91,17 @@ class Counterparty:
         check_types(self, f"[client.{self.comp_id}]")
         if (self.keep_good_till or self.keep_on_logout) and not self.cancel_on_disconnect:
             raise ConfigError(f"client {self.comp_id!r}: keep-good-till and keep-on-logout need cancel-on-disconnect")
-        if self.drop_copy_of and self.cancel_on_disconnect:
+        if not self.may_trade and self.cancel_on_disconnect:
             raise ConfigError(f"client {self.comp_id!r} is a drop copy and has no orders; remove cancel-on-disconnect")
         if self.version and self.version not in VERSIONS:
             raise ConfigError(
                 f"client {self.comp_id!r}: version is {self.version!r}; expected one of {', '.join(VERSIONS)}"
             )
+
+    @property
+    def may_trade(self) -> bool:
+        """False for a drop copy."""
+        return not (self.drop_copy_of or self.read_only)
 
     @property
     def cancel_after_ns(self) -> int:
@@ -164,7 +171,7 @@ class FixConfig:
             raise ConfigError(f"two clients have the CompID {duplicate!r}")
         _check_drop_copies(self.counterparties)
         is_authenticated = bool(self.counterparties) and all(
-            counterparty.password for counterparty in self.counterparties
+            counterparty.password or counterparty.disabled for counterparty in self.counterparties
         )
         for text in (*self.listen, *(self.market_data or ())):
             if is_beyond_loopback(text, self.listen_beyond_loopback) and not is_authenticated:
@@ -173,13 +180,29 @@ class FixConfig:
 
 
 def _check_drop_copies(counterparties: tuple[Counterparty, ...]) -> None:
-    traders = {party.comp_id for party in counterparties if not party.drop_copy_of}
+    copies = {party.comp_id for party in counterparties if not party.may_trade}
     for party in counterparties:
-        if unknown := [source for source in party.drop_copy_of if source not in traders]:
+        if invalid := [source for source in party.drop_copy_of if source in copies]:
             raise ConfigError(
-                f"client {party.comp_id!r}: drop-copy-of names {unknown[0]!r}, which is not a trading client. Remove "
-                "the name, or keep that client's table with disabled = true"
+                f"client {party.comp_id!r}: drop-copy-of names {invalid[0]!r}, which is not a trading client. Remove "
+                "the name"
             )
+
+
+def unlisted_sources(config: FixConfig) -> set[str]:
+    """Return the names in `drop_copy_of` that are not clients: removed ones, or misspellings."""
+    sources = {source for party in config.counterparties for source in party.drop_copy_of}
+    return sources - {party.comp_id for party in config.counterparties}
+
+
+def check_new_drop_copies(old: FixConfig, new: FixConfig) -> None:
+    """Raise ConfigError for an unlisted source or an empty list, unless the removal of a client explains it."""
+    known = {party.comp_id for party in old.counterparties}
+    if unknown := unlisted_sources(new) - unlisted_sources(old) - known:
+        raise ConfigError(f"drop-copy-of names {min(unknown)!r}, which is not a trading client; check the spelling")
+    for party in new.counterparties:
+        if party.read_only and not party.drop_copy_of and party.comp_id not in known:
+            raise ConfigError(f"[client.{party.comp_id}]: drop-copy-of is empty; list a client, or remove the table")
 
 
 def check_comp_id(name: str) -> None:
@@ -198,11 +221,15 @@ def read_config(path: Path, aeron_dir: str) -> FixConfig:
         for name in ("listen", "market-data"):
             if not isinstance(table.get(name, []), list):
                 address_of(table[name])  # Raises ConfigError for an invalid single address.
-        for name, client in named_tables(table, "client"):
-            if client.get("drop-copy-of") == []:  # it would silently become a client that may trade
-                raise ConfigError(f"[client.{name}]: drop-copy-of is empty; list a client, or remove the table")
         counterparties = [
-            from_table(Counterparty, client, f"[client.{name}]", path.parent, comp_id=name)
+            from_table(
+                Counterparty,
+                client,
+                f"[client.{name}]",
+                path.parent,
+                comp_id=name,
+                read_only=client.get("drop-copy-of") == [],
+            )
             for name, client in named_tables(table, "client")
         ]
         return from_table(

@@ -33,6 +33,11 @@ class Batches:
         self._sends: deque[tuple[float, int]] = deque()
         """The time of each recent send, and the command number after it."""
 
+    @property
+    def is_empty(self) -> bool:
+        """True if every batch has its response."""
+        return not self._open
+
     def open(self, message: str, *, is_final: bool) -> Batch | None:
         """Parse a message. Unless `is_final`, return None if it names an instrument that may be new."""
         if (opened := self._orders.open_batch(message, self._session.logic_version, is_final)) is None:

@@ -2,10 +2,14 @@
 
 Such a key is a tenant with one session. The venue stores a tag with that session: digests of the key's name and of its
 hash. So a key keeps its session when it is renamed, and a name keeps its session when its key is replaced.
+
+A change of both at once looks like the removal of one key and the addition of another. The new key then gets a new
+session. If the removed key was disabled or killed, that session's name refers to it, and the new key is refused too.
 """
 
 import hashlib
-from collections.abc import Callable, Iterable, Sequence
+import re
+from collections.abc import Callable, Collection, Iterable, Sequence
 from typing import NamedTuple
 
 from seriatim._transport.session_claim import NO_TAG
@@ -13,7 +17,9 @@ from seriatim.client._named_sessions import NamedSession
 from seriatim.gateways.http.keys import ApiKey
 
 PREFIX = "http "
+USER_SESSION_NAME = "http"
 DIGEST_BYTES = 8
+SUCCESSOR_NAME = re.compile(r"http [0-9a-f]{32} after ([0-9]+)")
 
 
 class KeySession(NamedTuple):
@@ -23,7 +29,58 @@ class KeySession(NamedTuple):
     """The session's name and its tenant's label; neither ever changes."""
     tag: bytes
     is_tag_stale: bool
-    """True if the session exists and the venue stores a different tag for it."""
+    """True if the tag must be recorded without waiting for the key's first request."""
+
+
+class KeyChanges:
+    """Follows keys through reloads, even if one comes before the venue has recorded the tags of the last."""
+
+    def __init__(self) -> None:
+        self._pending: list[Sequence[ApiKey]] = []
+        self._keys: Sequence[ApiKey] = ()
+        self._assigned: dict[str, KeySession] = {}
+
+    def add(self, keys: Sequence[ApiKey]) -> None:
+        """Note the keys of a start or a reload."""
+        self._pending.append(keys)
+
+    def assign(
+        self, sessions: Sequence[NamedSession], stopped: Collection[int]
+    ) -> tuple[dict[str, KeySession], list[NamedSession]]:
+        """Like `assign_sessions`, for the latest keys. `stopped` are the sessions of disabled or killed tenants."""
+        stored, unclaimed = {session.name: session for session in sessions}, list[NamedSession]()
+        known = dict(stored)
+        for keys in self._pending or [self._keys]:
+            for name, tag, _ in self._assigned.values():
+                if name in known or predecessor_of(name):
+                    known[name] = known.get(name, NamedSession(0, name, tag, has_orders=False))._replace(client_tag=tag)
+            claimed = {each.name for each in self._assigned.values()}
+            self._assigned, unclaimed = assign_sessions(keys, known.values())
+            vanished = (id_ for it in unclaimed if it.name in claimed for id_ in (it.session, predecessor_of(it.name)))
+            if predecessor := next((session for session in vanished if session in stopped), None):
+                self._mark_successors(keys, predecessor, known)
+            self._keys = keys
+        self._pending.clear()
+        for key, (name, tag, _) in self._assigned.items():
+            is_stale = stored[name].client_tag != tag if name in stored else bool(predecessor_of(name))
+            self._assigned[key] = KeySession(name, tag, is_stale)
+        return dict(self._assigned), unclaimed
+
+    def _mark_successors(self, keys: Sequence[ApiKey], predecessor: int, existing: Collection[str]) -> None:
+        names, hashes = {key.name for key in self._keys}, {key.hash for key in self._keys}
+        for name in (default_name(key) for key in keys if not (key.user or key.name in names or key.hash in hashes)):
+            if (session := self._assigned[name]).name not in existing:
+                self._assigned[name] = session._replace(name=f"{PREFIX}{session.tag.hex()} after {predecessor}")
+
+
+def predecessor_of(name: str) -> int:
+    """Return the session of the disabled or killed key that this session's key may have replaced; 0 for none."""
+    return int(match[1]) if (match := SUCCESSOR_NAME.fullmatch(name)) else 0
+
+
+def tag_of(key: ApiKey) -> bytes:
+    """Return the tag by which a key finds its session again."""
+    return _name_digest(key) + _digest(key.hash)
 
 
 def default_name(key: ApiKey) -> str:
@@ -46,7 +103,7 @@ def assign_sessions(
     matched |= _match([key for key in userless_keys if key not in matched], unclaimed, _name_digest, _last_name_digest)
     assigned = {}
     for key in userless_keys:
-        tag, name = _name_digest(key) + _digest(key.hash), default_name(key)
+        tag, name = tag_of(key), default_name(key)
         if session := matched.get(key):
             assigned[name] = KeySession(session.name, tag, is_tag_stale=session.client_tag != tag)
         else:

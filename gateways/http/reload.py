@@ -38,8 +38,8 @@ class GatewayReload:
         check_gateway_reload(self._config, config, RELOADABLE)
         tls = None if config.tls is None else LoadedTls(config.tls, self._context.current)
         self._market_data.reload(config, tls)  # first, because no later step can fail
-        self._auth.replace_keys(config.keys)
         self._venue.reload(config.keys, config.venue)
+        self._auth.replace_keys(self._venue.keys)
         if tls is not None:
             self._context.switch_to(tls)
             for transport in [connection.transport for connection in self._server.server_state.connections]:

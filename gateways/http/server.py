@@ -113,7 +113,7 @@ async def _serve(
         if not await _run_startup_step(functools.partial(venue.load, config.keys), ended, retries=has_recorder):
             return
         tls = config.tls
-        auth = Authenticator(config.keys)
+        auth = Authenticator(venue.keys)
         app, fast_path = make_app(config, venue, bodies, market_data, auth)
         metrics = RequestMetrics(app, counts)
         server = _Server(

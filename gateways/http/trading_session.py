@@ -87,6 +87,12 @@ class TradingSession:
         self._waiters: list[asyncio.Future[None]] = []
         """Futures that wait for the next event."""
 
+    @property
+    def may_have_orders(self) -> bool:
+        """True if the session has a live order, or a command without a result."""
+        is_waiting = bool(self._in_flight) or not self.batches.is_empty or None in self._timed_out.values()
+        return is_waiting or self.orders.has_live_orders
+
     def finish_replay(self) -> None:
         """Apply the buffered events, once the history has been replayed."""
         buffered, self._buffered = self._buffered or [], None

@@ -9,6 +9,7 @@ because their owners may continue at another gateway, and refuses requests until
 
 import asyncio
 import contextlib
+import functools
 import time
 from collections.abc import Callable
 from dataclasses import replace
@@ -20,16 +21,24 @@ from starlette.requests import HTTPConnection
 from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
 from seriatim._transport.recorder_connection import RecorderConnectionPool
-from seriatim._transport.session_claim import check_session_name
+from seriatim._transport.session_claim import NO_TAG, check_session_name
 from seriatim.client import Link, LinkSession
 from seriatim.client._instruments import instruments
-from seriatim.client._named_sessions import named_sessions
+from seriatim.client._named_sessions import GatewaySession, gateway_sessions, named_sessions
 from seriatim.config import ClientConfig
 from seriatim.engine import Instrument, InstrumentTable
 from seriatim.errors import ConfigError, Disconnected, LogonRefused, OutcomeUnknown, SeriatimError
 from seriatim.gateways.http.errors import HttpError, venue_busy, venue_unreachable
-from seriatim.gateways.http.key_sessions import KeySession, assign_sessions, default_name
-from seriatim.gateways.http.keys import ApiKey
+from seriatim.gateways.http.key_sessions import (
+    USER_SESSION_NAME,
+    KeyChanges,
+    KeySession,
+    default_name,
+    predecessor_of,
+    tag_of,
+)
+from seriatim.gateways.http.key_users import with_deferred_users, with_recorded_users
+from seriatim.gateways.http.keys import ApiKey, Scope
 from seriatim.gateways.http.native_orders import OrderCodec
 from seriatim.gateways.http.session_loader import load_session
 from seriatim.gateways.http.trading_session import COMMAND_TIMEOUT_S, PendingCommand, TradingSession
@@ -52,6 +61,8 @@ FORBIDDEN: dict[int, str] = {
     RefusalReason.USER_NOT_LISTED: "user_not_listed",
 }
 """Error codes for refused logons that only an operator can resolve."""
+USER_CHANGE_TIMEOUT_S = 3.0
+"""Longest pause of the event loop at a reload that changes a key's user. If it runs out, the change is deferred."""
 REFUSED_PAUSE_S = 0.1
 """Minimum interval between logons of a refused owner, because each delays the requests of all others."""
 
@@ -82,7 +93,9 @@ class VenueLink:
         self.recorder_pool = RecorderConnectionPool()
         self._logons: dict[Owner, asyncio.Future[TradingSession]] = {}
         self._key_sessions: dict[str, KeySession] = {}
-        self._keys: tuple[ApiKey, ...] = ()
+        self.keys: tuple[ApiKey, ...] = ()
+        """The keys in effect. One whose change of user is deferred has its former user."""
+        self._key_changes = KeyChanges()
         self._reloading: asyncio.Task[None] | None = None
         self._refused_at: dict[Owner, float] = {}
         self._refusal_log = ThrottledLog("seriatim.http")
@@ -113,8 +126,10 @@ class VenueLink:
         that no key owns. Raises SeriatimError; the call can then be retried.
         """
         await self.refresh_instruments()
-        self._keys = keys
-        await self._assign_sessions()
+        states = await asyncio.to_thread(gateway_sessions, self._config)
+        self.keys = with_recorded_users(keys, states, self._config.user) if self._config.key else keys
+        self._key_changes.add(self.keys)
+        await self._assign_sessions(states)
 
     def reload(self, keys: tuple[ApiKey, ...], venue: ClientConfig) -> None:
         """Adopt new API keys, and the key and CA of `venue`. Changed keys that have no user are logged off, and their
@@ -125,12 +140,39 @@ class VenueLink:
         if venue.tls_ca is not None and venue.tls_ca != self._config.tls_ca:
             self._link.set_tls_ca(venue.tls_ca)
         self._config = replace(self._config, key=venue.key, tls_ca=venue.tls_ca)
-        old, new = ({(default_name(key), key.hash) for key in each if not key.user} for each in (self._keys, keys))
-        self._keys = keys
+        keys = self._with_deferred_users(keys)
+        old, new = ({(default_name(key), key.hash) for key in each if not key.user} for each in (self.keys, keys))
+        self.keys = keys
         if names := {name for name, _ in old ^ new}:
+            self._key_changes.add(keys)
             self._key_sessions = {name: kept for name, kept in self._key_sessions.items() if name not in names}
             logons = [logon for name in names if (logon := self._logons.pop(Owner("", name), None))]
             self._reloading = self._loop.create_task(self._reassign(logons, self._reloading))
+
+    def _with_deferred_users(self, keys: tuple[ApiKey, ...]) -> tuple[ApiKey, ...]:
+        """A change of user blocks for one recorder query, so that no order comes between the check and the change."""
+
+        @functools.cache
+        def recorded() -> set[tuple[str, str]] | None:
+            try:
+                sessions = gateway_sessions(replace(self._config, timeout_s=USER_CHANGE_TIMEOUT_S))
+            except SeriatimError as error:
+                log.warning("the live orders of changed keys cannot be looked up", error=str(error))
+                return None
+            return {(session.owner, session.name) for session in sessions if session.has_orders}
+
+        def has_orders(key: ApiKey) -> bool:
+            name = USER_SESSION_NAME if key.user else default_name(key)
+            trader = self.logged_on(Owner(key.user, name))
+            if trader is not None and (trader.may_have_orders or any(each.trader is trader for each in self._queue)):
+                return True
+            if not key.user:
+                if name not in self._key_sessions:
+                    return True  # the previous reload is still looking it up
+                name = self._key_sessions[name].name
+            return (busy := recorded()) is None or (key.user or self._config.user, name) in busy
+
+        return with_deferred_users(keys, self.keys, has_orders)
 
     async def _reassign(self, ended: list[asyncio.Future[TradingSession]], previous: asyncio.Task[None] | None) -> None:
         for trader in await asyncio.gather(*ended, return_exceptions=True):
@@ -142,19 +184,21 @@ class VenueLink:
             await previous
         while not self._is_stopping:
             try:
-                return await self._assign_sessions()
+                return await self._assign_sessions(await asyncio.to_thread(gateway_sessions, self._config))
             except SeriatimError as error:
                 self._refusal_log.warning("new keys cannot trade until a recorder responds", error=str(error))
                 await asyncio.sleep(INSTRUMENTS_PAUSE_S)
         return None
 
-    async def _assign_sessions(self) -> None:
+    async def _assign_sessions(self, states: list[GatewaySession]) -> None:
         sessions = await asyncio.to_thread(named_sessions, self._config)
-        self._key_sessions, unclaimed = assign_sessions(self._keys, sessions)
+        stopped = {state.session for state in states if state.is_disabled or state.is_killed}
+        disabled = {state.name for state in states if state.is_disabled and state.owner == self._config.user}
+        self._key_sessions, unclaimed = self._key_changes.assign(sessions, stopped)
         for session in unclaimed:
             if session.has_orders:
                 log.warning(
-                    "live orders belong to no key of this gateway: a key was removed, given a user, or renamed in a "
+                    "live orders belong to no key of this gateway: a key was removed, or renamed in a "
                     "way that cannot be followed. Restore its former [key.NAME], or cancel them with "
                     f"`seriatim admin session kill {session.session}`",
                     session=session.session,
@@ -162,11 +206,11 @@ class VenueLink:
                 )
         for name, key_session in self._key_sessions.items():
             # The key may change again before its first request.
-            if key_session.is_tag_stale and Owner("", name) not in self._logons and not self._is_stopping:
+            is_disabled = key_session.name in disabled
+            logs_on = Owner("", name) in self._logons and not (is_disabled or predecessor_of(key_session.name))
+            if key_session.is_tag_stale and not logs_on and not self._is_stopping:
                 try:
-                    await self._run_blocking(
-                        lambda key_session=key_session: self._open_key_session(key_session, yields=True).close()
-                    )
+                    await self._run_blocking(functools.partial(self._record_tag, key_session, is_disabled=is_disabled))
                 except LogonRefused as refusal:
                     log.warning(
                         "the change of a key could not be recorded. Do not change its name or hash again until it has "
@@ -174,6 +218,27 @@ class VenueLink:
                         name=key_session.name,
                         reason=str(refusal),
                     )
+
+    def _record_tag(self, key_session: KeySession, *, is_disabled: bool) -> None:
+        """A disabled tenant cannot log on, so the gateway does so in its own name. The session keeps its tenant."""
+        tenant = "" if is_disabled else key_session.name
+        self._link.session(name=key_session.name, tenant=tenant, client_tag=key_session.tag, yields=True).close()
+
+    async def _check_predecessor(self, owner: Owner) -> None:
+        """Raise HttpError if an unused key may be a disabled or killed one under another name and hash."""
+        key_session = self._key_sessions.get(owner.session)
+        if key_session is None or not (predecessor := predecessor_of(key_session.name)):
+            return
+        own = [it for it in await asyncio.to_thread(gateway_sessions, self._config) if it.owner == self._config.user]
+        is_used = any(it.name == key_session.name and it.last_event for it in own)
+        if not is_used and any(it.session == predecessor and (it.is_disabled or it.is_killed) for it in own):
+            self._refused_at[owner] = time.monotonic()
+            raise HttpError(
+                403,
+                "user_disabled",
+                "this key has replaced one that is disabled or killed; the operator can lift that with "
+                f"`seriatim admin user enable --of-session {predecessor}`",
+            )
 
     async def stop(self) -> None:
         """Disconnect from the venue. Orders stay live, unless they are cancelled on disconnect."""
@@ -305,6 +370,7 @@ class VenueLink:
         if owner in self._refused_at:
             await asyncio.sleep(self._refused_at.pop(owner) + REFUSED_PAUSE_S - time.monotonic())
         try:
+            await self._check_predecessor(owner)
             session = None
             while session is None:  # an outage may begin while other logons hold the link
                 await self.ensure_reachable()
@@ -331,16 +397,11 @@ class VenueLink:
 
     def _open(self, owner: Owner) -> LinkSession:
         if owner.user:
-            return self._link.session(name=owner.session, on_behalf_of=owner.user)
+            tags = (tag_of(key) for key in self.keys if key.user == owner.user and Scope.TRADE in key.scopes)
+            return self._link.session(name=owner.session, on_behalf_of=owner.user, client_tag=next(tags, NO_TAG))
         if (key_session := self._key_sessions.get(owner.session)) is None:
             raise venue_unreachable()  # no recorder has responded since the key was changed
-        return self._open_key_session(key_session, yields=False)
-
-    def _open_key_session(self, key_session: KeySession, *, yields: bool) -> LinkSession:
-        """Log on. With `yields`, the logon is refused while another client holds the session."""
-        return self._link.session(
-            name=key_session.name, tenant=key_session.name, client_tag=key_session.tag, yields=yields
-        )
+        return self._link.session(name=key_session.name, tenant=key_session.name, client_tag=key_session.tag)
 
     async def _load_history(self, session: LinkSession) -> TradingSession:
         """Load the session's state. Events that arrive meanwhile are buffered."""

@@ -28,6 +28,7 @@ from seriatim._transport.tunnel import TunnelBroken, TunnelEnd
 from seriatim.aeron import Aeron, AeronError, Header, StorageSpaceError
 from seriatim.auth._follow_proof import NO_CLUSTER, PROTOCOL_VERSION, has_valid_proof
 from seriatim.auth.users import accepted_keys, key_of
+from seriatim.client._named_sessions import GATEWAYS_TRAILER
 from seriatim.config import FOLLOW_STREAM, IPC, RecorderConfig
 from seriatim.journal import JournalError
 from seriatim.journal.storage.bounds import journal_end
@@ -226,9 +227,10 @@ class ReplayService(Closeable):
         elif isinstance(message, FollowRequest) and self._admit(follower, message):
             self._start_stream(follower, message, attributed=data[len(message.encode()) :] == MARK)
         elif isinstance(message, Query) and self._admit(follower, message):
-            follower.respond(self._response(message), message.user or "", self._cluster_id)
+            response = self._response(message, data[len(message.encode()) :])
+            follower.respond(response, message.user or "", self._cluster_id)
 
-    def _response(self, request: Query) -> Response:
+    def _response(self, request: Query, trailer: bytes) -> Response:
         if isinstance(request, InstrumentsRequest):
             return TableSource(
                 self._config.journal, self._replica, self._replica.listings, Instruments, self._may_be_stale
@@ -240,7 +242,8 @@ class ReplayService(Closeable):
         credentials = key_of(self._config.users, self._config.key, name)
         is_gateway = credentials is not None and Roles.GATEWAY in credentials[1]
         if isinstance(request, FixSessionsRequest):
-            read = partial(self._replica.fix_sessions, name, is_gateway=is_gateway)
+            rows = self._replica.gateway_sessions if trailer == GATEWAYS_TRAILER else self._replica.fix_sessions
+            read = partial(rows, name, is_gateway=is_gateway)
             return TableSource(self._config.journal, self._replica, read, NamedSessions, self._may_be_stale)
         is_allowed = partial(self._replica.may_log_on, name, request.session, is_gateway=is_gateway)
         if isinstance(request, OrdersRequest):

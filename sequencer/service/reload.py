@@ -29,10 +29,14 @@ def check_reload(old: NodeConfig | RecorderConfig, new: NodeConfig | RecorderCon
 
 
 def check_reassignment(old: NodeConfig, new: NodeConfig, logic_version: int | None) -> None:
-    """Raise ConfigError if accounts or self-trade groups change, and the running logic version cannot record that."""
+    """Raise ConfigError if accounts or self-trade groups change, and the running logic version cannot record that.
+    Those of a removed user just stay reserved until the next start.
+    """
+    listed = {user.name for user in new.users}
 
     def assignments(config: NodeConfig) -> set[object]:
-        return {(user.name, kind, span) for user in config.users for kind in AssignedKind for span in user.owned(kind)}
+        users = [user for user in config.users if user.name in listed]
+        return {(user.name, kind, span) for user in users for kind in AssignedKind for span in user.owned(kind)}
 
     if logic_version and logic_version < REASSIGNMENT_LOGIC_VERSION and assignments(old) != assignments(new):
         raise ConfigError(

@@ -125,6 +125,17 @@ def test_settings_that_would_be_ignored_are_refused(folder: Path):
         read(folder, EXAMPLE)
 
 
+@pytest.mark.parametrize("first_step", ["rotated", "renamed"])
+def test_the_first_key_does_not_return_after_it_is_rotated_and_renamed(folder: Path, first_step: str):
+    def keys(tables: str) -> dict[str, str]:
+        (files := read(folder, f"keep-days = 30\n{tables}")[1]).write()
+        return {key.name: key.hash for key in files.configs["http"].keys}
+
+    old, new = keys("")["first"], hash_of("new")
+    for name, key_hash in (("first", new) if first_step == "rotated" else ("bot", old), ("bot", new), ("bot", new)):
+        assert keys(f'[http.key.{name}]\nhash = "{key_hash}"') == {name: key_hash}
+
+
 def test_a_misspelt_user_is_reported(folder: Path):
     with capture_logs() as logs:
         read(folder, EXAMPLE)

@@ -64,7 +64,7 @@ class Ledger:
         """The fields of `UnconfirmedSession`, for each FIX session with reports that its client has not confirmed."""
 
     def fix_sessions(self, replica: Replica, user: bytes, is_gateway: bool) -> bytearray:
-        """The FIX sessions that the user may log on to, as `FIX_SESSION` rows."""
+        """The FIX and HTTP sessions that the user may log on to, as `GATEWAY_SESSION` rows."""
 
     def orders(self) -> bytearray:
         """All live orders as `VENUE_ORDER` rows."""

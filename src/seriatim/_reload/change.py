@@ -18,6 +18,8 @@ Writes = dict[Path, bytes | None]
 
 GATEWAY_TABLES = {"http": ("key", "hash"), "fix": ("client", "password")}
 """For a gateway's file: the table of its entries, and the setting that holds an entry's secret."""
+REMOVED_CLIENT = {"disabled": True}
+"""The table that remains of the last FIX client, because a file without clients admits any local program."""
 
 
 class UnknownName(ConfigError):
@@ -86,11 +88,13 @@ class Change:
         parent, secret_key = GATEWAY_TABLES[self.target]
         path = parent, self.name
         if self.action == "add":
-            return self._with_entry(text, path, {secret_key: self.secret, **self.table}, entries.get(self.name))
+            if (entry := entries.get(self.name)) == REMOVED_CLIENT:
+                text, entry = without_table(text, path), None
+            return self._with_entry(text, path, {secret_key: self.secret, **self.table}, entry)
         if self.action == "rotate":
             return with_string(text, path, secret_key, self.secret)
         if self.target == "fix" and len(entries) == 1:
-            raise ConfigError("without its last client, any local program could log on; rotate the password instead")
+            return with_table(without_table(text, path), path, REMOVED_CLIENT)
         return without_table(text, path)
 
     def _with_entry(self, text: str, path: Sequence[str], table: dict[str, Any], entry: dict[str, Any] | None) -> str:

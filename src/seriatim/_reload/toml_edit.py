@@ -30,7 +30,10 @@ def with_string(text: str, path: Sequence[str], key: str, value: str) -> str:
 
 
 def without_table(text: str, path: Sequence[str]) -> str:
-    """Remove a table. The comments around it stay. Raises ConfigError."""
+    """Remove a table, which may be an inline one on its own line. The comments around it stay. Raises ConfigError."""
+    for line in re.finditer(rf"(?m)^[^#=\n]*{re.escape(path[-1])}[^=\n]*=[ \t]*\{{.*\n?", text):
+        with suppress(ConfigError):
+            return _checked(text, text[: line.start()] + text[line.end() :], path, None)
     before, _, after = _split(text, path)
     return _checked(text, re.sub(r"\n\n\Z", "\n", before) + after, path, None)
 

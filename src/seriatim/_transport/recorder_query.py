@@ -44,8 +44,10 @@ class RecorderQuery:
         request: MakeRequest,
         timeout_s: float,
         pool: RecorderConnectionPool | None = None,
+        *,
+        trailer: bytes = b"",
     ) -> None:
-        self._pool = pool
+        self._pool, self._trailer = pool, trailer
         self._config, self._what, self._request, self._timeout_s = config, what, request, timeout_s
         self._responses: list[tuple[Any, memoryview]] = []
         self._connection: RecorderConnection | None = None
@@ -117,7 +119,8 @@ class RecorderQuery:
     def _use(self, connection: RecorderConnection) -> Iterator[str]:
         """Begin to send the request over `connection`, and return the iterator that drives the attempt."""
         connection.on_message = self._on_message
-        self._connection, self._connecting = connection, connection.connecting(self._config.key, self._request)
+        self._connection = connection
+        self._connecting = connection.connecting(self._config.key, self._request, self._trailer)
         return self._connecting
 
     def _connect(self, now: float) -> None:
@@ -201,7 +204,9 @@ class RecorderQuery:
             self._connection = None
 
 
-def query_rows(config: ClientConfig, what: str, request: MakeRequest, row: np.dtype) -> tuple[Any, np.ndarray]:
+def query_rows(
+    config: ClientConfig, what: str, request: MakeRequest, row: np.dtype, trailer: bytes = b""
+) -> tuple[Any, np.ndarray]:
     """Run a query, blocking until all chunks have arrived. Return the last chunk's header, and all rows.
 
     Raises FollowRefused, and NoRecorder or NoAnswer after `config.timeout_s`.
@@ -212,7 +217,8 @@ def query_rows(config: ClientConfig, what: str, request: MakeRequest, row: np.dt
         chunks.clear()  # a new connection delivers all of them again
         return request(correlation_id, proof)
 
-    query, deadline = RecorderQuery(config, what, build_request, config.timeout_s), time.monotonic() + config.timeout_s
+    query = RecorderQuery(config, what, build_request, config.timeout_s, trailer=trailer)
+    deadline = time.monotonic() + config.timeout_s
     try:
         while True:
             for header, data in query.poll():

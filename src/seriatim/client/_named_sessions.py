@@ -5,8 +5,10 @@ from typing import NamedTuple
 import numpy as np
 
 from seriatim._transport.recorder_query import query_rows
+from seriatim._transport.session_claim import NO_TAG
 from seriatim.config import ClientConfig
-from seriatim.schemas import NamedSessionsRequest
+from seriatim.errors import FollowRefused
+from seriatim.schemas import FixSessionsRequest, FollowEnd, NamedSessionsRequest
 
 NAMED_SESSION = np.dtype([("session", "<u4"), ("has_orders", "<u4"), ("name", "S64"), ("tag", "V16")])
 """A row of the recorder's reply to a `NamedSessionsRequest`."""
@@ -19,6 +21,17 @@ FIX_SESSION = np.dtype(
     ]
 )
 """A row of the recorder's reply to a `FixSessionsRequest`."""
+GATEWAYS_TRAILER = b"gateways"
+"""Appended to a `FixSessionsRequest` to get `GATEWAY_SESSION` rows, which include the HTTP sessions."""
+GATEWAY_SESSION = np.dtype(
+    [
+        *FIX_SESSION.descr,
+        ("tag", "V16"),
+        ("last_event_ns", "<i8"),
+        *((name, "?") for name in ("has_orders", "has_unconfirmed", "is_disabled", "is_killed")),
+    ],
+    align=True,
+)
 
 
 class NamedSession(NamedTuple):
@@ -30,6 +43,52 @@ class NamedSession(NamedTuple):
     """The tag most recently set by a logon; all zeros if none was set."""
     has_orders: bool
     """True if the session has a live order."""
+
+
+class GatewaySession(NamedTuple):
+    """A FIX or HTTP session as recorded in the log. An older recorder omits the fields that have defaults."""
+
+    session: int
+    is_connected: bool
+    last_event: int
+    next_in: int
+    next_out: int
+    name: str
+    owner: str
+    """The venue user. Names are unique only within a user."""
+    client_tag: bytes = NO_TAG
+    last_event_ns: int = 0
+    has_orders: bool = False
+    has_unconfirmed: bool = False
+    """True if a FIX client has not confirmed all reports."""
+    is_disabled: bool = False
+    """This and `is_killed` are the status of the session's tenant, or else of its user."""
+    is_killed: bool = False
+
+
+def decode_sessions(rows: np.ndarray) -> list[GatewaySession]:
+    """Decode `GATEWAY_SESSION` or `FIX_SESSION` rows."""
+    return [
+        GatewaySession(
+            session, bool(is_on), event, next_in, next_out, name.decode(errors="replace"), user.decode(), *rest
+        )
+        for session, is_on, event, next_in, next_out, name, user, *rest in rows.tolist()
+    ]
+
+
+def gateway_sessions(config: ClientConfig) -> list[GatewaySession]:
+    """The FIX and HTTP sessions that `config.user` may log on to; none from an older recorder. Raises like
+    `named_sessions`."""
+
+    def request(correlation_id: int, proof: bytes) -> FixSessionsRequest:
+        return FixSessionsRequest(correlation_id=correlation_id, proof=proof, user=config.user)
+
+    try:
+        return decode_sessions(query_rows(config, "the sessions", request, GATEWAY_SESSION, GATEWAYS_TRAILER)[1])
+    except FollowRefused as refusal:
+        if refusal.reason != FollowEnd.UNSUPPORTED_VERSION:
+            raise
+        return []
 
 
 def named_sessions(config: ClientConfig) -> list[NamedSession]:

@@ -97,9 +97,6 @@ def test_a_drop_copy_gets_every_report_of_its_sources_and_no_others(deployment: 
     audit = connect(stack, deployment, "AUDIT")
     assert request(audit, "D", order("forbidden", SELL, 1, "49"))[58] == "A drop copy session is read-only"
     audit.log_out(TIMEOUT_S)
-    reload(deployment, SETTINGS.replace("alice", "bob"))
-    request(connect(stack, deployment, "DESK"), "D", order("of another user", SELL, 1, "90"))
-    reload(deployment, SETTINGS)
     desk = connect(stack, deployment, "DESK", header={50: "a/b"})
     accepted = request(desk, "D", order("rests", SELL, 2, "50"))
     desk.log_out(TIMEOUT_S)

@@ -2,7 +2,7 @@
 
 from seriatim._transport.session_claim import NO_TAG
 from seriatim.client._named_sessions import NamedSession
-from seriatim.gateways.http.key_sessions import assign_sessions
+from seriatim.gateways.http.key_sessions import KeyChanges, assign_sessions, predecessor_of, tag_of
 from seriatim.gateways.http.keys import ApiKey, hash_of
 
 
@@ -26,6 +26,25 @@ def test_a_session_follows_its_key_through_renames_and_replacements_one_at_a_tim
     assert restart(stored, anna="second") == {"anna": "http ann"}
     assert restart(stored, hanna="second") == {"hanna": "http ann"}
     assert restart(stored, both="third") == {"both": "http both"}
+
+
+def after_reloads(*steps: dict[str, str], stopped: tuple[int, ...] = ()) -> dict[str, str]:
+    """Return each key's session after reloads that the venue has not recorded. Only `ann` has a session."""
+    changes = KeyChanges()
+    for secrets in ({"ann": "a", "idle": "i"}, *steps):
+        changes.add([ApiKey(name=name, hash=hash_of(secret)) for name, secret in secrets.items()])
+    session = NamedSession(7, "http ann", tag_of(ApiKey(name="ann", hash=hash_of("a"))), has_orders=False)
+    return {name.removeprefix("http "): each.name for name, each in changes.assign([session], stopped)[0].items()}
+
+
+def test_a_key_is_followed_through_changes_that_are_not_recorded_yet():
+    assert after_reloads({"ann": "b"}, {"anna": "b"}) == {"anna": "http ann"}
+
+
+def test_only_a_key_that_appears_as_a_stopped_one_vanishes_is_its_successor():
+    sessions = after_reloads({"anna": "b", "idle": "i"}, {"hanna": "c", "idle": "i"}, stopped=(7,))
+    assert {key: predecessor_of(name) for key, name in sessions.items()} == {"hanna": 7, "idle": 0}
+    assert after_reloads({}, {"bob": "b"}, stopped=(7,)) == after_reloads({"bob": "b"}) == {"bob": "http bob"}
 
 
 def test_keys_that_swap_their_names_keep_their_sessions():

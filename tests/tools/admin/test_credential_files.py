@@ -13,7 +13,10 @@ from seriatim.auth.certificates import read_pem
 from seriatim.auth.keys import read_key, retiring_file, write_key
 from seriatim.auth.users import read_users
 from seriatim.cluster.certificates import generate
+from seriatim.config import NodeConfig
 from seriatim.errors import ConfigError
+from seriatim.gateways.fix.settings import Counterparty, read_config
+from seriatim.sequencer.service.reload import check_reassignment
 
 CLIENTS = """# Our clients.
 [ client . "A" ]  # since May
@@ -45,13 +48,30 @@ def test_an_edit_keeps_the_comments(tmp_path: Path, encoding: str):
         assert change.writes(file) == {file: expected.encode()}
 
 
-@pytest.mark.parametrize(
-    ("text", "message"), [("client = { A = {}, B = {} }", "edit the file manually"), ("[client.A]", "last client")]
-)
-def test_an_unsafe_removal_is_refused(tmp_path: Path, text: str, message: str):
-    (file := tmp_path / "fix.toml").write_text(text)
-    with pytest.raises(ConfigError, match=message):
-        Change("remove", "fix", "A").writes(file)
+def test_an_inline_table_is_removed_only_if_it_has_its_own_line():
+    assert without_table("[client]\nBA = {}\nA = {user = 'a'}\n", ("client", "A")) == "[client]\nBA = {}\n"
+    with pytest.raises(ConfigError, match="edit the file manually"):
+        without_table("client = { A = {}, B = {} }", ("client", "A"))
+
+
+def test_the_last_fix_client_is_removed_without_admitting_everyone_and_can_return(tmp_path: Path):
+    head = 'listen = ["192.0.2.1:9878"]\nlisten-beyond-loopback = true\n'
+    (file := tmp_path / "fix.toml").write_text(f'{head}[client.A]\npassword = "old"')
+    for change, expected in (
+        (Change("remove", "fix", "A"), Counterparty(comp_id="A", disabled=True)),
+        (Change("add", "fix", "A", "new"), Counterparty(comp_id="A", password="new")),
+    ):
+        file.write_bytes(change.writes(file)[file])
+        assert read_config(file, "driver").counterparties == (expected,)
+
+
+def test_a_user_with_accounts_can_be_removed_where_accounts_cannot_be_reassigned(tmp_path: Path):
+    write_key(tmp_path / "desk.key")
+    (file := tmp_path / "users.toml").write_text('[desk]\nkey-file = "desk.key"\nroles = ["trade"]\naccounts = [7]')
+    listed, removed = (NodeConfig(journal=tmp_path, key=b"k" * 32, users=users) for users in (read_users(file), ()))
+    check_reassignment(listed, removed, 6)
+    with pytest.raises(ConfigError, match="restart"):
+        check_reassignment(removed, listed, 6)
 
 
 def test_a_rotation_is_idempotent_and_a_new_one_is_refused_until_the_old_key_is_revoked(tmp_path: Path):

@@ -1,14 +1,15 @@
-//! A recorder's view of the FIX sessions.
+//! A recorder's view of the gateways' sessions.
 
 use crate::python::buffer::Plain;
 use crate::python::ledger::FixLedger;
 use crate::python::replica::may_log_on;
 use sequencer::replica::Replica;
 use sequencer::session::names::SessionName;
+use sequencer::session::tenants::ClientTag;
 use sequencer::session::users::UserName;
 use std::collections::BTreeMap;
 
-/// A `FIX_SESSION` row.
+/// A `GATEWAY_SESSION` row.
 #[derive(Clone, Copy)]
 #[repr(C)]
 pub struct FixSessionRow {
@@ -19,16 +20,24 @@ pub struct FixSessionRow {
     next_out: u64,
     name: SessionName,
     owner: UserName,
+    tag: ClientTag,
+    last_event_ns: i64,
+    has_orders: u8,
+    has_unconfirmed: u8,
+    is_disabled: u8,
+    is_killed: u8,
+    reserved: [u8; 4],
 }
 
 // SAFETY: a `repr(C)` struct of integers without padding.
 unsafe impl Plain for FixSessionRow {}
 
-/// Returns the sessions with a FIX name that the user may log on to, including those that have no event yet.
+/// Returns the FIX and HTTP sessions that the user may log on to, including those that have no event yet.
 pub fn rows(ledger: &FixLedger, replica: &Replica, user: UserName, is_gateway: bool) -> Vec<FixSessionRow> {
     let states = BTreeMap::from_iter(ledger.gateway_states());
     let rows = replica.sessions().iter().filter_map(|(id, session)| {
-        let name = **session.name.as_ref().filter(|name| name.starts_with(b"FIX"))?;
+        let name = **session.name.as_ref().filter(|name| name.starts_with(b"FIX") || name.starts_with(b"http"))?;
+        let status = replica.engine().user_status(&session.holder().tenant.unwrap_or(session.owner));
         let counted = session.event_count + 2 - session.numbers.counts_from;
         let state = states.get(&id).filter(|state| state.sequence_start == session.numbers.counts_from);
         may_log_on(user, is_gateway, session.owner).then(|| FixSessionRow {
@@ -39,6 +48,13 @@ pub fn rows(ledger: &FixLedger, replica: &Replica, user: UserName, is_gateway: b
             next_out: state.map_or(counted, |state| state.next_number()),
             name,
             owner: session.owner,
+            tag: session.tag,
+            last_event_ns: ledger.last_event_ns(id),
+            has_orders: replica.engine().has_orders(id).into(),
+            has_unconfirmed: states.get(&id).is_some_and(|state| state.first_unconfirmed().is_some()).into(),
+            is_disabled: status.is_disabled().into(),
+            is_killed: status.killed.into(),
+            reserved: [0; 4],
         })
     });
     rows.collect()

@@ -1,0 +1,205 @@
+"""Chooses a client's session after a change of its `user` or `version`.
+
+A session belongs to one user and one FIX version for good, so such a change means a new session. It is deferred while
+the client needs the former one. The choice depends only on the log, so it is the same after a restart and at any
+gateway.
+"""
+
+import hmac
+import math
+import time
+from collections.abc import Callable
+from dataclasses import replace
+
+from seriatim._common.log import Log
+from seriatim._transport.session_claim import NO_TAG
+from seriatim.client._named_sessions import GatewaySession
+from seriatim.errors import SeriatimError
+from seriatim.gateways.fix.admission import BEGIN_STRING, Logon, NotAdmitted
+from seriatim.gateways.fix.session_list import SessionListQuery, parse_session_name
+from seriatim.gateways.fix.settings import VERSIONS, Counterparty, FixConfig
+
+log = Log("seriatim.fix")
+
+MSG_SEQ_NUM = 34
+LIST_WAIT_S = 1.0
+"""Time that an unchanged client's logon waits for a current session list, before the previous list is used."""
+CLOSE_WAIT_S = 3.0
+"""Time that a logon waits for its former session's connection to end, whose last orders may be in flight."""
+QUERY_PAUSE_S = 0.02
+
+
+class SessionOwners:
+    """Finds the sessions of the listed clients under their present and former settings."""
+
+    def __init__(self, config: FixConfig, new_query: Callable[[], SessionListQuery], *, has_custom_admit: bool) -> None:
+        self._new_query, self._has_custom_admit = new_query, has_custom_admit
+        self._query: SessionListQuery | None = None
+        self._by_name: dict[str, list[GatewaySession]] = {}
+        self._clients: dict[str, Counterparty] = {}
+        self._configured: set[tuple[str, str]] = set()
+        """Each CompID with every owner that it has had since the gateway started."""
+        self._changed_at: dict[str, float] = {}
+        self._queried_at = self._listed_at = self._failed_at = self._wanted_at = -math.inf
+        self._failure = ""
+        self.configure(config)
+
+    def configure(self, config: FixConfig) -> None:
+        """Adopt new settings."""
+        self._config, previous, now = config, self._clients, time.monotonic()
+        self._configured |= {(party.comp_id, config.owner_of(party)) for party in config.counterparties}
+        # A callback may give one CompID to several users, who must not get each other's sessions.
+        self._clients = {} if self._has_custom_admit else {party.comp_id: party for party in config.counterparties}
+        for comp_id, party in self._clients.items():
+            if (old := previous.get(comp_id)) is None or (old.user, old.version) != (party.user, party.version):
+                self._changed_at[comp_id] = now
+        self._must_report = bool(self._clients)
+        if self._clients:
+            self._wanted_at = now
+
+    def tag(self, name: str, user: str) -> bytes:
+        """Return the client tag that proves that the gateway has opened a user's session for a listed client."""
+        if not (user and self._clients):
+            return NO_TAG
+        return hmac.digest(self._config.venue.key, f"FIX session\0{user}\0{name}".encode(), "sha256")[: len(NO_TAG)]
+
+    def is_authentic(self, session: GatewaySession, comp_id: str) -> bool:
+        """True if a session that is named after a client is that client's. Any user can give a session any name."""
+        if session.owner == self._config.venue.user or (comp_id, session.owner) in self._configured:
+            return True
+        return NO_TAG != session.client_tag == self.tag(session.name, session.owner)
+
+    def can_choose(self, logon: Logon, arrived_at: float) -> bool:
+        """True if the logon need not wait for a session list. Otherwise `poll` fetches one."""
+        party, now = self._clients.get(logon.comp_id), time.monotonic()
+        if party is None or not self._may_have_changed(party) or self._failed_at >= arrived_at:
+            return True
+        former = self._former(logon, party)
+        if self._listed_at >= max(arrived_at, self._changed_at[party.comp_id]):
+            is_ready = now >= arrived_at + CLOSE_WAIT_S or not any(session.is_connected for session in former)
+        else:
+            is_ready = now >= arrived_at + LIST_WAIT_S and not self._needs_list(logon, party)
+        if not is_ready and self._query is None:
+            self._wanted_at = now
+        return is_ready
+
+    def with_listed_version(self, logon: Logon) -> Logon:
+        """Return the logon to authenticate. A former version passes as the listed one while its session is needed."""
+        party = self._clients.get(logon.comp_id)
+        if party is None or not party.version or logon.wants_market_data:
+            return logon
+        return _with_version(logon, party.version) if any(map(_is_needed, self._sessions(logon))) else logon
+
+    def choose_user(self, logon: Logon, user: str) -> str:
+        """Return the user to log on as: the listed `user`, or a former one. Raises NotAdmitted."""
+        party = self._clients.get(logon.comp_id)
+        if party is None or logon.wants_market_data or not self._may_have_changed(party):
+            return user
+        if self._failed_at > self._listed_at and self._needs_list(logon, party):
+            raise NotAdmitted(f"the client's session cannot be looked up: {self._failure}")
+        for session in self._former(logon, party):
+            if logon.version == party.version and session.name != logon.name and session.has_orders:
+                raise NotAdmitted(
+                    f"{session.name} has live orders; log on with that version and cancel them, or run "
+                    f"`seriatim admin session kill {session.session}`"
+                )
+        session = self._session_to_continue(logon, party)
+        if session is None or session.owner == self._config.owner_of(party):
+            return user
+        log.warning(
+            "a change of user is deferred until a logon resets the sequence numbers, with no live order or "
+            "unconfirmed report",
+            client=logon.name,
+            session=session.session,
+            user=session.owner,
+        )
+        return "" if session.owner == self._config.venue.user else session.owner
+
+    def _session_to_continue(self, logon: Logon, party: Counterparty) -> GatewaySession | None:
+        owner, number = self._config.owner_of(party), logon.fields.get(MSG_SEQ_NUM, "")[-20:]
+        listed = next((each for each in self._sessions(logon) if each.owner == owner), None)
+        if listed is not None and (listed.is_disabled or listed.is_killed):
+            return listed
+        sessions = [each for each in self._sessions(logon) if each.has_orders or not each.is_disabled]
+        if number.isdecimal() and int(number) > 1:
+            # A new session would request all earlier messages, and execute their orders again.
+            recent = [each for each in sessions if listed is None or each.last_event_ns >= listed.last_event_ns]
+            return min(recent, key=lambda each: (abs(each.next_in - int(number)), -each.last_event_ns), default=None)
+        needed = [each for each in sessions if _is_needed(each) or self._lacks_copies(each, party)]
+        return max(needed, key=lambda each: (each.has_orders, each.owner == owner, each.last_event_ns), default=None)
+
+    def _lacks_copies(self, copy: GatewaySession, party: Counterparty) -> bool:
+        """True if a drop copy's sources have events that are newer than its last message."""
+        return bool(party.drop_copy_of) and any(
+            source.last_event_ns > copy.last_event_ns
+            for name in self._by_name
+            if (logon := parse_session_name(name, self._config.comp_id)) and logon.comp_id in party.drop_copy_of
+            for source in self._sessions(logon)
+        )
+
+    def _may_have_changed(self, party: Counterparty) -> bool:
+        return bool(self._config.venue.key or party.version)  # a venue without keys has no users
+
+    def _needs_list(self, logon: Logon, party: Counterparty) -> bool:
+        return self._listed_at < self._changed_at[party.comp_id] or bool(self._former(logon, party))
+
+    def _sessions(self, logon: Logon) -> list[GatewaySession]:
+        return [each for each in self._by_name.get(logon.name, ()) if self.is_authentic(each, logon.comp_id)]
+
+    def _former(self, logon: Logon, party: Counterparty) -> list[GatewaySession]:
+        """Return the sessions with the logon's ids whose user or version is not the listed one."""
+        listed = party.version or logon.version, self._config.owner_of(party)
+        return [
+            session
+            for version in (VERSIONS if party.version else (logon.version,))
+            for session in self._sessions(_with_version(logon, version))
+            if (version, session.owner) != listed
+        ]
+
+    def poll(self) -> None:
+        """Fetch the session list if it is wanted, without blocking."""
+        if self._query is None:
+            if self._wanted_at <= self._queried_at or time.monotonic() < self._queried_at + QUERY_PAUSE_S:
+                return
+            self._query, self._queried_at = self._new_query(), time.monotonic()
+        try:
+            if (sessions := self._query.poll()) is None:
+                return
+        except SeriatimError as error:
+            self._failed_at, self._failure = time.monotonic(), str(error)
+        else:
+            self._by_name, self._listed_at = {}, self._queried_at
+            for session in sessions:
+                self._by_name.setdefault(session.name, []).append(session)
+                if self._must_report and session.has_orders:
+                    self._report(session)
+            self._must_report = False
+        self.close()
+
+    def _report(self, session: GatewaySession) -> None:
+        """Warn of a session's live orders if the settings do not lead to it."""
+        logon = parse_session_name(session.name, self._config.comp_id)
+        party = None if logon is None else self._clients.get(logon.comp_id)
+        details = {"session": session.session, "name": session.name, "user": session.owner}
+        if logon is None or party is None or not party.may_trade or not self.is_authentic(session, party.comp_id):
+            log.warning(
+                "live orders belong to no trading client of this gateway. Restore its former settings, or cancel them "
+                f"with `seriatim admin session kill {session.session}`",
+                **details,
+            )
+        elif session in self._former(logon, party):
+            log.warning("a change of user or version is deferred: the client has live orders", **details)
+
+    def close(self) -> None:
+        """Drop the query in progress."""
+        if self._query is not None:
+            self._query.close()
+        self._query = None
+
+
+def _is_needed(session: GatewaySession) -> bool:
+    return session.has_orders or session.has_unconfirmed or session.is_connected
+
+
+def _with_version(logon: Logon, version: str) -> Logon:
+    return replace(logon, fields={**logon.fields, BEGIN_STRING: version})
