@@ -10,11 +10,10 @@ from contextlib import closing
 import numpy as np
 
 from seriatim._transport.recorder_connection import RecorderConnectionPool
-from seriatim._transport.recorder_query import RecorderQuery
+from seriatim.client._instruments import query_instruments
 from seriatim.config import ClientConfig
-from seriatim.engine.terms import LISTING, retirements
-from seriatim.errors import SeriatimError
-from seriatim.schemas import FollowEnd, FollowEnded, InstrumentsRequest
+from seriatim.engine.terms import retirements
+from seriatim.errors import Disconnected, SeriatimError
 
 INTERVAL_S = 1.0
 ROWS_PER_S = 20_000
@@ -46,7 +45,7 @@ class RetirementWatch:
         with closing(RecorderConnectionPool()) as pool:
             while not self._stopping.wait(pause_s):
                 try:
-                    terms = self._fetch(pool)
+                    terms = query_instruments(self._config(), pool, self._sleep)
                 except SeriatimError:
                     terms = None  # the gateway reports a missing recorder when a client needs one
                 pause_s = RETRY_S
@@ -56,19 +55,6 @@ class RetirementWatch:
                         known = retired
                         self._on_change(terms)
 
-    def _fetch(self, pool: RecorderConnectionPool) -> np.ndarray | None:
-        config, rows = self._config(), bytearray()
-
-        def request(correlation_id: int, proof: bytes) -> InstrumentsRequest:
-            rows.clear()  # a new connection starts over
-            return InstrumentsRequest(correlation_id=correlation_id, proof=proof, user=config.user)
-
-        with closing(RecorderQuery(config, "the instruments", request, config.timeout_s, pool)) as query:
-            while not self._stopping.wait(POLL_INTERVAL_S):
-                for header, data in query.poll():
-                    if isinstance(header, FollowEnded):
-                        return np.frombuffer(rows, LISTING) if header.reason is FollowEnd.COMPLETE else None
-                    if header.row_bytes != LISTING.itemsize:
-                        return None
-                    rows.extend(data)
-        return None
+    def _sleep(self, _: float) -> None:
+        if self._stopping.wait(POLL_INTERVAL_S):
+            raise Disconnected("the gateway is stopping")

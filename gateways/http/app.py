@@ -27,6 +27,7 @@ from seriatim.gateways.http.routes.operations import OperationRoutes
 from seriatim.gateways.http.routes.order_entry import OrderEntryRoutes
 from seriatim.gateways.http.routes.stream import StreamRoutes
 from seriatim.gateways.http.routes.trading import TradingRoutes
+from seriatim.gateways.http.session_reader import SessionReader
 from seriatim.gateways.http.settings import HttpConfig
 from seriatim.gateways.http.venue_link import VenueLink
 
@@ -46,12 +47,18 @@ WebSocket `/stream` sends orders and executions. Both take the parameter `cancel
 
 
 def make_app(
-    config: HttpConfig, venue: VenueLink, bodies: BodyReader, market_data: MarketDataServer, auth: Authenticator
+    config: HttpConfig,
+    venue: VenueLink,
+    bodies: BodyReader,
+    market_data: MarketDataServer,
+    auth: Authenticator,
+    *,
+    reader: SessionReader,
 ) -> tuple[ASGIApp, FastPath]:
     """Build the application and the fast path for orders. `venue` must be connected; the caller manages `bodies` and
     `market_data`.
     """
-    trading = TradingRoutes(auth, venue, bodies)
+    trading = TradingRoutes(auth, venue, reader, bodies)
     # FastAPI's documentation pages load third-party scripts, which could read API keys.
     app = FastAPI(title="Seriatim", version="1", description=DESCRIPTION, docs_url=None, redoc_url=None)
     app.router.redirect_slashes = False  # /orders/ may be /orders/ID without its id
@@ -59,10 +66,10 @@ def make_app(
     app.include_router(trading.router, dependencies=input_checks)
     market = MarketRoutes(auth, market_data, config, venue)
     app.include_router(market.router, dependencies=input_checks)
-    app.include_router(StreamRoutes(auth, venue).router)
+    app.include_router(StreamRoutes(auth, venue, reader).router)
     app.include_router(OrderEntryRoutes(auth, venue).router)
-    app.include_router(HistoryRoutes(auth, venue).router, dependencies=input_checks)
-    app.include_router(AdministrationRoutes(auth, venue, bodies).router, dependencies=input_checks)
+    app.include_router(HistoryRoutes(auth, venue, reader).router, dependencies=input_checks)
+    app.include_router(AdministrationRoutes(auth, venue, reader, bodies).router, dependencies=input_checks)
     operations = OperationRoutes(auth, config.venue)
     app.include_router(operations.router, dependencies=input_checks)
     app.include_router(PageRoutes(market.address).router)

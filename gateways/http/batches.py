@@ -10,7 +10,8 @@ from collections.abc import Callable
 from seriatim.client import LinkSession
 from seriatim.client._origin import KEY_LIFE_S, encode
 from seriatim.gateways.http.errors import HttpError
-from seriatim.gateways.http.native_orders import OrderTracker
+from seriatim.gateways.http.key_probe import NO_OP, PROBE_LIFE_S
+from seriatim.gateways.http.native_orders import OrderTracker, Result
 
 
 class Batch:
@@ -51,12 +52,21 @@ class Batches:
         """Write as many of the unsent commands as the link takes. Raises SeriatimError."""
         commands, keys = self._orders.unsent(batch.id)
         for index, key in keys:  # decoded like the header, so that a retry may use either route
-            commands[index] = encode(commands[index], key.decode("latin-1"), KEY_LIFE_S, None)
+            command, life_s = (commands[index], KEY_LIFE_S) if commands[index] else (NO_OP, PROBE_LIFE_S)
+            commands[index] = encode(command, key.decode("latin-1"), life_s, None)
         first, count = self._session.send_encoded(commands)
         self._orders.mark_sent(batch.id, first, count)
         self._sends.append((time.monotonic(), first + count))
         batch.has_unsent = count < len(commands)
         batch.attempted.set()
+
+    def finish(self, number: int, result: Result) -> None:
+        """Respond to a retried order with the result of its original."""
+        if isinstance(result, HttpError):
+            self._orders.fail_command(number, result.fields())
+        else:
+            self._orders.finish_command(result._replace(number=number))
+        self.deliver()
 
     def refuse(self, batch: Batch, error: HttpError, *, spares_cancels: bool = False) -> None:
         """Respond to the unsent requests with an error; with `spares_cancels`, to all but the cancels."""

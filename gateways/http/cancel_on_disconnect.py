@@ -25,7 +25,8 @@ the grace period in seconds, so that the next gateway to log on can continue the
 
 
 class CancelOnDisconnect:
-    """Cancels a session's orders once none of its protecting WebSockets has been open for the grace period.
+    """Cancels a session's orders once none of its protecting WebSockets has been open for the grace period. That
+    is the period of the newest open WebSocket, or else of the last to close.
 
     `execute` sends a command, and raises HttpError unless it was accepted.
     """
@@ -33,7 +34,9 @@ class CancelOnDisconnect:
     def __init__(self, session: LinkSession, execute: Callable[[object], Awaitable[object]]) -> None:
         self._session, self._execute = session, execute
         self._id, self._epoch, self._logic_version = session.session, session.epoch, session.logic_version
-        self._sockets, self._is_stopped = 0, False
+        self._is_stopped = False
+        self._sockets: dict[object, int] = {}
+        """The grace period of each open WebSocket, oldest first."""
         self._grace_s: int | None = None
         """The grace period; None while the orders are not protected."""
         self._lock = asyncio.Lock()
@@ -70,13 +73,21 @@ class CancelOnDisconnect:
                 raise
             if self._countdown is not None:
                 self._countdown.cancel()
-            self._sockets, self._grace_s = self._sockets + 1, grace_s
+            socket = object()
+            self._sockets[socket] = self._grace_s = grace_s
         try:
             yield
         finally:
-            self._sockets -= 1
-            if not self._sockets and not self._is_stopped:
-                self._countdown = self._start(self._cancel_after_grace())
+            del self._sockets[socket]
+            if not self._is_stopped:
+                self._on_socket_closed()
+
+    def _on_socket_closed(self) -> None:
+        if not self._sockets:
+            self._countdown = self._start(self._cancel_after_grace())
+        elif (grace_s := next(reversed(self._sockets.values()))) != self._grace_s:
+            self._grace_s = grace_s
+            self._start(self._store_setting())
 
     def stop(self) -> None:
         """Stop without cancelling anything. The venue, or the next logon's gateway, continues the protection."""

@@ -2,28 +2,31 @@
 outcome, and a different command is rejected as `KEY_REUSED`.
 
 A single order is sent under the key itself. For a list, the key goes to a no-op command that carries the list's digest,
-so a different list is refused before any of its orders is sent; each order then has a key of its own.
+so a different list is refused before any of its orders is sent; each order then has a key of its own,
+which also stores its refusal. A single order that the gateway refuses leaves its key free for the corrected order.
 
 Gateways that predate client order ids encoded the same request without one (the old encoding), and sent the first order
 of a list under the key itself. Their keys outlive an upgrade by a day, so a rejected key is retried in that encoding.
 """
 
 import asyncio
-import functools
+from collections.abc import Callable
 
-from seriatim.gateways.http.errors import HttpError, rejected, venue_busy
-from seriatim.gateways.http.native_orders import CommandResult, Prepared, Result, accepted, reject_reason
-from seriatim.gateways.http.trading_session import ResultCallback, TradingSession, future_result
-from seriatim.schemas import Boolean, RejectReason, SetNumbers
+from seriatim.gateways.http.errors import HttpError, rejected
+from seriatim.gateways.http.key_probe import (
+    NO_OP,
+    command_of,
+    is_in_use,
+    is_reused,
+    no_op_failure,
+    original_result,
+    result_of,
+)
+from seriatim.gateways.http.native_orders import Prepared, Result, reject_reason
+from seriatim.gateways.http.trading_session import ResultCallback, TradingSession
+from seriatim.schemas import RejectReason
 
 KEY_LENGTH_MAX = 255
-SCHEMA_VERSION_OF_KEYS = 5
-"""The schema version in the header of commands that have a key, as in `engine/src/logic.rs`."""
-_NO_OP_COMMAND = SetNumbers(next_in=None, restarts=Boolean.FALSE).encode()
-NO_OP = _NO_OP_COMMAND[:6] + SCHEMA_VERSION_OF_KEYS.to_bytes(2, "little") + _NO_OP_COMMAND[8:]
-"""A no-op command. Its header has `SCHEMA_VERSION_OF_KEYS`, which keeps its checksum stable across upgrades."""
-PROBE_LIFE_S = 1e-9
-"""Lifetime of a key that is only probed, so that it expires at once."""
 
 
 def key_of(header: bytes | None) -> str | None:
@@ -35,94 +38,119 @@ def key_of(header: bytes | None) -> str | None:
     return header.decode("latin-1")
 
 
-def place(trader: TradingSession, command: bytes, key: str | None, on_result: ResultCallback) -> None:
-    """Send a new order, and call `on_result` with its result."""
+def place(trader: TradingSession, command: bytes, request: bytes, key: str | None, on_result: ResultCallback) -> None:
+    """Send the order of a fast path request, and call `on_result` with its result."""
     if key is None:
         trader.submit_with_callback(command, None, on_result)
         return
 
-    def retry_in_old_encoding(result: Result) -> None:
-        if _is_reused(result):
-            trader.submit_with_callback(trader.orders.without_client_order_id(command, key), key, on_result)
+    def search_if_reused(result: Result) -> None:
+        if is_reused(result):
+            trader.find_original(request.partition(b"\r\n\r\n")[2], key, on_result)
         else:
             on_result(result)
 
-    trader.submit_with_callback(command, key, retry_in_old_encoding)
+    trader.submit_with_callback(command, key, search_if_reused)
 
 
-async def place_all(trader: TradingSession, orders: list[Prepared], digest: bytes, key: str | None) -> list[Result]:
+def was_valid(trader: TradingSession, body: bytes, key: str | None) -> bool:
+    """Return True if a single order may be the retry of one that was sent."""
+    return key is not None and any(isinstance(each, bytes) for each in trader.orders.variants(body, key)[0])
+
+
+async def place_all(
+    trader: TradingSession, body: bytes, orders: list[Prepared], digest: bytes, key: str | None
+) -> list[Result]:
     """Send the orders of a request and return a result for each. Raises HttpError if none was sent."""
     if key is None:
-        return await _place_each(trader, orders, [None] * len(orders))
+        pending = [order if isinstance(order, HttpError) else trader.submit(order) for order in orders]
+        return [result if isinstance(result, HttpError) else await result for result in pending]
     if len(orders) == 1:  # a list of one order is the same request as that order alone
-        results = await _place_each(trader, orders, [key])
-        if _is_reused(results[0]):
-            raise rejected(RejectReason.KEY_REUSED)
-        return results
+        if isinstance(first := orders[0], HttpError) and not (
+            was_valid(trader, body, key) and await is_in_use(trader.submit, key)
+        ):
+            return [first]
+        return _unless_reused(await _place_each(trader, body, orders, key, [key]))
     reservation = await trader.submit(NO_OP + b"list=" + digest, key)
     if isinstance(reservation, HttpError):
-        raise venue_busy() if reservation.status == 504 else reservation
-    if _is_reused(reservation):
-        return await _retry_old_list(trader, orders, key)
+        raise no_op_failure(reservation)
+    if is_reused(reservation):
+        return await _retry_old_list(trader, trader.orders.variants(body, key), key)
     if reject_reason(reservation) is not None:
         return [reservation] * len(orders)
-    return await _place_each(trader, orders, [_key_in_list(key, index) for index in range(len(orders))])
+    return await _place_each(trader, body, orders, key, [_key_in_list(key, index) for index in range(len(orders))])
 
 
-async def change(
-    trader: TradingSession, command: object, key: str | None, request: str, *, is_cancel: bool
-) -> CommandResult:
-    """Send a cancel or a replace. The key is scoped to this `request`, because clients reuse an order's key for later
-    requests about it. Raises HttpError.
-    """
-    result = await trader.submit(command, None if key is None else f"{key}\0{request}")
-    if is_cancel and reject_reason(result) is RejectReason.TOO_MANY_KEYS:  # no limit may keep a client from cancelling
-        result = await trader.submit(command)
-    return accepted(result)
+def scoped(key: str | None, request: str) -> str | None:
+    """Scope the key of a change or a cancel to its request. Clients reuse an order's key for requests about it."""
+    return None if key is None else f"{key}\0{request}"
 
 
-async def _place_each(trader: TradingSession, orders: list[Prepared], keys: list[str] | list[None]) -> list[Result]:
-    pending = [
-        order if isinstance(order, HttpError) else future_result(functools.partial(place, trader, order, key))
-        for order, key in zip(orders, keys, strict=True)
-    ]
-    return [result if isinstance(result, HttpError) else await result for result in pending]
-
-
-async def _retry_old_list(trader: TradingSession, orders: list[Prepared], key: str) -> list[Result]:
-    """Return the original results of a list that was sent in the old encoding. Orders are sent only under keys that are
-    already in use, so nothing new is executed. Raises HttpError if the key belongs to another request.
-    """
-    first, *others = orders
-    if isinstance(first, HttpError):
-        raise rejected(RejectReason.KEY_REUSED)
-    results = [await _retry_old_order(trader, first, key)]
-    keys = [_key_in_list(key, index) for index in range(1, len(orders) + 1)]  # one more, to notice a longer list
-    probes = await asyncio.gather(*(trader.submit(NO_OP, probe_key, PROBE_LIFE_S) for probe_key in keys))
-    if any(isinstance(probe, HttpError) for probe in probes):
-        raise venue_busy()
-    if [_is_reused(probe) for probe in probes] != [*(isinstance(order, bytes) for order in others), False]:
-        raise rejected(RejectReason.KEY_REUSED)
-    retries = map(functools.partial(_retry_old_order, trader), others, keys)
-    return results + await asyncio.gather(*retries)
-
-
-async def _retry_old_order(trader: TradingSession, order: Prepared, key: str) -> Result:
-    if isinstance(order, HttpError):
-        return order
-    result = await trader.submit(trader.orders.without_client_order_id(order, key), key)
-    if isinstance(result, HttpError):
-        raise result
-    if _is_reused(result):
-        raise rejected(RejectReason.KEY_REUSED)
+async def replace(
+    trader: TradingSession, command: bytes, key: str | None, variants: Callable[[], list[bytes]]
+) -> Result:
+    """Send a replace. `variants` returns the commands that the same request has meant before."""
+    result = await trader.submit(command, key)
+    for variant in variants() if is_reused(result) else ():
+        if not is_reused(result := await trader.submit(variant, key)):
+            break
     return result
+
+
+async def cancel(trader: TradingSession, command: object, key: str | None) -> Result:
+    """Send a cancel."""
+    result = await trader.submit(command, key)
+    if reject_reason(result) is RejectReason.TOO_MANY_KEYS:  # no limit may keep a client from cancelling
+        result = await trader.submit(command)
+    return result
+
+
+async def _place_each(
+    trader: TradingSession, body: bytes, orders: list[Prepared], key: str, order_keys: list[str]
+) -> list[Result]:
+    pending = list(map(trader.submit, map(command_of, orders), order_keys))
+    results = [result_of(order, await result) for order, result in zip(orders, pending, strict=True)]
+    if reused := [index for index, result in enumerate(results) if is_reused(result)]:
+        variants = trader.orders.variants(body, key)
+        searches = (original_result(trader.submit, variants[index], order_keys[index]) for index in reused)
+        for index, result in zip(reused, await asyncio.gather(*searches), strict=True):
+            results[index] = result
+    return results
+
+
+async def _retry_old_list(trader: TradingSession, orders: list[list[Prepared]], key: str) -> list[Result]:
+    """Return the original results of a list that was sent in the old encoding, given the variants of its orders. They
+    are sent only under keys that are already in use, so nothing new is executed. Raises HttpError if the key belongs to
+    another request.
+    """
+    keys = [key, *(_key_in_list(key, index) for index in range(1, len(orders)))]
+    first = await _retry_old_order(trader, orders[0], key)
+    if await is_in_use(trader.submit, _key_in_list(key, len(orders))):  # the original is longer
+        raise rejected(RejectReason.KEY_REUSED)
+    others = (_retry_old_order(trader, *order) for order in zip(orders[1:], keys[1:], strict=True))
+    return [first, *await asyncio.gather(*others)]
+
+
+async def _retry_old_order(trader: TradingSession, variants: list[Prepared], key: str) -> Result:
+    if await is_in_use(trader.submit, key):
+        for command in (each for each in variants if isinstance(each, bytes)):
+            result = await trader.submit(trader.orders.without_client_order_id(command, key), key)
+            if isinstance(result, HttpError):
+                raise result
+            if not is_reused(result):
+                return result
+    # The last variant, an unknown symbol, would let any order pass for a refused one.
+    elif refusals := [each for each in variants[:-1] or variants if isinstance(each, HttpError)]:
+        return refusals[0]
+    raise rejected(RejectReason.KEY_REUSED)
+
+
+def _unless_reused(results: list[Result]) -> list[Result]:
+    if isinstance(error := results[0], HttpError) and error.code == "key_reused":
+        raise error
+    return results
 
 
 def _key_in_list(key: str, index: int) -> str:
     """Derive the key of one order. A header cannot contain NUL, so this collides with no request's key."""
     return f"{key}\0{index}"
-
-
-def _is_reused(result: Result) -> bool:
-    reason = reject_reason(result)  # test for None first: the enum is slow to look up
-    return reason is not None and reason is RejectReason.KEY_REUSED

@@ -31,6 +31,8 @@ class CommandResult(NamedTuple):
     kind: int
     outcome: int
     reason: int
+    seq: int
+    """For a retry, the seq of the original command."""
 
 
 _result_of = functools.partial(tuple.__new__, CommandResult)
@@ -99,6 +101,10 @@ class OrderTracker(native.OrderTracker):
         """
         digest, orders = self.parse_orders(body, key)
         return digest, list(map(_prepared, orders))
+
+    def variants(self, body: bytes, key: str) -> list[list[Prepared]]:
+        """For each order, return all that `new_orders` may have made of it at any time in the history of its symbol."""
+        return [list(map(_prepared, order)) for order in self.parse_variants(body, key.encode("latin-1"))]
 
     def change(self, order_id: int, body: bytes | None, logic_version: int) -> bytes | None:
         """Encode the replace that the body of a PATCH requests, or the cancel if there is no body. Return None if the

@@ -1,17 +1,19 @@
 """Resume points: the `cursor` or the number (`after`) with which a client continues its executions or its stream."""
 
+import asyncio
 import re
-
-from starlette.requests import HTTPConnection
 
 from seriatim.gateways.http.errors import HttpError, history_changed
 from seriatim.gateways.http.native_orders import NUMBER_MAX
-from seriatim.gateways.http.trading_session import TradingSession
+from seriatim.gateways.http.session_loader import SessionView
+from seriatim.gateways.http.session_reader import SessionReader
 from seriatim.gateways.http.venue_link import Owner, VenueLink
 
 CURSOR = re.compile(r"([0-9]{1,16})-([0-9]{1,19})")
 """An event's number and time, as `src/trading/account.rs` writes them."""
 TIME_MAX_NS = 2**63 - 1
+RECORDER_DELAY_S = 0.5
+"""Time allowed for a recorder to reach an event that a client has from another gateway."""
 
 Point = tuple[int, int | None]
 """An event's number, and its time if the client has sent a cursor."""
@@ -26,12 +28,14 @@ def parse_point(after: int, cursor: str) -> Point:
     return int(parts[1]), min(int(parts[2]), TIME_MAX_NS)
 
 
-async def trader_at(venue: VenueLink, owner: Owner, point: Point, request: HTTPConnection) -> TradingSession:
+async def session_at(venue: VenueLink, reader: SessionReader, owner: Owner, point: Point) -> SessionView:
     """Return the owner's session. Raises HttpError, for example if the resume point was lost in a restore."""
-    trader = await venue.trader(owner, request)
-    if trader.orders.is_on_history(point) is False:
+    view = await reader.read(owner)
+    if view.orders.is_on_history(point) is False:
         await venue.catch_up()  # the client may have the point from a gateway that took the session over
-        trader = await venue.trader(owner, request)
-        if trader.orders.is_on_history(point) is False:
+        if venue.logged_on(owner) is None:
+            await asyncio.sleep(RECORDER_DELAY_S)
+        view = await reader.read(owner)
+        if view.orders.is_on_history(point) is False:
             raise history_changed("Read your orders, executions and positions again, without `after` and `cursor`")
-    return trader
+    return view

@@ -169,6 +169,20 @@ QueryTime = Annotated[AwareDatetime, BeforeValidator(_normalize_query_time)]
 PageToken = Annotated[str, Field(pattern=r"^[0-9]{1,18}(\.[0-9]{1,18}){3}$")]
 
 
+class CancelFilter(BaseModel):
+    """The parameters of a request to cancel orders."""
+
+    instrument: str | Absent = None
+    client_order_id: ClientOrderId | Absent = None
+
+
+class OrderFilter(CancelFilter):
+    """The parameters of a request for live orders."""
+
+    side: Literal["buy", "sell"] | Absent = None
+    account: Uint32 | Absent = None
+
+
 class HistorySearch(BaseModel):
     """The parameters of a history request."""
 
@@ -197,7 +211,7 @@ class Page(BaseModel):
 
 
 class OrderPage(Page):
-    """Closed orders, each as it was when it ended."""
+    """Closed orders."""
 
     orders: list[Order]
 
@@ -230,7 +244,8 @@ class TradeRequest(RequestBody):
     op: Literal["place", "change", "cancel", "cancel_all"]
     order: NewOrder | Absent = Field(None, description="required for `place`")
     idempotency_key: str | Absent = Field(None, description="for `place`; the same as the header Idempotency-Key")
-    order_id: int | Absent = Field(None, description="required for `change` and `cancel`")
+    order_id: int | Absent = Field(None, description="the order to `change` or `cancel`")
+    client_order_id: ClientOrderId | Absent = Field(None, description="for `cancel`, instead of `order_id`")
     change: Change | Absent = Field(None, description="required for `change`")
     instrument: str | Absent = Field(None, description="limits `cancel_all` to this symbol")
 
@@ -239,7 +254,7 @@ class TradeResponse(Outcome):
     """The response to a request on the WebSocket /trade."""
 
     id: str | float | Absent = None
-    orders: int | Absent = Field(None, description="the number of orders that `cancel_all` cancelled")
+    orders: int | Absent = Field(None, description="the number cancelled by `cancel_all` or by `client_order_id`")
 
 
 class HaltTarget(RequestBody):

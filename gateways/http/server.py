@@ -22,6 +22,7 @@ from seriatim.gateways.http.connection import connection_class
 from seriatim.gateways.http.market_data import MarketDataServer
 from seriatim.gateways.http.metrics import RequestMetrics
 from seriatim.gateways.http.reload import GatewayReload
+from seriatim.gateways.http.session_reader import SessionReader
 from seriatim.gateways.http.settings import HttpConfig
 from seriatim.gateways.http.venue_link import VenueLink
 from seriatim.gateways.settings import address_of, open_listening_socket, outage_timeout
@@ -108,13 +109,14 @@ async def _serve(
     venue, bodies = VenueLink(config.venue, outage_timeout(config.outage_timeout_s, config.venue)), BodyReader()
     if not await _run_startup_step(venue.start, ended, retries=bool(config.venue.members)):
         return
+    reader = SessionReader(venue)
     try:
         has_recorder = bool(config.venue.recorders or recorder_channel(config.venue))
         if not await _run_startup_step(functools.partial(venue.load, config.keys), ended, retries=has_recorder):
             return
         tls = config.tls
         auth = Authenticator(venue.keys)
-        app, fast_path = make_app(config, venue, bodies, market_data, auth)
+        app, fast_path = make_app(config, venue, bodies, market_data, auth, reader=reader)
         metrics = RequestMetrics(app, counts)
         server = _Server(
             uvicorn.Config(
@@ -150,4 +152,5 @@ async def _serve(
         server.should_exit = True
         await server_task
     finally:
+        await reader.close()
         await venue.stop()

@@ -4,6 +4,7 @@ import asyncio
 import math
 import time
 from collections.abc import Callable
+from functools import partial
 from itertools import takewhile
 from typing import Any
 
@@ -16,6 +17,7 @@ from seriatim.errors import NoAnswer
 from seriatim.gateways.http.batches import Batch, Batches
 from seriatim.gateways.http.cancel_on_disconnect import CancelOnDisconnect
 from seriatim.gateways.http.errors import HttpError, history_changed, outcome_unknown, venue_busy
+from seriatim.gateways.http.key_probe import original_result
 from seriatim.gateways.http.native_orders import CommandResult, OrderCodec, OrderTracker, accepted
 
 COMMAND_TIMEOUT_S = 10.0
@@ -86,6 +88,7 @@ class TradingSession:
         """Results of commands that timed out; None until the result arrives."""
         self._waiters: list[asyncio.Future[None]] = []
         """Futures that wait for the next event."""
+        self._searches: set[asyncio.Task[None]] = set()
 
     @property
     def may_have_orders(self) -> bool:
@@ -114,6 +117,8 @@ class TradingSession:
                 pending.on_result(result)
             elif result.number in self._timed_out:
                 self._timed_out[result.number] = result
+        for number, order, key in self.orders.take_reused():
+            self.find_original(order.encode(), key.encode().decode("latin-1"), partial(self.batches.finish, number))
         self.batches.deliver()
         self.cancel_on_disconnect.confirm_logon()
         self._wake()
@@ -130,6 +135,15 @@ class TradingSession:
     ) -> None:
         """Send a command, and call `on_result` once with its result or HttpError."""
         self._enqueue(PendingCommand(self, message, key, on_result, key_life_s))
+
+    def find_original(self, order: bytes, key: str, on_result: ResultCallback) -> None:
+        """Call `on_result` with the original result of an order, given as JSON, whose key is in use."""
+
+        async def search() -> None:
+            on_result(await original_result(self.submit, self.orders.variants(order, key)[0], key))
+
+        self._searches.add(task := asyncio.create_task(search()))
+        task.add_done_callback(self._searches.discard)
 
     async def _execute(self, command: object) -> CommandResult:
         return accepted(await self.submit(command))

@@ -11,11 +11,10 @@ import asyncio
 import contextlib
 import functools
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import replace
 from typing import NamedTuple, TypeVar
 
-import numpy as np
 from starlette.requests import HTTPConnection
 
 from seriatim._common.log import Log
@@ -23,12 +22,11 @@ from seriatim._common.throttled_log import ThrottledLog
 from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim._transport.session_claim import NO_TAG, check_session_name
 from seriatim.client import Link, LinkSession
-from seriatim.client._instruments import instruments
 from seriatim.client._named_sessions import GatewaySession, gateway_sessions, named_sessions
 from seriatim.config import ClientConfig
-from seriatim.engine import Instrument, InstrumentTable
 from seriatim.errors import ConfigError, Disconnected, LogonRefused, OutcomeUnknown, SeriatimError
 from seriatim.gateways.http.errors import HttpError, venue_busy, venue_unreachable
+from seriatim.gateways.http.instrument_directory import InstrumentDirectory
 from seriatim.gateways.http.key_sessions import (
     USER_SESSION_NAME,
     KeyChanges,
@@ -42,7 +40,6 @@ from seriatim.gateways.http.keys import ApiKey, Scope
 from seriatim.gateways.http.native_orders import OrderCodec
 from seriatim.gateways.http.session_loader import load_session
 from seriatim.gateways.http.trading_session import COMMAND_TIMEOUT_S, PendingCommand, TradingSession
-from seriatim.gateways.retirement_watch import RetirementWatch
 from seriatim.schemas import RefusalReason
 
 T = TypeVar("T")
@@ -54,8 +51,9 @@ TIMEOUT_CHECK_S = 0.5
 """Interval between checks for timed-out requests."""
 RECONNECT_TIMEOUT_S, RECONNECT_PAUSE_S = 1.0, 0.01
 """Timeout of one reconnect attempt, which also delays a shutdown, and the pause between attempts."""
-INSTRUMENTS_PAUSE_S = 1.0
-"""Minimum interval between instrument queries, which any request with an unknown symbol triggers."""
+RECORDER_RETRY_S = 1.0
+NO_SESSION = 2**32 - 2
+"""An id that no session has."""
 FORBIDDEN: dict[int, str] = {
     RefusalReason.USER_DISABLED: "user_disabled",
     RefusalReason.USER_NOT_LISTED: "user_not_listed",
@@ -84,14 +82,12 @@ class VenueLink:
 
     def __init__(self, config: ClientConfig, outage_timeout_s: float | None = None) -> None:
         self.codec = OrderCodec()
-        self.instruments: dict[str, Instrument] = {}
-        """By symbol. In old journals several may share a symbol; the lowest id wins."""
         self._config, self._outage_timeout_s = config, outage_timeout_s
         self._outage_end: asyncio.Future[None] | None = None
         """Set while requests wait for the venue; done when it is back, or the outage has timed out."""
         self._link = Link(config, waits=False)
         self.recorder_pool = RecorderConnectionPool()
-        self._logons: dict[Owner, asyncio.Future[TradingSession]] = {}
+        self._logons: dict[Owner, asyncio.Future[TradingSession | None]] = {}
         self._key_sessions: dict[str, KeySession] = {}
         self.keys: tuple[ApiKey, ...] = ()
         """The keys in effect. One whose change of user is deferred has its former user."""
@@ -104,9 +100,8 @@ class VenueLink:
         self._link_lock = asyncio.Lock()
         self._reconnecting: asyncio.Task[None] | None = None
         self._is_stopping = False
-        self._instrument_query: asyncio.Task[None] | None = None
-        self._next_instrument_query_at = 0.0
-        self._instrument_table = InstrumentTable(())
+        self._accepted_on: dict[Owner, int] = {}
+        """The connection on which the node last accepted each user without a logon."""
         self._watched_fd: int | None = None
         self._checked_connection = 0
         """The last connection on which the sessions were checked for a restore."""
@@ -117,15 +112,13 @@ class VenueLink:
         await self._run_blocking(self._link.connect)
         self._checked_connection = self._link.connections
         self._timeout_timer = self._loop.call_later(TIMEOUT_CHECK_S, self._check_timeouts)
-        self._retirements = RetirementWatch(
-            lambda: self._config, lambda terms: self._loop.call_soon_threadsafe(self._add_instruments, terms)
-        )
+        self.instruments = InstrumentDirectory(lambda: self._config, self.codec)
 
     async def load(self, keys: tuple[ApiKey, ...]) -> None:
         """Query a recorder for the instruments and for the session of each key without a user, and warn of live orders
         that no key owns. Raises SeriatimError; the call can then be retried.
         """
-        await self.refresh_instruments()
+        await self.instruments.load()
         states = await asyncio.to_thread(gateway_sessions, self._config)
         self.keys = with_recorded_users(keys, states, self._config.user) if self._config.key else keys
         self._key_changes.add(self.keys)
@@ -174,7 +167,9 @@ class VenueLink:
 
         return with_deferred_users(keys, self.keys, has_orders)
 
-    async def _reassign(self, ended: list[asyncio.Future[TradingSession]], previous: asyncio.Task[None] | None) -> None:
+    async def _reassign(
+        self, ended: list[asyncio.Future[TradingSession | None]], previous: asyncio.Task[None] | None
+    ) -> None:
         for trader in await asyncio.gather(*ended, return_exceptions=True):
             async with self._link_lock:
                 if isinstance(trader, TradingSession) and not trader.is_logged_off:
@@ -187,7 +182,7 @@ class VenueLink:
                 return await self._assign_sessions(await asyncio.to_thread(gateway_sessions, self._config))
             except SeriatimError as error:
                 self._refusal_log.warning("new keys cannot trade until a recorder responds", error=str(error))
-                await asyncio.sleep(INSTRUMENTS_PAUSE_S)
+                await asyncio.sleep(RECORDER_RETRY_S)
         return None
 
     async def _assign_sessions(self, states: list[GatewaySession]) -> None:
@@ -224,12 +219,13 @@ class VenueLink:
         tenant = "" if is_disabled else key_session.name
         self._link.session(name=key_session.name, tenant=tenant, client_tag=key_session.tag, yields=True).close()
 
-    async def _check_predecessor(self, owner: Owner) -> None:
+    async def _check_predecessor(self, owner: Owner, states: Iterable[GatewaySession] | None = None) -> None:
         """Raise HttpError if an unused key may be a disabled or killed one under another name and hash."""
         key_session = self._key_sessions.get(owner.session)
         if key_session is None or not (predecessor := predecessor_of(key_session.name)):
             return
-        own = [it for it in await asyncio.to_thread(gateway_sessions, self._config) if it.owner == self._config.user]
+        states = states or await asyncio.to_thread(gateway_sessions, self._config)
+        own = [it for it in states if it.owner == self._config.user]
         is_used = any(it.name == key_session.name and it.last_event for it in own)
         if not is_used and any(it.session == predecessor and (it.is_disabled or it.is_killed) for it in own):
             self._refused_at[owner] = time.monotonic()
@@ -246,7 +242,7 @@ class VenueLink:
             trader.cancel_on_disconnect.stop()
         self._timeout_timer.cancel()
         self._is_stopping = True
-        await asyncio.to_thread(self._retirements.close)
+        await self.instruments.close()
         if self._reconnecting is not None:
             await self._reconnecting  # a thread is using the link and cannot be cancelled
         async with self._link_lock:
@@ -279,14 +275,6 @@ class VenueLink:
         assigned = self._key_sessions.get(owner.session)
         return next((named.session for named in sessions if assigned and named.name == assigned.name), None)
 
-    async def instrument(self, symbol: str) -> Instrument:
-        """Return the instrument with this symbol. Raises HttpError."""
-        if symbol not in self.instruments:
-            await self.refresh_instruments()
-        if symbol not in self.instruments:
-            raise HttpError(404, "unknown_instrument", f"the venue does not trade {symbol!r}")
-        return self.instruments[symbol]
-
     @property
     def is_unreachable(self) -> bool:
         """True while no node is reachable."""
@@ -309,72 +297,80 @@ class VenueLink:
         self._poll()
         await self.ensure_reachable()
 
-    async def refresh_instruments(self) -> None:
-        """Fetch the current instruments. Concurrent callers share one query."""
-        if self._instrument_query is None or self._instrument_query.done():
-            self._instrument_query = self._loop.create_task(self._fetch_instruments())
-        await asyncio.shield(self._instrument_query)
-
-    async def all_instruments(self) -> list[Instrument]:
-        """Return the current instruments, sorted by symbol."""
-        await self.refresh_instruments()
-        return sorted(self.instruments.values(), key=lambda instrument: instrument.symbol)
-
-    async def _fetch_instruments(self) -> None:
-        await asyncio.sleep(self._next_instrument_query_at - time.monotonic())
-        self._next_instrument_query_at = time.monotonic() + INSTRUMENTS_PAUSE_S
-        self._add_instruments(await asyncio.to_thread(instruments, self._config))
-
-    def _add_instruments(self, terms: np.ndarray) -> None:
-        """Merge a recorder's instruments into the table. That recorder may lag behind the one queried last."""
-        self._instrument_table = table = self._instrument_table.with_listings(terms)
-        self.instruments.clear()
-        self.instruments.update({each.symbol: each for each in sorted(table, key=lambda each: -each.id)})
-        self.codec.add(terms)
-
-    async def with_instruments(self, call: Callable[[], T | None]) -> T:
-        """Call an `OrderTracker` method, and if it reports an unknown instrument, refresh the instruments and retry.
-        Raises HttpError.
-        """
-        if (output := call()) is None:
-            await self.refresh_instruments()
-            output = call()
-        if output is None:
-            raise venue_unreachable()
-        return output
-
     def logged_on(self, owner: Owner) -> TradingSession | None:
         """Return the owner's session if it is logged on."""
         logon = self._logons.get(owner)
         if logon is None or not logon.done() or logon.cancelled() or logon.exception():
             return None
         trader = logon.result()
-        return None if trader.is_logged_off else trader
+        return None if trader is None or trader.is_logged_off else trader
+
+    async def held(self, owner: Owner) -> TradingSession | None:
+        """Like `logged_on`, but wait for the venue as long as the outage timeout allows."""
+        await self._wait_out_outage()
+        return self.logged_on(owner)
 
     async def trader(self, owner: Owner, request: HTTPConnection) -> TradingSession:
-        """Return the owner's session, logging on if necessary. Raises HttpError."""
-        await self._wait_out_outage()
-        if (trader := self.logged_on(owner)) is not None:
-            return trader
-        if request.state.has_hung_up():  # a logon would take the session from the gateway that the client has moved to
-            raise venue_unreachable()
+        """Return the owner's session, taking it over if necessary. Raises HttpError."""
+        trader = await self.held(owner)
+        while trader is None:
+            if request.state.has_hung_up():  # a logon would take the session from the client's new gateway
+                raise venue_unreachable()
+            trader = await self.log_on(owner, yields=False)
+        return trader
+
+    async def log_on(self, owner: Owner, *, yields: bool) -> TradingSession | None:
+        """Log on, or join the owner's logon. Return None if it has yielded to another client. Raises HttpError."""
         logon = self._logons.get(owner)
-        if logon is None or logon.done():
-            logon = self._logons[owner] = asyncio.ensure_future(self._log_on(owner))
+        if logon is None or (logon.done() and self.logged_on(owner) is None):
+            logon = self._logons[owner] = asyncio.ensure_future(self._log_on(owner, yields=yields))
         return await asyncio.shield(logon)
 
-    async def _log_on(self, owner: Owner) -> TradingSession:
+    async def session_name(self, owner: Owner) -> str:
+        """Return the name of the owner's session. Raises SeriatimError."""
         check_session_name(owner.session)
-        if self._reloading is not None and not owner.user and owner.session not in self._key_sessions:
+        if owner.user:
+            return owner.session
+        if self._reloading is not None and owner.session not in self._key_sessions:
             await asyncio.wait([self._reloading], timeout=self._config.timeout_s)
-        if owner in self._refused_at:
-            await asyncio.sleep(self._refused_at.pop(owner) + REFUSED_PAUSE_S - time.monotonic())
+        if (key_session := self._key_sessions.get(owner.session)) is None:
+            raise venue_unreachable()
+        return key_session.name
+
+    async def check_access(self, owner: Owner, states: Iterable[GatewaySession]) -> None:
+        """Raise HttpError if an owner that is not disabled would be refused a logon. The log does not say whether the
+        node accepts unlisted users, so this claims a session that does not exist: the node checks the user first.
+        """
+        await self._check_predecessor(owner, states)
+        connection = self._checked_connection
+        if not owner.user or self._accepted_on.get(owner) == connection:
+            return
+        await self._pause_if_refused(owner)
+        try:
+            await self._run_blocking(lambda: self._link.session(NO_SESSION, on_behalf_of=owner.user).close())
+        except LogonRefused as refusal:
+            self._check_forbidden(owner, refusal)
+        self._accepted_on[owner] = connection
+
+    async def _pause_if_refused(self, owner: Owner) -> None:
+        if (refused_at := self._refused_at.pop(owner, None)) is not None:
+            await asyncio.sleep(refused_at + REFUSED_PAUSE_S - time.monotonic())
+
+    def _check_forbidden(self, owner: Owner, error: LogonRefused) -> None:
+        if error.reason in FORBIDDEN:
+            self._refused_at[owner] = time.monotonic()
+            self._refusal_log.warning("a key was refused", user=owner.user, session=owner.session, why=str(error))
+            raise HttpError(403, FORBIDDEN[error.reason], f"the venue refuses this key: {error}") from error
+
+    async def _log_on(self, owner: Owner, *, yields: bool) -> TradingSession | None:
+        await self.session_name(owner)
+        await self._pause_if_refused(owner)
         try:
             await self._check_predecessor(owner)
             session = None
             while session is None:  # an outage may begin while other logons hold the link
                 await self.ensure_reachable()
-                session = await self._run_blocking(lambda: None if self.is_unreachable else self._open(owner))
+                session = await self._run_blocking(lambda: None if self.is_unreachable else self._open(owner, yields))
             try:
                 trader = await self._load_history(session)
             except SeriatimError:
@@ -384,10 +380,10 @@ class VenueLink:
         except HttpError:
             raise
         except SeriatimError as error:
-            if isinstance(error, LogonRefused) and error.reason in FORBIDDEN:
-                self._refused_at[owner] = time.monotonic()
-                self._refusal_log.warning("a key was refused", user=owner.user, session=owner.session, why=str(error))
-                raise HttpError(403, FORBIDDEN[error.reason], f"the venue refuses this key: {error}") from error
+            if isinstance(error, LogonRefused):
+                if error.reason == RefusalReason.SESSION_IN_USE:
+                    return None
+                self._check_forbidden(owner, error)
             log.warning("a session cannot be logged on", user=owner.user, session=owner.session, why=str(error))
             raise HttpError(
                 503, "venue_away", f"the session of this key cannot log on: {error}", retry_after_s=1.0
@@ -395,20 +391,27 @@ class VenueLink:
         trader.finish_replay()
         return trader
 
-    def _open(self, owner: Owner) -> LinkSession:
+    def _open(self, owner: Owner, yields: bool) -> LinkSession:
         if owner.user:
             tags = (tag_of(key) for key in self.keys if key.user == owner.user and Scope.TRADE in key.scopes)
-            return self._link.session(name=owner.session, on_behalf_of=owner.user, client_tag=next(tags, NO_TAG))
+            return self._link.session(
+                name=owner.session, on_behalf_of=owner.user, client_tag=next(tags, NO_TAG), yields=yields
+            )
         if (key_session := self._key_sessions.get(owner.session)) is None:
             raise venue_unreachable()  # no recorder has responded since the key was changed
-        return self._link.session(name=key_session.name, tenant=key_session.name, client_tag=key_session.tag)
+        return self._link.session(
+            name=key_session.name, tenant=key_session.name, client_tag=key_session.tag, yields=yields
+        )
 
     async def _load_history(self, session: LinkSession) -> TradingSession:
         """Load the session's state. Events that arrive meanwhile are buffered."""
         if session.last_event.epoch:
             raise ConfigError("the node's durability is `relaxed`, so a crash could lose acknowledged orders")
         self._by_session[session] = trader = TradingSession(session, self._link.connections, self._enqueue, self.codec)
-        await asyncio.to_thread(load_session, self._config, self.recorder_pool, trader, session.last_event.number)
+        last_event = session.last_event.number
+        await asyncio.to_thread(load_session, self._config, self.recorder_pool, trader, last_event)
+        if last_event:  # a retry is recognised only if the instrument id of its original is known
+            await self.instruments.load()
         return trader
 
     def _enqueue(self, pending: PendingCommand) -> None:
@@ -532,6 +535,8 @@ class VenueLink:
             return
         self._reconnecting = None
         self._end_waiting()
+        if self._config.members:
+            self.instruments.allow_failover(self._config.timeout_s)
         log.info("venue connection restored")
         self._checked_connection = self._link.connections
         self._drop_lost_history(failed)
@@ -551,8 +556,6 @@ class VenueLink:
         earlier = {session for session, trader in self._by_session.items() if trader.connection < connection}
         if earlier <= set(failed):  # after a restore, a lost instrument's id may have been reused
             self.instruments.clear()
-            self._instrument_table = InstrumentTable(())
-            self.codec.clear()
 
     async def _run_blocking(self, work: Callable[[], T]) -> T:
         """Run a blocking operation in a thread, with exclusive use of the link."""

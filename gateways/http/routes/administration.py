@@ -16,6 +16,7 @@ from seriatim.gateways.http.body import BodyReader
 from seriatim.gateways.http.errors import HttpError, rejected
 from seriatim.gateways.http.keys import Scope
 from seriatim.gateways.http.responses import JsonResponse, documented
+from seriatim.gateways.http.session_reader import SessionReader
 from seriatim.gateways.http.venue_link import VenueLink
 from seriatim.schemas import RejectReason
 
@@ -32,8 +33,8 @@ PROBLEMS = 404, 408, 409, 413, 504
 class AdministrationRoutes:
     """The request handlers under /admin."""
 
-    def __init__(self, auth: Authenticator, venue: VenueLink, bodies: BodyReader) -> None:
-        self._auth, self._venue, self._bodies = auth, venue, bodies
+    def __init__(self, auth: Authenticator, venue: VenueLink, reader: SessionReader, bodies: BodyReader) -> None:
+        self._auth, self._venue, self._reader, self._bodies = auth, venue, reader, bodies
         self._session_lock = asyncio.Lock()
         self.router = router = APIRouter(prefix="/admin", tags=["operation"])
         for handler in (self.halt, self.resume):
@@ -59,7 +60,7 @@ class AdministrationRoutes:
 
     async def _set_halt(self, request: Request, *, on: bool) -> Response:
         caller, target = await self._read(request, schema.HaltTarget)
-        instrument = None if target.instrument is None else (await self._venue.instrument(target.instrument)).id
+        instrument = None if target.instrument is None else (await self._venue.instruments.find(target.instrument)).id
         events = await self._execute(caller, SetHalt(instrument, on))
         return JsonResponse({"seq": int(events[0]["seq"])})
 
@@ -88,7 +89,7 @@ class AdministrationRoutes:
             raise HttpError(422, "invalid_request", ": ".join([*map(str, first["loc"][:1]), first["msg"]])) from None
         if len(target.model_fields_set) != 1 or not target.model_dump(exclude_none=True):
             raise HttpError(422, "invalid_request", f"send exactly one of {' and '.join(model.model_fields)}")
-        await self._venue.trader(caller.owner, request)  # refuses a caller that is itself disabled
+        await self._reader.find(caller.owner)  # refuses a caller that is itself disabled
         await self._venue.ensure_reachable()
         return caller, target
 

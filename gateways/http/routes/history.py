@@ -16,8 +16,8 @@ from seriatim.gateways.http.errors import HttpError, history_changed, venue_unre
 from seriatim.gateways.http.history import TIME_MAX_NS, Search, fill
 from seriatim.gateways.http.keys import Scope
 from seriatim.gateways.http.responses import JsonResponse, documented, to_json
-from seriatim.gateways.http.session_loader import SessionReplay
-from seriatim.gateways.http.trading_session import TradingSession
+from seriatim.gateways.http.session_loader import SessionReplay, SessionView
+from seriatim.gateways.http.session_reader import SessionReader
 from seriatim.gateways.http.venue_link import Owner, VenueLink
 
 SEARCH_THREADS = 2
@@ -27,8 +27,8 @@ SEARCH_THREADS = 2
 class HistoryRoutes:
     """The request handlers under /history."""
 
-    def __init__(self, auth: Authenticator, venue: VenueLink) -> None:
-        self._auth, self._venue = auth, venue
+    def __init__(self, auth: Authenticator, venue: VenueLink, reader: SessionReader) -> None:
+        self._auth, self._venue, self._reader = auth, venue, reader
         self._threads = ThreadPoolExecutor(SEARCH_THREADS, "seriatim-history")
         self._search_locks: defaultdict[Owner, asyncio.Lock] = defaultdict(asyncio.Lock)
         """One owner's searches run one at a time, so that they cannot occupy all threads."""
@@ -63,32 +63,33 @@ class HistoryRoutes:
         async with self._search_locks[owner]:
             if request.state.has_hung_up():
                 raise venue_unreachable()
-            trader = await venue.trader(owner, request)
-            events = _events_of(query.page, trader)
+            view = await self._reader.read(owner)
+            events = _events_of(query.page, view)
             page = HistoryPage(search, events.start, events.stop)
-            replay = SessionReplay(venue.config, venue.recorder_pool, trader, page)
+            page.use_busts_of(view.orders)
+            replay = SessionReplay(venue.config, venue.recorder_pool, view, page)
             future = self._threads.submit(fill, page, replay, search, events)
             remaining, is_truncated = await asyncio.wrap_future(future)
-        entries = await venue.with_instruments(lambda: page.entries(venue.codec))
-        token = f"{trader.generation}.{trader.id}.{remaining.start}.{remaining.stop}" if remaining else None
+        entries = await venue.instruments.with_terms(lambda: page.entries(venue.codec))
+        token = f"{view.generation}.{view.id}.{remaining.start}.{remaining.stop}" if remaining else None
         rest = to_json({"next_page": token, "truncated": is_truncated})
         return JsonResponse(b'{"%b":%b,%b' % (name.encode(), entries, rest[1:].encode()))
 
     async def _ids_named(self, symbol: str) -> list[int]:
         if not self._venue.codec.ids_named(symbol):
-            await self._venue.refresh_instruments()
+            await self._venue.instruments.look_up()
         if ids := self._venue.codec.ids_named(symbol):
             return ids
         raise HttpError(404, "unknown_instrument", f"the venue has never listed {symbol!r}")
 
 
-def _events_of(token: str | None, trader: TradingSession) -> range:
+def _events_of(token: str | None, view: SessionView) -> range:
     """Return the event numbers that a page searches. Raises HttpError."""
-    end = trader.orders.last_event + 1
+    end = view.orders.last_event + 1
     if token is None:
         return range(1, end)
     generation, session, first, stop = map(int, token.split("."))
-    if (generation, session) != (trader.generation, trader.id) or not 0 < first < stop <= end:
+    if (generation, session) != (view.generation, view.id) or not 0 < first < stop <= end:
         raise history_changed("Begin again, without `page`")
     return range(first, stop)
 

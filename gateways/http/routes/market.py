@@ -44,7 +44,7 @@ class MarketRoutes:
     async def instruments(self, request: Request) -> Response:
         """List the venue's instruments."""
         self._authorize(request, Scope.READ)
-        listed = await self._venue.all_instruments()
+        listed = await self._venue.instruments.listed()
         sizes = [(listing.symbol, f"{listing.tick_size:f}", f"{listing.lot_size:f}") for listing in listed]
         return JsonResponse([{"symbol": symbol, "tick_size": tick, "lot_size": lot} for symbol, tick, lot in sizes])
 

@@ -2,9 +2,11 @@
 
 import asyncio
 import time
+from collections import deque
 from contextlib import suppress
 
 from fastapi import APIRouter, WebSocket
+from starlette.types import Message
 
 from seriatim.errors import SeriatimError
 from seriatim.gateways.http.auth import Authenticator, KeyHolder
@@ -18,6 +20,8 @@ from seriatim.gateways.http.venue_link import VenueLink
 
 MESSAGES_IN_FLIGHT_MAX = 256
 """With this many messages unanswered, the gateway stops reading. Their responses take about 100 MB at most."""
+READ_AHEAD_MESSAGES_MAX, READ_AHEAD_CHARACTERS_MAX = 10_000, 1 << 20
+"""Limits on the input that is buffered during an instrument lookup."""
 FULL_WINDOW_PAUSE_S = 0.001
 
 
@@ -44,14 +48,20 @@ class _OrderEntry:
     def __init__(self, socket: WebSocket, caller: KeyHolder, trader: TradingSession, venue: VenueLink) -> None:
         self._socket, self._caller, self._trader, self._venue = socket, caller, trader, venue
         self._unanswered: asyncio.Queue[Batch] = asyncio.Queue(MESSAGES_IN_FLIGHT_MAX)
+        self._backlog: deque[tuple[Message, float]] = deque()
+        """The messages that were read during a lookup, each with its time. One more lookup serves them all."""
+        self._looked_up_at = 0.0
 
     async def read(self) -> None:
         """Send each message's commands, without waiting for their results."""
         batches = self._trader.batches
-        while (message := await self._socket.receive())["type"] != "websocket.disconnect":
+        while True:
+            message, received_at = self._backlog.popleft() if self._backlog else (await self._socket.receive(), None)
+            if message["type"] == "websocket.disconnect":
+                return
             if (text := message.get("text")) is None:
                 raise HttpError(422, "invalid_request", "send text messages")
-            if (batch := await self._parse(text)) is None:
+            if (batch := await self._parse(text, received_at)) is None:
                 continue
             try:
                 await self._unanswered.put(batch)
@@ -73,16 +83,36 @@ class _OrderEntry:
         await self._trader.logged_off.wait()
         await self._unanswered.join()
 
-    async def _parse(self, text: str) -> Batch | None:
+    async def _parse(self, text: str, received_at: float | None) -> Batch | None:
         """Parse a message into a batch. Return None once the logon has ended."""
         trader = self._trader
         if trader.is_logged_off:
             return None
         if (batch := trader.batches.open(text, is_final=False)) is not None:
             return batch
-        with suppress(SeriatimError):  # the message's other requests need no recorder
-            await self._venue.refresh_instruments()
+        if received_at is None or received_at > self._looked_up_at:
+            await self._look_up_instruments()
         return None if trader.logged_off.is_set() else trader.batches.open(text, is_final=True)
+
+    async def _look_up_instruments(self) -> None:
+        self._looked_up_at, reading = time.monotonic(), asyncio.create_task(self._read_ahead())
+        try:
+            with suppress(SeriatimError):  # the message's other requests need no recorder
+                await self._venue.ensure_reachable()
+                await self._venue.instruments.look_up()
+        finally:
+            reading.cancel()
+            await asyncio.wait([reading])
+
+    async def _read_ahead(self) -> None:
+        backlog = self._backlog
+        characters = sum(len(message.get("text") or "") for message, _ in backlog)
+        while len(backlog) < READ_AHEAD_MESSAGES_MAX and characters < READ_AHEAD_CHARACTERS_MAX:
+            if backlog and backlog[-1][0].get("text") is None:  # that message ends the connection
+                return
+            message = await self._socket.receive()
+            backlog.append((message, time.monotonic()))
+            characters += len(message.get("text") or "")
 
     async def _send(self, batch: Batch) -> None:
         """Pass the commands to the link, and wait while its window is full."""

@@ -81,13 +81,13 @@ def _query_problem(socket: WebSocket, parameters: set[str]) -> str | None:
 
 
 async def serve(
-    socket: WebSocket, caller: KeyHolder, trader: TradingSession, *jobs: Coroutine[Any, Any, object]
+    socket: WebSocket, caller: KeyHolder, trader: TradingSession | None, *jobs: Coroutine[Any, Any, object]
 ) -> None:
     """Run the jobs until one ends or the key is revoked, with cancel-on-disconnect if requested. Raises HttpError."""
     async with AsyncExitStack() as stack:
         for job in jobs:
             stack.callback(job.close)  # in case it is never started
-        if (grace := socket.query_params.get(GRACE)) is not None:
+        if trader is not None and (grace := socket.query_params.get(GRACE)) is not None:
             await stack.enter_async_context(trader.cancel_on_disconnect.protecting(int(grace)))
             jobs += (_wait_for_hang_up(socket),)
         tasks = [asyncio.create_task(job) for job in (*jobs, caller.revoked.wait())]

@@ -4,14 +4,15 @@ The native core parses the bodies (`src/trading/body.rs`); `schema.py` only desc
 """
 
 from collections.abc import Callable
+from functools import partial
 from typing import Annotated, Any
 
 from fastapi import APIRouter, Path, Query, Request, Response
 from pydantic import Field
 
 from seriatim._common.log import Log
-from seriatim.engine import MassCancel
-from seriatim.gateways.http import idempotency, resume, schema
+from seriatim.engine import Side
+from seriatim.gateways.http import idempotency, mass_cancel, resume, schema
 from seriatim.gateways.http.auth import Authenticator
 from seriatim.gateways.http.body import BodyReader
 from seriatim.gateways.http.errors import HttpError
@@ -20,6 +21,8 @@ from seriatim.gateways.http.keys import Scope
 from seriatim.gateways.http.native_orders import NUMBER_MAX, OrderHeaders, Received, Result, accepted, reject_reason
 from seriatim.gateways.http.positions import positions_of
 from seriatim.gateways.http.responses import JsonResponse, documented, error_response, to_json
+from seriatim.gateways.http.session_loader import SessionView
+from seriatim.gateways.http.session_reader import SessionReader
 from seriatim.gateways.http.trading_session import TradingSession
 from seriatim.gateways.http.venue_link import VenueLink
 from seriatim.schemas import OutcomeKind
@@ -43,14 +46,14 @@ def idempotency_key(request: Request) -> bytes | None:
 class TradingRoutes:
     """The trading request handlers."""
 
-    def __init__(self, auth: Authenticator, venue: VenueLink, bodies: BodyReader) -> None:
-        self._auth, self._venue, self._bodies = auth, venue, bodies
+    def __init__(self, auth: Authenticator, venue: VenueLink, reader: SessionReader, bodies: BodyReader) -> None:
+        self._auth, self._venue, self._reader, self._bodies = auth, venue, reader, bodies
         self.router = router = APIRouter(tags=["trading"])
         order_path = "/orders/{order_id}"
         one_or_many = schema.Order | list[schema.Outcome]
         body_options = {"body": schema.NewOrder | OrderList, "problems": (404, 408, 409, 413, 504), "key": True}
         router.post("/orders", **documented(one_or_many, 201, **body_options))(self.place_orders)
-        router.get("/orders", **documented(list[schema.Order]))(self.live_orders)
+        router.get("/orders", **documented(list[schema.Order], problems=(404,)))(self.live_orders)
         router.delete("/orders", **documented(schema.Cancelled, problems=(404, 409, 504), key=True))(self.cancel_orders)
         router.get(order_path, **documented(schema.Order, problems=(404,)))(self.one_order)
         router.delete(order_path, **documented(schema.Order, problems=(404, 409, 504), key=True))(self.cancel_order)
@@ -73,13 +76,13 @@ class TradingRoutes:
         key = key_of(raw_key)
         digest, orders = trader.orders.new_orders(body, raw_key)
         if any(isinstance(order, HttpError) and order.code == "unknown_instrument" for order in orders):
-            await self._venue.refresh_instruments()
+            await self._venue.instruments.look_up()
             digest, orders = trader.orders.new_orders(body, raw_key)
-        if not digest and isinstance(orders[0], HttpError):
+        if not digest and isinstance(orders[0], HttpError) and not idempotency.was_valid(trader, body, key):
             raise orders[0]
         await self._venue.ensure_reachable()
         caller.take_orders(len(orders))
-        results = await idempotency.place_all(trader, orders, digest, key)
+        results = await idempotency.place_all(trader, body, orders, digest, key)
         if not digest:
             return self._order_response(trader, results[0])
         return JsonResponse(b"[%b]" % b",".join(self._outcome(trader, result) for result in results), 201)
@@ -103,17 +106,21 @@ class TradingRoutes:
             respond(error_response(error))
         else:
             command = trader.orders.posted_command()
-            idempotency.place(trader, command, key, lambda result: respond(self._order_response(trader, result)))
+            idempotency.place(trader, command, data, key, lambda result: respond(self._order_response(trader, result)))
         return Received.ORDER
 
-    async def live_orders(self, request: Request) -> Response:
-        """List your live orders, oldest first."""
-        trader = await self._trader(request, Scope.READ)
-        return JsonResponse(await self._venue.with_instruments(trader.orders.live_orders))
+    async def live_orders(self, request: Request, query: Annotated[schema.OrderFilter, Query()]) -> Response:
+        """List your live orders, oldest first: all, or those that match every filter."""
+        view = await self._read(request)
+        if query.instrument is not None:
+            await self._venue.instruments.find(query.instrument)
+        side = None if query.side is None else Side[query.side.upper()]
+        select = partial(view.orders.live_orders, query.instrument, side, query.account, query.client_order_id)
+        return JsonResponse(await self._venue.instruments.with_terms(select))
 
     async def one_order(self, request: Request, order_id: int) -> Response:
         """Get the current state of an order that is live, or has ended recently."""
-        return await self._current_order(await self._trader(request, Scope.READ), order_id)
+        return await self._current_order(await self._read(request), order_id)
 
     async def cancel_order(self, request: Request, order_id: int) -> Response:
         """Cancel the open quantity of an order. No rate limit applies."""
@@ -130,15 +137,15 @@ class TradingRoutes:
         caller.take_orders(1)
         return await self._change(request, trader, order_id, body)
 
-    async def cancel_orders(self, request: Request, instrument: str | None = None) -> Response:
-        """Cancel all your orders, or those in one instrument. No rate limit applies."""
+    async def cancel_orders(self, request: Request, query: Annotated[schema.CancelFilter, Query()]) -> Response:
+        """Cancel all your orders, or those that match every filter. No rate limit applies."""
         trader = await self._venue.trader(self._auth.authorize_cancel(request).owner, request)
         key = key_of(idempotency_key(request))
-        instrument_id = None if instrument is None else (await self._venue.instrument(instrument)).id
-        result = await idempotency.change(
-            trader, MassCancel(instrument=instrument_id), key, f"DELETE all {instrument_id}", is_cancel=True
-        )
-        return JsonResponse({"orders": result.cancelled})
+        if query.client_order_id is None:
+            count = await mass_cancel.cancel_all(self._venue, trader, query.instrument, key)
+        else:
+            count = await mass_cancel.cancel_named(self._venue, trader, query.client_order_id, query.instrument, key)
+        return JsonResponse({"orders": count})
 
     async def executions(self, request: Request, after: int = 0, cursor: CursorText = "") -> Response:
         """List your executions, from the last 10,000: those after the one with this `cursor`, or with the number
@@ -146,8 +153,8 @@ class TradingRoutes:
         """
         owner = self._auth.authorize(request, Scope.READ).owner
         start = resume.parse_point(after, cursor)
-        trader = await resume.trader_at(self._venue, owner, start, request)
-        if text := await self._venue.with_instruments(lambda: trader.orders.executions(start)):
+        view = await resume.session_at(self._venue, self._reader, owner, start)
+        if text := await self._venue.instruments.with_terms(lambda: view.orders.executions(start)):
             return JsonResponse(text)
         raise HttpError(
             410, "too_long_ago", "this position is too old; omit `after` and `cursor`, or use GET /history/executions"
@@ -157,7 +164,7 @@ class TradingRoutes:
         """Get the outcome of a request that timed out with status 504, at the URL in that response. The outcome is
         final: a command that has not been executed never will be.
         """
-        trader = await self._trader(request, Scope.TRADE)
+        trader = await self._venue.trader(self._auth.authorize(request, Scope.TRADE).owner, request)
         result = await trader.outcome(number, logon)
         if result is None:
             return JsonResponse({"executed": False})
@@ -170,13 +177,13 @@ class TradingRoutes:
 
     async def positions(self, request: Request) -> Response:
         """List your net position, average price and realized profit in each instrument that you have traded."""
-        trader = await self._trader(request, Scope.READ)
-        if not trader.orders.is_partial:
-            return JsonResponse(positions_of(await self._venue.with_instruments(trader.orders.positions)))
+        view = await self._read(request)
+        if not view.orders.is_partial:
+            return JsonResponse(positions_of(await self._venue.instruments.with_terms(view.orders.positions)))
         raise HttpError(410, "too_long_ago", "the venue no longer has this key's first trades; keep your own positions")
 
-    async def _trader(self, request: Request, scope: Scope) -> TradingSession:
-        return await self._venue.trader(self._auth.authorize(request, scope).owner, request)
+    async def _read(self, request: Request) -> SessionView:
+        return await self._reader.read(self._auth.authorize(request, Scope.READ).owner)
 
     async def _change(
         self, request: Request, trader: TradingSession, order_id: int, body: bytes | None
@@ -185,10 +192,15 @@ class TradingRoutes:
         key = key_of(idempotency_key(request))
         if not 0 < order_id <= NUMBER_MAX:
             raise unknown_order(order_id)
-        command = await self._venue.with_instruments(
+        command = await self._venue.instruments.with_terms(
             lambda: trader.orders.change(order_id, body, trader.session.logic_version)
         )
-        await idempotency.change(trader, command, key, f"{request.method} {order_id}", is_cancel=body is None)
+        key = idempotency.scoped(key, f"{request.method} {order_id}")
+        if body is None:
+            accepted(await idempotency.cancel(trader, command, key))
+        else:
+            variants = partial(trader.orders.replaces_before_busts, order_id, body)
+            accepted(await idempotency.replace(trader, command, key, variants))
         return await self._current_order(trader, order_id)
 
     def _order_response(self, trader: TradingSession, result: Result) -> JsonResponse:
@@ -216,10 +228,10 @@ class TradingRoutes:
             return text
         raise HttpError(409, "done_before", f"already executed for order {order_id}, whose details are no longer kept")
 
-    async def _current_order(self, trader: TradingSession, order_id: int) -> JsonResponse:
+    async def _current_order(self, view: SessionView, order_id: int) -> JsonResponse:
         """Respond with an order's current state. Raises HttpError if there is no such order."""
         if 0 <= order_id <= NUMBER_MAX and (
-            text := await self._venue.with_instruments(lambda: trader.orders.order(order_id))
+            text := await self._venue.instruments.with_terms(lambda: view.orders.order(order_id))
         ):
             return JsonResponse(text)
         raise unknown_order(order_id)

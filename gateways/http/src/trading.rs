@@ -14,6 +14,7 @@ mod fields;
 pub mod history;
 pub mod listings;
 mod names;
+pub mod order_filter;
 pub mod orders;
 pub mod problem;
 mod socket_request;

@@ -16,6 +16,7 @@ use web::trading::account::{AccountQuery, QueryError, changes, run_query, snapsh
 use web::trading::body::Body;
 use web::trading::fast_path::FastPathInput;
 use web::trading::listings::Listings;
+use web::trading::order_filter::OrderFilter;
 use web::trading::orders::{CommandResult, OrderTracker};
 use web::trading::timeline::ResumePoint;
 
@@ -109,6 +110,10 @@ impl TradingFixture {
         text(run_query(query, &self.orders, &self.listings).expect("the query succeeds"))
     }
 
+    fn live(&self) -> String {
+        text(OrderFilter::default().live_orders(None, &self.orders, &self.listings).expect("the query succeeds"))
+    }
+
     /// Returns selected fields of an order.
     fn state(&self, query: AccountQuery) -> String {
         let text: serde_json::Value = serde_json::from_str(&self.query(query)).expect("JSON");
@@ -134,7 +139,7 @@ fn an_order_has_a_current_state_and_a_state_at_entry() {
     venue.order(OTHER, Side::Sell, 2, 10_000);
     venue.order(OWNER, Side::Buy, 9, 10_001);
     assert_eq!(
-        venue.query(AccountQuery::Live),
+        venue.live(),
         concat!(
             r#"[{"id":2,"instrument":"OAK","side":"buy","status":"open","quantity":"9","filled":"2","left":"7","#,
             r#""time_in_force":"gtc","account":0,"time":"2026-12-24T10:00:00.000000Z","type":"limit","#,
@@ -153,7 +158,7 @@ fn an_order_has_a_current_state_and_a_state_at_entry() {
     venue.apply(OWNER, Command::Cancel(CancelOrder { orig_cl_ord_id: 77 }));
     assert_eq!(venue.state(AccountQuery::Order(2)), "cancelled 3 1 0 99.99 100.01 requested");
     assert_eq!(venue.state(AccountQuery::Entered(2)), "open 9 2 7 100.01 100.00 -");
-    assert_eq!(venue.query(AccountQuery::Live), "[]");
+    assert_eq!(venue.live(), "[]");
     assert_eq!(Vec::from_iter(venue.orders.positions.values()), [&1]);
     let executions: serde_json::Value =
         serde_json::from_str(&venue.query(AccountQuery::Executions(after(2)))).expect("JSON");
@@ -299,9 +304,9 @@ fn queries_fail_until_the_instrument_is_known() {
     let mut venue = TradingFixture::new();
     venue.order(OWNER, Side::Buy, 1, 10_000);
     let no_listings = Listings::default();
-    for query in [AccountQuery::Live, AccountQuery::Order(1)] {
-        assert_eq!(run_query(query, &venue.orders, &no_listings), Err(QueryError::UnknownInstrument));
-    }
+    let filter = OrderFilter { symbol: Some("ELM"), ..OrderFilter::default() };
+    assert_eq!(filter.live_orders(None, &venue.orders, &no_listings), Err(QueryError::UnknownInstrument));
+    assert_eq!(run_query(AccountQuery::Order(1), &venue.orders, &no_listings), Err(QueryError::UnknownInstrument));
     assert_eq!(snapshot(&venue.orders, None, &no_listings), Err(QueryError::UnknownInstrument));
 }
 

@@ -19,6 +19,7 @@ use web::trading::body::{Body, digest};
 use web::trading::commands::{self, NewOrderCommand, NotSent};
 use web::trading::fast_path::FastPathInput;
 use web::trading::listings::Listings;
+use web::trading::order_filter::OrderFilter;
 use web::trading::orders;
 use web::trading::problem::Problem;
 use web::trading::timeline::ResumePoint;
@@ -65,7 +66,7 @@ enum Parsed<'a> {
 }
 
 /// The fields of a [`orders::CommandResult`].
-type ResultFields = (u64, u64, u64, u8, u8, u8);
+type ResultFields = (u64, u64, u64, u8, u8, u8, u64);
 
 /// The fields of a [`ResumePoint`].
 type PointFields = (u64, Option<i64>);
@@ -123,6 +124,10 @@ impl OrderCodec {
 
     fn ids_named(&self, symbol: &str) -> Vec<u32> {
         self.listings.ids_named(symbol)
+    }
+
+    fn find_all(&self, symbol: &str) -> Vec<u32> {
+        self.listings.find_all(symbol).map(|(id, _)| id).collect()
     }
 
     fn parse_request<'a>(&mut self, data: &'a [u8]) -> Parsed<'a> {
@@ -216,6 +221,39 @@ impl OrderTracker {
         py.detach(|| checked(parse))
     }
 
+    fn parse_variants(&self, py: Python<'_>, body: &[u8], key: &[u8]) -> PyResult<Vec<Vec<Prepared>>> {
+        let codec = self.codec.try_borrow(py)?;
+        checked(|| {
+            let orders = match Body::parse(body) {
+                Ok(Body::One(order)) => vec![order],
+                Ok(Body::List(orders)) => orders,
+                Err(problem) => return vec![vec![problem.into()]],
+            };
+            let prepare = |variant: Result<NewOrderCommand, Problem>| match variant {
+                Ok(command) => Prepared::Command(command.encode(&mut self.orders.lock())),
+                Err(problem) => problem.into(),
+            };
+            let variants = |(index, order)| NewOrderCommand::variants(order, key, index, &codec.listings);
+            orders.iter().enumerate().map(variants).map(|each| each.into_iter().map(prepare).collect()).collect()
+        })
+    }
+
+    fn replaces_before_busts(&self, py: Python<'_>, order_id: u64, body: &[u8]) -> PyResult<Vec<Vec<u8>>> {
+        self.read(py, |orders, listings| commands::replaces_before_busts(order_id, body, orders, listings))
+    }
+
+    fn named(&self, py: Python<'_>, client_order_id: &str, symbol: Option<&str>, seq: u64) -> PyResult<Vec<u64>> {
+        let filter = OrderFilter { symbol, ..OrderFilter::default() };
+        self.read(py, |orders, listings| {
+            let named = orders.named(client_order_id, seq).into_iter();
+            named.filter(|order| filter.accepts(order, listings)).map(|order| order.now.cl_ord_id).collect()
+        })
+    }
+
+    fn is_unacknowledged(&self, client_order_id: &str) -> bool {
+        self.orders.lock().unacknowledged(client_order_id).next().is_some()
+    }
+
     fn parse_change(
         &self,
         py: Python<'_>,
@@ -285,6 +323,19 @@ impl OrderTracker {
         checked(|| self.batches().fail(number, to_problem(problem)))
     }
 
+    fn finish_command(&self, py: Python<'_>, result: ResultFields) -> PyResult<()> {
+        let (number, order_id, cancelled, kind, outcome, reason, seq) = result;
+        let result = orders::CommandResult { number, order_id, cancelled, kind, outcome, reason, seq };
+        let codec = self.codec.try_borrow(py)?;
+        checked(|| {
+            self.batches().on_result(&result, &self.orders.lock(), &codec.listings, &codec.rejects);
+        })
+    }
+
+    fn take_reused(&self) -> Vec<(u64, String, String)> {
+        std::mem::take(&mut self.batches().reused)
+    }
+
     fn take_responses(&self) -> Vec<(BatchId, Vec<u8>)> {
         std::mem::take(&mut self.batches().completed)
     }
@@ -305,14 +356,22 @@ impl OrderTracker {
                 is_complete
             })
         })?;
-        let fields = |orders::CommandResult { number, order_id, cancelled, kind, outcome, reason }| {
-            (number, order_id, cancelled, kind, outcome, reason)
+        let fields = |orders::CommandResult { number, order_id, cancelled, kind, outcome, reason, seq }| {
+            (number, order_id, cancelled, kind, outcome, reason, seq)
         };
         Ok(is_complete.then(|| results.into_iter().map(fields).collect()))
     }
 
-    fn live_orders(&self, py: Python<'_>) -> Response {
-        self.list(py, AccountQuery::Live)
+    fn live_orders(
+        &self,
+        py: Python<'_>,
+        symbol: Option<&str>,
+        side: Option<u8>,
+        account: Option<u32>,
+        client_order_id: Option<&str>,
+    ) -> Response {
+        let filter = OrderFilter { symbol, side, account };
+        self.read(py, |orders, listings| response(filter.live_orders(client_order_id, orders, listings)))
     }
 
     fn order(&self, py: Python<'_>, order_id: u64) -> Response {

@@ -9,6 +9,7 @@ COST_SCALE: int
 """Units of a position's cost per tick and lot."""
 
 _Problem: TypeAlias = tuple[int, str, str]
+_Result: TypeAlias = tuple[int, int, int, int, int, int, int]
 _Size: TypeAlias = tuple[int, int]
 
 _Prepared: TypeAlias = bytes | tuple[int, str, str] | int
@@ -33,6 +34,9 @@ class OrderCodec:
 
     def ids_named(self, symbol: str) -> list[int]:
         """The ids that had this symbol, or whose instrument has it now."""
+
+    def find_all(self, symbol: str) -> list[int]:
+        """The ids to which this symbol has ever resolved, the current one first."""
 
     def parse_request(self, data: bytes) -> tuple[bytes, bytes | None] | bool:
         """Parse an HTTP request that posts one valid order, and return its authorization and Idempotency-Key. For other
@@ -60,6 +64,14 @@ class OrderTracker:
         """Encode the order that the codec has parsed last."""
 
     def parse_orders(self, body: bytes, key: bytes | None) -> tuple[bytes, list[_Prepared]]: ...
+    def parse_variants(self, body: bytes, key: bytes) -> list[list[_Prepared]]: ...
+    def replaces_before_busts(self, order_id: int, body: bytes) -> list[bytes]:
+        """The commands that `parse_change` returned before each of the order's busts."""
+
+    def named(self, client_order_id: str, symbol: str | None, seq: int) -> list[int]:
+        """The `cl_ord_id` of each order with this client order id, and symbol if given, that was live at `seq`."""
+
+    def is_unacknowledged(self, client_order_id: str) -> bool: ...
     def parse_change(self, order_id: int, body: bytes | None, logic_version: int) -> _Prepared | None: ...
     @staticmethod
     def without_client_order_id(command: bytes, key: str) -> bytes:
@@ -74,7 +86,9 @@ class OrderTracker:
         """
 
     def unsent(self, batch: int) -> tuple[list[bytes], list[tuple[int, bytes]]]:
-        """A batch's unsent commands, and the index and idempotency key of those that have one."""
+        """A batch's unsent commands, and the index and idempotency key of those that have one. An empty command
+        only checks whether its key is in use.
+        """
 
     def mark_sent(self, batch: int, first: int, count: int) -> None: ...
     def refuse_unsent(self, batch: int, problem: _Problem, spares_cancels: bool) -> None: ...
@@ -82,11 +96,17 @@ class OrderTracker:
         """The numbers below `end` of the batches' commands that have no result."""
 
     def fail_command(self, number: int, problem: _Problem) -> None: ...
+    def finish_command(self, result: _Result) -> None: ...
+    def take_reused(self) -> list[tuple[int, str, str]]:
+        """Command number, JSON and key of the batches' orders that got `KEY_REUSED`. Finish or fail each."""
+
     def take_responses(self) -> list[tuple[int, bytes]]:
         """The id and the response of each batch that has been completed since the last call."""
 
-    def apply_events(self, events: NDArray[Any]) -> list[tuple[int, int, int, int, int, int]] | None: ...
-    def live_orders(self) -> bytes | None: ...
+    def apply_events(self, events: NDArray[Any]) -> list[_Result] | None: ...
+    def live_orders(
+        self, symbol: str | None, side: int | None, account: int | None, client_order_id: str | None
+    ) -> bytes | None: ...
     def order(self, order_id: int) -> bytes | None: ...
     def entered_order(self, order_id: int) -> bytes | None:
         """An order's state as reported in the order entry response."""
@@ -123,6 +143,7 @@ class HistoryPage:
     """Collects the matches of a `history.Search` in the events `range(first, end)`. Feed it like an `OrderTracker`."""
 
     def __new__(cls, search: object, first: int, end: int) -> Self: ...
+    def use_busts_of(self, orders: OrderTracker) -> None: ...
     def start_at(self, checkpoint: bytes, restored_epoch: int) -> bool: ...
     def replay(self, rows: Buffer, commands: Buffer) -> None: ...
     def mark_restored(self) -> None: ...

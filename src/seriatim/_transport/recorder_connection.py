@@ -176,6 +176,11 @@ class RecorderConnectionPool:
             self._idle.append((time.monotonic(), connection))
 
     @property
+    def has_idle(self) -> bool:
+        """True if there are connections."""
+        return bool(self._idle)
+
+    @property
     def has_expired(self) -> bool:
         """True if there are connections, and all have been idle for too long."""
         with self._lock:

@@ -1,7 +1,7 @@
 """A query to a recorder, which is resent whenever its connection is lost."""
 
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import numpy as np
@@ -205,11 +205,18 @@ class RecorderQuery:
 
 
 def query_rows(
-    config: ClientConfig, what: str, request: MakeRequest, row: np.dtype, trailer: bytes = b""
+    config: ClientConfig,
+    what: str,
+    request: MakeRequest,
+    row: np.dtype,
+    *,
+    pool: RecorderConnectionPool | None = None,
+    trailer: bytes = b"",
+    sleep: Callable[[float], None] = time.sleep,
 ) -> tuple[Any, np.ndarray]:
     """Run a query, blocking until all chunks have arrived. Return the last chunk's header, and all rows.
 
-    Raises FollowRefused, and NoRecorder or NoAnswer after `config.timeout_s`.
+    Raises FollowRefused, and NoRecorder or NoAnswer after `config.timeout_s`. `sleep` may raise to end the wait.
     """
     chunks: list[np.ndarray] = []
 
@@ -217,22 +224,24 @@ def query_rows(
         chunks.clear()  # a new connection delivers all of them again
         return request(correlation_id, proof)
 
-    query = RecorderQuery(config, what, build_request, config.timeout_s, trailer=trailer)
-    deadline = time.monotonic() + config.timeout_s
+    query = RecorderQuery(config, what, build_request, config.timeout_s, pool, trailer=trailer)
+    deadline, result = time.monotonic() + config.timeout_s, None
     try:
         while True:
             for header, data in query.poll():
                 if isinstance(header, FollowEnded):
-                    if header.reason is not FollowEnd.STOPPING:
+                    if result is None and header.reason is not FollowEnd.STOPPING:
                         raise query.refusal_error(header.reason)
                 elif header.row_bytes != row.itemsize:
                     raise query.refusal_error(FollowEnd.UNSUPPORTED_VERSION)
                 else:
                     chunks.append(np.frombuffer(data, row))
                     if not header.rows_left:
-                        return header, np.concatenate(chunks)
+                        result = header, np.concatenate(chunks)
+            if result is not None and (pool is None or not query.is_in_flight):  # reuse needs the response's end
+                return result
             if time.monotonic() > deadline:
                 raise query.timeout_error()
-            time.sleep(POLL_INTERVAL_S)
+            sleep(POLL_INTERVAL_S)
     finally:
         query.close()

@@ -1,9 +1,12 @@
 """Queries a recorder for a user's named sessions."""
 
+import time
+from collections.abc import Callable
 from typing import NamedTuple
 
 import numpy as np
 
+from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim._transport.recorder_query import query_rows
 from seriatim._transport.session_claim import NO_TAG
 from seriatim.config import ClientConfig
@@ -29,6 +32,7 @@ GATEWAY_SESSION = np.dtype(
         ("tag", "V16"),
         ("last_event_ns", "<i8"),
         *((name, "?") for name in ("has_orders", "has_unconfirmed", "is_disabled", "is_killed")),
+        ("generation", "<u4"),
     ],
     align=True,
 )
@@ -64,6 +68,7 @@ class GatewaySession(NamedTuple):
     is_disabled: bool = False
     """This and `is_killed` are the status of the session's tenant, or else of its user."""
     is_killed: bool = False
+    generation: int = 0
 
 
 def decode_sessions(rows: np.ndarray) -> list[GatewaySession]:
@@ -76,7 +81,9 @@ def decode_sessions(rows: np.ndarray) -> list[GatewaySession]:
     ]
 
 
-def gateway_sessions(config: ClientConfig) -> list[GatewaySession]:
+def gateway_sessions(
+    config: ClientConfig, pool: RecorderConnectionPool | None = None, sleep: Callable[[float], None] = time.sleep
+) -> list[GatewaySession]:
     """The FIX and HTTP sessions that `config.user` may log on to; none from an older recorder. Raises like
     `named_sessions`."""
 
@@ -84,11 +91,14 @@ def gateway_sessions(config: ClientConfig) -> list[GatewaySession]:
         return FixSessionsRequest(correlation_id=correlation_id, proof=proof, user=config.user)
 
     try:
-        return decode_sessions(query_rows(config, "the sessions", request, GATEWAY_SESSION, GATEWAYS_TRAILER)[1])
+        _, rows = query_rows(
+            config, "the sessions", request, GATEWAY_SESSION, pool=pool, trailer=GATEWAYS_TRAILER, sleep=sleep
+        )
     except FollowRefused as refusal:
         if refusal.reason != FollowEnd.UNSUPPORTED_VERSION:
             raise
         return []
+    return decode_sessions(rows)
 
 
 def named_sessions(config: ClientConfig) -> list[NamedSession]:

@@ -8,6 +8,7 @@ from seriatim import administer
 from seriatim.engine import LOGIC_VERSION, BustTrade, NewOrder, Side
 from tests.gateways.deployment import Deployment
 from tests.gateways.http_venue import HttpClient
+from tests.waiting import wait_for
 
 in_both_versions = pytest.mark.parametrize("http", [6, LOGIC_VERSION], indirect=True)
 needs_version_6 = pytest.mark.parametrize("http", [6], indirect=True)
@@ -71,6 +72,31 @@ def test_a_new_quantity_does_not_count_a_busted_trade(http: Deployment, web: Htt
         assert (order["quantity"], order["filled"], order["left"]) == (lots, "0", lots)
     bust = web.request("GET", "/executions").body[-1]
     assert (bust["busted"], bust["liquidity"]) == (True, "maker")
+
+
+@needs_current_logic
+def test_retries_and_history_account_for_busts(http: Deployment, web: HttpClient):
+    def bust(index: int) -> None:
+        executions = web.request("GET", "/executions").body
+        with http.node.client() as operator:
+            administer(operator, BustTrade(executions[index]["trade_id"]))
+        wait_for(lambda: web.request("GET", "/executions").body != executions)
+
+    order_id = web.order("buy", 10, "50.00").body["id"]
+    path, key = f"/orders/{order_id}", {"Idempotency-Key": "before the bust"}
+    web.order("sell", 4, "50.00", who="bob")
+    web.request("PATCH", path, {"quantity": 9}, headers=key)
+    zero = web.request("PATCH", path, {"quantity": 0}).body
+    bust(-1)
+    assert web.request("PATCH", path, {"quantity": 9}, headers=key).body["left"] == "5"
+    assert web.request("PATCH", path, {"quantity": 0}).body == zero
+    web.order("sell", 2, "50.00", who="bob")
+    web.request("PATCH", path, {"price": 40})
+    web.order("sell", 3, "40.00", who="bob")
+    bust(-2)
+    order = web.request("GET", path).body
+    assert (order["filled"], order["average_price"]) == ("3", "40.00")
+    assert web.request("GET", f"/history/orders?order_id={order_id}&status={order['status']}").body["orders"] == [order]
 
 
 @needs_version_6

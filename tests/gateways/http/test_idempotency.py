@@ -3,21 +3,25 @@
 import hashlib
 import uuid
 from concurrent.futures import ThreadPoolExecutor
+from decimal import Decimal
+from itertools import count
 from pathlib import Path
 from typing import Any
 
 import pytest
 
-from seriatim import Client, ClientConfig
+from seriatim import Client, ClientConfig, administer
 from seriatim.client._commands import body_of
-from seriatim.engine import LOGIC_VERSION, NewOrder, Side
+from seriatim.engine import LOGIC_VERSION, AmendInstrument, DelistInstrument, Instrument, NewOrder, Side
 from tests.gateways.deployment import Deployment
+from tests.gateways.http.test_trade_socket import call, trading
 from tests.gateways.http_venue import HttpClient, Response, http_venue
 
 A, B, C = ({"instrument": "OAK", "side": "buy", "quantity": lots, "price": "1.00"} for lots in (1, 2, 3))
 OFF_TICK = {**A, "price": "1.001"}
 DIFFERENT_REQUESTS = [[A, B, C], [A], A, [B, A], [A, C], [C, B], [OFF_TICK, B], [A, OFF_TICK]]
 """Requests that differ from [A, B]."""
+INSTRUMENT_IDS = count(100, 10)
 
 
 def post(web: HttpClient, body: Any, key: str) -> Response:
@@ -81,6 +85,59 @@ def test_a_change_or_a_cancel_under_a_key_is_executed_once(web: HttpClient):
     assert live_quantities(web) == ["3"]
 
 
+def operate(http: Deployment, web: HttpClient, command: Any) -> None:
+    """Execute an operator's command, and make the gateway look the instruments up."""
+    with http.node.client() as operator:
+        administer(operator, command)
+    web.request("GET", "/instruments")
+
+
+def amendment(old_id: int, symbol: str, tick: str = "0.01", lot: str = "1") -> AmendInstrument:
+    return AmendInstrument(old_id, Instrument(old_id + 1, symbol, Decimal(tick), Decimal(lot)))
+
+
+@pytest.mark.parametrize("restarts", [False, pytest.param(True, marks=pytest.mark.system)])
+def test_a_retry_gets_its_first_response_after_any_instrument_change(http: Deployment, web: HttpClient, restarts: bool):
+    first_id = next(INSTRUMENT_IDS)
+    http.define(first_id, symbol := f"S{first_id}")
+    order = {**A, "instrument": symbol}
+    orders = [order, {**order, "price": "1.005"}, {**order, "instrument": f"{symbol}X"}]
+
+    def send_all() -> list[Any]:
+        key = {"Idempotency-Key": symbol}
+        with trading(web) as client:
+            return [
+                post(web, order, symbol).body,
+                post(web, [order], f"{symbol} alone").body,
+                post(web, orders, f"{symbol} list").body,
+                call(client, {"op": "place", "order": order, "idempotency_key": f"{symbol} é"}),
+                web.request("DELETE", f"/orders?instrument={symbol}&client_order_id={symbol}", headers=key).body,
+                web.request("DELETE", f"/orders?instrument={symbol}", headers=key).body,
+            ]
+
+    first = send_all()
+    assert ([each["status"] for each in first[2]], first[4:]) == ([201, 409, 404], [{"orders": 1}, {"orders": 3}])
+    for change, status in [
+        (amendment(first_id, symbol, tick="0.005"), 201),
+        (amendment(first_id + 1, symbol, lot="10"), 409),
+        (amendment(first_id + 2, f"{symbol}X"), 404),
+        (DelistInstrument(first_id + 3), 404),
+        (Instrument(first_id + 4, symbol, Decimal(1), Decimal(1)), 201),
+    ]:
+        operate(http, web, change)
+        if restarts:
+            http.crash_gateway()
+        fresh, key = {**order, "client_order_id": symbol}, str(uuid.uuid4())
+        with trading(web) as client:
+            assert call(client, {"op": "place", "order": fresh, "idempotency_key": key})["status"] == status
+        assert post(web, fresh, key).status == status
+        assert send_all() == first, change
+        assert post(web, {**order, "quantity": 10}, symbol).body["error"] == "key_reused"
+        assert live_quantities(web) == ["1"] * (status == 201)
+        if status != 201:
+            assert post(web, {**A, "time_in_force": "ioc"}, key).status == 201  # the refusal left the key free
+
+
 def send_in_old_encoding(client: Client, lots: int, key: str) -> int:
     """Send an order in the encoding of gateways that predate client order ids, and return its id."""
     cl_ord_id = int.from_bytes(hashlib.sha256(key.encode()).digest()[:8], "little") | 1 << 63
@@ -102,3 +159,7 @@ def test_a_request_that_an_older_gateway_has_sent_is_not_executed_again(tmp_path
         assert {post(web, other, "pair").status for other in DIFFERENT_REQUESTS if other not in (A, [A])} == {422}
         assert {post(web, other, "single").status for other in (A, [C, A])} == {422}
         assert live_quantities(web) == ["3", "1", "2", "2"]
+        if logic_version == LOGIC_VERSION:
+            operate(deployment, web, amendment(1, "OAK", lot="2"))
+            assert post(web, C, "single").body["id"] == single
+            assert [result["order"]["id"] for result in post(web, [A, B], "pair").body] == pair

@@ -362,12 +362,13 @@ def test_a_missing_recorder_is_reported_and_the_gateway_recovers(crashing: tuple
     deployment, web = crashing
     assert web.order("buy", 1, "50.00").status == 201
     deployment.recorder.kill()
-    refused = web.order("buy", 1, "50.00", instrument="ELM")
+    assert web.order("buy", 1, "50.00", instrument="ELM").status == 404
+    refused = web.request("GET", "/orders", who="admin")
     assert (refused.status, refused.body["error"]) == (503, "venue_away")
     assert "recorder" in refused.body["message"]
     assert web.order("buy", 1, "50.00").status == 201
     deployment.recorder.start()
-    assert web.order("buy", 1, "50.00", instrument="ELM").status == 404
+    assert web.request("GET", "/orders", who="admin").status == 200
 
 
 @pytest.mark.system

@@ -114,11 +114,10 @@ def test_a_slow_consumer_is_asked_to_reconnect_and_blocks_no_other_client(web: H
 
 
 @pytest.mark.system
-def test_a_stream_is_closed_if_an_instrument_lookup_fails(http: Deployment, web: HttpClient):
+def test_a_stream_of_a_session_held_elsewhere_is_closed_without_a_recorder(http: Deployment, web: HttpClient):
     http.define(2, "ELM")
     with Client(ClientConfig(aeron_dir=http.aeron_dir), name="http few", tenant="http few") as elsewhere:
         elsewhere.call(bus_order(1, instrument=2))
-    assert web.request("GET", "/outcomes/1000", who="few").status == 404  # loads the session, but no instrument
     http.recorder.kill()
     try:
         with stream(web, who="few") as client, pytest.raises(ConnectionClosed, match="1013"):

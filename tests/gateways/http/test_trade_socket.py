@@ -16,7 +16,7 @@ from websockets.sync.client import ClientConnection
 
 from seriatim.client import Client
 from seriatim.config import ClientConfig
-from seriatim.engine import CancelOrder
+from seriatim.engine import CancelOrder, NewOrder, Side
 from tests.bus.bus_help import run_command
 from tests.gateways.deployment import Deployment
 from tests.gateways.http_venue import KEYS, HttpClient
@@ -86,6 +86,97 @@ def test_an_invalid_request_does_not_affect_other_requests(web: HttpClient):
     assert live_prices(web) == ["50.00"]
 
 
+def test_a_cancel_by_client_order_id_finds_orders_that_are_live_in_flight_or_in_its_list(web: HttpClient):
+    place = {"op": "place", "order": {**ORDER, "client_order_id": "é"}}
+    cancel = {"op": "cancel", "client_order_id": "é"}
+    ended = {"op": "place", "order": {**ORDER, "client_order_id": "é", "time_in_force": "ioc"}}
+    web.order("buy", 1, "49.00", client_order_id="é", who="bob")
+    with trading(web) as client:
+        call(client, [place, PLACE])
+        client.send(json.dumps(place))
+        call(client, [place, ended, cancel, cancel, place, cancel, {**cancel, "order_id": 1}])
+        newest, _, three, none, _, one, both = json.loads(client.recv(TIMEOUT_S))
+    assert (three["orders"], none["status"], one["orders"], both["status"]) == (3, 404, 1, 422)
+    assert three["order"] == web.request("GET", f"/orders/{newest['order']['id']}").body
+    assert (live_prices(web), live_prices(web, "bob")) == (["50.00"], ["49.00"])
+
+
+def test_live_orders_are_listed_and_cancelled_by_filters(http: Deployment, web: HttpClient):
+    def listed(query: str) -> list[int]:
+        return [int(order["quantity"]) for order in web.request("GET", f"/orders?{query}").body]
+
+    http.define(3, "FIR")
+    web.order("buy", 1, "1.00", client_order_id="a")
+    web.order("sell", 2, "90.00", client_order_id="ab", account=7)
+    web.order("buy", 3, "1.00", client_order_id="a", instrument="FIR")
+    queries = "instrument=OAK", "side=sell", "account=0", "client_order_id=a", "client_order_id=a&instrument=FIR"
+    assert list(map(listed, queries)) == [[1, 2], [2], [1, 3], [1, 3], [3]]
+    for method in ("GET", "DELETE"):
+        refused = "instrument=YEW&client_order_id=a", "instrument=", "client_order_id=", "symbol=OAK"
+        assert [web.request(method, f"/orders?{query}").status for query in refused] == [404, 404, 422, 422]
+    for query, count, left in [("a&instrument=FIR", 1, [1, 2]), ("a", 1, [2]), ("a", 0, [2])]:
+        assert (web.request("DELETE", f"/orders?client_order_id={query}").body, listed("")) == ({"orders": count}, left)
+
+
+@pytest.mark.parametrize("has_recorder", [True, pytest.param(False, marks=pytest.mark.system)])
+def test_unknown_symbols_do_not_stall_a_connection(http: Deployment, web: HttpClient, has_recorder: bool):
+    symbol = f"NEW{has_recorder}"
+    unknown = {"op": "place", "order": {**ORDER, "instrument": symbol}}
+    with trading(web, 0) as client:
+        if not has_recorder:
+            http.recorder.kill()
+        try:
+            for request in [*[unknown] * 300, PLACE]:
+                client.send(json.dumps(request))
+            assert [json.loads(client.recv(TIMEOUT_S))["status"] for _ in range(301)] == [404] * 300 + [201]
+            assert web.request("POST", "/orders", unknown["order"]).status == 404
+            for method, path in [("DELETE", "/orders"), ("GET", "/orders"), ("GET", "/history/orders")]:
+                assert web.request(method, f"{path}?instrument={symbol}").status == 404
+        finally:
+            if not has_recorder:
+                http.recorder.start()
+        http.define(4 + has_recorder, symbol)
+        wait_for(lambda: call(client, unknown)["status"] == 201)
+    wait_for(lambda: not live_prices(web))
+
+
+def test_the_grace_period_is_that_of_the_last_open_connection(web: HttpClient):
+    with trading(web, 0) as client:
+        with trading(web, 3_600):
+            pass
+        call(client, PLACE)
+    wait_for(lambda: not live_prices(web))
+
+
+def test_reads_follow_a_session_that_another_client_holds(http: Deployment, web: HttpClient):
+    with Client(ClientConfig(aeron_dir=http.aeron_dir), name="http viewer", tenant="http viewer") as holder:
+        holder.call(NewOrder(1, 1, Side.BUY, 1, 100))
+        with open_socket(web.port, "/stream", "viewer") as stream:
+            assert len(json.loads(stream.recv(TIMEOUT_S))["orders"]) == 1
+            holder.call(CancelOrder(1))
+            assert live_prices(web, "viewer") == []
+            assert json.loads(stream.recv(TIMEOUT_S))["orders"][0]["status"] == "cancelled"
+
+
+@pytest.mark.system
+def test_a_second_gateway_answers_reads_alike_and_cancels_nothing(http: Deployment, web: HttpClient):
+    config = "--config", str(http.node.folder / "http.toml")
+    with http.another_gateway(*config, protocol="http") as other:
+        second = HttpClient(other.gateway.port)
+        with trading(web, 0) as client:
+            for lots in (1, 2):
+                order_id = call(client, {**PLACE, "idempotency_key": f"read {lots}"})["order"]["id"]
+                web.order("sell", lots, "50.00", who="bob")
+                for path in ("/orders", f"/orders/{order_id}", "/positions", "/executions", "/history/executions"):
+                    assert second.request("GET", path).body == web.request("GET", path).body
+            assert call(client, {"op": "cancel_all"})["orders"] == 2
+        with open_socket(second.port, "/stream", "bob") as stream:  # it stays open when its gateway gets the session
+            stream.recv(TIMEOUT_S)
+            for gateway in (web, second):
+                order = gateway.order("buy", 1, "1.00", who="bob").body
+                assert json.loads(stream.recv(TIMEOUT_S))["orders"] == [order]
+
+
 def test_an_order_can_be_retried_on_either_route(web: HttpClient):
     with trading(web) as client:
         first, second = call(client, [{**PLACE, "idempotency_key": "é"}] * 2)
@@ -148,6 +239,7 @@ def test_cancel_on_disconnect_survives_a_gateway_crash_and_spares_later_orders(h
         order_id = call(no_grace, PLACE)["order"]["id"]
         call(long_grace, PLACE)
         http.crash_gateway()
+    wait_for(lambda: not live_prices(web))
     assert [live_prices(web, who) for who in ("alice", "bob", "few")] == [[], ["49.00"], ["50.00"]]
     assert web.request("GET", f"/orders/{order_id}").body["reason"] == "disconnected"
     web.order("buy", 1, "48.00")
@@ -162,6 +254,7 @@ def test_a_gateway_that_takes_over_a_session_keeps_cancel_on_disconnect(http: De
     config = "--config", str(http.node.folder / "http.toml")
     with http.another_gateway(*config, protocol="http") as other, trading(web, 1) as client:
         call(client, PLACE)
+        assert HttpClient(other.gateway.port).order("buy", 1, "49.00").status == 201
         wait_for(lambda: not live_prices(HttpClient(other.gateway.port)))
         with pytest.raises(ConnectionClosed, match="1013"):
             client.recv(TIMEOUT_S)
@@ -230,4 +323,6 @@ def test_only_a_gateway_that_serves_the_session_stops_the_venues_grace_period(ht
         unconfirmed.call(CancelOrder(2**40))
         assert is_counting_down()
     assert live_prices(web)
+    assert is_counting_down()
+    web.order("buy", 1, "49.00")
     wait_for(lambda: not is_counting_down())

@@ -17,8 +17,6 @@ const ITEMS_PER_MESSAGE_MAX: usize = 1_000;
 /// A query about an owner's trading.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AccountQuery {
-    /// The orders that may still trade.
-    Live,
     /// The current state of one order.
     Order(u64),
     /// The state of one order in the response to its entry.
@@ -50,7 +48,6 @@ pub(super) fn write_query(
     listings: &Listings,
 ) -> Result<(), QueryError> {
     match query {
-        AccountQuery::Live => write_orders(text, orders.live(), listings)?,
         AccountQuery::Order(id) => {
             let tracked = orders.find(id).ok_or(QueryError::Gone)?;
             write_order(text, tracked, &tracked.now, terms_of(&tracked.now, listings)?);

@@ -2,11 +2,13 @@
 
 use crate::json::{Object, list};
 use crate::trading::account::{AccountQuery, write_query};
-use crate::trading::commands::NotSent;
+use crate::trading::client_order_id::client_order_id;
+use crate::trading::commands::{NotSent, cl_ord_id_of};
 use crate::trading::listings::Listings;
 use crate::trading::orders::{CommandResult, OrderTracker};
 use crate::trading::problem::Problem;
-use crate::trading::socket_request::{self, Operation, SocketRequest};
+use crate::trading::socket_request::{self, KeyedOrder, Operation, Parsed, SocketRequest};
+use engine::event::RejectReason;
 use messages::outcome_kind::OutcomeKind;
 use messages::{outcome_codec, rejected_codec};
 use std::collections::{BTreeMap, VecDeque};
@@ -26,6 +28,8 @@ enum Response {
     /// The status, and the order's byte range in [`Batch::orders_json`].
     Order(u16, Range<usize>),
     Cancelled(u64),
+    /// The number of orders that were cancelled by their client order id, and the byte range of the last.
+    CancelledNamed(u64, Range<usize>),
     Problem(Problem),
 }
 
@@ -33,6 +37,22 @@ struct Entry {
     /// The client's id, as JSON.
     id: Option<Box<str>>,
     response: Option<Response>,
+}
+
+impl Entry {
+    /// Records the response to one of the request's commands. A cancel by client order id has one for each order: it
+    /// skips those that have ended, and fails if any other may still be live.
+    fn record(&mut self, response: Response) {
+        let has_ended = |problem: &Problem| problem.code == "unknown_order";
+        self.response = Some(match (self.response.take(), response) {
+            (Some(Response::Problem(earlier)), _) if !has_ended(&earlier) => Response::Problem(earlier),
+            (Some(earlier), Response::Problem(problem)) if has_ended(&problem) => earlier,
+            (Some(Response::CancelledNamed(earlier, _)), Response::CancelledNamed(count, order)) => {
+                Response::CancelledNamed(earlier + count, order)
+            }
+            (_, response) => response,
+        });
+    }
 }
 
 /// The requests of one message.
@@ -67,10 +87,18 @@ impl Batch {
             }
         };
         let mut batch = Self { is_list, ..Self::default() };
+        let mut cancelled_names = BTreeMap::new();
         for (index, json) in requests.into_iter().enumerate() {
             let (id, request) = socket_request::parse(json, orders, listings, logic_version);
             let problem = match request {
-                Ok(request) => {
+                Ok(Parsed::CancelNamed(name)) => {
+                    let previous = cancelled_names.insert(name.clone(), batch.unsent.len());
+                    batch.cancel_named(index, &name, previous, orders);
+                    Some(rejected(RejectReason::UnknownOrder as u8, rejects)) // unless a cancel succeeds
+                }
+                Ok(Parsed::Request(request)) => {
+                    let refusal = request.keyed.as_ref().and_then(|keyed| keyed.refusal.as_ref());
+                    batch.lacks_instrument |= refusal.is_some_and(|problem| problem.code == "unknown_instrument");
                     batch.unsent.push_back((index, request));
                     None
                 }
@@ -88,6 +116,19 @@ impl Batch {
             batch.entries.push(Entry { id: id.map(Into::into), response: problem.map(Response::Problem) });
         }
         batch
+    }
+
+    /// Adds a cancel for each order with this client order id that is live, in flight, or earlier in the batch.
+    /// `previous` is the position of the batch's last such cancel, which covers all orders before it.
+    fn cancel_named(&mut self, index: usize, name: &str, previous: Option<usize>, orders: &OrderTracker) {
+        let mut ids = Vec::new();
+        if previous.is_none() {
+            ids.extend(orders.named(name, u64::MAX).iter().map(|order| order.now.cl_ord_id));
+            ids.extend(orders.unacknowledged(name));
+        }
+        let earlier = self.unsent.range(previous.unwrap_or(0)..).map(|(_, request)| &request.command[..]);
+        ids.extend(earlier.filter(|command| client_order_id(command) == Some(name)).map(cl_ord_id_of));
+        self.unsent.extend(ids.into_iter().map(|id| (index, SocketRequest::cancel(id))));
     }
 
     /// Returns the number of unsent new orders and changes. These count against rate limits.
@@ -111,6 +152,7 @@ struct SentRequest {
     index: usize,
     operation: Operation,
     order_id: u64,
+    keyed: Option<Box<KeyedOrder>>,
 }
 
 /// The batches of one session that have no response yet.
@@ -118,6 +160,9 @@ struct SentRequest {
 pub struct Batches {
     /// The responses that are ready, for the caller to take.
     pub completed: Vec<(BatchId, Vec<u8>)>,
+    /// Command number, JSON and key of orders whose key is in use for other bytes. The caller takes them, searches for
+    /// the original command, and passes its result to [`Self::on_result`] under that number.
+    pub reused: Vec<(u64, String, String)>,
     open: BTreeMap<BatchId, Batch>,
     /// The requests that await a result, by command number.
     in_flight: BTreeMap<u64, SentRequest>,
@@ -136,7 +181,7 @@ impl Batches {
     /// Returns a batch's unsent commands, each with its idempotency key.
     pub fn unsent(&self, id: BatchId) -> impl Iterator<Item = (&[u8], Option<&str>)> {
         let requests = self.open.get(&id).into_iter().flat_map(|batch| &batch.unsent);
-        requests.map(|(_, request)| (&request.command[..], request.idempotency_key.as_deref()))
+        requests.map(|(_, request)| (&request.command[..], request.keyed.as_ref().map(|keyed| keyed.key.as_str())))
     }
 
     /// Records that the first `count` unsent commands have consecutive numbers from `first`.
@@ -145,8 +190,8 @@ impl Batches {
         batch.in_flight += count;
         for ((index, request), number) in batch.unsent.drain(..count).zip(first..) {
             orders.record_command(number, &request.command);
-            let SocketRequest { operation, order_id, .. } = request;
-            self.in_flight.insert(number, SentRequest { batch: id, index, operation, order_id });
+            let SocketRequest { operation, order_id, keyed, .. } = request;
+            self.in_flight.insert(number, SentRequest { batch: id, index, operation, order_id, keyed });
         }
     }
 
@@ -156,7 +201,7 @@ impl Batches {
             batch.unsent.retain(|(index, request)| {
                 let is_spared = spares_cancels && is_cancel(request);
                 if !is_spared {
-                    batch.entries[*index].response = Some(Response::Problem(problem.clone()));
+                    batch.entries[*index].record(Response::Problem(problem.clone()));
                 }
                 is_spared
             });
@@ -184,11 +229,23 @@ impl Batches {
         listings: &Listings,
         rejects: &Rejects,
     ) -> bool {
-        let Some(request) = self.in_flight.remove(&result.number) else { return false };
+        let Some(mut request) = self.in_flight.remove(&result.number) else { return false };
         let is_rejected = match u16::from(result.kind) {
             outcome_codec::SBE_TEMPLATE_ID => result.outcome == OutcomeKind::Rejected as u8,
             kind => kind == rejected_codec::SBE_TEMPLATE_ID,
         };
+        if let Some(keyed) = request.keyed.take() {
+            let KeyedOrder { key, json, refusal } = *keyed;
+            if is_rejected && result.reason == RejectReason::KeyReused as u8 {
+                self.reused.push((result.number, json, key));
+                self.in_flight.insert(result.number, request);
+                return true;
+            }
+            if let Some(problem) = refusal {
+                self.respond(&request, Response::Problem(problem));
+                return true;
+            }
+        }
         let Some(Batch { orders_json: json, entries, .. }) = self.open.get_mut(&request.batch) else { return true };
         let start = json.len();
         if start == 0 {
@@ -205,6 +262,10 @@ impl Batches {
         let response = match request.operation {
             _ if is_rejected => Response::Problem(rejected(result.reason, rejects)),
             Operation::Place => order(201, AccountQuery::Entered, result.order_id),
+            Operation::Cancel if request.order_id == 0 => match order(200, AccountQuery::Order, result.order_id) {
+                Response::Order(_, order) => Response::CancelledNamed(1, order),
+                problem => problem,
+            },
             Operation::Change | Operation::Cancel => order(200, AccountQuery::Order, request.order_id),
             Operation::CancelAll => Response::Cancelled(result.cancelled),
         };
@@ -214,7 +275,7 @@ impl Batches {
 
     fn respond(&mut self, request: &SentRequest, response: Response) {
         self.update(request.batch, |batch| {
-            batch.entries[request.index].response = Some(response);
+            batch.entries[request.index].record(response);
             batch.in_flight -= 1;
         });
     }
@@ -253,6 +314,11 @@ fn write_entry(entry: &Entry, orders_json: &[u8], text: &mut Vec<u8>) {
         Response::Cancelled(count) => {
             fields.number("status", 200);
             fields.number("orders", *count);
+        }
+        Response::CancelledNamed(count, order) => {
+            fields.number("status", 200);
+            fields.number("orders", *count);
+            fields.name("order").extend_from_slice(&orders_json[order.clone()]);
         }
         Response::Problem(problem) => {
             fields.number("status", problem.status.into());

@@ -63,7 +63,7 @@ impl<'a> Body<'a> {
 pub struct OrderBody<'a> {
     /// The client's own name for the order.
     pub client_order_id: Option<Cow<'a, str>>,
-    symbol: Cow<'a, str>,
+    pub(super) symbol: Cow<'a, str>,
     side: Side,
     quantity: Amount<'a>,
     price: Option<Amount<'a>>,
@@ -142,6 +142,10 @@ impl<'a> OrderBody<'a> {
     pub fn resolve(&self, listings: &Listings) -> Result<ExtendedOrder, Problem> {
         let (instrument, terms) =
             listings.find(&self.symbol).ok_or_else(|| Problem::unknown_instrument(&self.symbol))?;
+        self.resolve_in(instrument, terms)
+    }
+
+    pub(super) fn resolve_in(&self, instrument: u32, terms: &Terms) -> Result<ExtendedOrder, Problem> {
         let order = NewOrder {
             cl_ord_id: 0,
             quantity: self.quantity.to_increments("quantity", terms.lot_size)?,
@@ -221,7 +225,7 @@ impl<'a> ChangeBody<'a> {
         Ok(ExtendedReplace {
             price: price.into(),
             stop_price: stop_price.into(),
-            quantity: quantity.map(|lots| lots.saturating_add(busted)).into(),
+            quantity: quantity.map(|lots| if lots > 0 { lots.saturating_add(busted) } else { lots }).into(),
             ..ExtendedReplace::of(OrderRef::by_order_id(order_id))
         })
     }

@@ -32,12 +32,23 @@ pub struct NewOrderCommand {
 impl NewOrderCommand {
     /// Prepares the order at `index` of a request. The Idempotency-Key `key` is also its default client order id.
     pub fn new(body: &OrderBody, key: Option<&[u8]>, index: usize, listings: &Listings) -> Result<Self, Problem> {
+        Ok(Self::of(body.resolve(listings)?, body, key, index))
+    }
+
+    /// Returns all that [`Self::new`] may have returned for this order, at any time in the history of its symbol.
+    pub fn variants(body: &OrderBody, key: &[u8], index: usize, listings: &Listings) -> Vec<Result<Self, Problem>> {
+        let orders = listings.find_all(&body.symbol).map(|(instrument, terms)| body.resolve_in(instrument, terms));
+        let commands = orders.map(|order| order.map(|order| Self::of(order, body, Some(key), index)));
+        commands.chain([Err(Problem::unknown_instrument(&body.symbol))]).collect()
+    }
+
+    fn of(order: ExtendedOrder, body: &OrderBody, key: Option<&[u8]>, index: usize) -> Self {
         let hash = |key| Sha256::new().chain_update((index as u64).to_le_bytes()).chain_update(key).finalize().into();
-        Ok(Self {
-            order: body.resolve(listings)?,
+        Self {
+            order,
             client_order_id: body.client_order_id.as_deref().map(str::to_owned).or_else(|| key.map(header_text)),
             key_hash: key.map(hash),
-        })
+        }
     }
 
     /// Encodes the command. Without a key the order takes the session's next `cl_ord_id`. With a key every retry must
@@ -56,6 +67,11 @@ impl NewOrderCommand {
         command[CL_ORD_ID_RANGE].copy_from_slice(&cl_ord_id.to_le_bytes());
         command
     }
+}
+
+/// Returns the `cl_ord_id` of an encoded new order.
+pub(super) fn cl_ord_id_of(command: &[u8]) -> u64 {
+    command.get(CL_ORD_ID_RANGE).and_then(|bytes| bytes.try_into().ok()).map_or(0, u64::from_le_bytes)
 }
 
 /// Converts a keyed order to the encoding of gateways that predate client order ids: no trailer, and a `cl_ord_id`
@@ -99,6 +115,16 @@ pub fn replace(
     let terms = listings.terms(order.instrument).ok_or(NotSent::UnknownInstrument)?;
     let replace = change.resolve(order_id, order.busted, terms).map_err(NotSent::Invalid)?;
     encode_for_order(Command::ReplaceExtended(replace), order_id, orders, logic_version)
+}
+
+/// Returns what [`replace`] returned before each of the order's busts.
+pub fn replaces_before_busts(order_id: u64, body: &[u8], orders: &OrderTracker, listings: &Listings) -> Vec<Vec<u8>> {
+    let before = |busted| {
+        let terms = listings.terms(orders.find(order_id)?.now.instrument)?;
+        let replace = ChangeBody::parse(body).ok()?.resolve(order_id, busted, terms).ok()?;
+        Some(encode(&Command::ReplaceExtended(replace)))
+    };
+    orders.find(order_id).into_iter().flat_map(|order| &order.earlier_busted).copied().filter_map(before).collect()
 }
 
 fn encode_for_order(

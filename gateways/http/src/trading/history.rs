@@ -2,7 +2,7 @@
 
 use crate::trading::account::{QueryError, write_executions, write_orders};
 use crate::trading::listings::Listings;
-use crate::trading::orders::{Execution, OrderTracker, TrackedOrder};
+use crate::trading::orders::{Execution, LateBusts, OrderTracker, TrackedOrder};
 use engine::order_state::State;
 use engine::rows::EventRow;
 use std::collections::BTreeMap;
@@ -38,6 +38,8 @@ impl Filter {
 pub struct HistoryPage {
     /// The state of the current replay. Replace it to start another.
     pub tracker: OrderTracker,
+    /// The busts to apply to closed orders. They may lie beyond the events that are searched.
+    pub late_busts: LateBusts,
     filter: Filter,
     /// The session event numbers to search.
     events: Range<u64>,
@@ -52,8 +54,8 @@ pub struct HistoryPage {
 impl HistoryPage {
     /// Creates a page for up to `limit` entries among these event numbers.
     pub fn new(filter: Filter, events: Range<u64>, limit: usize, is_newest_first: bool) -> Self {
-        let (tracker, orders, executions) = Default::default();
-        Self { tracker, filter, events, limit, is_newest_first, orders, executions, overflow: None }
+        let (tracker, late_busts, orders, executions) = Default::default();
+        Self { tracker, late_busts, filter, events, limit, is_newest_first, orders, executions, overflow: None }
     }
 
     /// Continues the replay, like [`OrderTracker::replay`].
@@ -78,10 +80,13 @@ impl HistoryPage {
             } else if let Some(order) = self.tracker.find(event.order_id)
                 && was_live
                 && order.now.state != State::Live
-                && filter.is_filled.is_none_or(|wanted| wanted == (order.now.state == State::Filled))
                 && filter.accepts(order.now.instrument, order.now.side, order.client_order_id.as_deref())
             {
-                self.orders.insert(number, order.clone());
+                let mut order = order.clone();
+                self.late_busts.get(&event.order_id).into_iter().flatten().for_each(|bust| order.now.apply(bust));
+                if filter.is_filled.is_none_or(|wanted| wanted == (order.now.state == State::Filled)) {
+                    self.orders.insert(number, order);
+                }
             }
             self.trim();
         }

@@ -11,6 +11,8 @@ pub struct Listings {
     by_id: BTreeMap<u32, Terms>,
     /// Symbol and id of each instrument that is not retired.
     symbols: BTreeSet<([u8; 16], u32)>,
+    /// Symbol and id of all instruments.
+    all_symbols: BTreeSet<([u8; 16], u32)>,
     /// The ids that were delisted or amended, each with its successor.
     retired: BTreeMap<u32, Option<u32>>,
     lineages: Lineages,
@@ -21,6 +23,7 @@ impl Listings {
     pub fn add(&mut self, instrument: &Instrument) {
         let Instrument { id, symbol, tick_size, lot_size } = *instrument;
         self.by_id.insert(id, Terms { symbol, tick_size, lot_size });
+        self.all_symbols.insert((symbol, id));
         if !self.retired.contains_key(&id) {
             self.symbols.insert((symbol, id));
         }
@@ -73,11 +76,24 @@ impl Listings {
         self.by_id.get(&id)
     }
 
+    /// Returns every id and its terms to which this symbol has ever resolved: the current one, and then the retired
+    /// ones in descending order.
+    pub fn find_all(&self, symbol: &str) -> impl Iterator<Item = (u32, &Terms)> {
+        let all = padded(symbol).into_iter().flat_map(|name| self.all_symbols.range((name, 0)..=(name, u32::MAX)));
+        let retired = all.rev().filter(|entry| !self.symbols.contains(*entry));
+        self.find(symbol).into_iter().chain(retired.filter_map(|&(_, id)| Some((id, self.terms(id)?))))
+    }
+
     /// Returns the id and terms of the instrument with this symbol.
     pub fn find(&self, symbol: &str) -> Option<(u32, &Terms)> {
-        let mut padded = [0; 16];
-        padded.get_mut(..symbol.len())?.copy_from_slice(symbol.as_bytes());
+        let padded = padded(symbol)?;
         let id = self.symbols.range((padded, 0)..=(padded, u32::MAX)).next()?.1;
         Some((id, self.terms(id)?))
     }
+}
+
+pub(super) fn padded(symbol: &str) -> Option<[u8; 16]> {
+    let mut padded = [0; 16];
+    padded.get_mut(..symbol.len())?.copy_from_slice(symbol.as_bytes());
+    Some(padded)
 }

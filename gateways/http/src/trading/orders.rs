@@ -3,6 +3,7 @@
 mod checkpoint;
 
 use crate::trading::client_order_id::client_order_id;
+use crate::trading::commands::cl_ord_id_of;
 use crate::trading::timeline::{Cursor, ResumePoint, Timeline};
 use engine::order_state::{Order, State, trade_id};
 use engine::rows::EventRow;
@@ -38,8 +39,15 @@ pub struct TrackedOrder {
     pub end_ns: i64,
     /// The client's own name for it.
     pub client_order_id: Option<Rc<str>>,
+    /// The values that `now.busted` has had before.
+    pub(super) earlier_busted: Vec<i64>,
     seq: u64,
+    /// The seq at which it ended; 0 while it is live.
+    end_seq: u64,
 }
+
+/// By order id: the busts that came after the order had ended.
+pub type LateBusts = BTreeMap<u64, Vec<EventRow>>;
 
 /// A fill of an order, or the bust of one.
 #[derive(Clone)]
@@ -81,6 +89,8 @@ pub struct CommandResult {
     pub outcome: u8,
     /// The reject reason if the command was rejected, or the `MassCancelResponse` of a mass cancel.
     pub reason: u8,
+    /// The command's seq; for a retry, that of the original.
+    pub seq: u64,
 }
 
 /// Order state of one session, maintained from its events.
@@ -90,6 +100,10 @@ pub struct OrderTracker {
     known: BTreeMap<u64, Box<TrackedOrder>>,
     /// Ids of the live orders, oldest first.
     live: BTreeSet<u64>,
+    /// Client order id and order id of the live orders that have both.
+    live_names: BTreeSet<(Rc<str>, u64)>,
+    /// The corrections to closed orders in the history.
+    pub late_busts: LateBusts,
     /// Ids of the ended orders, in the order in which they ended.
     ended: VecDeque<u64>,
     executions: VecDeque<Execution>,
@@ -109,8 +123,8 @@ pub struct OrderTracker {
     mass_cancels_in_progress: VecDeque<(u64, CommandResult)>,
     /// By seq: the order counts of recent mass cancels, for retries.
     mass_cancel_counts: BTreeMap<u64, u64>,
-    /// By command number: the client order ids of orders that are not acknowledged yet.
-    pending_client_order_ids: BTreeMap<u64, Rc<str>>,
+    /// By command number: the client order id and `cl_ord_id` of orders that are not acknowledged yet.
+    pending_client_order_ids: BTreeMap<u64, (Rc<str>, u64)>,
     /// The highest `cl_ord_id` without [`KEYED`] that was seen or handed out.
     last_cl_ord_id: u64,
     /// The newest execution that was evicted from `executions`.
@@ -155,7 +169,7 @@ impl OrderTracker {
     /// Records the client order id of the command sent with this number, because its events do not carry it.
     pub fn record_command(&mut self, number: u64, command: &[u8]) {
         if let Some(id) = client_order_id(command) {
-            self.pending_client_order_ids.insert(number, id.into());
+            self.pending_client_order_ids.insert(number, (id.into(), cl_ord_id_of(command)));
         }
     }
 
@@ -168,6 +182,20 @@ impl OrderTracker {
     /// Returns the live orders, oldest first.
     pub fn live(&self) -> impl Iterator<Item = &TrackedOrder> {
         self.live.iter().filter_map(|id| self.find(*id))
+    }
+
+    /// Returns the orders with this client order id that were live at `seq`, which may lie in the future.
+    pub fn named(&self, client_order_id: &str, seq: u64) -> Vec<&TrackedOrder> {
+        let name = Rc::<str>::from(client_order_id);
+        let live = self.live_names.range((name.clone(), 0)..=(name, u64::MAX)).filter_map(|(_, id)| self.find(*id));
+        let ended = self.ended.iter().rev().filter_map(|id| self.find(*id)).take_while(|order| order.end_seq > seq);
+        let ended = ended.filter(|order| order.client_order_id.as_deref() == Some(client_order_id));
+        live.chain(ended).filter(|order| order.seq < seq).collect()
+    }
+
+    /// Returns the `cl_ord_id` of each order with this client order id that is sent, but not acknowledged yet.
+    pub fn unacknowledged(&self, client_order_id: &str) -> impl Iterator<Item = u64> {
+        self.pending_client_order_ids.values().filter(move |(name, _)| **name == *client_order_id).map(|(_, id)| *id)
     }
 
     /// Returns an order that is live or has ended recently.
@@ -228,29 +256,43 @@ impl OrderTracker {
             _ => None,
         };
         if let Some(order) = accepted_order {
-            let client_order_id = self.pending_client_order_ids.remove(&event.number);
+            let client_order_id = self.pending_client_order_ids.remove(&event.number).map(|(name, _)| name);
             let known = TrackedOrder {
                 now: order,
                 entered: order,
                 time_ns: event.time_ns,
                 end_ns: 0,
                 client_order_id,
+                earlier_busted: Vec::new(),
                 seq: event.seq,
+                end_seq: 0,
             };
-            self.known.insert(event.order_id, Box::new(known));
-            self.live.insert(event.order_id);
+            self.add_live(known);
         } else if let Some(order) = self.known.get_mut(&event.order_id) {
             order.apply_event(event);
             if order.now.state != State::Live && self.live.remove(&event.order_id) {
-                order.end_ns = event.time_ns;
+                (order.end_ns, order.end_seq) = (event.time_ns, event.seq);
+                if let Some(name) = order.client_order_id.clone() {
+                    self.live_names.remove(&(name, event.order_id));
+                }
                 let evicted = push_bounded(&mut self.ended, event.order_id, ENDED_KEPT);
                 evicted.map(|id| self.known.remove(&id));
             }
         }
     }
 
+    fn add_live(&mut self, order: TrackedOrder) {
+        let id = order.now.order_id;
+        self.live.insert(id);
+        self.live_names.extend(order.client_order_id.clone().map(|name| (name, id)));
+        self.known.insert(id, Box::new(order));
+    }
+
     fn record_execution(&mut self, event: &EventRow) {
         let is_busted = u16::from(event.kind) == trade_busted_codec::SBE_TEMPLATE_ID;
+        if is_busted && !self.live.contains(&event.order_id) {
+            self.late_busts.entry(event.order_id).or_default().push(*event);
+        }
         let is_buy = event.side == Side::Buy as u8;
         *self.positions.entry(event.instrument).or_default() +=
             if is_buy == is_busted { -event.quantity } else { event.quantity };
@@ -282,7 +324,7 @@ impl OrderTracker {
 
     /// Returns the result of the command that this event completes, if any.
     fn result(&mut self, event: &EventRow) -> Option<CommandResult> {
-        let EventRow { number, order_id, kind, outcome, reason, .. } = *event;
+        let EventRow { number, order_id, kind, outcome, reason, seq, .. } = *event;
         let is_mass_cancel = u16::from(kind) == mass_cancelled_codec::SBE_TEMPLATE_ID;
         if number == 0 {
             // The event is unsolicited, or ends a mass cancel that was acknowledged earlier as in progress.
@@ -291,7 +333,8 @@ impl OrderTracker {
             return Some(CommandResult { cancelled: event.quantity as u64, ..result });
         }
         let in_progress = if self.in_progress.is_empty() { None } else { self.in_progress.remove(&number) };
-        let mut result = in_progress.unwrap_or(CommandResult { number, order_id, cancelled: 0, kind, outcome, reason });
+        let mut result =
+            in_progress.unwrap_or(CommandResult { number, order_id, cancelled: 0, kind, outcome, reason, seq });
         if is_mass_cancel {
             result.cancelled = event.quantity as u64;
             self.mass_cancel_counts.insert(event.seq, result.cancelled);
@@ -315,7 +358,11 @@ impl OrderTracker {
 
 impl TrackedOrder {
     fn apply_event(&mut self, event: &EventRow) {
+        let busted = self.now.busted;
         self.now.apply(event);
+        if self.now.busted != busted {
+            self.earlier_busted.push(busted);
+        }
         if u16::from(event.kind) == messages::replaced_codec::SBE_TEMPLATE_ID {
             self.now.cl_ord_id = event.cl_ord_id;
         }

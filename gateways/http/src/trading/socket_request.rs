@@ -9,9 +9,10 @@ use crate::trading::names::{Names, name_of};
 use crate::trading::orders::OrderTracker;
 use crate::trading::problem::Problem;
 use crate::trading::valid_json::ValidJson;
-use engine::command::{Command, MassCancel, OptionalSide};
+use engine::command::{CancelOrder, Command, MassCancel, OptionalSide};
 
-const FIELDS: [&str; 7] = ["id", "op", "order", "idempotency_key", "order_id", "change", "instrument"];
+const FIELDS: [&str; 8] =
+    ["id", "op", "order", "idempotency_key", "order_id", "client_order_id", "change", "instrument"];
 const OPERATIONS: Names<Operation> = &[
     ("place", Operation::Place),
     ("change", Operation::Change),
@@ -31,10 +32,34 @@ pub enum Operation {
 /// A valid request.
 pub struct SocketRequest {
     pub operation: Operation,
-    /// The order to change or cancel; otherwise 0.
+    /// The order to change or cancel, if the request has its id; otherwise 0.
     pub order_id: u64,
+    /// Empty if the request is refused, and only checks whether its key is in use.
     pub command: Vec<u8>,
-    pub idempotency_key: Option<String>,
+    pub keyed: Option<Box<KeyedOrder>>,
+}
+
+/// A new order with an idempotency key.
+pub struct KeyedOrder {
+    pub key: String,
+    pub json: String,
+    /// The response if the order does not fit the current instruments, unless it is the retry of one that did.
+    pub refusal: Option<Problem>,
+}
+
+/// The result of parsing a valid request.
+pub enum Parsed {
+    Request(SocketRequest),
+    /// A cancel of all orders with this client order id.
+    CancelNamed(String),
+}
+
+impl SocketRequest {
+    /// Creates the cancel of an order that may have no order id yet.
+    pub fn cancel(orig_cl_ord_id: u64) -> Self {
+        let command = commands::encode(&Command::Cancel(CancelOrder { orig_cl_ord_id }));
+        Self { operation: Operation::Cancel, order_id: 0, command, keyed: None }
+    }
 }
 
 impl From<Problem> for NotSent {
@@ -59,7 +84,7 @@ pub fn parse<'a>(
     orders: &mut OrderTracker,
     listings: &Listings,
     logic_version: u32,
-) -> (Option<&'a str>, Result<SocketRequest, NotSent>) {
+) -> (Option<&'a str>, Result<Parsed, NotSent>) {
     match fields::read(json, &FIELDS, None) {
         Ok([id, ..]) if id.json().is_some_and(|id| !is_valid_id(id)) => {
             let expected = format!("must be a number, or a string of up to {REQUEST_ID_BYTES_MAX} bytes");
@@ -80,17 +105,18 @@ fn is_valid_id(json: &str) -> bool {
 }
 
 fn prepare(
-    [_, op, order, key, target, change, instrument]: &[Field; FIELDS.len()],
+    [_, op, order, key, target, name, change, instrument]: &[Field; FIELDS.len()],
     orders: &mut OrderTracker,
     listings: &Listings,
     logic_version: u32,
-) -> Result<SocketRequest, NotSent> {
+) -> Result<Parsed, NotSent> {
     let operation = op.required(op.choice(OPERATIONS)?)?;
     let has_target = matches!(operation, Operation::Change | Operation::Cancel);
     for (field, is_allowed) in [
         (order, operation == Operation::Place),
         (key, operation == Operation::Place),
         (target, has_target),
+        (name, operation == Operation::Cancel),
         (change, operation == Operation::Change),
         (instrument, operation == Operation::CancelAll),
     ] {
@@ -100,20 +126,18 @@ fn prepare(
                 .into());
         }
     }
-    let idempotency_key = key.text()?.map(String::from);
-    let key_bytes = idempotency_key.as_deref().map(str::as_bytes);
-    if key_bytes.is_some_and(|key| !(1..=REQUEST_ID_BYTES_MAX).contains(&key.len()) || key.contains(&0)) {
-        return Err(key.invalid(&format!("must have 1 to {REQUEST_ID_BYTES_MAX} bytes, and no NUL")).into());
+    if let Some(client_order_id) = name.text()? {
+        return match target.json() {
+            Some(_) => Err(name.invalid("send either this field or order_id").into()),
+            None => Ok(Parsed::CancelNamed(client_order_id.into())),
+        };
     }
     let order_id = if has_target { target.required(target.id()?)? } else { 0 };
     if has_target && orders.find(order_id).is_some_and(|known| listings.terms(known.now.instrument).is_none()) {
         return Err(NotSent::UnknownInstrument);
     }
     let command = match operation {
-        Operation::Place => {
-            let body = OrderBody::parse(order.required_json()?, None)?;
-            NewOrderCommand::new(&body, key_bytes, 0, listings)?.encode(orders)
-        }
+        Operation::Place => return Ok(Parsed::Request(place(order, key, orders, listings)?)),
         Operation::Change => {
             commands::replace(order_id, change.required(change.json())?.as_bytes(), orders, listings, logic_version)?
         }
@@ -126,5 +150,23 @@ fn prepare(
             commands::encode(&Command::MassCancel(MassCancel { instrument, side: OptionalSide::Both, account: None }))
         }
     };
-    Ok(SocketRequest { operation, order_id, command, idempotency_key })
+    Ok(Parsed::Request(SocketRequest { operation, order_id, command, keyed: None }))
+}
+
+fn place(order: &Field, key: &Field, orders: &mut OrderTracker, listings: &Listings) -> Result<SocketRequest, Problem> {
+    let key_text = key.text()?;
+    let key_bytes = key_text.as_deref().map(str::as_bytes);
+    if key_bytes.is_some_and(|key| !(1..=REQUEST_ID_BYTES_MAX).contains(&key.len()) || key.contains(&0)) {
+        return Err(key.invalid(&format!("must have 1 to {REQUEST_ID_BYTES_MAX} bytes, and no NUL")));
+    }
+    let json = order.required_json()?;
+    let body = OrderBody::parse(json, None)?;
+    let was_valid = |key: &[u8]| NewOrderCommand::variants(&body, key, 0, listings).iter().any(Result::is_ok);
+    let (command, refusal) = match NewOrderCommand::new(&body, key_bytes, 0, listings) {
+        Ok(command) => (command.encode(orders), None),
+        Err(problem) if key_bytes.is_some_and(was_valid) => (Vec::new(), Some(problem)),
+        Err(problem) => return Err(problem),
+    };
+    let keyed = key_text.map(|key| Box::new(KeyedOrder { key: key.into(), json: json.text().into(), refusal }));
+    Ok(SocketRequest { operation: Operation::Place, order_id: 0, command, keyed })
 }

@@ -26,7 +26,7 @@ pub struct FixSessionRow {
     has_unconfirmed: u8,
     is_disabled: u8,
     is_killed: u8,
-    reserved: [u8; 4],
+    generation: u32,
 }
 
 // SAFETY: a `repr(C)` struct of integers without padding.
@@ -54,7 +54,7 @@ pub fn rows(ledger: &FixLedger, replica: &Replica, user: UserName, is_gateway: b
             has_unconfirmed: states.get(&id).is_some_and(|state| state.first_unconfirmed().is_some()).into(),
             is_disabled: status.is_disabled().into(),
             is_killed: status.killed.into(),
-            reserved: [0; 4],
+            generation: replica.generation(),
         })
     });
     rows.collect()

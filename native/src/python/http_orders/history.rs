@@ -40,6 +40,10 @@ impl HistoryPage {
         Self(Exclusive::new(history::HistoryPage::new(filter, first..end, search.limit, search.is_newest_first)))
     }
 
+    fn use_busts_of(&self, orders: PyRef<'_, super::OrderTracker>) {
+        self.0.lock().late_busts.clone_from(&orders.orders.lock().late_busts);
+    }
+
     fn start_at(&self, py: Python<'_>, checkpoint: &[u8], restored_epoch: u32) -> PyResult<bool> {
         let start = |checkpoint| self.0.lock().tracker = OrderTracker::from_checkpoint(&checkpoint, restored_epoch);
         py.detach(|| checked(|| SessionCheckpoint::decode(checkpoint).map(start).is_some()))

@@ -28,10 +28,11 @@ impl OrderTracker {
                 time_ns: order.time_ns,
                 end_ns: 0,
                 client_order_id: from_trailer(&order.fields).map(Into::into),
+                earlier_busted: Vec::from_iter((order.now.busted != 0).then_some(0)),
                 seq: order.seq,
+                end_seq: 0,
             };
-            orders.known.insert(order.now.order_id, Box::new(tracked));
-            orders.live.insert(order.now.order_id);
+            orders.add_live(tracked);
         }
         for position in &checkpoint.positions {
             let lots = orders.positions.entry(position.instrument).or_default();

@@ -1,0 +1,116 @@
+"""The venue's instruments, as a recorder reports them: periodically, and when a request has an unknown symbol."""
+
+import asyncio
+import time
+from collections.abc import Callable
+from dataclasses import replace
+from typing import TypeVar
+
+import numpy as np
+
+from seriatim._transport.recorder_connection import RecorderConnectionPool, recorder_channel
+from seriatim.client._instruments import query_instruments
+from seriatim.config import ClientConfig
+from seriatim.engine import Instrument, InstrumentTable
+from seriatim.gateways.http.errors import HttpError, venue_unreachable
+from seriatim.gateways.http.native_orders import OrderCodec
+from seriatim.gateways.http.shared_query import SILENCE_S, SharedQuery
+from seriatim.gateways.retirement_watch import INTERVAL_S, ROWS_PER_S
+
+T = TypeVar("T")
+
+
+class InstrumentDirectory:
+    """Keeps the instruments of `codec` current. Create it in the event loop. `config` returns the current settings."""
+
+    def __init__(self, config: Callable[[], ClientConfig], codec: OrderCodec) -> None:
+        self._config, self._codec, self._pool = config, codec, RecorderConnectionPool()
+        self._query = SharedQuery(self._fetch, self._pool, self._add)
+        self._table = InstrumentTable(())
+        self._by_symbol: dict[str, Instrument] = {}
+        """In old journals several may share a symbol; the lowest id wins."""
+        self._terms: np.ndarray | None = None
+        """The last response; None if the instruments are not loaded."""
+        self._failover_end = 0.0
+        self._polling = asyncio.create_task(self._poll())
+
+    async def close(self) -> None:
+        """Stop querying."""
+        self._polling.cancel()
+        await self._query.close()
+        self._pool.close()
+
+    def clear(self) -> None:
+        """Forget all instruments."""
+        self._table, self._by_symbol, self._terms = InstrumentTable(()), {}, None
+        self._codec.clear()
+        self._query.invalidate()
+
+    def allow_failover(self, timeout_s: float) -> None:
+        """Wait for a silent recorder during this time, because the cluster has a new leader."""
+        self._failover_end = time.monotonic() + timeout_s
+
+    async def load(self) -> None:
+        """Fetch the current instruments. Raises SeriatimError."""
+        await self._query.refresh(time.monotonic())
+
+    async def look_up(self) -> None:
+        """Fetch the current instruments, unless the recorder is away. Raises SeriatimError only if none are loaded."""
+        query, now = self._query, time.monotonic()
+        while query.as_of < now:
+            if self._terms is None:
+                return await self.load()
+            running, deadline = query.start(), max(min(query.unanswered_since, now) + SILENCE_S, self._failover_end)
+            if (timeout_s := deadline - time.monotonic()) <= 0:
+                break
+            await asyncio.wait([running], timeout=timeout_s)
+        return None
+
+    def has(self, symbol: str) -> bool:
+        """Return True if the symbol was listed at the last query."""
+        return symbol in self._by_symbol
+
+    async def find(self, symbol: str) -> Instrument:
+        """Return the instrument with this symbol. Raises HttpError."""
+        if symbol not in self._by_symbol:
+            await self.look_up()
+        if symbol not in self._by_symbol:
+            raise HttpError(404, "unknown_instrument", f"the venue does not trade {symbol!r}")
+        return self._by_symbol[symbol]
+
+    async def listed(self) -> list[Instrument]:
+        """Return the current instruments, sorted by symbol."""
+        await self.look_up()
+        return sorted(self._by_symbol.values(), key=lambda instrument: instrument.symbol)
+
+    async def with_terms(self, call: Callable[[], T | None]) -> T:
+        """Call an `OrderTracker` method, and if it reports an unknown instrument, load the instruments and retry.
+        Raises SeriatimError.
+        """
+        if (output := call()) is None:
+            await self.load()
+            output = call()
+        if output is None:
+            raise venue_unreachable()
+        return output
+
+    async def _poll(self) -> None:
+        due_at = time.monotonic() + INTERVAL_S
+        while True:
+            await asyncio.sleep(max(due_at - time.monotonic(), 0))
+            due_at = time.monotonic() + max(INTERVAL_S, len(self._by_symbol) / ROWS_PER_S)
+            await asyncio.shield(self._query.start())
+
+    def _fetch(self, pool: RecorderConnectionPool, sleep: Callable[[float], None]) -> np.ndarray:
+        config = self._config()
+        if self._terms is not None and not config.recorders and (channel := recorder_channel(config)):
+            config = replace(config, recorder=channel)  # await its return on one connection, instead of giving up
+        return query_instruments(config, pool, sleep)
+
+    def _add(self, terms: np.ndarray) -> None:
+        """Merge a recorder's instruments into the table. That recorder may lag behind the one queried last."""
+        self._failover_end = 0.0
+        if self._terms is None or not np.array_equal(terms, self._terms):
+            self._terms, self._table = terms, self._table.with_listings(terms)
+            self._by_symbol = {each.symbol: each for each in sorted(self._table, key=lambda each: -each.id)}
+            self._codec.add(terms)

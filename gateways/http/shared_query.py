@@ -1,0 +1,104 @@
+"""A query for one of a recorder's tables, which concurrent requests share."""
+
+import asyncio
+import math
+import threading
+import time
+from collections.abc import Callable, Sized
+from concurrent.futures import ThreadPoolExecutor
+from typing import Generic, TypeVar
+
+from seriatim._transport.recorder_connection import RecorderConnectionPool
+from seriatim.errors import Disconnected, SeriatimError
+
+Table = TypeVar("Table", bound=Sized)
+Query = Callable[[RecorderConnectionPool, Callable[[float], None]], Table]
+
+PAUSE_S, ROWS_PER_S = 0.01, 100_000
+"""Minimum time between queries, and maximum rows per second. They bound the load that clients put on the recorder."""
+RETRY_S = 0.5
+"""Pause after a failed query, because each new connection allocates log buffers."""
+SILENCE_S = 2.0
+"""A recorder that has not responded for this long counts as away."""
+POOLED_TIMEOUT_S = 0.75
+"""A query then moves to a new connection, because one to a restarted recorder looks alive for seconds."""
+SLEEP_MAX_S = 0.02
+
+
+class SharedQuery(Generic[Table]):
+    """Runs `query` in a thread, one at a time, and passes each result to `on_table` in the event loop. `query` gets the
+    pool and the function with which to sleep. Times are those of `time.monotonic`.
+    """
+
+    def __init__(self, query: Query[Table], pool: RecorderConnectionPool, on_table: Callable[[Table], None]) -> None:
+        self._query, self._pool, self._on_table = query, pool, on_table
+        self._thread, self._stopping = ThreadPoolExecutor(1, "seriatim-query"), threading.Event()
+        self._running: asyncio.Task[SeriatimError | None] | None = None
+        self._started_at = self._next_at = self._valid_from = -math.inf
+        self.as_of = -math.inf
+        """The start of the last successful query."""
+        self.unanswered_since = math.inf
+        """The start of the first query after that one."""
+
+    def start(self) -> asyncio.Task[SeriatimError | None]:
+        """Start a query unless one is running, and return its task."""
+        if self._running is None or self._running.done():
+            self._running = asyncio.create_task(self._run())
+        return self._running
+
+    async def refresh(self, since: float) -> None:
+        """Wait for the result of a query that began at or after `since`. Raises SeriatimError."""
+        while self.as_of < since:
+            error = await asyncio.shield(self.start())
+            if error is not None and (self._started_at >= since or time.monotonic() > since + SILENCE_S):
+                raise error
+
+    def invalidate(self) -> None:
+        """Disregard the queries that have begun so far."""
+        self.as_of, self._valid_from = -math.inf, time.monotonic()
+
+    async def close(self) -> None:
+        """End the running query, and wait for it."""
+        self._stopping.set()
+        if self._running is not None:
+            await self._running
+        self._thread.shutdown()
+
+    async def _run(self) -> SeriatimError | None:
+        await asyncio.sleep(max(self._next_at - time.monotonic(), 0))
+        self._started_at = time.monotonic()
+        self.unanswered_since = min(self.unanswered_since, self._started_at)
+        try:
+            self._check_running()
+            table = await asyncio.wrap_future(self._thread.submit(self._fetch))
+        except SeriatimError as error:
+            self._next_at = self._started_at + RETRY_S
+            return error
+        self._next_at = self._started_at + max(PAUSE_S, len(table) / ROWS_PER_S)
+        self.unanswered_since = math.inf
+        if self._started_at >= self._valid_from:
+            self.as_of = self._started_at
+            self._on_table(table)
+        return None
+
+    def _fetch(self) -> Table:
+        if self._pool.has_idle:
+            try:
+                return self._query(self._pool, self._sleep_on_pooled)
+            except TimeoutError:
+                self._pool.close()
+        return self._query(self._pool, self._sleep)
+
+    def _sleep_on_pooled(self, seconds: float) -> None:
+        if time.monotonic() > self._started_at + POOLED_TIMEOUT_S:
+            raise TimeoutError
+        self._sleep(seconds)
+
+    def _sleep(self, seconds: float) -> None:
+        """Sleep longer as the query ages, so that an absent recorder costs little."""
+        time.sleep(min(seconds + (time.monotonic() - self._started_at) / 10, SLEEP_MAX_S))
+        self._check_running()
+
+    def _check_running(self) -> None:
+        if self._stopping.is_set():
+            raise Disconnected("the gateway is stopping")
