@@ -90,6 +90,8 @@ def start_retention(stack: ExitStack, config: NodeConfig, log: Log) -> Retention
     """Run the child process until `stack` closes, unless the node keeps its whole journal."""
     if config.retention.keeps_all:
         return None
+    if warning := config.retention.check_journal(config.journal):
+        log.warning(warning)
     archive = None if config.archive is None else str(config.archive)
     settings = RetentionSettings(str(config.journal), config.keep_bytes, config.keep_ns, archive, config.key.hex())
     return stack.enter_context(Retention(settings, config.aeron_dir, log))

@@ -113,6 +113,19 @@ class RetentionPolicy:
             if self.archive.resolve().is_relative_to(folder.resolve()):
                 raise ConfigError(f"the archive {self.archive} is inside {folder}; give it a directory of its own")
 
+    def check_journal(self, journal: Path) -> str | None:
+        """Like `check`, for a journal's archive. Earlier releases accepted one inside the journal, so if such an
+        archive exists, return a warning instead.
+        """
+        self.check()
+        if self.archive is None or not self.archive.resolve().is_relative_to(journal.resolve()):
+            return None
+        if self.archive.resolve() == journal.resolve():
+            raise ConfigError(f"the archive {self.archive} is the journal itself; give it a directory of its own")
+        if not self.archive.is_dir():
+            self.check(journal)
+        return f"the archive {self.archive} is inside the journal, and a restore would move it away; move it out"
+
 
 KEEP_ALL = RetentionPolicy()
 
@@ -197,9 +210,7 @@ class NodeConfig:
         check_owned(self.users, self.logic_version)  # assigned accounts and groups need a recent logic version
         check_listening(self.ingress, self.key, self.listen_beyond_loopback)
         check_server_tls(self.tls_certificate, self.tls_key, self.require_tls)
-        self.retention.check()
-        if self.archive is not None and self.archive.resolve() == self.journal.resolve():
-            raise ConfigError(f"the archive {self.archive} is the journal itself; give it a directory of its own")
+        self.retention.check_journal(self.journal)
 
     @property
     def retention(self) -> RetentionPolicy:

@@ -355,14 +355,21 @@ def test_backups_logs_archives_and_tables_may_have_a_volume_of_their_own(venue_f
 
 
 def test_an_archive_needs_a_limit_and_a_directory_of_its_own(tmp_path: Path):
-    NodeConfig(journal=tmp_path, keep_ns=1, archive=tmp_path / "archive")
-    with pytest.raises(ConfigError, match="of its own"):
-        NodeConfig(journal=tmp_path, keep_ns=1, archive=tmp_path)
+    for archive in (tmp_path, tmp_path / "archive"):
+        with pytest.raises(ConfigError, match="of its own"):
+            NodeConfig(journal=tmp_path, keep_ns=1, archive=archive)
     for kind in (RecorderConfig, PublisherConfig):
         with pytest.raises(ConfigError, match="needs keep_bytes"):
             kind(**settings(tmp_path, archive=tmp_path / "archive"))
         with pytest.raises(ConfigError, match="of its own"):
             kind(**settings(tmp_path, keep_bytes=0, archive=tmp_path / "small" / "archive"))
+
+
+def test_an_existing_archive_inside_its_journal_is_accepted_with_a_warning(tmp_path: Path):
+    (archive := tmp_path / "archive").mkdir()
+    policy = NodeConfig(journal=tmp_path, keep_ns=1, archive=archive).retention
+    assert str(archive) in policy.check_journal(tmp_path)
+    assert policy.check_journal(tmp_path / "journal") is None
 
 
 def test_up_passes_the_policy_to_each_writer(tmp_path: Path):

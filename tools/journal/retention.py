@@ -96,8 +96,10 @@ def truncate_command(
     """
     from seriatim.recorder.truncation.truncate import truncate  # noqa: PLC0415 - nothing else here reads event logs
 
-    release_claims(folder, released)
     policy = RetentionPolicy(0 if keep_bytes is None and keep_ns is None else keep_bytes, keep_ns, archive)
+    if warning := policy.check_journal(folder):
+        log.warning(warning)
+    release_claims(folder, released)
     emit(asdict(truncate(folder, log, policy, key=read_key(key_file))), as_json, f"{folder}, truncated")
 
 
