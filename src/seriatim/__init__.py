@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any
 from seriatim._aliases import AliasImporter, former_submodule
 
 if TYPE_CHECKING:
-    from seriatim.client import AsyncClient, Client, Link, administer
+    from seriatim.client import AsyncClient, Client, Link, administer, administer_async
     from seriatim.config import ClientConfig, NodeConfig, RecorderConfig
     from seriatim.dataset.journal import open_journal
     from seriatim.errors import SeriatimError
@@ -39,6 +39,7 @@ __all__ = [
     "Replica",
     "SeriatimError",
     "administer",
+    "administer_async",
     "follow",
     "follow_async",
     "open_journal",
@@ -57,6 +58,7 @@ _MODULES = {
     "Replica": "seriatim.sequencer.replica",
     "SeriatimError": "seriatim.errors",
     "administer": "seriatim.client",
+    "administer_async": "seriatim.client",
     "follow": "seriatim.recorder.follow",
     "follow_async": "seriatim.recorder.follow",
     "open_journal": "seriatim.dataset.journal",

@@ -8,7 +8,7 @@ from pkgutil import iter_modules
 import pytest
 
 import seriatim
-from seriatim.client import AsyncClient, Client, Link, administer
+from seriatim.client import AsyncClient, Client, Link, administer, administer_async
 from seriatim.config import ClientConfig, NodeConfig, RecorderConfig
 from seriatim.dataset.journal import open_journal
 from seriatim.errors import SeriatimError
@@ -32,6 +32,7 @@ PUBLIC = {
     "Replica": Replica,
     "SeriatimError": SeriatimError,
     "administer": administer,
+    "administer_async": administer_async,
     "follow": follow,
     "follow_async": follow_async,
     "open_journal": open_journal,

@@ -3,7 +3,7 @@
 from importlib import import_module
 from typing import TYPE_CHECKING
 
-from seriatim.client._admin import administer
+from seriatim.client._admin import administer, administer_async
 from seriatim.client._blocking import Client
 from seriatim.client._commands import AnyCommand
 from seriatim.client._instrument_table import fetch_instruments
@@ -20,4 +20,13 @@ else:
         return import_module("seriatim.client._async").AsyncClient
 
 
-__all__ = ["AnyCommand", "AsyncClient", "Client", "Link", "LinkSession", "administer", "fetch_instruments"]
+__all__ = [
+    "AnyCommand",
+    "AsyncClient",
+    "Client",
+    "Link",
+    "LinkSession",
+    "administer",
+    "administer_async",
+    "fetch_instruments",
+]

@@ -7,6 +7,7 @@
 The commands are those of `seriatim.engine`; docs/operations/administration.md says what each does.
 """
 
+import inspect
 import re
 from typing import Protocol
 
@@ -26,11 +27,35 @@ class Caller(Protocol):
         ...
 
 
+class AsyncCaller(Protocol):
+    """`seriatim.AsyncClient`."""
+
+    async def call(self, message: AnyCommand, /) -> EventArray:
+        """Sends a command and waits for its events."""
+        ...
+
+
 def administer(client: Caller, command: AnyCommand) -> EventArray:
     """Call `client.call(command)` and return its events. Raises CommandRejected with the reason if the venue rejects
     the command, and any error of `call`.
     """
-    events = client.call(command)
+    if _is_async(client):
+        raise TypeError("administer takes a blocking client; use `await administer_async(client, command)`")
+    return _check_accepted(command, client.call(command))
+
+
+async def administer_async(client: AsyncCaller, command: AnyCommand) -> EventArray:
+    """Like `administer`, for an `AsyncClient`."""
+    if not _is_async(client):
+        raise TypeError("administer_async takes an AsyncClient; use `administer(client, command)`")
+    return _check_accepted(command, await client.call(command))
+
+
+def _is_async(client: Caller | AsyncCaller) -> bool:
+    return inspect.iscoroutinefunction(client.call)
+
+
+def _check_accepted(command: AnyCommand, events: EventArray) -> EventArray:
     # The response to a resent command is an Outcome row.
     for event in events[(events["kind"] == EventKind.REJECTED) | (events["outcome"] == OutcomeKind.REJECTED)]:
         reason = int(event["reason"])
