@@ -2,6 +2,7 @@
 //! number of threads, and in the background.
 
 mod aeron_client;
+mod checked_lock;
 pub mod connection;
 pub mod shared;
 pub mod transport;

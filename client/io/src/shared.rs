@@ -3,6 +3,7 @@
 //! One mutex guards the state machine. No thread holds it while it waits, and the conductor takes it for microseconds a
 //! hundred times per second, so the program's calls rarely contend for it.
 
+use crate::checked_lock::{self, Entered};
 use crate::transport::{AeronTransport, Channels};
 use crate::wakeup::WakeupFd;
 use aeron_io::parking::{announce_park, wait_for_sender};
@@ -57,7 +58,7 @@ struct State {
 unsafe impl Send for State {}
 
 /// Exclusive access to the state machine.
-pub struct Guard<'a>(MutexGuard<'a, State>);
+pub struct Guard<'a>(MutexGuard<'a, State>, #[allow(dead_code, reason = "it acts when dropped")] Entered);
 
 impl Deref for Guard<'_> {
     type Target = AeronLink;
@@ -102,7 +103,9 @@ impl SharedLink {
             return Err(Error::Forked);
         }
         let poisoned = |_| Error::System("this client has failed with a panic; report it, and create another".into());
-        self.0.state.lock().map(Guard).map_err(poisoned)
+        let reentered = || Error::System("a signal handler must not use a client; let it set a flag instead".into());
+        let (state, entered) = checked_lock::lock(&self.0.state).ok_or_else(reentered)?;
+        Ok(Guard(state.map_err(poisoned)?, entered))
     }
 
     /// Begins to connect, and starts the conductor thread. Returns false if the link is open already.
