@@ -23,6 +23,10 @@ const DISCOVERY_BACKOFF_NS: i64 = 60 * SECOND_NS;
 const CONNECT_TIMEOUT_NS: i64 = 500 * MS_NS;
 /// Time after which the next recorder is tried if the connected one sends no events.
 const LAG_TIMEOUT_NS: i64 = 2 * SECOND_NS;
+/// Time without a connected recorder after which responses stop waiting for the missed events.
+const ABSENT_TIMEOUT_NS: i64 = SECOND_NS;
+/// Replaces `ABSENT_TIMEOUT_NS` if a recorder is connected but sends no events. It also lets a discovery end first.
+const STALLED_TIMEOUT_NS: i64 = DISCOVERY_TIMEOUT_NS + SECOND_NS / 2;
 /// Delay before the next connection attempt.
 const RETRY_DELAY_NS: i64 = 50 * MS_NS;
 /// Time after which a session whose program does not poll gives up its connection.
@@ -92,8 +96,16 @@ pub struct Context<'a, T: Transport> {
 /// One session's catch-up. It continues from the last event in the session's queue.
 pub struct CatchUp<C> {
     session: u32,
-    /// The last event to recover.
+    /// The last event of the gap that is being recovered. Earlier logons may have left gaps too.
     last: u64,
+    /// The last event before the current logon.
+    before_logon: LastEvent,
+    /// Set once a gap was given up, so that the later ones do not wait again.
+    failure: Option<MissedReason>,
+    /// Start of the current wait for events.
+    stalled_since_ns: i64,
+    /// Time of the last step at which the queue had space.
+    last_step_ns: Option<i64>,
     /// True if drop copies were missed too, which cannot be recovered.
     has_missed_copies: bool,
     fetch: Option<Fetch<C>>,
@@ -137,7 +149,8 @@ enum Received {
 
 impl<C: Connection> CatchUp<C> {
     pub fn new(session: u32) -> Self {
-        Self { session, last: 0, has_missed_copies: false, fetch: None }
+        let (last, before_logon, failure, stalled_since_ns, last_step_ns, has_missed_copies) = Default::default();
+        Self { session, last, before_logon, failure, stalled_since_ns, last_step_ns, has_missed_copies, fetch: None }
     }
 
     /// Returns true if the catch-up is connecting to a recorder, or reading from one.
@@ -145,26 +158,47 @@ impl<C: Connection> CatchUp<C> {
         self.fetch.is_some()
     }
 
-    /// Takes one step, unless the queue holds `queue_limit` events. Returns true once the queue has all events through
-    /// `last`, or a report of their loss.
+    /// Takes one step, unless the queue holds `queue_limit` events. Returns true once the queue has all events before
+    /// the logon, or a report of their loss. If `may_hold`, a stall makes the queue hold the new events.
     pub fn poll(
         &mut self,
         queue: &mut EventQueue,
         queue_limit: usize,
+        may_hold: bool,
         Context { transport, recorders, config, now_ns }: Context<impl Transport<Connection = C>>,
     ) -> bool {
+        self.last = queue.gap_end().unwrap_or(self.before_logon.number);
+        let (received, may_hold) = (queue.received(), may_hold && queue.len() < queue_limit);
         if !self.is_complete(queue) {
             self.advance(queue, queue_limit, Context { transport, recorders, config, now_ns });
         }
-        let is_complete = self.is_complete(queue);
-        if let Some(mut fetch) = self.fetch.take_if(|_| is_complete) {
+        if !self.is_complete(queue) {
+            if may_hold && !queue.is_holding() && self.is_stalled(queue.received() > received, config, now_ns) {
+                queue.hold(self.session, self.before_logon, std::mem::take(&mut self.has_missed_copies));
+            }
+            return false;
+        }
+        if let Some(mut fetch) = self.fetch.take() {
             recorders.fetches = recorders.fetches.saturating_sub(1);
             fetch.release(true, recorders, config, now_ns);
         }
+        self.stalled_since_ns = now_ns;
+        let is_complete = queue.close_gap();
         if is_complete && self.has_missed_copies {
             queue.push_missed(self.session, 0, MissedReason::Copies);
         }
         is_complete
+    }
+
+    /// Notes a step, and returns true if no events have come for so long that responses must not wait for them.
+    fn is_stalled(&mut self, has_events: bool, config: &Config, now_ns: i64) -> bool {
+        let was_paused = self.last_step_ns.replace(now_ns).is_none_or(|last_ns| now_ns - last_ns > ABSENT_TIMEOUT_NS);
+        if has_events || was_paused {
+            self.stalled_since_ns = now_ns;
+        }
+        let is_absent = !config.uses_default_recorder && self.fetch.as_ref().is_some_and(|fetch| !fetch.is_subscribed);
+        let timeout_ns = if is_absent { ABSENT_TIMEOUT_NS } else { STALLED_TIMEOUT_NS };
+        now_ns - self.stalled_since_ns > timeout_ns.min(config.timeout_ns / 2)
     }
 
     /// Returns true if nothing is left to recover. A non-zero epoch means that a recorder must still confirm that no
@@ -180,6 +214,9 @@ impl<C: Connection> CatchUp<C> {
         context: Context<impl Transport<Connection = C>>,
     ) {
         let Context { transport, recorders, config, now_ns } = context;
+        if let Some(reason) = self.failure {
+            return self.give_up(queue, reason);
+        }
         if recorders.count(config) == 0 || self.fetch.is_none() && now_ns < recorders.next_discovery_ns {
             return self.give_up(queue, MissedReason::NoRecorder);
         }
@@ -241,15 +278,16 @@ impl<C: Connection> CatchUp<C> {
         }
     }
 
-    fn give_up(&self, queue: &mut EventQueue, reason: MissedReason) {
+    fn give_up(&mut self, queue: &mut EventQueue, reason: MissedReason) {
+        self.failure = Some(reason);
         self.roll_back_to(self.last, queue);
         self.skip_to(self.last, queue, reason);
         queue.set_last_received(LastEvent { number: self.last, epoch: 0 });
     }
 
     /// Sets the last event to recover, after a logon.
-    pub fn restart(&mut self, last: u64, has_missed_copies: bool) {
-        (self.last, self.fetch) = (last, None);
+    pub fn restart(&mut self, before_logon: LastEvent, has_missed_copies: bool) {
+        (self.before_logon, self.failure, self.last_step_ns, self.fetch) = (before_logon, None, None, None);
         self.has_missed_copies |= has_missed_copies;
     }
 
@@ -428,7 +466,7 @@ fn read_message(
                 return Received::Invalid;
             }
             queue.set_last_received(LastEvent { number, epoch: 0 });
-            let mut sink = queue.sink(Some(session));
+            let mut sink = queue.recovery_sink(session);
             for row in rows {
                 *sink.next_row() = EventRow::from_le_bytes(row);
                 sink.commit();

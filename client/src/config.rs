@@ -17,6 +17,8 @@ pub const MEMBER_SILENCE_NS: i64 = 1_500 * MS_NS;
 pub const UDP_SILENCE_NS: i64 = 2_500 * MS_NS;
 /// Maximum number of events (72 MiB) that a session buffers for a program that sends commands but does not poll.
 pub const EVENTS_KEPT_MAX: usize = 1 << 19;
+/// Maximum number of outcomes that a session keeps of commands that were reported as unknown: two full windows.
+pub const OUTCOMES_KEPT_MAX: usize = 1 << 17;
 /// Number of events decoded ahead of a poll, unless the poll asks for more. A node's message always holds fewer.
 pub const EVENTS_PER_POLL: usize = 16_384;
 /// Capacity, in events, that an empty queue retains. A poll for at most this many does not allocate.

@@ -4,14 +4,18 @@ use crate::config::SECOND_NS;
 use messages::refusal_reason::RefusalReason;
 use std::fmt;
 
+/// The end of the message of an error whose caller can safely repeat its command.
+pub const NOT_SENT: &str = "The command was not sent";
+
 /// A failure of a link or a session.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Error {
     /// The client was closed, or has never connected.
     NotConnected,
-    /// The node is unreachable, and no command is pending.
+    /// The node is unreachable. The caller's command, if any, was not sent.
     Disconnected(String),
-    /// No node has responded in time to a connection or a first logon.
+    /// No node has responded in time to a connection, a first logon or earlier commands. The caller's command, if any,
+    /// was not sent.
     NoResponse(String),
     /// The node has refused the logon.
     LogonRefused(RefusalReason),
@@ -59,6 +63,17 @@ pub enum Error {
     Forked,
     /// The operating system has refused a resource, or an earlier call has panicked.
     System(String),
+}
+
+/// The commands that a failing call is about.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Subject {
+    /// All commands without a response.
+    Session,
+    /// The command with this number.
+    Command(u64),
+    /// A command that has no number yet.
+    Unsent,
 }
 
 /// A range of a session's commands.
@@ -120,7 +135,7 @@ impl fmt::Display for Error {
                  session={session} to continue from number {first}"
             ),
             Self::WindowFull(window) => {
-                write!(f, "{window} commands are unanswered; poll for their responses before sending more")
+                write!(f, "{window} commands are unanswered; poll for their responses before sending more. {NOT_SENT}")
             }
             Self::Forked => {
                 f.write_str("this client belongs to the parent process; a forked child must create its own")

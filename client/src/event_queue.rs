@@ -1,222 +1,289 @@
 //! A session's decoded events, from their arrival until the program takes them.
+//!
+//! While missed events await a recorder that is away, new events are held behind that gap. A call takes its own from
+//! there. A poll never passes the gap, but gets each other command's result ahead of it, as a row of kind `Outcome`.
+
+mod outcomes;
+mod reservations;
+mod run;
+
+pub use reservations::Reservation;
 
 use crate::config::{EVENTS_KEPT_MAX, EVENTS_PER_POLL, SHARED_QUEUE_CAPACITY};
 use engine::rows::EventRow;
 use messages::missed_reason::MissedReason;
 use messages::{events_missed_codec, outcome_codec, session_closed_codec};
+use outcomes::Outcomes;
+use reservations::Reservations;
+use run::{Entry, Run};
 use sequencer::client::missed::LastEvent;
 use sequencer::client::rows::RowSink;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
+use std::iter::once;
 
 const OUTCOME: u8 = outcome_codec::SBE_TEMPLATE_ID as u8;
 const SESSION_CLOSED: u8 = session_closed_codec::SBE_TEMPLATE_ID as u8;
 const EVENTS_MISSED: u8 = events_missed_codec::SBE_TEMPLATE_ID as u8;
+/// The ordinals that a gap leaves free for its events: more than a session can miss.
+const GAP_ORDINALS: u64 = 1 << 40;
 
 /// The position of an event in its session's stream.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Position {
     /// The last numbered event before this one.
     before: LastEvent,
-    /// This event's index among all events that the queue has received.
+    /// A key that orders all rows of the queue.
     ordinal: u64,
-}
-
-/// The events that a call waits for. A poll stops before them, so that they stay in order if the call is
-/// abandoned.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Reservation {
-    number: u64,
-    is_query: bool,
-    /// The ordinal of the first event that it can cover.
-    from_ordinal: u64,
-    /// The calling session. It excludes drop copies, whose command numbers are those of another session.
-    session: u32,
-}
-
-impl Reservation {
-    fn covers(self, (row, position): &(EventRow, Position)) -> bool {
-        (row.number, row.session) == (self.number, self.session)
-            && position.ordinal >= self.from_ordinal
-            && (!self.is_query || row.kind == OUTCOME)
-    }
-
-    /// Returns the command number.
-    pub fn number(self) -> u64 {
-        self.number
-    }
 }
 
 /// Memory that a link lends to the queue of the session being polled. Thousands of sessions thus decode into the same
 /// cache lines, and none allocates.
 #[derive(Default)]
-pub(crate) struct SpareMemory(VecDeque<(EventRow, Position)>);
+pub(crate) struct SpareMemory(VecDeque<Entry>);
+
+/// The events of one logon, which follow a gap.
+struct Held {
+    start: Position,
+    run: Run,
+}
 
 /// The events that the program has not taken, in order.
 #[derive(Default)]
 pub struct EventQueue {
-    entries: VecDeque<(EventRow, Position)>,
-    /// Each reservation, and the number of calls that hold it.
-    reservations: BTreeMap<Reservation, usize>,
-    /// The position of the next event.
-    end: Position,
-    /// The seq of the last event.
-    last_seq: u64,
+    /// The events before the first gap.
+    front: Run,
+    held: Vec<Held>,
+    /// True if the last of `held` receives the events of the current logon.
+    is_holding: bool,
+    reservations: Reservations,
+    outcomes: Option<Box<Outcomes>>,
 }
 
 impl EventQueue {
-    /// Returns the number of events.
+    /// Returns the number of events before the first gap.
     #[inline]
     pub fn len(&self) -> usize {
-        self.entries.len()
+        self.front.len()
     }
 
-    /// Returns true if there is no event.
+    /// Returns true if there is no event before the first gap.
     #[inline]
     pub fn is_empty(&self) -> bool {
-        self.entries.is_empty()
+        self.front.entries.is_empty()
     }
 
     /// Returns the last event up to which the program has taken every event.
     pub fn last_taken(&self) -> LastEvent {
-        self.entries.front().map_or(self.end.before, |(_, position)| position.before)
+        self.front.entries.front().map_or(self.front.end.before, |(_, position)| position.before)
     }
 
-    /// Returns the last event that has entered the queue.
+    /// Returns the last event that has entered the queue before the first gap.
     pub fn last_received(&self) -> LastEvent {
-        self.end.before
+        self.front.end.before
     }
 
-    /// Returns the number of events that have entered the queue.
+    /// Returns the last event that has entered the queue, before or behind a gap.
+    pub(crate) fn newest(&self) -> LastEvent {
+        self.last_run().end.before
+    }
+
+    /// Returns a mark that rises whenever events enter the queue before the first gap.
     pub fn received(&self) -> u64 {
-        self.end.ordinal
+        self.front.end.ordinal
     }
 
-    /// Iterates over the events that have entered after the first `received`, and are still in the queue.
+    /// Returns a value that changes whenever events enter the queue, before or behind a gap.
+    #[inline]
+    pub(crate) fn progress(&self) -> (u64, u64) {
+        (self.received(), self.last_run().end.ordinal)
+    }
+
+    /// Iterates over the events that have entered since the mark `received`, and are still in the queue.
     pub fn since(&self, received: u64) -> impl Iterator<Item = &EventRow> {
-        let start = self.entries.partition_point(|(_, position)| position.ordinal < received);
-        self.entries.range(start..).map(|(row, _)| row)
+        self.front.range(received..u64::MAX).map(|(row, _)| row)
+    }
+
+    #[inline]
+    fn last_run(&self) -> &Run {
+        self.held.last().map_or(&self.front, |held| &held.run)
     }
 
     pub(crate) fn set_last_received(&mut self, last: LastEvent) {
-        self.end.before = last;
+        self.front.end.before = last;
     }
 
-    /// Returns a sink for events. Only those of `numbered_session` advance the event number.
+    /// Returns a sink for the frames of the current logon of `session`.
     #[inline]
-    pub(crate) fn sink(&mut self, numbered_session: Option<u32>) -> Sink<'_> {
-        Sink { queue: self, numbered_session, has_uncommitted: false }
+    pub(crate) fn live_sink(&mut self, session: u32, has_event_numbers: bool) -> Sink<'_> {
+        Sink { is_behind_gap: self.is_holding, queue: self, session, has_event_numbers, has_uncommitted: false }
+    }
+
+    /// Returns a sink for the missed events of the first gap.
+    pub(crate) fn recovery_sink(&mut self, session: u32) -> Sink<'_> {
+        Sink { is_behind_gap: false, queue: self, session, has_event_numbers: true, has_uncommitted: false }
     }
 
     /// Reports that `count` events are missing here.
     pub(crate) fn push_missed(&mut self, session: u32, count: u64, reason: MissedReason) {
-        self.entries.push_back((missed_row(session, self.last_seq, count, reason), self.end));
-        self.end.ordinal += 1;
+        self.front.push_unnumbered(&missed_row(session, self.front.last_seq, count, reason));
+    }
+
+    /// Begins to hold the events of the current logon behind a gap that ends with the event `before`.
+    pub(crate) fn hold(&mut self, session: u32, before: LastEvent, has_missed_copies: bool) {
+        let start = Position { before, ordinal: self.last_run().end.ordinal + GAP_ORDINALS };
+        let mut run = Run::new(start, self.last_run().last_seq);
+        if has_missed_copies {
+            run.push_unnumbered(&missed_row(session, run.last_seq, 0, MissedReason::Copies));
+        }
+        self.held.push(Held { start, run });
+        self.outcomes.get_or_insert_default();
+        self.is_holding = true;
+    }
+
+    /// Returns true if the events of the current logon are held.
+    pub(crate) fn is_holding(&self) -> bool {
+        self.is_holding
+    }
+
+    /// Returns true if more events of the current logon can be held.
+    pub(crate) fn can_hold(&self) -> bool {
+        self.is_holding && self.held.iter().map(|held| held.run.len()).sum::<usize>() < EVENTS_KEPT_MAX
+    }
+
+    /// Ends the held run of a logon. Discards the runs that begin after event `last`, which a crash has undone.
+    pub(crate) fn stop_holding(&mut self, last: u64) {
+        self.held.retain(|Held { start, run }| start.before.number <= last && start.ordinal < run.end.ordinal);
+        self.is_holding = false;
+    }
+
+    /// Returns the number of the last event of the first gap, if events are held behind it.
+    pub fn gap_end(&self) -> Option<u64> {
+        self.held.first().map(|held| held.start.before.number)
+    }
+
+    /// Releases the events behind the first gap. Returns true if that gap was the current logon's.
+    pub(crate) fn close_gap(&mut self) -> bool {
+        if self.held.is_empty() {
+            return true;
+        }
+        self.front.append(self.held.remove(0).run);
+        self.held.is_empty() && std::mem::take(&mut self.is_holding)
     }
 
     /// Returns how many events a poll may take, up to `limit`.
     #[inline]
     pub fn available(&self, limit: usize) -> usize {
         match self.reservations.is_empty() {
-            true => self.entries.len().min(limit),
-            false => self.entries.iter().take(limit).take_while(|entry| !self.is_reserved(entry)).count(),
+            true => self.len().min(limit),
+            false => self.front.iter().take(limit).take_while(|entry| !self.reservations.covers(entry)).count(),
         }
-    }
-
-    fn is_reserved(&self, entry: &(EventRow, Position)) -> bool {
-        let first = Reservation { number: entry.0.number, is_query: false, from_ordinal: 0, session: 0 };
-        let same_number = self.reservations.range(first..).take_while(|(other, _)| other.number == first.number);
-        same_number.map(|(reservation, _)| reservation).any(|reservation| reservation.covers(entry))
     }
 
     /// Removes the first `count` events, which must be available, and passes each to `on_event`.
     #[inline]
-    pub(crate) fn take(&mut self, count: usize, mut on_event: impl FnMut(&EventRow, Position)) {
-        self.entries.range(..count).for_each(|(row, position)| on_event(row, *position));
-        self.entries.drain(..count);
+    pub(crate) fn take(&mut self, count: usize, on_event: impl FnMut(&EventRow, Position)) {
+        self.front.take(count, on_event);
     }
 
     /// Swaps the queue's buffer with the spare one if the queue is empty and its buffer is smaller.
     #[inline]
     pub(crate) fn borrow_spare(&mut self, spare: &mut SpareMemory) {
-        if self.entries.is_empty() && self.entries.capacity() < spare.0.capacity() {
-            std::mem::swap(&mut self.entries, &mut spare.0);
+        if self.front.entries.is_empty() && self.front.entries.capacity() < spare.0.capacity() {
+            std::mem::swap(&mut self.front.entries, &mut spare.0);
         }
     }
 
     /// If the queue is empty, keeps the larger of the two buffers as the spare one, and shrinks the other.
     #[inline]
     pub(crate) fn return_spare(&mut self, spare: &mut SpareMemory) {
-        if !self.entries.is_empty() {
+        if !self.front.entries.is_empty() {
             return;
         }
-        if self.entries.capacity() > spare.0.capacity() {
-            self.entries.clear(); // resets the ring to its start, which is in the CPU cache
-            self.entries.shrink_to(2 * EVENTS_PER_POLL);
-            std::mem::swap(&mut self.entries, &mut spare.0);
+        if self.front.entries.capacity() > spare.0.capacity() {
+            self.front.entries.clear(); // resets the ring to its start, which is in the CPU cache
+            self.front.entries.shrink_to(2 * EVENTS_PER_POLL);
+            std::mem::swap(&mut self.front.entries, &mut spare.0);
         }
-        self.entries.shrink_to(SHARED_QUEUE_CAPACITY);
+        self.front.entries.shrink_to(SHARED_QUEUE_CAPACITY);
     }
 
     /// Reserves the events of command `number`, or only its outcome, that arrive from now on.
     pub(crate) fn reserve(&mut self, session: u32, number: u64, is_query: bool) -> Reservation {
-        let reservation = Reservation { number, is_query, from_ordinal: self.end.ordinal, session };
-        *self.reservations.entry(reservation).or_default() += 1;
-        reservation
+        self.reservations.add(session, number, is_query)
     }
 
     /// Ends a reservation. Events that it still covers go to the next poll.
     pub(crate) fn release(&mut self, reservation: Reservation) {
-        match self.reservations.get_mut(&reservation) {
-            Some(holders @ 2..) => *holders -= 1,
-            _ => drop(self.reservations.remove(&reservation)),
-        }
+        self.reservations.remove(reservation);
+    }
+
+    /// Ends the reservations that still await their response, because the next logon may reuse their numbers.
+    pub(crate) fn release_unanswered(&mut self, acked_through: u64) {
+        self.reservations.remove_unanswered(acked_through);
+    }
+
+    pub(crate) fn is_released(&self, reservation: Reservation) -> bool {
+        !self.reservations.contains(reservation)
     }
 
     /// Returns how many events a reservation covers.
     pub fn reserved(&self, reservation: Reservation) -> usize {
-        self.reserved_entries(reservation).take(if reservation.is_query { 1 } else { usize::MAX }).count()
+        let spans = self.reservations.ordinals(reservation);
+        let runs = once(&self.front).chain(self.held.iter().map(|held| &held.run));
+        let entries = runs.flat_map(|run| spans.iter().flat_map(|ordinals| run.range(ordinals.clone())));
+        entries.filter(|(row, _)| reservation.matches(row)).count()
     }
 
-    fn reserved_entries(&self, reservation: Reservation) -> impl Iterator<Item = usize> {
-        let start = self.entries.partition_point(|(_, position)| position.ordinal < reservation.from_ordinal);
-        (start..self.entries.len()).filter(move |index| reservation.covers(&self.entries[*index]))
-    }
-
-    /// Removes a reservation's events, and passes each to `on_event`. For a query, that is one outcome.
+    /// Ends a reservation, and passes each of its events to `on_event`. For a query, that is one outcome. They are
+    /// removed, except an outcome that another call waits for too.
     pub(crate) fn take_reserved(&mut self, reservation: Reservation, mut on_event: impl FnMut(&EventRow, Position)) {
-        let Some(first) = self.reserved_entries(reservation).next() else { return };
-        let end = if reservation.is_query { first + 1 } else { self.entries.len() };
-        // Compact the other events that lie between the taken ones, so that one `drain` removes the gap.
-        let (mut kept_end, mut span_end) = (first, first);
-        for index in first..end {
-            if reservation.covers(&self.entries[index]) {
-                on_event(&self.entries[index].0, self.entries[index].1);
-                for other in span_end..index {
-                    self.entries[kept_end] = self.entries[other];
-                    kept_end += 1;
-                }
-                span_end = index + 1;
+        let spans = self.reservations.ordinals(reservation);
+        self.reservations.remove(reservation);
+        let mut take = |entry: &Entry| {
+            on_event(&entry.0, entry.1);
+            entry.0.kind != OUTCOME || !self.reservations.covers(entry)
+        };
+        for run in once(&mut self.front).chain(self.held.iter_mut().map(|held| &mut held.run)) {
+            for ordinals in spans.clone() {
+                run.remove(ordinals, |entry| reservation.matches(&entry.0) && take(entry));
             }
         }
-        self.entries.drain(kept_end..span_end);
     }
 
     /// Puts taken events back at their positions. They must be in the order in which they were taken.
-    pub(crate) fn put_back(&mut self, events: impl Iterator<Item = (EventRow, Position)>) {
-        self.entries.extend(events);
-        self.entries.make_contiguous().sort_by_key(|(_, position)| position.ordinal);
+    pub(crate) fn put_back(&mut self, events: impl Iterator<Item = Entry>) {
+        let mut events = events.peekable();
+        for run in once(&mut self.front).chain(self.held.iter_mut().map(|held| &mut held.run)) {
+            let end = run.end.ordinal;
+            run.put_back(std::iter::from_fn(|| events.next_if(|(_, position)| position.ordinal < end)));
+        }
     }
 
     /// Replaces the oldest events beyond [`EVENTS_KEPT_MAX`] with one row that counts them.
     pub(crate) fn drop_oldest(&mut self, session: u32) {
-        let excess = self.available((self.entries.len() + 1).saturating_sub(EVENTS_KEPT_MAX));
+        let excess = self.available((self.len() + 1).saturating_sub(EVENTS_KEPT_MAX));
         if excess < 2 {
             return;
         }
-        let weight = |row: &EventRow| if row.kind == EVENTS_MISSED { row.quantity as u64 } else { 1 };
-        let (first, position) = self.entries[0];
-        let count = self.entries.drain(..excess).map(|(row, _)| weight(&row)).sum();
-        self.entries.push_front((missed_row(session, first.seq, count, MissedReason::NotPolled), position));
+        let ((first, position), mut count) = (self.front.entries[0], 0);
+        self.take(excess, |row, _| count += if row.kind == EVENTS_MISSED { row.quantity as u64 } else { 1 });
+        self.front.entries.push_front((missed_row(session, first.seq, count, MissedReason::NotPolled), position));
+    }
+
+    /// Keeps the outcome of a command that is reported as unknown, for later queries.
+    pub(crate) fn keep_outcome(&mut self, number: u64) {
+        self.outcomes.get_or_insert_default().keep(number);
+    }
+
+    pub(crate) fn keeps_outcome(&self, number: u64) -> bool {
+        self.outcomes.as_ref().is_some_and(|outcomes| outcomes.keeps(number))
+    }
+
+    /// Forgets the outcomes from command `number` on, because these numbers will be used again.
+    pub(crate) fn forget_outcomes_from(&mut self, number: u64) {
+        if let Some(outcomes) = &mut self.outcomes {
+            outcomes.forget_from(number);
+        }
     }
 }
 
@@ -227,7 +294,9 @@ fn missed_row(session: u32, seq: u64, count: u64, reason: MissedReason) -> Event
 /// Decodes rows in place, at the end of a queue.
 pub(crate) struct Sink<'a> {
     queue: &'a mut EventQueue,
-    numbered_session: Option<u32>,
+    session: u32,
+    has_event_numbers: bool,
+    is_behind_gap: bool,
     /// True if the queue's last entry is not committed.
     has_uncommitted: bool,
 }
@@ -236,19 +305,30 @@ impl RowSink for Sink<'_> {
     #[inline]
     fn next_row(&mut self) -> &mut EventRow {
         if !std::mem::replace(&mut self.has_uncommitted, true) {
-            self.queue.entries.push_back((EventRow::default(), self.queue.end));
+            self.queue.front.entries.push_back((EventRow::default(), self.queue.front.end));
         }
-        &mut self.queue.entries.back_mut().expect("there is an uncommitted entry").0
+        &mut self.queue.front.entries.back_mut().expect("there is an uncommitted entry").0
     }
 
     #[inline]
     fn commit(&mut self) {
-        let EventQueue { entries, end, last_seq, .. } = &mut *self.queue;
-        let (row, _) = entries.back().expect("a row is written before it is committed");
-        let is_numbered = Some(row.session) == self.numbered_session && !matches!(row.kind, OUTCOME | SESSION_CLOSED);
-        end.before.number += u64::from(is_numbered);
-        end.ordinal += 1;
-        (*last_seq, self.has_uncommitted) = (row.seq, false);
+        self.has_uncommitted = false;
+        let EventQueue { front, held, reservations, outcomes, .. } = &mut *self.queue;
+        let (row, _) = front.entries.back_mut().expect("a row is written before it is committed");
+        let (seq, is_own) = (row.seq, row.session == self.session);
+        let is_numbered = is_own && self.has_event_numbers && !matches!(row.kind, OUTCOME | SESSION_CLOSED);
+        let is_response = is_own && row.number != 0;
+        let outcome = outcomes.as_mut().filter(|_| is_response).and_then(|outcomes| outcomes.on_row(row));
+        let held = held.last_mut().filter(|_| self.is_behind_gap && row.kind != OUTCOME);
+        let ordinal = held.as_ref().map_or(front.end.ordinal, |held| held.run.end.ordinal);
+        let is_reserved = !reservations.is_empty() && is_response && reservations.on_row(row, ordinal);
+        let Some(Held { run, .. }) = held else { return front.advance(seq, is_numbered) };
+        run.entries.push_back((*row, run.end));
+        run.advance(seq, is_numbered);
+        front.entries.pop_back();
+        if let Some(outcome) = outcome.filter(|_| !is_reserved) {
+            front.push_unnumbered(&outcome);
+        }
     }
 }
 
@@ -256,7 +336,7 @@ impl Drop for Sink<'_> {
     #[inline]
     fn drop(&mut self) {
         if self.has_uncommitted {
-            self.queue.entries.pop_back();
+            self.queue.front.entries.pop_back();
         }
     }
 }

@@ -67,6 +67,8 @@ pub struct Link<T: Transport> {
     spare_memory: SpareMemory,
     /// The number of connections that the link has used.
     pub connections: u64,
+    /// False if responses wait for missed events even while the recorder is away.
+    pub has_early_outcomes: bool,
     /// Entries for the program's log, which the owner takes.
     pub notices: Vec<Notice>,
     /// True from a failed reconnect of an unshared link until the program's next call, so that old commands are not
@@ -93,6 +95,8 @@ struct Sessions<C> {
     /// The sessions that are logging on.
     logging_on: BTreeSet<Slot>,
     ready: VecDeque<Slot>,
+    /// The free slots that are still in `ready`, where removing one would take a search.
+    ready_but_free: BTreeSet<Slot>,
     /// Set if the node runs an early release that does not address drop copies: every event goes to this slot.
     sole_slot: Option<Slot>,
     /// The bytes in all inboxes, as of the last tick plus those added since.
@@ -173,6 +177,7 @@ impl<T: Transport> Link<T> {
                 requests,
                 logging_on,
                 ready,
+                ready_but_free: BTreeSet::new(),
                 sole_slot: None,
                 unread_bytes: 0,
                 key_denied_ns: None,
@@ -183,6 +188,7 @@ impl<T: Transport> Link<T> {
             config,
             spare_memory: SpareMemory::default(),
             connections: 0,
+            has_early_outcomes: true,
             notices: Vec::new(),
             is_suspended: false,
             outage_start_ns: None,
@@ -250,10 +256,10 @@ impl<T: Transport> Link<T> {
 
     /// Adds a closed session. `last_event` is the last event that the program has; `None` for new events only.
     pub fn add_session(&mut self, claim: Claim, last_event: Option<LastEvent>) -> Slot {
-        let Sessions { all, free, .. } = &mut self.sessions;
+        let Sessions { all, free, ready_but_free, .. } = &mut self.sessions;
         let slot = free.pop().unwrap_or(all.len());
         all.resize_with(all.len().max(slot + 1), || None);
-        all[slot] = Some(Session::new(claim, last_event));
+        all[slot].insert(Session::new(claim, last_event)).is_ready = ready_but_free.remove(&slot);
         slot
     }
 
@@ -267,9 +273,9 @@ impl<T: Transport> Link<T> {
 
     /// Closes a session and frees its slot.
     pub fn remove_session(&mut self, slot: Slot) {
-        self.close_session(slot);
+        self.end_logon(slot);
         if self.sessions.all[slot].take().is_some_and(|session| session.is_ready) {
-            self.sessions.ready.retain(|ready| *ready != slot);
+            self.sessions.ready_but_free.insert(slot);
         }
         self.sessions.free.push(slot);
     }
@@ -444,17 +450,17 @@ impl<T: Transport> Link<T> {
     fn catch_up(&mut self, slot: Slot, queue_limit: usize, now_ns: i64) {
         let Self { transport, recorders, config, .. } = self;
         let session = self.sessions.get(slot);
-        let (received, context) = (session.queue.received(), Context { transport, recorders, config, now_ns });
+        let (progress, context) = (session.queue.progress(), Context { transport, recorders, config, now_ns });
         // Until the next logon the range of missed events may change: a crash may have lost the last of them.
         let is_logged_on = session.is_logged_on();
         if let Some(catch_up) = &mut session.catch_up {
             if !is_logged_on {
                 catch_up.pause();
-            } else if catch_up.poll(&mut session.queue, queue_limit, context) {
+            } else if catch_up.poll(&mut session.queue, queue_limit, self.has_early_outcomes, context) {
                 session.end_catch_up();
             }
         }
-        let (is_complete, has_events) = (session.catch_up.is_none(), session.queue.received() > received);
+        let (is_complete, has_events) = (session.catch_up.is_none(), session.queue.progress() != progress);
         if is_complete {
             self.catching_up.remove(&slot);
         }

@@ -1,11 +1,12 @@
 //! One session of a link: its logon, its commands, and its events from the wire to the program.
 //!
 //! Frames wait undecoded in the inbox until the program reads, because decoding a response acknowledges it: the node
-//! then forgets the command's outcome. They also wait there while missed events, which come first, are recovered.
+//! then forgets the command's outcome. They also wait there while missed events, which come first, are recovered,
+//! unless the recorder is away.
 
 use crate::catch_up::CatchUp;
 use crate::config::Claim;
-use crate::error::{Commands, Error};
+use crate::error::{Commands, Error, NOT_SENT, Subject};
 use crate::event_queue::EventQueue;
 use crate::transport::Connection;
 use messages::missed_reason::MissedReason;
@@ -74,7 +75,7 @@ pub struct Session<C> {
     announced_seq: u64,
     /// A pending error. It is reported once, by the program's next call.
     pub(crate) error: Option<Box<Error>>,
-    /// The last error reported while not logged on, with its time. The session's other waits fail with it too.
+    /// The last error about the whole session, with its time. The session's other waits fail with it too.
     pub(crate) last_failure: Option<(i64, Box<Error>)>,
     /// The last acknowledged command number as of the program's last read, so that it never runs ahead of the events.
     pub(crate) acked_through: u64,
@@ -86,7 +87,11 @@ pub struct Session<C> {
     pub(crate) is_resuming: bool,
     /// True while the session is in the link's ready queue.
     pub(crate) is_ready: bool,
+    /// True once the program waits to close the session. It then accepts no more commands.
+    pub(crate) is_closing: bool,
     pub(crate) logged_on_ns: i64,
+    /// Time at which a call last received events.
+    pub(crate) last_event_ns: i64,
     /// Commands first sent over the primary path and over the fallback, before this logon.
     commands_by_path: [u64; 2],
     /// This logon's index into `commands_by_path`, and its first new command number.
@@ -119,7 +124,9 @@ impl<C: Connection> Session<C> {
             outage_start_ns: None,
             is_resuming: false,
             is_ready: false,
+            is_closing: false,
             logged_on_ns: 0,
+            last_event_ns: 0,
             commands_by_path: [0; 2],
             path: (0, 0),
         }
@@ -150,7 +157,7 @@ impl<C: Connection> Session<C> {
 
     /// Returns the session's last known event. Earlier events may still await recovery.
     pub fn last_known_event(&self) -> LastEvent {
-        self.protocol.as_ref().map_or(self.queue.last_received(), ClientSession::last_event)
+        self.protocol.as_ref().map_or(self.queue.newest(), ClientSession::last_event)
     }
 
     /// Returns the last event number to send with a logon, so that the node can detect whether a restore has lost that
@@ -203,16 +210,51 @@ impl<C: Connection> Session<C> {
     #[inline]
     pub fn is_readable(&self) -> bool {
         let has_error = self.is_logged_on() && self.protocol.as_ref().is_some_and(ClientSession::has_error);
-        let has_frames = !self.has_gap() && (!self.inbox.is_empty() || self.inbox.has_overflowed);
+        let has_frames = self.may_decode() && (!self.inbox.is_empty() || self.inbox.has_overflowed);
         let has_logon = self.has_new_logon && self.is_logged_on();
         has_frames || has_error || has_logon || self.error.is_some() || self.queue.available(1) > 0
     }
 
-    /// Returns the commands that the node is not known to have received.
+    /// Returns the commands that the node is not known to have received, unless errors have reported them all.
     pub fn unconfirmed(&self) -> Option<Commands> {
         let protocol = self.protocol.as_ref()?;
-        let first = (protocol.acked_through() + 1).max(self.logon?.next_number);
-        self.pending().filter(|pending| pending.last >= first.max(self.reported_through + 1))
+        let first = (protocol.acked_through() + 1).max(self.logon?.next_number).max(self.reported_through + 1);
+        self.pending().filter(|pending| (first..=pending.last).any(|number| !self.queue.keeps_outcome(number)))
+    }
+
+    /// Restricts an error to the commands of the call that gets it. Closing does not wait for those again.
+    #[cold]
+    pub(crate) fn report(&mut self, error: Error, subject: Subject) -> Error {
+        let (number, cause) = match (subject, error) {
+            (Subject::Unsent, Error::OutcomeUnknown { .. }) if self.is_logged_on() => {
+                return Error::NoResponse(format!("the node has not responded to earlier commands. {NOT_SENT}"));
+            }
+            (Subject::Unsent, Error::OutcomeUnknown { cause, .. } | Error::Disconnected(cause))
+                if self.protocol.is_some() =>
+            {
+                return Error::Disconnected(format!("{cause}. {NOT_SENT}"));
+            }
+            (Subject::Command(own), Error::OutcomeUnknown { cause, .. }) => (own, cause),
+            (Subject::Command(own), error @ Error::CommandRefused { number, .. }) if number != own && number != 0 => {
+                (own, error.to_string())
+            }
+            (_, error) => {
+                let Some(pending) = self.pending().filter(|_| error != Error::NotConnected) else { return error };
+                let last =
+                    if let Error::OutcomeUnknown { commands, .. } = error { commands.last } else { pending.last };
+                (pending.first.max(self.reported_through + 1)..=last)
+                    .for_each(|number| self.queue.keep_outcome(number));
+                self.reported_through = self.reported_through.max(last);
+                return error;
+            }
+        };
+        self.report_unknown(number, cause)
+    }
+
+    /// Returns the error for a call whose command has no response, and keeps its outcome when that arrives.
+    pub(crate) fn report_unknown(&mut self, number: u64, cause: String) -> Error {
+        self.queue.keep_outcome(number);
+        Error::OutcomeUnknown { commands: Commands { session: self.claim.session, first: number, last: number }, cause }
     }
 
     /// Returns the commands without a response.
@@ -226,13 +268,13 @@ impl<C: Connection> Session<C> {
     #[inline]
     pub(crate) fn decode(&mut self, bytes: &[u8], now_ns: i64) {
         let (Some(protocol), Some(logon)) = (&mut self.protocol, &self.logon) else { return };
-        protocol.read(bytes, now_ns, &mut self.queue.sink((logon.next_event != 0).then_some(logon.session)));
+        protocol.read(bytes, now_ns, &mut self.queue.live_sink(logon.session, logon.next_event != 0));
     }
 
     /// Decodes the inbox until the queue holds `queue_limit` events.
     #[inline]
     pub(crate) fn decode_inbox(&mut self, queue_limit: usize, now_ns: i64) {
-        while !self.inbox.is_empty() && !self.has_gap() && self.queue.len() < queue_limit {
+        while !self.inbox.is_empty() && self.may_decode() && self.queue.len() < queue_limit {
             let mut inbox = std::mem::take(&mut self.inbox);
             let frames = inbox.first(queue_limit - self.queue.len());
             self.decode(frames, now_ns);
@@ -244,7 +286,12 @@ impl<C: Connection> Session<C> {
     /// Returns true if the next frame may be decoded at once.
     #[inline]
     pub(crate) fn is_caught_up(&self) -> bool {
-        self.inbox.is_empty() && !self.inbox.has_overflowed && !self.has_gap()
+        self.inbox.is_empty() && !self.inbox.has_overflowed && self.may_decode()
+    }
+
+    #[inline]
+    fn may_decode(&self) -> bool {
+        !self.has_gap() || self.queue.can_hold()
     }
 
     /// Returns true while missed events may be outstanding. They must be delivered before the current logon's frames.
@@ -304,12 +351,14 @@ impl<C: Connection> Session<C> {
             self.decode_inbox(usize::MAX, now_ns);
         }
         self.inbox.clear(); // any frames left were waiting for a catch-up, which now covers them too
+        self.queue.stop_holding(logon.next_event.saturating_sub(1));
         if opened.takes_copies {
             self.queue.drop_oldest(logon.session); // otherwise unpolled drop copies accumulate with each logon
         }
         self.commands_by_path = self.commands_by_path().unwrap_or_default();
         if self.protocol.is_none() {
             (self.acked_through, self.reported_through) = (logon.next_number - 1, 0);
+            self.queue.forget_outcomes_from(logon.next_number);
         }
         let protocol = self.protocol.get_or_insert_with(|| ClientSession::new(logon));
         protocol.resume(logon, out).map_err(|error| session_error(logon.session, error))?;
@@ -322,9 +371,10 @@ impl<C: Connection> Session<C> {
         let missed = self.queue.last_received().missed(logon.next_event, logon.relaxed_epoch).filter(|_| has_history);
         if !self.is_catch_up_enabled {
             self.has_new_logon = true;
-        } else if missed.is_some() || self.catch_up.is_some() {
+        } else if missed.is_some() || self.catch_up.is_some() || self.queue.gap_end().is_some() {
+            let before_logon = self.last_known_event();
             let catch_up = self.catch_up.get_or_insert_with(|| Box::new(CatchUp::new(logon.session)));
-            catch_up.restart(logon.next_event.saturating_sub(1), has_missed_copies);
+            catch_up.restart(before_logon, has_missed_copies);
         } else {
             if has_missed_copies {
                 self.queue.push_missed(logon.session, 0, MissedReason::Copies);
@@ -342,6 +392,11 @@ impl<C: Connection> Session<C> {
 
     /// Discards all but its decoded events. The next logon reports the undecoded ones as missed.
     pub(crate) fn close(&mut self) {
+        if let Some(protocol) = &self.protocol {
+            self.acked_through = protocol.acked_through();
+        }
+        self.queue.release_unanswered(self.acked_through);
+        self.queue.stop_holding(u64::MAX);
         (self.state, self.protocol, self.catch_up, self.error) = (State::Closed, None, None, None);
         (self.outage_start_ns, self.is_resuming) = (None, false);
         self.inbox.clear();

@@ -2,7 +2,7 @@
 //! yields to its event loop, and a simulated one lets virtual time pass.
 
 use crate::config::EVENTS_PER_POLL;
-use crate::error::{Commands, Error, Seconds};
+use crate::error::{Commands, Error, Seconds, Subject};
 use crate::event_queue::Reservation;
 use crate::link::{Link, Slot};
 use crate::transport::Transport;
@@ -30,7 +30,8 @@ pub enum Goal {
     Outcome(Slot, Reservation),
     /// All commands up to this number have their responses.
     Acknowledged(Slot, u64),
-    /// The node has all of the session's commands, except those already reported in an error.
+    /// The node has all of the session's commands, except those already reported in an error. From the first check
+    /// on, the session accepts no more commands, so it must be closed afterwards.
     Delivered(Slot),
 }
 
@@ -38,7 +39,16 @@ impl Goal {
     /// Returns true if the goal must be checked again after it was met, because another call may take its events first.
     #[inline]
     pub fn needs_recheck(self) -> bool {
-        matches!(self, Self::Events(_) | Self::NextEvents(_) | Self::Outcome(..))
+        matches!(self, Self::Events(_) | Self::NextEvents(_))
+    }
+
+    #[inline]
+    fn subject(self) -> Subject {
+        match self {
+            Self::Response(_, reservation) | Self::Outcome(_, reservation) => Subject::Command(reservation.number()),
+            Self::LoggedOn(_) | Self::Capacity(_) => Subject::Unsent,
+            _ => Subject::Session,
+        }
     }
 }
 
@@ -48,7 +58,7 @@ pub struct Wait {
     /// The condition that ends the wait.
     pub goal: Goal,
     timeout_ns: i64,
-    /// Start of the timeout. A wait for responses restarts it at each event of the session.
+    /// Start of the timeout. A wait for responses or capacity restarts it at each event of the session.
     since_ns: i64,
 }
 
@@ -73,12 +83,18 @@ impl Wait {
             return Err(error);
         }
         match self.goal {
+            // The session was closed during the wait, and may have logged on again.
+            Goal::Response(slot, reservation) | Goal::Outcome(slot, reservation)
+                if link.session(slot).queue.is_released(reservation) =>
+            {
+                link.check_for(self.goal.subject(), slot, now_ns).and(Err(Error::NotConnected))
+            }
             Goal::Response(slot, reservation) => self.check_responses(link, slot, reservation.number(), now_ns),
             Goal::Acknowledged(slot, number) => self.check_responses(link, slot, number, now_ns),
             Goal::Outcome(slot, reservation) => self.check_outcome(link, slot, reservation, now_ns),
-            Goal::Events(slot) => Ok(link.poll(slot, EVENTS_PER_POLL, now_ns)? > 0 || is_expired),
+            Goal::Events(slot) => Ok(link.has_events(slot, EVENTS_PER_POLL, now_ns)? || is_expired),
             Goal::NextEvents(slot) => {
-                Ok(link.poll(slot, EVENTS_PER_POLL, now_ns)? > 0 || self.has_timed_out(link, slot, now_ns))
+                Ok(link.has_events(slot, EVENTS_PER_POLL, now_ns)? || self.has_timed_out(link, slot, now_ns))
             }
             Goal::Ready => Ok(link.poll_ready(now_ns)? || is_expired),
             Goal::Connected | Goal::Reconnected => self.check_connected(link, now_ns),
@@ -90,7 +106,7 @@ impl Wait {
     /// Returns the error with which a concurrent call on the session failed during this wait, unless the goal is met.
     /// Otherwise each call would restart the reconnect timeout, and they would fail one after the other.
     #[inline]
-    fn concurrent_failure<T: Transport>(&self, link: &Link<T>) -> Option<Error> {
+    fn concurrent_failure<T: Transport>(&self, link: &mut Link<T>) -> Option<Error> {
         let (Goal::LoggedOn(slot)
         | Goal::Capacity(slot)
         | Goal::Events(slot)
@@ -110,7 +126,8 @@ impl Wait {
             Goal::Acknowledged(_, number) => session.acked_through >= number,
             _ => false,
         };
-        (*failed_ns > self.since_ns && !is_met).then(|| Error::clone(error))
+        let error = (*failed_ns > self.since_ns && !is_met).then(|| Error::clone(error))?;
+        Some(link.session_mut(slot).report(error, self.goal.subject()))
     }
 
     /// Returns true if the wait has timed out. Each logon restarts the timeout, and between logons `reconnect_ns`
@@ -121,17 +138,14 @@ impl Wait {
         overdue_ns >= 0 && (is_logon_stable || overdue_ns > link.config.reconnect_ns)
     }
 
-    /// Reads a session's events. Each event restarts the timeout.
+    /// Reads a session's events. Each event restarts the timeout, whichever call has read it.
     #[inline]
     fn receive<T: Transport>(&mut self, link: &mut Link<T>, slot: Slot, now_ns: i64) {
-        let received = link.session(slot).queue.received();
         link.receive(slot, usize::MAX, now_ns);
         let session = link.session_mut(slot);
-        if session.queue.received() > received {
-            self.since_ns = now_ns;
-            if matches!(self.goal, Goal::Response(..) | Goal::Outcome(..)) {
-                session.queue.drop_oldest(session.claim.session);
-            }
+        self.since_ns = self.since_ns.max(session.last_event_ns);
+        if matches!(self.goal, Goal::Response(..) | Goal::Outcome(..)) {
+            session.queue.drop_oldest(session.claim.session);
         }
     }
 
@@ -149,9 +163,9 @@ impl Wait {
         if link.session(slot).acked_through >= last {
             return Ok(true);
         }
-        link.check_session(slot, now_ns)?;
+        link.check_for(self.goal.subject(), slot, now_ns)?;
         match link.session(slot).pending().filter(|_| self.has_timed_out(link, slot, now_ns)) {
-            Some(commands) => Err(link.mark_reported(slot, self.outcome_unknown(commands))),
+            Some(commands) => Err(link.session_mut(slot).report(self.outcome_unknown(commands), self.goal.subject())),
             None => Ok(false),
         }
     }
@@ -169,16 +183,12 @@ impl Wait {
         if link.session(slot).queue.reserved(reservation) > 0 {
             return Ok(true);
         }
-        link.check_session(slot, now_ns)?;
+        link.check_for(self.goal.subject(), slot, now_ns)?;
         if !self.has_timed_out(link, slot, now_ns) {
             return Ok(false);
         }
-        let (session, number) = (link.session(slot).claim.session, reservation.number());
-        let cause = format!("no node has reported the outcome of command {number}");
-        Err(link.mark_reported(
-            slot,
-            Error::OutcomeUnknown { commands: Commands { session, first: number, last: number }, cause },
-        ))
+        let number = reservation.number();
+        Err(link.report_unknown(slot, number, format!("no node has reported the outcome of command {number}")))
     }
 
     fn check_connected<T: Transport>(&self, link: &mut Link<T>, now_ns: i64) -> Result<bool, Error> {
@@ -193,7 +203,7 @@ impl Wait {
         }
     }
 
-    fn check_writable<T: Transport>(&self, link: &mut Link<T>, slot: Slot, now_ns: i64) -> Result<bool, Error> {
+    fn check_writable<T: Transport>(&mut self, link: &mut Link<T>, slot: Slot, now_ns: i64) -> Result<bool, Error> {
         if !link.session(slot).is_logged_on() {
             link.read_all(now_ns);
         }
@@ -201,6 +211,7 @@ impl Wait {
         if !link.is_writable(slot, now_ns)? {
             return Ok(false);
         }
+        self.since_ns = self.since_ns.max(link.session(slot).last_event_ns);
         match self.goal {
             Goal::Capacity(_) if link.send_capacity(slot) == 0 && self.has_timed_out(link, slot, now_ns) => {
                 Err(Error::WindowFull(link.session(slot).logon()?.window))
@@ -211,13 +222,14 @@ impl Wait {
     }
 
     fn check_delivered<T: Transport>(&mut self, link: &mut Link<T>, slot: Slot, now_ns: i64) -> Result<bool, Error> {
+        link.session_mut(slot).is_closing = true;
         if link.session(slot).unconfirmed().is_some() {
             self.receive(link, slot, now_ns);
         }
         let Some(commands) = link.session(slot).unconfirmed() else { return Ok(true) };
         match link.check_session(slot, now_ns) {
             Ok(()) if self.remaining_ns(now_ns) > 0 => Ok(false),
-            Ok(()) => Err(link.mark_reported(slot, self.outcome_unknown(commands))),
+            Ok(()) => Err(link.session_mut(slot).report(self.outcome_unknown(commands), self.goal.subject())),
             Err(error @ Error::OutcomeUnknown { .. }) => Err(error),
             Err(error) => Err(Error::OutcomeUnknown { commands, cause: error.to_string() }),
         }

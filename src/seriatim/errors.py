@@ -77,11 +77,20 @@ class UsedAfterFork(SeriatimError):
 
 
 class ConcurrentUse(SeriatimError):
-    """Two threads used one client at the same time; give each its own client, or use a lock."""
+    """Two event loops used one `AsyncClient`, or a signal handler waited for the call that it had interrupted."""
 
 
 class Disconnected(SeriatimError):
-    """The node is unreachable or has disconnected this client, or the object was closed."""
+    """The node is unreachable or has disconnected this client, or the object was closed.
+
+    `number` is None unless the caller's own command had been sent; that one may or may not have been executed.
+    """
+
+    number: int | None = None
+
+    def __init__(self, message: str = "", number: int | None = None) -> None:
+        super().__init__(message)
+        self.number = number
 
 
 class SessionEnded(SeriatimError):
@@ -151,7 +160,7 @@ class NoRecorder(NoAnswer):
 class OutcomeUnknown(NoAnswer):
     """No response arrived for commands `first` to `last` of `session`: each may or may not have been executed.
 
-    `Client.outcome(number)` settles it once a node responds again.
+    The error of a `call` names only its own command. `Client.outcome(number)` settles it once a node responds again.
     """
 
     def __init__(self, message: str, session: int, first: int, last: int) -> None:

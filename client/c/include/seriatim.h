@@ -27,7 +27,7 @@ enum SeriatimStatus
     SERIATIM_STATUS_INVALID_ARGUMENT = 1,
     // The client is closed.
     SERIATIM_STATUS_CLOSED = 2,
-    // The node or the media driver is unreachable, and no command is pending.
+    // The node or the media driver is unreachable. The call's command, if any, was not sent.
     SERIATIM_STATUS_DISCONNECTED = 3,
     // No node has responded in time to a connection or a first logon.
     SERIATIM_STATUS_NO_RESPONSE = 4,

@@ -16,7 +16,7 @@ pub enum SeriatimStatus {
     InvalidArgument = 1,
     /// The client is closed.
     Closed = 2,
-    /// The node or the media driver is unreachable, and no command is pending.
+    /// The node or the media driver is unreachable. The call's command, if any, was not sent.
     Disconnected = 3,
     /// No node has responded in time to a connection or a first logon.
     NoResponse = 4,

@@ -82,7 +82,12 @@ impl Client {
     pub fn call<'a>(&self, command: &(impl Command + ?Sized), buffer: &'a mut [Event]) -> Result<&'a [Event], Error> {
         check_capacity(buffer)?;
         let reservation = self.push(command).map(|(mut link, number)| link.reserve(self.slot, number))?;
-        self.take_reserved(Goal::Response(self.slot, reservation), reservation, buffer)
+        match self.take_reserved(Goal::Response(self.slot, reservation), reservation, buffer) {
+            Err(Error::NotConnected) => {
+                Err(self.link.lock()?.report_unknown(self.slot, reservation.number(), "the client was closed".into()))
+            }
+            result => result,
+        }
     }
 
     /// Returns the events that have arrived, as many as fit into `buffer`. It never waits. When there are none, it
@@ -105,8 +110,8 @@ impl Client {
     }
 
     /// Queries the outcome of a command after [`Error::OutcomeUnknown`]; see [`Event::outcome`]. The result is
-    /// final: a command that is not executed by then never will be. The venue forgets an outcome once the client has
-    /// acknowledged the response.
+    /// final: a command that is not executed by then never will be. The outcome of a command that no error has
+    /// named is forgotten once the client has acknowledged the response.
     pub fn outcome(&self, number: u64) -> Result<Event, Error> {
         let mut link = self.link.lock()?;
         if !link.query(self.slot, number, self.link.now_ns())? {
@@ -119,7 +124,7 @@ impl Client {
     }
 
     /// Waits until the node has all commands, and disconnects. The session and its orders remain, and
-    /// [`Client::poll`] still returns the events that were read. Calls that wait in other threads fail.
+    /// [`Client::poll`] still returns the events that have arrived. Calls that wait in other threads fail.
     ///
     /// It fails with [`Error::OutcomeUnknown`], after disconnecting, if commands are unconfirmed after the timeout and
     /// no earlier error has reported them. In a forked child it does nothing.
@@ -127,8 +132,7 @@ impl Client {
         if self.link.is_forked() {
             return Ok(());
         }
-        // Closing under the wait's lock keeps another thread from adding a command that nobody would wait for.
-        let delivered = self.wait_for(Goal::Delivered(self.slot), self.timeout_ns).map(|mut link| link.close());
+        let delivered = self.wait_for(Goal::Delivered(self.slot), self.timeout_ns).map(drop);
         self.link.close().and(delivered)
     }
 

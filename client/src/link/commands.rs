@@ -1,7 +1,7 @@
 //! The sending half of a link's API. A command is accepted only while the session is logged on and has send capacity.
 
 use super::{Link, Slot};
-use crate::error::Error;
+use crate::error::{Error, Subject};
 use crate::event_queue::Reservation;
 use crate::transport::{Connection, Transport};
 use engine::rows::CommandRow;
@@ -16,12 +16,20 @@ const CONGESTION_BYTES: usize = 64 * 1024;
 const CONGESTED_WINDOW: u64 = 16;
 
 impl<T: Transport> Link<T> {
-    /// Returns true if the session is logged on. Fails like [`Link::check_session`].
+    /// Returns true if the session is logged on. Fails like [`Link::check_session`], but for an unsent command.
     #[inline]
     pub fn is_writable(&mut self, slot: Slot, now_ns: i64) -> Result<bool, Error> {
+        if self.session(slot).is_closing {
+            return Err(Error::NotConnected);
+        }
+        self.check_logon(Subject::Unsent, slot, now_ns)
+    }
+
+    #[inline]
+    fn check_logon(&mut self, subject: Subject, slot: Slot, now_ns: i64) -> Result<bool, Error> {
         self.do_work_if_overdue(now_ns);
         self.check_connection(now_ns);
-        self.check_session(slot, now_ns).map(|()| self.session(slot).is_logged_on())
+        self.check_for(subject, slot, now_ns).map(|()| self.session(slot).is_logged_on())
     }
 
     /// Returns how many commands the session may send now.
@@ -88,7 +96,9 @@ impl<T: Transport> Link<T> {
 
     /// Asks for the outcome of a command, now or after the next logon. Returns false if the number is unused.
     pub fn query(&mut self, slot: Slot, number: u64, now_ns: i64) -> Result<bool, Error> {
-        let is_used = match self.is_writable(slot, now_ns)? {
+        let is_unused = self.session(slot).next_number().is_ok_and(|next| !(1..next).contains(&number));
+        let subject = if is_unused { Subject::Session } else { Subject::Command(number) };
+        let is_used = match self.check_logon(subject, slot, now_ns)? {
             true => self.sender(slot).map(|(protocol, connection)| protocol.query(number, connection)),
             false => {
                 self.sessions.get(slot).protocol.as_mut().map(|protocol| protocol.query(number, &mut DiscardOutput))

@@ -13,19 +13,29 @@ impl<T: Transport> Link<T> {
     /// connection, which can fail.
     #[inline]
     pub fn poll(&mut self, slot: Slot, limit: usize, now_ns: i64) -> Result<usize, Error> {
+        self.has_events(slot, limit, now_ns).map(|_| self.session(slot).queue.available(limit))
+    }
+
+    /// Like [`Link::poll`], but does not count the events.
+    #[inline]
+    pub(crate) fn has_events(&mut self, slot: Slot, limit: usize, now_ns: i64) -> Result<bool, Error> {
         if self.session(slot).queue.available(1) == 0 {
             let queue_limit = self.session(slot).queue.len().saturating_add(limit);
             self.receive(slot, queue_limit, now_ns);
         }
-        match self.session(slot).queue.available(limit) {
-            0 => self.check_session(slot, now_ns).map(|()| 0),
-            count => Ok(count),
+        let session = self.session(slot);
+        match session.queue.available(1) {
+            // A session ends only after its last events, which are held.
+            0 if session.has_logged_off() && session.is_logged_on() && session.is_catching_up() => Ok(false),
+            0 => self.check_session(slot, now_ns).map(|()| false),
+            _ => Ok(true),
         }
     }
 
     /// Moves a session's events into its queue, until the queue holds `queue_limit`.
     #[inline]
     pub fn receive(&mut self, slot: Slot, queue_limit: usize, now_ns: i64) {
+        let progress = self.session(slot).queue.progress();
         if self.session(slot).is_catching_up() {
             self.catch_up(slot, queue_limit, now_ns);
         }
@@ -42,6 +52,9 @@ impl<T: Transport> Link<T> {
         }
         let session = self.sessions.get(slot);
         session.queue.return_spare(&mut self.spare_memory);
+        if session.queue.progress() != progress {
+            session.last_event_ns = now_ns;
+        }
         let is_logged_on = session.is_logged_on();
         let Some(protocol) = &mut session.protocol else { return };
         session.acked_through = protocol.acked_through();
@@ -62,9 +75,11 @@ impl<T: Transport> Link<T> {
             SessionError::LoggedOff => self.sessions.set_state(slot, State::Waiting { retry_ns: 0 }),
             SessionError::TakenOver => self.sessions.fail(slot, State::TakenOver, error),
             SessionError::Lost { .. } => {
-                self.close_session(slot);
+                self.end_logon(slot);
                 self.sessions.fail(slot, State::Closed, error);
             }
+            // The node has resumed responding while the program was idle.
+            SessionError::OutcomeUnknown { first, .. } if first <= self.session(slot).acked_through => {}
             SessionError::Refused { .. } | SessionError::OutcomeUnknown { .. } => {
                 self.sessions.get(slot).error = Some(Box::new(error))
             }
@@ -82,7 +97,7 @@ impl<T: Transport> Link<T> {
     #[inline]
     pub fn take_reserved(&mut self, slot: Slot, reservation: Reservation, on_event: impl FnMut(&EventRow, Position)) {
         self.sessions.get(slot).queue.take_reserved(reservation, on_event);
-        self.release(slot, reservation);
+        self.after_take(slot);
     }
 
     /// Ends a reservation. Its remaining events go to the next poll, in their original order.
@@ -149,7 +164,9 @@ impl<T: Transport> Link<T> {
         if let Some(&later) = self.sessions.ready.get(PREFETCH_SESSIONS) {
             self.sessions.prefetch(later);
             // The address of this session's frames is in the CPU cache by now.
-            self.session(self.sessions.ready[PREFETCH_SESSIONS / 2]).inbox.prefetch();
+            if let Some(session) = &self.sessions.all[self.sessions.ready[PREFETCH_SESSIONS / 2]] {
+                session.inbox.prefetch();
+            }
         }
         self.sessions.ready.pop_front()
     }
@@ -158,11 +175,11 @@ impl<T: Transport> Link<T> {
     fn first_ready(&mut self) -> Option<Slot> {
         loop {
             let slot = *self.sessions.ready.front()?;
-            let session = self.sessions.get(slot);
-            if session.is_readable() {
-                return Some(slot);
+            match &mut self.sessions.all[slot] {
+                Some(session) if session.is_readable() => return Some(slot),
+                Some(session) => session.is_ready = false,
+                None => _ = self.sessions.ready_but_free.remove(&slot),
             }
-            session.is_ready = false;
             self.sessions.ready.pop_front();
         }
     }

@@ -2,7 +2,7 @@
 
 use super::{Link, Slot};
 use crate::config::{Claim, MS_NS, SECOND_NS};
-use crate::error::{Error, Seconds};
+use crate::error::{Error, Seconds, Subject};
 use crate::handshake::correlation_id;
 use crate::requests;
 use crate::session::State;
@@ -38,7 +38,7 @@ impl<T: Transport> Link<T> {
                 "this client is connected, with session {id}; close it first, or create another"
             )));
         }
-        (session.error, session.last_failure) = (None, None);
+        (session.error, session.last_failure, session.is_closing) = (None, None, false);
         self.sessions.set_state(slot, State::Waiting { retry_ns: 0 });
         self.send_logon(slot, now_ns);
         self.flush();
@@ -70,8 +70,18 @@ impl<T: Transport> Link<T> {
         Some(logon)
     }
 
-    /// Ends a session's logon without waiting for responses. Its decoded events remain.
+    /// Ends a session's logon without waiting for responses. The events that have arrived remain.
     pub fn close_session(&mut self, slot: Slot) {
+        let now_ns = self.last_work_ns.max(self.last_read_ns);
+        if self.session(slot).is_logged_on() {
+            self.drain(now_ns);
+        }
+        self.sessions.get(slot).decode_before_logon(now_ns);
+        self.end_logon(slot);
+    }
+
+    /// Closes a session, and discards its unread frames.
+    pub(super) fn end_logon(&mut self, slot: Slot) {
         let (has_sole_slot, session) = (self.sessions.sole_slot.is_some(), self.sessions.get(slot));
         if let (true, Some(protocol), Some(peer)) = (session.is_logged_on(), &session.protocol, &mut self.active)
             && !has_sole_slot
@@ -207,6 +217,12 @@ impl<T: Transport> Link<T> {
     /// first call during it, so that an idle program survives any outage.
     #[inline]
     pub fn check_session(&mut self, slot: Slot, now_ns: i64) -> Result<(), Error> {
+        self.check_for(Subject::Session, slot, now_ns)
+    }
+
+    /// Like [`Link::check_session`], but the error names only the commands of `subject`.
+    #[inline]
+    pub(crate) fn check_for(&mut self, subject: Subject, slot: Slot, now_ns: i64) -> Result<(), Error> {
         let session = self.sessions.get(slot);
         let error = match session.take_error() {
             None if session.is_logged_on() => return Ok(()),
@@ -215,17 +231,15 @@ impl<T: Transport> Link<T> {
         };
         let Some(error) = error else { return Ok(()) };
         let session = self.sessions.get(slot);
-        if !session.is_logged_on() && error != Error::NotConnected {
+        if !session.is_logged_on() && error != Error::NotConnected || matches!(error, Error::OutcomeUnknown { .. }) {
             session.last_failure = Some((now_ns, Box::new(error.clone())));
         }
-        Err(self.mark_reported(slot, error))
+        Err(session.report(error, subject))
     }
 
-    /// Marks the commands sent so far as covered by `error`, so that closing does not wait for them again.
-    pub(crate) fn mark_reported(&mut self, slot: Slot, error: Error) -> Error {
-        let session = self.sessions.get(slot);
-        session.reported_through = session.next_number().map_or(0, |next| next - 1);
-        error
+    /// Returns the error for a call that stops waiting for the response to command `number`.
+    pub fn report_unknown(&mut self, slot: Slot, number: u64, cause: String) -> Error {
+        self.sessions.get(slot).report_unknown(number, cause)
     }
 
     #[cold]
@@ -245,7 +259,7 @@ impl<T: Transport> Link<T> {
                 .and_then(|connector| connector.fatal_error(&self.config));
             let error = fatal
                 .or_else(|| (waited_ns >= self.config.timeout_ns).then(|| self.outage_error(self.config.timeout_ns)))?;
-            self.close_session(slot);
+            self.end_logon(slot);
             return Some(error);
         }
         if waited_ns < self.config.reconnect_ns {

@@ -1,5 +1,6 @@
 //! Tests of the link against scripted servers, for situations that a real or simulated venue does not produce.
 
+mod callers;
 mod failover;
 
 use client::config::{Claim, Config, EVENTS_KEPT_MAX, MS_NS, SECOND_NS};

@@ -121,7 +121,8 @@ impl Application {
         let (id, session) = (self.session, link.session(self.slot));
         let (reported, taken) = (session.events().last_taken().number, self.checker.last_event());
         context.checker.require(reported == taken, || format!("last_event of session {id} is {reported}, not {taken}"));
-        if let (true, Ok(acked_through)) = (session.events().is_empty(), session.acked_through()) {
+        let is_drained = session.events().is_empty() && session.events().gap_end().is_none();
+        if let (true, Ok(acked_through)) = (is_drained, session.acked_through()) {
             context.checker.record(self.checker.check_responses(id, acked_through));
         }
         Ok(())

@@ -68,7 +68,7 @@ class Session:
     def outcome(self, number: int, timeout_s: float) -> Request | None:
         """Query a command's outcome. Returns None if no command has had this number."""
     def delivered(self, timeout_s: float) -> Request:
-        """Wait until the node has all commands."""
+        """Wait until the node has all commands. The session accepts no more, and must be closed afterwards."""
     def is_flushed(self) -> bool:
         """True if the session is logged on, and Aeron has accepted all commands."""
     def close(self) -> None: ...
@@ -105,6 +105,7 @@ class Link:
     def reconnected(self, timeout_s: float) -> Request: ...
     def ready(self, timeout_s: float) -> list[int]:
         """The slots of the sessions that have something to read."""
+    def set_early_outcomes(self, is_on: bool) -> None: ...
     def failed(self) -> list[int]:
         """The slots of the sessions whose next call raises."""
     def fileno(self) -> int: ...

@@ -19,10 +19,11 @@ from seriatim.client._session import (
     LastEvent,
     SessionOrders,
     events_of,
+    finish_closing,
     raise_or_attach,
 )
 from seriatim.client._session_orders import live_orders
-from seriatim.client._waiters import Waiters
+from seriatim.client._waiters import SEND, Lane, Waiters
 from seriatim.engine import ClientEvent, EventArray
 from seriatim.errors import Disconnected, OutcomeUnknown, SessionEnded
 
@@ -36,7 +37,8 @@ class AsyncClient(BaseClient):
                 ...
 
     Any number of tasks of one event loop may use it at once, and their commands leave in the order of the calls. A
-    cancelled call loses no events: they go to the next poll or iteration. Its command may have been sent.
+    cancelled call loses no events: they go to the next poll or iteration. Its command may have been sent. A call from a
+    second event loop raises ConcurrentUse while the first is running or has waiting calls.
     """
 
     _disconnects = 0
@@ -69,7 +71,7 @@ class AsyncClient(BaseClient):
         while True:
             request = self._session.events(1, math.inf, False)
             try:
-                for event in (await self._events(request)).typed():
+                for event in (await self._events(request, Lane("events", math.inf))).typed():
                     return event
             except BaseException as error:
                 request.cancel()
@@ -79,17 +81,18 @@ class AsyncClient(BaseClient):
                     raise StopAsyncIteration from None
                 raise
 
-    async def _events(self, request: core.Request) -> EventArray:
-        await self._waiters.wait(request)
+    async def _events(self, request: core.Request, lane: Lane) -> EventArray:
+        await self._waiters.wait(request, lane)
         return events_of(request)
 
     async def connect(self) -> None:
         """See `Client.connect`."""
+        self._waiters.bind_loop()
         if self._session.is_closed:  # perhaps by an error, which leaves the descriptor watched
             self._disconnect(self._disconnects)
         request, disconnects = self._log_on(), self._disconnects
         try:
-            await self._waiters.wait(request)
+            await self._waiters.wait(request, Lane("logon"))
         except BaseException:
             self._disconnect(disconnects)
             raise
@@ -98,11 +101,10 @@ class AsyncClient(BaseClient):
     async def close(self) -> None:
         """See `Client.close`. Calls that still wait raise Disconnected."""
         if not self._link.core.is_forked:
+            self._waiters.bind_loop()
             disconnects = self._disconnects
-            try:
-                await self._waiters.wait(self._session.delivered(self.config.timeout_s))
-            finally:
-                self._disconnect(disconnects)
+            with finish_closing([self], lambda: self._disconnect(disconnects)):
+                await self._waiters.wait(self._session.delivered(self.config.timeout_s), Lane("delivery"))
 
     def _disconnect(self, disconnects: int) -> None:
         if disconnects != self._disconnects:
@@ -110,14 +112,14 @@ class AsyncClient(BaseClient):
         self._disconnects += 1
         self._waiters.unwatch()
         self._link.close(waits=False)
-        self._waiters.wake_finished()
+        self._waiters.wake_all()
 
     async def send(self, commands: np.ndarray) -> int:
         """See `Client.send`."""
         check_rows(commands)
         rows = np.require(commands, requirements=["C", "A"])
         while True:
-            await self._waiters.wait(self._session.logged_on(), sends=True)
+            await self._waiters.wait(self._session.logged_on(), SEND)
             if (count := self._session.send(rows)) is not None:
                 return count
 
@@ -131,7 +133,7 @@ class AsyncClient(BaseClient):
     ) -> int:
         """See `Client.submit`."""
         request = self._session.command(message, key, key_life_s, next_in, False)
-        await self._waiters.wait(request, sends=True)
+        await self._waiters.wait(request, SEND)
         return request.number
 
     async def call(
@@ -144,13 +146,13 @@ class AsyncClient(BaseClient):
     ) -> EventArray:
         """See `Client.call`."""
         request = self._session.command(message, key, key_life_s, next_in, True)
-        await self._waiters.wait(request, sends=True)
+        await self._waiters.wait(request, SEND)
         return events_of(request)
 
     async def wait(self, timeout_s: float) -> bool:
         """See `Client.wait`."""
         request = self._session.events(EVENTS_MAX, timeout_s, False)
-        await self._waiters.wait(request)
+        await self._waiters.wait(request, Lane("readable", timeout_s))
         return request.wait()
 
     async def events(
@@ -159,7 +161,7 @@ class AsyncClient(BaseClient):
         """See `Client.events`."""
         while True:
             request = self._session.events(EVENTS_MAX, self._timeout(timeout_s), True)
-            if (batch := await self._events(request)) is NO_EVENTS:
+            if (batch := await self._events(request, Lane("events", timeout_s))) is NO_EVENTS:
                 return
             yield batch
             if until is not None and until(batch):
@@ -167,11 +169,12 @@ class AsyncClient(BaseClient):
 
     async def wait_all(self) -> EventArray:
         """See `Client.wait_all`."""
-        return await self._events(self._session.all_responses())
+        return await self._events(self._session.all_responses(), Lane("all responses"))
 
     async def outcome(self, number: int, timeout_s: float | None = None) -> Outcome:
         """See `Client.outcome`."""
-        return self._outcome_of(await self._events(self._query_outcome(number, timeout_s)))
+        self._waiters.bind_loop()  # before the query is sent
+        return self._outcome_of(await self._events(self._query_outcome(number, timeout_s), Lane("outcome", timeout_s)))
 
     async def orders(self) -> SessionOrders:
         """See `Client.orders`. The query runs in a thread."""

@@ -75,10 +75,12 @@ class Client(BaseClient):
         self._link.recorder_config()
 
     def close(self) -> None:
-        """Wait until the node has all commands, and disconnect. The session and its orders remain.
+        """Wait until the node has all commands, and disconnect. The session and its orders remain, and `poll` still
+        returns the events that have arrived.
 
         Raises OutcomeUnknown, after disconnecting, if some are unconfirmed after `timeout_s` and no earlier error has
-        reported them. In a forked child it does nothing.
+        reported them. If it is interrupted, it disconnects and logs them, and the next `close` raises that error. In a
+        forked child it does nothing.
         """
         self._close_blocking()
 
@@ -127,7 +129,7 @@ class Client(BaseClient):
         next_in: int | None = None,
     ) -> EventArray:
         """Send one command like `submit`, wait for its response, and return its events or its outcome. Raises
-        OutcomeUnknown after `timeout_s` without an event.
+        OutcomeUnknown, with this command's number, after `timeout_s` without an event.
 
         Other events are kept for `poll`, as are the command's own events if the call is interrupted.
         """
@@ -155,7 +157,8 @@ class Client(BaseClient):
         command that is not executed by then never will be.
 
         Other events are kept for `poll`; after a reconnect the outcome may be among them once more. Raises ValueError
-        for an unused number, OutcomeForgotten if the response was acknowledged, and OutcomeUnknown after `timeout_s`.
+        for an unused number, OutcomeForgotten if the response was acknowledged and no error had named the command, and
+        OutcomeUnknown after `timeout_s`.
         """
         return self._outcome_of(events_of(self._query_outcome(number, timeout_s)))
 

@@ -9,7 +9,7 @@ from seriatim._core import client as core
 from seriatim.aeron._gate import release_at_exit
 from seriatim.client._blocking import Client
 from seriatim.client._native_link import NativeLink
-from seriatim.client._session import close_if_unconfirmed, log, raise_or_attach
+from seriatim.client._session import close_if_unconfirmed, finish_closing, log, raise_or_attach
 from seriatim.config import ClientConfig
 from seriatim.errors import ConfigError, OutcomeUnknown
 
@@ -28,12 +28,16 @@ class Link:
 
     A program with an event loop passes `waits=False`, watches `fileno()`, and calls `ready()` until that
     returns nothing. A call that would wait for the node or for send capacity then raises Disconnected or NoAnswer.
+
+    With `early_outcomes=False`, responses wait for missed events even while the recorder is away, so that an `OUTCOME`
+    row never precedes its command's events.
     """
 
-    def __init__(self, config: ClientConfig | None = None, *, waits: bool = True) -> None:
+    def __init__(self, config: ClientConfig | None = None, *, waits: bool = True, early_outcomes: bool = True) -> None:
         self._link = NativeLink(config, is_shared=True)
         self.config = self._link.config
         self.waits = waits
+        self._link.core.set_early_outcomes(bool(early_outcomes))
         self._sessions: dict[int, LinkSession] = {}
         """The open sessions, by slot."""
         self._logons: dict[int, core.Request] = {}
@@ -93,19 +97,25 @@ class Link:
         if self._link.core.is_forked:
             return
         deadline, errors = time.monotonic() + self.config.timeout_s, []
-        try:
-            for session in list(self._sessions.values()):
+        sessions = list(self._sessions.values())
+        with finish_closing(sessions, self._disconnect):
+            for session in sessions:
                 try:
                     session._await_delivery(deadline - time.monotonic())
                 except OutcomeUnknown as error:
                     errors.append(error)
-        finally:
-            self._sessions.clear()
-            self._link.close()
+                except BaseException as interruption:
+                    for earlier in errors:
+                        raise_or_attach(earlier, interruption)
+                    raise
         for error in errors[1:]:
             errors[0].add_note(str(error))
         if errors:
             raise errors[0]
+
+    def _disconnect(self) -> None:
+        self._sessions.clear()
+        self._link.close()
 
     def session(self, session: int = 0, **named: Any) -> "LinkSession":
         """Log a session on over this link. The arguments are those of `Client`."""
@@ -129,6 +139,7 @@ class Link:
     def _request_logon(self, session: "LinkSession") -> int:
         slot = session._session.slot
         self._logons[slot], self._sessions[slot] = session._session.log_on(), session
+        session._close_error = None
         return slot
 
     def await_logon(self, correlation_id: int) -> None:
@@ -213,10 +224,8 @@ class LinkSession(Client):
         raises OutcomeUnknown only for commands that cannot be sent at once.
         """
         if not self._link.core.is_forked:
-            try:
+            with finish_closing([self], self._detach):
                 self._await_delivery(self.config.timeout_s)
-            finally:
-                self._detach()
 
     def send_encoded(self, commands: list[bytes]) -> tuple[int, int]:
         """Send as many of these SBE messages as fit, and never wait. Return the first one's number, and how many were

@@ -3,8 +3,8 @@
 import os
 import sys
 import threading
-from collections.abc import Callable, Iterable
-from contextlib import suppress
+from collections.abc import Callable, Generator, Iterable, Sequence
+from contextlib import contextmanager, suppress
 from typing import NamedTuple
 
 import numpy as np
@@ -71,6 +71,9 @@ def raise_or_attach(error: OutcomeUnknown, pending: BaseException | None) -> Non
 
 class BaseClient:
     """One session, on a link of its own unless a subclass provides one."""
+
+    _close_error: OutcomeUnknown | None = None
+    """The error that an interrupted `close` could not raise."""
 
     def __init__(
         self,
@@ -202,6 +205,7 @@ class BaseClient:
                 f"this client is connected, with session {self.session}; close it first, or create another"
             )
         release_at_exit(self)
+        self._close_error = None
         return self._session.log_on()
 
     def _query_outcome(self, number: int, timeout_s: float | None) -> core.Request:
@@ -224,12 +228,11 @@ class BaseClient:
 
     def _close_blocking(self) -> None:
         if not self._link.core.is_forked:
-            try:
+            with finish_closing([self], self._link.close):
                 self._session.delivered(self.config.timeout_s).finish()
-            finally:
-                self._link.close()
 
     def _release_at_exit(self) -> bool:
+        self._close_error = None  # it is in the log already
         with suppress(KeyboardInterrupt):
             try:
                 self._close_blocking()
@@ -240,6 +243,31 @@ class BaseClient:
     def __del__(self) -> None:
         if "_session" in vars(self):
             close_if_unconfirmed(self._release_at_exit, [self._session])
+
+
+@contextmanager
+def finish_closing(clients: Sequence[BaseClient], disconnect: Callable[[], None]) -> Generator[None]:
+    """Disconnect after a wait for the clients' commands. If the wait is interrupted or cancelled, the unconfirmed ones
+    are named in the log, in a note on the exception, and by the client's next `close`.
+    """
+    try:
+        yield
+    except BaseException as interruption:
+        for client in clients:
+            try:
+                if client._session.has_unconfirmed:
+                    client._session.delivered(0.0).finish()
+            except OutcomeUnknown as error:
+                log.warning("closing a client was interrupted", error=str(error))
+                raise_or_attach(error, interruption)
+                client._close_error = error.with_traceback(None)
+        raise
+    finally:
+        disconnect()
+    for client in clients:
+        earlier, client._close_error = client._close_error, None
+        if earlier is not None:
+            raise earlier
 
 
 def close_if_unconfirmed(close: Callable[[], object], sessions: Iterable[core.Session]) -> None:

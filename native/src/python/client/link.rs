@@ -152,6 +152,13 @@ impl Link {
         self.0.with(collect_ready)
     }
 
+    fn set_early_outcomes(&self, is_on: bool) -> PyResult<()> {
+        self.0.with(|link, _| {
+            link.has_early_outcomes = is_on;
+            Ok(())
+        })
+    }
+
     fn failed(&self) -> PyResult<Vec<Slot>> {
         self.0.with(|link, _| Ok(link.slots().filter(|slot| link.session(*slot).has_failed()).collect()))
     }

@@ -9,18 +9,25 @@ use super::order::Body;
 use super::session::OwnedSlot;
 use super::{Guard, Handle, disconnected_error, raise};
 use crate::python::buffer::bytes_of;
+use crate::python::error::exception;
 use client::config::MS_NS;
-use client::error::{Commands, Error};
+use client::error::{Error, NOT_SENT};
 use client::event_queue::{Position, Reservation};
 use client::wait::{Goal, Wait};
 use engine::rows::EventRow;
 use pyo3::prelude::*;
 use pyo3::types::PyByteArray;
+use std::cell::Cell;
 use std::sync::Arc;
 
 const ROW_BYTES: usize = size_of::<EventRow>();
 /// Interval at which a blocking call runs Python's signal handlers.
 const SIGNAL_INTERVAL_NS: i64 = 10 * MS_NS;
+
+thread_local! {
+    /// The session and the reservation of the call within which this thread runs signal handlers.
+    static INTERRUPTED: Cell<Option<(*const OwnedSlot, Reservation)>> = const { Cell::new(None) };
+}
 
 /// The step that follows a request's wait.
 pub(super) enum NextStep {
@@ -106,8 +113,7 @@ impl Request {
                 return Err(disconnected_error());
             }
             (_, Goal::Response(slot, _)) if !is_over && !handle.waits() && !link.session(slot).is_logged_on() => {
-                let commands = Commands { session: link.session(slot).logon()?.session, first: *number, last: *number };
-                return Err(Error::OutcomeUnknown { commands, cause: disconnected_error().to_string() });
+                return Err(link.report_unknown(slot, *number, disconnected_error().to_string()));
             }
             (_, Goal::Acknowledged(slot, _) | Goal::Outcome(slot, _) | Goal::NextEvents(slot))
                 if !is_over && !handle.waits() && !link.session(slot).is_logged_on() =>
@@ -128,9 +134,10 @@ impl Request {
     #[inline]
     fn try_step(&mut self, py: Python) -> PyResult<bool> {
         let Self { handle, wait, next_step, number, .. } = self;
-        let (is_over, has_notices) = handle.with(|link, now_ns| {
-            Ok((Self::advance(wait, next_step, number, handle, link, now_ns)?, !link.notices.is_empty()))
+        let (result, has_notices) = handle.with(|link, now_ns| {
+            Ok((Self::advance(wait, next_step, number, handle, link, now_ns), !link.notices.is_empty()))
         })?;
+        let is_over = result.map_err(|error| self.raise(error))?;
         self.is_over = is_over;
         if has_notices {
             self.handle.log_notices(py)?;
@@ -142,15 +149,60 @@ impl Request {
     #[inline]
     pub(super) fn block(&mut self, py: Python) -> PyResult<()> {
         while !self.is_over && !self.try_step(py)? {
+            self.check_deadlock()?;
             let Self { handle, wait: Some(wait), next_step, .. } = self else { break };
-            match py.detach(|| handle.link.wait(wait, SIGNAL_INTERVAL_NS)).map_err(raise)? {
+            match py.detach(|| handle.link.wait(wait, SIGNAL_INTERVAL_NS)) {
                 // Another thread may use up the send capacity or take the events before the next step does.
-                true if matches!(next_step, NextStep::Send { .. }) || wait.goal.needs_recheck() => {}
-                true => self.wait = None,
-                false => py.check_signals()?,
+                Ok(true) if matches!(next_step, NextStep::Send { .. }) || wait.goal.needs_recheck() => {}
+                Ok(true) => self.wait = None,
+                Ok(false) => self.run_signal_handlers(py)?,
+                Err(error) => return Err(self.raise(error)),
             }
         }
         Ok(())
+    }
+
+    fn run_signal_handlers(&self, py: Python) -> PyResult<()> {
+        let outer = INTERRUPTED.get();
+        if let (NextStep::Reserved(reservation), Some(session)) = (&self.next_step, &self.session) {
+            INTERRUPTED.set(Some((Arc::as_ptr(session), *reservation)));
+        }
+        let result = py.check_signals();
+        INTERRUPTED.set(outer);
+        result
+    }
+
+    /// Fails if a signal handler waits for events that follow the response of the call that it has interrupted.
+    fn check_deadlock(&self) -> PyResult<()> {
+        let (Some((interrupted, reservation)), Some(session)) = (INTERRUPTED.get(), &self.session) else {
+            return Ok(());
+        };
+        let awaits_events = self.wait.is_some_and(|wait| matches!(wait.goal, Goal::Events(_) | Goal::NextEvents(_)));
+        let is_blocked = |link: &mut Guard, _| Ok(link.session(session.slot).events().reserved(reservation) > 0);
+        if awaits_events && std::ptr::eq(interrupted, Arc::as_ptr(session)) && self.handle.with(is_blocked)? {
+            let text = "a signal handler cannot wait for events that follow the response of the call that it has \
+                        interrupted; use call in the handler, or wait after it has returned";
+            return Err(exception("ConcurrentUse", (text,)));
+        }
+        Ok(())
+    }
+
+    /// Converts an error. `Disconnected` has several causes, so it states whether the request's command was sent.
+    #[cold]
+    fn raise(&self, error: Error) -> PyErr {
+        if !matches!(error, Error::NotConnected | Error::TakenOver(_) | Error::Disconnected(_)) {
+            return raise(error);
+        }
+        match (&self.next_step, self.number) {
+            (NextStep::Send { .. }, _) if !error.to_string().ends_with(NOT_SENT) => {
+                raise(Error::Disconnected(format!("{error}. {NOT_SENT}")))
+            }
+            (_, 0) => raise(error),
+            (_, number) => exception(
+                "Disconnected",
+                (format!("{error}. Command {number} may or may not have been executed"), number),
+            ),
+        }
     }
 
     fn release(&mut self) {
@@ -170,7 +222,7 @@ impl Request {
         if !self.try_step(py)?
             && is_unsent
             && let Some(wait) = &mut self.wait
-            && self.handle.link.wait_if_imminent(wait).map_err(raise)?
+            && self.handle.link.wait_if_imminent(wait).map_err(|error| self.raise(error))?
         {
             self.wait = None;
         }
