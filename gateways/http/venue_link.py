@@ -85,7 +85,7 @@ class VenueLink:
         self._config, self._outage_timeout_s = config, outage_timeout_s
         self._outage_end: asyncio.Future[None] | None = None
         """Set while requests wait for the venue; done when it is back, or the outage has timed out."""
-        self._link = Link(config, waits=False)
+        self._link = Link(config, waits=False, early_outcomes=False)  # a response needs its order's events
         self.recorder_pool = RecorderConnectionPool()
         self._logons: dict[Owner, asyncio.Future[TradingSession | None]] = {}
         self._key_sessions: dict[str, KeySession] = {}
