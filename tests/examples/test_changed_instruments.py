@@ -1,6 +1,5 @@
 """The shipped programs count no busted trade, and tell an instrument from its symbol."""
 
-import json
 import os
 import runpy
 import subprocess
@@ -16,7 +15,9 @@ from seriatim.engine import AmendInstrument, BustTrade, DelistInstrument, NewOrd
 from seriatim.journal import JournalReader
 from seriatim.marketdata import MarketReplica
 from seriatim.marketdata.journal_books import FEED, books_of
-from tests.command_line import output_of
+from seriatim.tools.admin.instrument_names import BySymbol
+from seriatim.tools.book import journal_books
+from seriatim.tools.options.market_source import Selection
 from tests.dataset.scripted_day import OAK, OPERATOR, Script
 from tests.gateways.http_venue import KEYS
 from tests.gateways.market_venue import market
@@ -54,10 +55,11 @@ def test_the_notebook_sums_the_valid_trades_of_an_instrument(journal: Path, monk
     assert "777.0" not in figures
 
 
-@pytest.mark.parametrize(("name", "trade_ids"), [("OAKS", [1, 2, 3, 2]), ("OAK", [4]), ("3", [3])])
-def test_a_symbol_selects_the_trades_of_the_instrument_that_has_it(journal: Path, name: str, trade_ids: list[int]):
-    lines = output_of("trades", journal, "--once", "--json", "--instrument", name).splitlines()
-    assert [json.loads(line)["trade_id"] for line in lines] == trade_ids
+def test_a_live_view_stays_with_the_instrument_that_had_the_symbol_at_its_start(journal: Path):
+    before, after = (journal_books(journal, None, seq)[0] for seq in (5, None))
+    selection = Selection(before, (BySymbol("OAK"),))
+    assert selection.current(after) == (3,)
+    assert [each for each in (1, 2, 3) if selection.includes(after, each)] == [1, 3]
 
 
 def test_a_restarted_publishers_snapshots_link_the_ids(journal: Path):
