@@ -129,7 +129,7 @@ def _rows(source: JournalRange, day: date, zone: tzinfo, decimals: int) -> Itera
     start, end = (datetime.combine(day + timedelta(days), time(), zone).astimezone(UTC) for days in (0, 1))
     last_seq = source.between(end).first_seq - 1
     with source.replica_at(last_seq) as replica:
-        table = InstrumentTable.from_listings(replica.listings())
+        table = InstrumentTable.from_listings(replica.linked_listings())
     bars: dict[int, _Bar] = {}
     for trades in valid_trades(source.between(start), last_seq, decimals):
         for instrument, bar in _bars(trades):

@@ -190,7 +190,7 @@ def diff_journals(a: JournalRange, b: JournalRange) -> Diff:
             else:
                 comparison.feed(side, run.data, replica.record(run.data).events.rows, starts[side])
         kind, *seqs = comparison.first_difference() or (None, None, None)
-        tables = [InstrumentTable.from_listings(replica.listings()) for replica, _ in replays]
+        tables = [InstrumentTable.from_listings(replica.linked_listings()) for replica, _ in replays]
         tables = [_later(*tables), _later(*reversed(tables))]
         logs = [
             _compared(comparison, side, source, tables[side], partial(_replayed_events, source, seqs[side]))
@@ -220,7 +220,7 @@ def diff_event_log(source: JournalRange, folder: Path) -> Diff:
         with source.replay(kind=RecordingReplica) as (replica, runs):
             hash_differs_at = _feed_log(comparison, source, replica, runs, log)
             kind, seq, _ = comparison.first_difference() or ("state", hash_differs_at, None)
-            table = InstrumentTable.from_listings(replica.listings())
+            table = InstrumentTable.from_listings(replica.linked_listings())
             a = _compared(comparison, 0, source, table, partial(_replayed_events, source, seq))
             b = _compared(comparison, 1, source, table, partial(_logged_events, folder.absolute(), seq))
         logs = a, replace(b, name=str(folder))

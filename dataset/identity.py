@@ -7,7 +7,7 @@ from seriatim.engine import InstrumentTable
 def instruments_at_end(source: JournalRange) -> InstrumentTable:
     """The instruments after the last command of a range."""
     with source.replica_at(source.last_seq) as replica:
-        return InstrumentTable.from_listings(replica.listings())
+        return InstrumentTable.from_listings(replica.linked_listings())
 
 
 def current_ids(table: InstrumentTable) -> dict[int, int]:

@@ -97,7 +97,7 @@ class JournalState:
         """The time of that command, in nanoseconds since 1970."""
         self.state_hash = state.state_hash
         """The hash that every replica had after that command."""
-        rows = self._replica.listings()
+        rows = self._replica.linked_listings()
         self._phases = dict(zip(rows["id"].tolist(), rows["phase"].tolist(), strict=True))
         self._terms = InstrumentTable.from_listings(rows)
         self.instruments = sorted(self._terms, key=lambda terms: terms.id)

@@ -25,8 +25,11 @@ TERMS = np.dtype(
 
 LISTING = np.dtype([*((name, TERMS[name]) for name in TERMS.names or ()), ("status", "u1")], align=True)
 """A `TERMS` row with a `ListingStatus` in its spare byte. The row of an amended id is followed by that of its
-successor.
+successor, as in the events of the amendment.
 """
+
+LINKED_LISTING = np.dtype([*LISTING.descr, ("successor", "<u4"), ("reserved", "<u4")], align=True)
+"""A `LISTING` row with the id of its successor, or 0. These rows can be sorted and filtered."""
 
 
 class ListingStatus(IntEnum):
@@ -42,14 +45,19 @@ def as_listings(terms: np.ndarray) -> np.ndarray:
     """Convert to a `LISTING` array. `TERMS` rows get the status `LISTED`, because their spare byte is arbitrary."""
     if terms.dtype == LISTING:
         return terms
+    if terms.dtype == LINKED_LISTING:
+        return terms[list(LISTING.names or ())].astype(LISTING)
     return np.array([(*row, ListingStatus.LISTED) for row in terms.tolist()], LISTING)
 
 
 def retirements(terms: np.ndarray) -> dict[int, int | None]:
-    """Return the retired ids of a `LISTING` array, each with its successor, or None if it was delisted."""
+    """Return the retired ids of a `LINKED_LISTING` or `LISTING` array, each with its successor, or None if it was
+    delisted.
+    """
     ids, statuses = terms["id"], terms["status"]
+    successors = terms["successor"] if terms.dtype == LINKED_LISTING else ids[1:]
     return {
-        int(ids[row]): int(ids[row + 1]) if statuses[row] == ListingStatus.AMENDED else None
+        int(ids[row]): (int(successors[row]) or None) if statuses[row] == ListingStatus.AMENDED else None
         for row in np.flatnonzero(statuses)
     }
 

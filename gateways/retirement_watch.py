@@ -12,7 +12,7 @@ import numpy as np
 from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim.client._instruments import query_instruments
 from seriatim.config import ClientConfig
-from seriatim.engine.terms import retirements
+from seriatim.engine.terms import as_listings, retirements
 from seriatim.errors import Disconnected, SeriatimError
 
 INTERVAL_S = 1.0
@@ -53,7 +53,7 @@ class RetirementWatch:
                     pause_s = max(INTERVAL_S, len(terms) / ROWS_PER_S)
                     if (retired := retirements(terms)) != known:
                         known = retired
-                        self._on_change(terms)
+                        self._on_change(as_listings(terms))
 
     def _sleep(self, _: float) -> None:
         if self._stopping.wait(POLL_INTERVAL_S):

@@ -172,9 +172,15 @@ class Replica(Closeable):
 
     def listings(self) -> "np.ndarray":
         """All instruments with their phases and statuses, as a LISTING array by ascending original id."""
-        from seriatim.engine import LISTING  # noqa: PLC0415 - as in `levels`
+        from seriatim.engine.terms import as_listings  # noqa: PLC0415 - as in `levels`
 
-        return np.frombuffer(self._native.instruments(), LISTING)
+        return as_listings(self.linked_listings())
+
+    def linked_listings(self) -> "np.ndarray":
+        """The `listings` as a LINKED_LISTING array."""
+        from seriatim.engine.terms import LINKED_LISTING  # noqa: PLC0415 - as in `levels`
+
+        return np.frombuffer(self._native.instruments(), LINKED_LISTING)
 
     def levels(self, instrument: int, side: int, depth: int = 10) -> "np.ndarray":
         """Up to `depth` levels of a book as a LEVEL array, best first; `side` is 1 for bids, 2 for asks."""

@@ -48,7 +48,7 @@ class Playback:
     ) -> None:
         self._source, self._client, self._speed, self._on_progress = source, client, speed, on_progress
         with source.replica_at(source.last_seq) as replica:
-            table = _playable(source, InstrumentTable.from_listings(replica.listings()), symbols)
+            table = _playable(source, InstrumentTable.from_listings(replica.linked_listings()), symbols)
         self._instruments = [table[symbol] for symbol in dict.fromkeys(symbols)] or list(table)
         if not self._instruments:
             raise ConfigError(f"{source.folder} has no instrument, so there is nothing to play")
@@ -231,7 +231,7 @@ def _playable(source: JournalRange, table: InstrumentTable, symbols: Sequence[st
     if not table.retired:
         return table
     with source.replica_at(source.first_seq - 1) as replica:
-        earlier = InstrumentTable.from_listings(replica.listings()).retired
+        earlier = InstrumentTable.from_listings(replica.linked_listings()).retired
     retired = [table[each] for each in table.retired if each not in earlier]
     ids_per_symbol = Counter(terms.symbol for terms in (*table, *retired))
     for terms in retired:

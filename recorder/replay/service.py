@@ -28,6 +28,7 @@ from seriatim._transport.tunnel import TunnelBroken, TunnelEnd
 from seriatim.aeron import Aeron, AeronError, Header, StorageSpaceError
 from seriatim.auth._follow_proof import NO_CLUSTER, PROTOCOL_VERSION, has_valid_proof
 from seriatim.auth.users import accepted_keys, key_of
+from seriatim.client._instruments import LINKS_TRAILER
 from seriatim.client._named_sessions import GATEWAYS_TRAILER
 from seriatim.config import FOLLOW_STREAM, IPC, RecorderConfig
 from seriatim.journal import JournalError
@@ -232,9 +233,8 @@ class ReplayService(Closeable):
 
     def _response(self, request: Query, trailer: bytes) -> Response:
         if isinstance(request, InstrumentsRequest):
-            return TableSource(
-                self._config.journal, self._replica, self._replica.listings, Instruments, self._may_be_stale
-            )
+            read = self._replica.linked_listings if trailer == LINKS_TRAILER else self._replica.listings
+            return TableSource(self._config.journal, self._replica, read, Instruments, self._may_be_stale)
         name = request.user or ""
         if isinstance(request, NamedSessionsRequest):
             read = partial(self._replica.named_sessions, name)

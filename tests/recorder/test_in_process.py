@@ -10,12 +10,15 @@ import pytest
 
 from seriatim import EventLog, Recorder, RecorderConfig
 from seriatim._transport.drivers import start_driver
+from seriatim.client import _instruments, fetch_instruments
 from seriatim.client._instruments import instruments
 from seriatim.config import IPC, ClientConfig
+from seriatim.engine import AmendInstrument
 from seriatim.errors import FollowRefused, RecorderFailed
 from seriatim.journal import verify
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.recorder.event_log import examine
+from tests.dataset.timed_journals import ELM, OAK, scripted, write
 from tests.recorder.recorder_help import make_journal
 from tests.waiting import TIMEOUT_S, wait_for
 
@@ -52,6 +55,21 @@ def test_a_key_that_was_reloaded_without_a_driver_applies_once_there_is_one(tmp_
         assert len(instruments(replace(client, key=new))) == 1
         with pytest.raises(FollowRefused):
             instruments(replace(client, key=old))
+
+
+def test_an_amended_id_is_served_with_its_own_successor(tmp_path: Path, aeron_dir: str, monkeypatch):
+    amendments = AmendInstrument(2, replace(ELM, id=3)), AmendInstrument(1, replace(OAK, id=4, symbol="ASH"))
+    journal, stopped = write(tmp_path / "journal", scripted(*((1, each) for each in amendments))), Event()
+    config = RecorderConfig(journal=journal, log=tmp_path / "log", aeron_dir=aeron_dir, key=b"key" * 11)
+    with ExitStack() as stack:
+        recorder = stack.enter_context(Recorder(config))
+        stack.enter_context(ThreadPoolExecutor(1)).submit(recorder.run, stopped.is_set)
+        stack.callback(stopped.set)
+        client = ClientConfig(aeron_dir=aeron_dir, key=config.key, recorder=IPC, timeout_s=TIMEOUT_S)
+        assert fetch_instruments(client).retired == {1: 4, 2: 3}
+        monkeypatch.setattr(_instruments, "LINKS_TRAILER", b"")  # as if either side were of release 0.3.0
+        assert instruments(client)["id"].tolist() == [1, 4, 2, 3]
+        assert fetch_instruments(client).retired == {1: None, 2: None}
 
 
 def test_a_recorder_that_is_not_open_refuses_to_work(config: RecorderConfig):

@@ -20,7 +20,7 @@ pub struct InstrumentRow {
     symbol: [u8; 16],
     /// A `TradingPhase`, or 0 where it is not reported.
     pub(crate) phase: u8,
-    /// `LISTED`, `DELISTED` or `AMENDED`. The row of an amended id is followed by that of its successor.
+    /// `LISTED`, `DELISTED` or `AMENDED`.
     status: u8,
 }
 
@@ -35,6 +35,23 @@ impl InstrumentRow {
         Self { status, ..terms.into() }
     }
 
+    /// The retired ids among `rows`.
+    pub(crate) fn retired(rows: &[Self]) -> impl Iterator<Item = u32> {
+        rows.iter().filter(|row| row.status != LISTED).map(|row| row.id)
+    }
+}
+
+/// The terms of an instrument id, and its successor.
+#[derive(Clone, Copy)]
+#[repr(C)]
+pub struct LinkedRow {
+    pub(crate) terms: InstrumentRow,
+    /// 0 for none.
+    successor: u32,
+    reserved: u32,
+}
+
+impl LinkedRow {
     /// All instruments with their phases, by ascending original id, each followed by its successors.
     pub(crate) fn all(engine: &Engine) -> Vec<Self> {
         let successor = |id| match engine.listing_status(id)? {
@@ -44,19 +61,17 @@ impl InstrumentRow {
         let later: BTreeSet<u32> = engine.instruments().filter_map(|terms| Some(successor(terms.id)?.id)).collect();
         let first = engine.instruments().filter(|terms| !later.contains(&terms.id));
         let all = first.flat_map(|terms| std::iter::successors(Some(terms), move |terms| successor(terms.id)));
-        all.map(|terms| Self {
-            phase: engine.phase(terms.id).unwrap_or_default() as u8,
-            ..Self::with_status(terms, engine)
+        all.map(|terms| {
+            let phase = engine.phase(terms.id).unwrap_or_default() as u8;
+            let terms = InstrumentRow { phase, ..InstrumentRow::with_status(terms, engine) };
+            Self { terms, successor: successor(terms.id).map_or(0, |next| next.id), reserved: 0 }
         })
         .collect()
     }
 
-    /// The retired ids among `rows`, each with its successor if it has one.
-    pub(crate) fn retired(rows: &[Self]) -> impl Iterator<Item = (u32, Option<u32>)> {
-        let retired = rows.iter().enumerate().filter(|(_, row)| row.status != LISTED);
-        retired.map(move |(index, row)| {
-            (row.id, rows.get(index + 1).filter(|_| row.status == AMENDED).map(|next| next.id))
-        })
+    /// The id and its successor, if the id is retired.
+    pub(crate) fn retirement(&self) -> Option<(u32, Option<u32>)> {
+        (self.terms.status != LISTED).then_some((self.terms.id, Some(self.successor).filter(|id| *id != 0)))
     }
 }
 

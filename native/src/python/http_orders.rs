@@ -4,7 +4,7 @@ mod history;
 
 use super::buffer::Buffer;
 use super::call::{Exclusive, catch_panic};
-use crate::engine::instruments::InstrumentRow;
+use crate::engine::instruments::LinkedRow;
 use engine::rows::EventRow;
 use pyo3::exceptions::PyRuntimeError;
 use pyo3::prelude::*;
@@ -107,10 +107,13 @@ impl OrderCodec {
         Self::default()
     }
 
-    fn add(&mut self, terms: Buffer<'_, InstrumentRow>) -> PyResult<()> {
+    fn add(&mut self, terms: Buffer<'_, LinkedRow>) -> PyResult<()> {
         checked(|| {
-            terms.iter().for_each(|row| self.listings.add(&row.into()));
-            InstrumentRow::retired(&terms).for_each(|(id, successor)| self.listings.retire(id, successor));
+            terms.iter().for_each(|row| self.listings.add(&(&row.terms).into()));
+            terms
+                .iter()
+                .filter_map(LinkedRow::retirement)
+                .for_each(|(id, successor)| self.listings.retire(id, successor));
         })
     }
 

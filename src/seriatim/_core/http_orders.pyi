@@ -24,7 +24,7 @@ class OrderCodec:
 
     def __new__(cls) -> Self: ...
     def add(self, terms: NDArray[Any]) -> None:
-        """Add or update the instruments of a LISTING array."""
+        """Add or update the instruments of a LINKED_LISTING array."""
 
     def clear(self) -> None:
         """Forget all instruments."""

@@ -208,13 +208,13 @@ def query_rows(
     config: ClientConfig,
     what: str,
     request: MakeRequest,
-    row: np.dtype,
-    *,
+    *layouts: np.dtype,
     pool: RecorderConnectionPool | None = None,
     trailer: bytes = b"",
     sleep: Callable[[float], None] = time.sleep,
 ) -> tuple[Any, np.ndarray]:
-    """Run a query, blocking until all chunks have arrived. Return the last chunk's header, and all rows.
+    """Run a query, blocking until all chunks have arrived. Return the last chunk's header, and all rows, in
+    that one of the `layouts` which the recorder has sent.
 
     Raises FollowRefused, and NoRecorder or NoAnswer after `config.timeout_s`. `sleep` may raise to end the wait.
     """
@@ -232,7 +232,7 @@ def query_rows(
                 if isinstance(header, FollowEnded):
                     if result is None and header.reason is not FollowEnd.STOPPING:
                         raise query.refusal_error(header.reason)
-                elif header.row_bytes != row.itemsize:
+                elif (row := next((each for each in layouts if each.itemsize == header.row_bytes), None)) is None:
                     raise query.refusal_error(FollowEnd.UNSUPPORTED_VERSION)
                 else:
                     chunks.append(np.frombuffer(data, row))

@@ -1,6 +1,6 @@
 """Fetches a venue's instruments as objects."""
 
-from seriatim.client._instruments import instruments
+from seriatim.client._instruments import query_instruments
 from seriatim.config import ClientConfig
 from seriatim.engine import InstrumentTable
 
@@ -10,4 +10,4 @@ def fetch_instruments(config: ClientConfig) -> InstrumentTable:
 
     Raises NoRecorder, NoAnswer or FollowRefused.
     """
-    return InstrumentTable.from_listings(instruments(config))
+    return InstrumentTable.from_listings(query_instruments(config))

@@ -8,22 +8,29 @@ import numpy as np
 from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim._transport.recorder_query import query_rows
 from seriatim.config import ClientConfig
-from seriatim.engine import LISTING
+from seriatim.engine.terms import LINKED_LISTING, LISTING, as_listings
 from seriatim.schemas import InstrumentsRequest
+
+LINKS_TRAILER = b"lineages"
+"""Appended to an `InstrumentsRequest` to get `LINKED_LISTING` rows."""
 
 
 def instruments(config: ClientConfig) -> np.ndarray:
     """Return all instruments, with their phases, as a LISTING array by ascending first id. Raises NoRecorder,
     NoAnswer or FollowRefused."""
-    return query_instruments(config, None, time.sleep)
+    return as_listings(query_instruments(config))
 
 
 def query_instruments(
-    config: ClientConfig, pool: RecorderConnectionPool | None, sleep: Callable[[float], None]
+    config: ClientConfig, pool: RecorderConnectionPool | None = None, sleep: Callable[[float], None] = time.sleep
 ) -> np.ndarray:
-    """Like `instruments`, with the options of `query_rows`."""
+    """Like `instruments`, as a LINKED_LISTING array and with the options of `query_rows`."""
 
     def request(correlation_id: int, proof: bytes) -> InstrumentsRequest:
         return InstrumentsRequest(correlation_id=correlation_id, proof=proof, user=config.user)
 
-    return query_rows(config, "the instruments", request, LISTING, pool=pool, sleep=sleep)[1]
+    layouts = LINKED_LISTING, LISTING
+    _, rows = query_rows(config, "the instruments", request, *layouts, pool=pool, trailer=LINKS_TRAILER, sleep=sleep)
+    if rows.dtype == LISTING:  # a recorder of 0.3.0 sorts its rows by id, so the successors are unknown
+        return np.array([(*row, 0, 0) for row in rows.tolist()], LINKED_LISTING)
+    return rows

@@ -10,8 +10,7 @@ from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim._transport.recorder_query import query_rows
 from seriatim._transport.session_claim import NO_TAG
 from seriatim.config import ClientConfig
-from seriatim.errors import FollowRefused
-from seriatim.schemas import FixSessionsRequest, FollowEnd, NamedSessionsRequest
+from seriatim.schemas import FixSessionsRequest, NamedSessionsRequest
 
 NAMED_SESSION = np.dtype([("session", "<u4"), ("has_orders", "<u4"), ("name", "S64"), ("tag", "V16")])
 """A row of the recorder's reply to a `NamedSessionsRequest`."""
@@ -90,15 +89,9 @@ def gateway_sessions(
     def request(correlation_id: int, proof: bytes) -> FixSessionsRequest:
         return FixSessionsRequest(correlation_id=correlation_id, proof=proof, user=config.user)
 
-    try:
-        _, rows = query_rows(
-            config, "the sessions", request, GATEWAY_SESSION, pool=pool, trailer=GATEWAYS_TRAILER, sleep=sleep
-        )
-    except FollowRefused as refusal:
-        if refusal.reason != FollowEnd.UNSUPPORTED_VERSION:
-            raise
-        return []
-    return decode_sessions(rows)
+    layouts = GATEWAY_SESSION, FIX_SESSION
+    _, rows = query_rows(config, "the sessions", request, *layouts, pool=pool, trailer=GATEWAYS_TRAILER, sleep=sleep)
+    return decode_sessions(rows) if rows.dtype == GATEWAY_SESSION else []
 
 
 def named_sessions(config: ClientConfig) -> list[NamedSession]:

@@ -59,7 +59,7 @@ def test_a_position_follows_its_instrument_and_omits_a_busted_trade(tmp_path: Pa
                 snapshot = replica.save(reader.meta.cluster_id)
             replica = LedgerReplica.load(snapshot, reader.meta.cluster_id)
     with replica:
-        codec.add(replica.listings())
+        codec.add(replica.linked_listings()[::-1].copy())
         orders = OrderTracker(codec)
         assert orders.start_at(replica.ledger.checkpoint(BOT), NO_EPOCH)
     assert [list(position.values()) for position in positions_of(orders.positions())] == [

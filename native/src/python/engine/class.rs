@@ -1,7 +1,7 @@
 //! The class `Engine`. After a panic, every call raises `EngineFault`.
 
 use super::executor::Executor;
-use crate::engine::instruments::InstrumentRow;
+use crate::engine::instruments::{InstrumentRow, LinkedRow};
 use crate::engine::orders::LiveOrderRow;
 use crate::python::buffer::{Buffer, BufferMut, Plain, row_bytes};
 use crate::python::call::catch_panic;
@@ -22,6 +22,8 @@ pub type Rows<'py> = PyResult<Bound<'py, PyByteArray>>;
 
 // SAFETY: a `repr(C)` struct of numbers without padding.
 unsafe impl Plain for InstrumentRow {}
+// SAFETY: a `repr(C)` struct of numbers without padding.
+unsafe impl Plain for LinkedRow {}
 // SAFETY: a `repr(C)` struct of numbers without padding.
 unsafe impl Plain for LiveOrderRow {}
 // SAFETY: an array has no padding of its own.

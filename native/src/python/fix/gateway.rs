@@ -299,7 +299,7 @@ impl Gateway {
     }
 
     fn retire_instruments(&self, terms: Buffer<InstrumentRow>) {
-        self.send_to_orders(OrderMessage::Retired(InstrumentRow::retired(&terms).map(|(id, _)| id).collect()));
+        self.send_to_orders(OrderMessage::Retired(InstrumentRow::retired(&terms).collect()));
     }
 
     fn deliver_instruments(&self, terms: Buffer<InstrumentRow>) {
