@@ -37,7 +37,7 @@ class CsvMboFeed(MboFeed):
 
     def __init__(self, path: Path, options: ImportOptions) -> None:
         super().__init__(path, options)
-        self._table = CsvTable(path, COLUMN_NAMES, REQUIRED, {})
+        self._table = CsvTable(path, COLUMN_NAMES, REQUIRED)
         self._numbers, self._times = Numbers(self._table.header.separator), Times(UTC, self.day)
         self._ids: dict[str, int] = {}
         self._names: dict[tuple[int, int], str] = {}
@@ -50,6 +50,7 @@ class CsvMboFeed(MboFeed):
     def records(self) -> Iterator[tuple[np.ndarray, np.ndarray]]:
         self.messages, order = 0, TimeOrder()
         for block in self._table.blocks(self.on_open):
+            block.check_complete()
             records = np.zeros(len(block.lines), mbo_type())
             for field in self._table.header.columns.keys() & INTEGERS:
                 limit = np.iinfo(records[field].dtype).max
@@ -74,6 +75,9 @@ class CsvMboFeed(MboFeed):
             self._names.update(zip(keys, block.parse("symbol", str), strict=True))
             self.messages += len(records)
             yield records, np.array(block.lines)
+        self.messages += self._table.comments
+        self.skipped["comments"] = self._table.comments
+        self.notes += [note for note in self._table.notes() if note not in self.notes]
 
     def _has(self, field: str) -> bool:
         return field in self._table.header.columns

@@ -1,51 +1,48 @@
 """A CSV file of order events, with named columns, as a feed."""
 
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Generator, Iterator
+from dataclasses import dataclass
 from datetime import UTC
 from decimal import Decimal
+from itertools import compress
 from pathlib import Path
-from unicodedata import normalize
 
 import numpy as np
 
-from seriatim.dataset.importing.csv_reader import QUOTED_MAX, CellBlock, CsvTable, TimeOrder, name_key
+from seriatim.dataset.importing.csv_columns import FILL_FIELDS, check_are_orders, check_unread, open_orders
+from seriatim.dataset.importing.csv_expiry import Expiries
+from seriatim.dataset.importing.csv_lots import (
+    AMOUNT_MAX,
+    DECIMALS_MAX,
+    QUANTITY_MAX,
+    UNITS_MAX,
+    Rounding,
+    finest_lot_size,
+)
+from seriatim.dataset.importing.csv_order_states import UNCERTAIN_FILL, OrderStates, Quantities
+from seriatim.dataset.importing.csv_reader import CUT_SHORT, QUOTED_MAX, CellBlock, TimeOrder
 from seriatim.dataset.importing.csv_values import MISSING, Numbers, Times, order_id
+from seriatim.dataset.importing.csv_words import Meaning, parse_side, read_meanings
 from seriatim.dataset.importing.feed import Feed, ImportOptions
-from seriatim.dataset.importing.rows import ABSENT, BUY, MARKET_ROW, SELL, Action, Crossing
+from seriatim.dataset.importing.rows import ABSENT, ADDS, MARKET_ROW, SELL, Action, Crossing
 from seriatim.errors import ConfigError
+from seriatim.schemas import TimeInForce
 
-NAMES = {
-    "time": "exchangetimestamp exchangetime tsevent eventtime transacttime microtimestamp timestamp time timens ts "
-    "datetime seconds",
-    "date": "date tradedate day",
-    "id": "orderid id order orderref orderreference orderno ordernumber oid clordid",
-    "action": "action event eventtype messagetype msgtype operation op kind type status",
-    "side": "side direction buysell bidask",
-    "price": "price limitprice px",
-    "quantity": "quantity size volume qty amount shares orderqty remainingsize",
-    "symbol": "symbol ticker instrument pair product productid stock sym",
-}
-COLUMN_NAMES = {field: names.split() for field, names in NAMES.items()}
-REQUIRED = ("time", "id", "side", "price", "quantity")
-
-ACTION_WORDS = {
-    Action.ADD: "add added new create created open insert submit place placed limit market a n",
-    Action.MODIFY: "modify modified change changed update updated amend amended replace replaced m u",
-    Action.REDUCE: "cancel cancelled canceled reduce reduced partialcancel c x",
-    Action.DELETE: "delete deleted remove removed done expire expired d",
-    Action.EXECUTE: "execute executed execution fill filled partialfill trade match e f t",
-    Action.CLEAR: "clear",
-}
-ACTIONS = {word: action for action, words in ACTION_WORDS.items() for word in words.split()}
-SIDES = dict.fromkeys(("buy", "bid", "b", "1", "+1", "1.0"), BUY) | dict.fromkeys(MISSING, 0)
-SIDES |= dict.fromkeys(("sell", "ask", "offer", "s", "a", "-1", "-1.0", "2", "2.0"), SELL)
-
-AMOUNT_MAX = 10**12
-"""The engine's highest price in ticks and quantity in lots."""
-DECIMALS_MAX = 18
 GENERATED_ID_BASE = 1 << 63
 """A new order without an id is assigned this base plus its line number. Hashed ids are all lower."""
-UNITS = {"price": "tick_size", "quantity": "lot_size"}
+PRICES = ("price", "new_price", "last_price")
+QUANTITIES = ("quantity", "new_quantity", *FILL_FIELDS)
+Lots = list[Decimal | None]
+"""A column of quantities in lots, before rounding."""
+
+
+@dataclass(slots=True)
+class _Extent:
+    """The range of a symbol's numbers."""
+
+    price_decimals: int = 0
+    quantity_decimals: int = 0
+    quantity_max: Decimal = Decimal(0)
 
 
 class CsvFeed(Feed):
@@ -58,14 +55,16 @@ class CsvFeed(Feed):
 
     def __init__(self, path: Path, options: ImportOptions) -> None:
         super().__init__(path, options)
-        if unknown := set(options.column) - set(NAMES):
-            raise ConfigError(f"--column has no field {unknown.pop()!r}; the fields are {', '.join(NAMES)}")
-        self._table = CsvTable(path, COLUMN_NAMES, REQUIRED, options.column)
+        self._table = open_orders(path, options.column)
         self._numbers = Numbers(self._table.header.separator)
         self.times = Times(options.zone or UTC, self.day)
         self.ids: dict[str, int] = {}
         """The id of each wanted instrument, by its cell in the symbol column."""
-        self._order, self._market_orders = TimeOrder(), 0
+        self.rounded: set[int] = set()
+        """The ids of the instruments whose lot size is coarser than their quantities."""
+        self._order, self._market_orders, self._undated_orders = TimeOrder(), 0, 0
+        self._states, self._rounding, self._expiries = OrderStates(self.skipped), Rounding(self.skipped), Expiries()
+        self._has_states = bool(self._table.header.columns.keys() & {"status", "last_price", *FILL_FIELDS})
 
     def batches(self) -> Generator[np.ndarray]:
         yield from self._find_instruments()
@@ -77,89 +76,189 @@ class CsvFeed(Feed):
             held = rows[-1:]  # held back, because the next block's first row may delete its order
             yield rows[:-1]
         yield held
+        self.messages += self._table.comments
+        self.skipped["comments"] = self._table.comments
         self._add_notes()
 
     def _find_instruments(self) -> Iterator[np.ndarray]:
         """Infer each symbol's tick and lot size. Yields empty batches, so that progress is reported."""
-        decimals: dict[str, dict[str, int]] = {}
+        extents: dict[str, _Extent] = {}
         has_symbols = "symbol" in self._table.header.columns
         for block in self._table.blocks(self.on_open):
             symbols = block.parse("symbol", str)
-            self._numbers.learn(dict.fromkeys(block["price"] + block["quantity"]))
             for symbol in dict.fromkeys(symbols):
                 if not (has_symbols and self.options.symbol) or symbol in self.options.symbol:
                     if has_symbols and not symbol:
                         raise block.error(symbols.index(symbol), "symbol", "is not a symbol")
-                    decimals.setdefault(symbol, dict.fromkeys(UNITS, 0))
-            for field in (field for field, option in UNITS.items() if getattr(self.options, option) is None):
-                for symbol, count in set(zip(symbols, block.parse(field, self._decimals), strict=True)):
-                    if symbol in decimals:
-                        decimals[symbol][field] = max(decimals[symbol][field], count)
+                    extents.setdefault(symbol, _Extent())
+            self._measure(block, symbols, extents)
             yield np.zeros(0, MARKET_ROW)
         if has_symbols:
-            self.check_symbols(set(decimals))
-        for symbol, found in decimals.items():
-            sizes = (
-                getattr(self.options, option) or Decimal(1).scaleb(-found[field]) for field, option in UNITS.items()
-            )
-            self.ids[symbol] = self.add_instrument(symbol or self.default_symbol(), *sizes)
+            self.check_symbols(set(extents))
+        for symbol, extent in extents.items():
+            name, exact = symbol or self.default_symbol(), Decimal(1).scaleb(-extent.quantity_decimals)
+            tick_size = self.options.tick_size or Decimal(1).scaleb(-extent.price_decimals)
+            lot_size = self.options.lot_size or finest_lot_size(extent.quantity_decimals, extent.quantity_max)
+            self.ids[symbol] = self.add_instrument(name, tick_size, lot_size)
+            if lot_size > exact and not self.options.lot_size:
+                self.rounded.add(self.ids[symbol])
+                self.notes.append(
+                    f"quantities of {name!a} are rounded to {lot_size:f}, the finest lot size that fits "
+                    f"{extent.quantity_max:f}; a finer --lot-size leaves the largest orders out instead"
+                )
 
-    def _decimals(self, cell: str) -> int:
-        number = self._numbers.parse(cell) or Decimal(0)
-        count = max(0, -int(number.as_tuple().exponent))
-        if count > DECIMALS_MAX or (count and abs(number.scaleb(count)) > AMOUNT_MAX):
-            raise ValueError("has too many digits for any tick size or lot size: round the column")
-        return count
+    def _measure(self, block: CellBlock, symbols: list[str], extents: dict[str, _Extent]) -> None:
+        """Widen the wanted symbols' extents to a block's numbers."""
+        fields = [field for field in PRICES + QUANTITIES if field in self._table.header.columns]
+        self._numbers.learn(cell for field in fields for cell in dict.fromkeys(block[field]))
+        for field in fields:
+
+            def widen(key: tuple[str, str], field: str = field) -> None:
+                if not (extent := extents.get(key[0])) or not (number := self._numbers.parse(key[1].strip())):
+                    return
+                decimals = max(0, -int(number.as_tuple().exponent))
+                if field in PRICES and not self.options.tick_size:
+                    if decimals > DECIMALS_MAX or (decimals and abs(number.scaleb(decimals)) > AMOUNT_MAX):
+                        raise ValueError("has too many digits for any tick size: round the column")
+                    extent.price_decimals = max(extent.price_decimals, decimals)
+                elif field in QUANTITIES and number <= QUANTITY_MAX:
+                    extent.quantity_decimals = max(extent.quantity_decimals, decimals)
+                    extent.quantity_max = max(extent.quantity_max, number)
+
+            block.parse_cells(field, list(zip(symbols, block[field], strict=True)), widen)
 
     def _rows(self, block: CellBlock) -> np.ndarray:
-        rows = np.zeros(len(block.lines), MARKET_ROW)
+        rows, meanings = np.zeros(len(block.lines), MARKET_ROW), read_meanings(block)
         rows["message"] = block.lines
-        rows["instrument"] = instruments = block.parse("symbol", lambda symbol: self.ids.get(symbol, 0))
-        rows["time_ns"] = parse_times(block, self.times)
-        rows["order"] = block.parse("id", order_id)
-        rows["action"] = block.parse("action", _action) if "action" in self._table.header.columns else Action.ADD
-        rows["side"] = block.parse("side", _side)
-        for field in UNITS:
-            rows[field] = block.parse_cells(
-                field, list(zip(instruments, block[field], strict=True)), self._units(field)
-            )
-        action, quantity = rows["action"], rows["quantity"]
-        is_wanted, is_add, is_execution = rows["instrument"] != 0, action == Action.ADD, action == Action.EXECUTE
-        self._order.check(block, "time", rows["time_ns"], is_wanted)
-        lacks_id = np.array(block.parse("id", lambda cell: cell.lower() in MISSING))
-        for field, is_invalid, problem in (
-            ("side", is_add & (rows["side"] == 0), "is missing for a new order"),
-            ("quantity", (is_add | is_execution) & (quantity == ABSENT), "is missing"),
-            ("quantity", (quantity < 0) & (quantity != ABSENT), "is negative"),
-            ("id", lacks_id & (action > Action.ADD) & (action < Action.EXECUTE), "does not name an order"),
-        ):
-            if (is_invalid & is_wanted).any():
-                raise block.error(int((is_invalid & is_wanted).argmax()), field, problem)
-        action[(action == Action.REDUCE) & (quantity <= 0)] = Action.DELETE
-        action[is_execution & lacks_id] = Action.HIDDEN_TRADE
-        rows["order"][is_add & lacks_id] = rows["message"][is_add & lacks_id] + np.uint64(GENERATED_ID_BASE)
-        is_market = np.array(block.parse("action", lambda word: name_key(word) == "market"))
-        is_market |= is_add & (rows["side"] == SELL)  # a sell limit of 0 accepts any price
-        rows["price"][is_market & (rows["price"] == 0)] = ABSENT
-        self._market_orders += int(np.count_nonzero(is_wanted & is_add & (rows["price"] == ABSENT)))
+        rows["instrument"] = block.parse("symbol", lambda symbol: self.ids.get(symbol, 0))
+        is_wanted = rows["instrument"] != 0
+        rows["action"] = np.array([meaning.action for meaning in meanings]) * is_wanted
+        rows["time_in_force"] = [meaning.time_in_force for meaning in meanings]
         self.skipped["other_symbols"] += int(np.count_nonzero(~is_wanted))
-        return rows[is_wanted]
+        self.skipped.update(meaning.skipped for meaning in compress(meanings, is_wanted & (rows["action"] == 0)))
+        is_add = np.isin(rows["action"], ADDS)
+        block.check_complete(is_add | np.isin(rows["action"], (Action.MODIFY, Action.EXECUTE)))
+        check_unread(block, is_add, ~is_add & (rows["action"] != 0))
+        check_are_orders(block, is_add & [meaning.is_implied for meaning in meanings])
+        rows["time_ns"] = parse_times(block, self.times)
+        self._order.check(block, "time", rows["time_ns"], is_wanted)
+        rows["side"] = block.parse("side", parse_side)
+        block.refuse(is_add & (rows["side"] == 0), "side", "is missing for a new order")
+        self._read_ids(block, rows, is_add)
+        self._read_prices(block, rows, meanings, is_add)
+        expire_times_ns = np.array(block.parse("expire_time", self._expire_time))
+        is_dated = is_add & (rows["time_in_force"] == TimeInForce.GOOD_TILL_DATE)
+        self._undated_orders += int(np.count_nonzero(is_dated & (expire_times_ns == 0)))
+        events = self._in_whole_lots(*self._events(block, rows, meanings))
+        sources = np.searchsorted(rows["message"], events["message"])
+        return self._expiries.insert(events, expire_times_ns[sources].tolist())
 
-    def _units(self, field: str) -> Callable[[tuple[int, str]], int]:
-        """A parser from an instrument id and a cell to ticks or lots."""
+    def _expire_time(self, cell: str) -> int:
+        try:
+            return 0 if cell.lower() in MISSING or cell == "0" else min(self.times.parse(cell), UNITS_MAX)
+        except ValueError as error:
+            raise ValueError(f"{error}; --column expire_time= ignores the column") from None
 
+    def _read_ids(self, block: CellBlock, rows: np.ndarray, is_add: np.ndarray) -> None:
+        lacks_id, lacks_maker = (
+            np.array(block.parse(field, lambda cell: cell.lower() in MISSING)) for field in ("id", "maker_id")
+        )
+        is_execution = rows["action"] == Action.EXECUTE
+        is_change = np.isin(rows["action"], (Action.REDUCE, Action.DELETE, Action.MODIFY))
+        block.refuse(lacks_id & is_change, "id", "does not name an order")
+        rows["order"] = block.parse("id", order_id)
+        np.copyto(rows["order"], np.array(block.parse("maker_id", order_id), np.uint64), where=lacks_id & is_execution)
+        rows["action"][is_execution & lacks_id & lacks_maker] = Action.HIDDEN_TRADE
+        needs_id = lacks_id & (is_add | (rows["action"] == Action.REJECT))
+        rows["order"][needs_id] = rows["message"][needs_id] + np.uint64(GENERATED_ID_BASE)
+
+    def _read_prices(self, block: CellBlock, rows: np.ndarray, meanings: list[Meaning], is_add: np.ndarray) -> None:
+        rows["price"], price = self._ticks(block, rows, "price"), rows["price"]
+        if "new_price" in self._table.header.columns:
+            new = self._ticks(block, rows, "new_price")
+            np.copyto(price, new, where=(rows["action"] == Action.MODIFY) & (new != ABSENT))
+        is_market, is_limit = (np.array([term in each.terms for each in meanings]) for term in ("market", "limit"))
+        is_limit |= rows["action"] == Action.ADD_UNTRADED
+        lacks_price = is_add & ~is_market & (price == ABSENT)
+        block.refuse(lacks_price & is_limit, "price", "is missing for a limit order: complete or remove the row")
+        advice = "for a market order, leave it empty, or name the column that says so with --column order_type=NAME"
+        block.refuse(lacks_price & block.parse("price", bool), "price", f"is not a price; {advice}")
+        header = self._table.header
+        for field in ("price", "order_type", "time_in_force", "status"):
+            if header.columns.get(field) == len(header.names) - 1 and not block[field][-1].strip():
+                is_cut = is_add & ~is_market & (rows["message"] == self._table.unterminated_line)
+                block.refuse(is_cut, field, f"is missing: {CUT_SHORT}")
+        lacks_price |= is_add & ~is_limit & (rows["side"] == SELL) & (price == 0)  # a sell at 0 accepts any price
+        self._market_orders += int(np.count_nonzero(lacks_price & ~is_market))
+        price[lacks_price | is_market] = ABSENT
+
+    def _events(self, block: CellBlock, rows: np.ndarray, meanings: list[Meaning]) -> tuple[np.ndarray, Lots]:
+        """The events of a block's rows, and their quantities."""
+        action = rows["action"]
+        quantity, new, *fills = (self._lots(block, rows, field) for field in QUANTITIES)
+        if "new_quantity" in self._table.header.columns:
+            quantity = [old if value is None else value for old, value in zip(quantity, new, strict=True)]
+        is_missing = np.array([value is None and rest is None for value, rest in zip(quantity, fills[-1], strict=True)])
+        block.refuse(np.isin(action, ADDS) & is_missing, "quantity", "is missing")
+        if not self._has_states:
+            is_partial = (action == Action.EXECUTE) & ["partially_filled" in meaning.terms for meaning in meanings]
+            block.refuse(is_partial, "quantity", UNCERTAIN_FILL)
+            block.refuse((action == Action.EXECUTE) & is_missing, "quantity", "is missing")
+            return rows[action != 0], list(compress(quantity, action))
+        events = []
+        fields = (rows[name].tolist() for name in ("action", "instrument", "order", "price"))
+        for index, (code, instrument, order, price, *amounts) in enumerate(zip(*fields, quantity, *fills, strict=True)):
+            row = Quantities(*amounts)
+            try:
+                if code == Action.HIDDEN_TRADE:
+                    events.append((index, code, row.last_quantity or row.quantity))
+                elif code:
+                    found = self._states.events((instrument, order), meanings[index], price, row)
+                    events += ((index, *event) for event in found)
+            except ValueError as error:
+                raise block.error(index, "quantity" if row.filled is None else "filled", str(error)) from None
+        indices = [event[0] for event in events]
+        result, last_price = rows[indices], self._ticks(block, rows, "last_price")[indices]
+        result["action"] = [event[1] for event in events]
+        np.copyto(result["price"], last_price, where=(result["action"] == Action.EXECUTE) & (last_price > 0))
+        return result, [event[2] for event in events]
+
+    def _in_whole_lots(self, rows: np.ndarray, exact: Lots) -> np.ndarray:
+        """Give rows their quantities, and drop those that round to nothing."""
+        is_empty = np.array([not value for value in exact], bool)
+        rows["action"][(rows["action"] == Action.REDUCE) & is_empty] = Action.DELETE
+        if self.rounded:
+            return self._rounding.apply(rows, exact)
+        rows["quantity"] = [ABSENT if value is None else min(int(value), UNITS_MAX) for value in exact]
+        return rows
+
+    def _ticks(self, block: CellBlock, rows: np.ndarray, field: str) -> np.ndarray:
         def parse(key: tuple[int, str]) -> int:
             if not key[0] or (number := self._numbers.parse(key[1].strip())) is None:
                 return ABSENT
-            size = getattr(self.instruments[key[0] - 1], UNITS[field])
-            if (count := number / size) != count.to_integral_value():
-                raise ValueError(f"is not a multiple of the {UNITS[field].replace('_', ' ')} {size:f}")
-            return max(-1, min(int(count), 2**62))
+            size = self.instruments[key[0] - 1].tick_size
+            if (count := number / size) == count.to_integral_value():
+                return max(-1, min(int(count), UNITS_MAX))
+            raise ValueError(f"is not a multiple of the tick size {size:f}: correct or omit --tick-size")
 
-        return parse
+        return np.array(block.parse_cells(field, _by_instrument(block, rows, field), parse), np.int64)
+
+    def _lots(self, block: CellBlock, rows: np.ndarray, field: str) -> Lots:
+        def parse(key: tuple[int, str]) -> Decimal | None:
+            if not key[0] or (number := self._numbers.parse(key[1].strip())) is None:
+                return None
+            if number < 0:
+                raise ValueError("is negative")
+            size = self.instruments[key[0] - 1].lot_size
+            if (count := number / size) != count.to_integral_value() and self.options.lot_size:
+                raise ValueError(f"is not a multiple of the lot size {size:f}: correct or omit --lot-size")
+            return count
+
+        if field not in self._table.header.columns:
+            return [None] * len(rows)
+        return block.parse_cells(field, _by_instrument(block, rows, field), parse)
 
     def _add_notes(self) -> None:
-        header = self._table.header
         for name in ("date", "zone"):
             if getattr(self.options, name) and name not in self.times.missing_parts:
                 raise ConfigError(f"the times in {self.path} have their own {name}: omit --{name}")
@@ -167,17 +266,21 @@ class CsvFeed(Feed):
             self.notes.append("times without a zone were read as UTC; --zone names another")
         if self.times.has_seconds_of_day:
             self.notes.append("times were read as seconds after midnight")
-        spellings: dict[str, str] = {}
-        for symbol in self.ids:
-            if (other := spellings.setdefault(normalize("NFKC", symbol).casefold().rstrip("."), symbol)) != symbol:
-                self.notes.append(f"{other!a} and {symbol!a} are separate instruments")
-        if "action" not in header.columns:
+        self.notes[:0] = self._table.notes()
+        self._add_column_notes()
+
+    def _add_column_notes(self) -> None:
+        header = self._table.header
+        if not header.columns.keys() & {"action", "status"}:
             self.notes.append("there is no action column, so every row is a new order")
         if self._market_orders:
             self.notes.append(f"new orders without a price became market orders: {self._market_orders:,}")
-        if ignored := [
-            name for index, name in enumerate(header.names) if name and index not in header.columns.values()
-        ]:
+        if self._undated_orders:
+            self.notes.append(
+                f"good-till-date orders without a date rest until a row ends them: {self._undated_orders:,}; "
+                "--column expire_time=NAME reads it"
+            )
+        if ignored := [header.names[index] for index in header.unread]:
             self.notes.append(f"columns not read: {', '.join(map(ascii, ignored))}; --column selects one")
 
 
@@ -194,16 +297,8 @@ def parse_times(block: CellBlock, times: Times) -> list[int]:
     return block.parse_cells("time", list(zip(block["date"], block["time"], strict=True)), parse)
 
 
-def _action(word: str) -> int:
-    if (action := ACTIONS.get(name_key(word).removeprefix("order").removesuffix("order"))) is None:
-        raise ValueError("is not an action: add, modify, cancel, delete, execute or clear")
-    return action
-
-
-def _side(word: str) -> int:
-    if (side := SIDES.get(word.lower().replace("\N{MINUS SIGN}", "-"))) is None:
-        raise ValueError("is not a side: buy or sell, bid or ask, 1 or -1")
-    return side
+def _by_instrument(block: CellBlock, rows: np.ndarray, field: str) -> list[tuple[int, str]]:
+    return list(zip(rows["instrument"].tolist(), block[field], strict=True))
 
 
 def _mark_untraded(rows: np.ndarray) -> None:

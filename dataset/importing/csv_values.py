@@ -22,6 +22,8 @@ MISSING = {"", "nan", "na", "n/a", "#n/a", "null", "none", "-", "\\n"}
 LOST_DIGITS = "has lost significant digits; use the file from before a spreadsheet saved it"
 FLOAT_DIGITS = Context(prec=15)
 """Rounds to 15 significant digits. Further digits are a float's rounding error, as in 0.30000000000000004."""
+EXACT_DECIMALS = 8
+"""A number with at most this many decimals keeps all its digits."""
 EPOCH_SECONDS = range(*((date(year, 1, 1) - date(1970, 1, 1)).days * 86_400 for year in (YEARS.start, YEARS.stop)))
 DAY_S = 86_400
 
@@ -67,7 +69,7 @@ class Numbers:
         if self._mark is None and ("," in text or ("." in text and self._default_mark is None)):
             raise ValueError("has an ambiguous separator: save numbers without thousands separators, as in 1234.5")
         number = Decimal(text.replace(",", "") if mark == "." else text.replace(".", "").replace(",", "."))
-        return number.normalize(FLOAT_DIGITS)
+        return number.normalize(FLOAT_DIGITS if int(number.as_tuple().exponent) < -EXACT_DECIMALS else None)
 
 
 def order_id(cell: str) -> int:
@@ -76,6 +78,8 @@ def order_id(cell: str) -> int:
         return int(cell)
     if cell.lower() in MISSING:
         return 0
+    if cell.isalnum() and not cell.isdecimal():  # 4e731902 is hexadecimal: a float's exponent is written with a sign
+        return hashed_id(cell)
     text = _CURRENCY_AND_GROUPING.sub("", cell)
     if re.fullmatch(r"\d{1,3}([,.]\d{3}){2,}|\d{1,3},\d{3}", text, re.ASCII):
         text = re.sub("[,.]", "", text)

@@ -11,6 +11,7 @@ from decimal import Decimal
 from functools import cached_property
 from pathlib import Path
 from typing import BinaryIO, ClassVar
+from unicodedata import normalize
 
 import numpy as np
 
@@ -71,6 +72,7 @@ class Feed(ABC):
         """Counts of order book messages that produced no row, by cause."""
         self.notes: list[str] = []
         self._symbols: set[str] = set()
+        self._spellings: dict[str, str] = {}
         self._files: list[BinaryIO] = []
 
     @abstractmethod
@@ -96,6 +98,8 @@ class Feed(ABC):
             symbol = symbol[: SYMBOL_BYTES - len(suffix)] + suffix
         if symbol != name:
             self.notes.append(f"{name!a} has the symbol {symbol}")
+        if (other := self._spellings.setdefault(normalize("NFKC", name).casefold().rstrip("."), name)) != name:
+            self.notes.append(f"{other!a} and {name!a} are separate instruments")
         self._symbols.add(symbol)
         self.instruments.append(Instrument(instrument, symbol, tick_size, lot_size))
         return instrument

@@ -10,7 +10,7 @@ import numpy as np
 
 from seriatim._common.text_files import open_binary
 from seriatim._core.importing import Importer
-from seriatim.dataset.importing import csv_mbo, csv_orders
+from seriatim.dataset.importing import csv_columns, csv_mbo, csv_orders, csv_words
 from seriatim.dataset.importing.csv_reader import find_header, first_lines, name_key
 from seriatim.dataset.importing.dbn import DbnFeed, is_dbn
 from seriatim.dataset.importing.feed import SYMBOL_BYTES, Feed, ImportOptions
@@ -18,7 +18,7 @@ from seriatim.dataset.importing.itch import ItchFeed, is_itch
 from seriatim.dataset.importing.lobster import LobsterFeed
 from seriatim.dataset.importing.new_journal import NewJournal, new_journal
 from seriatim.dataset.importing.numeric_text import cells_of, is_header_line, number_of, split
-from seriatim.dataset.importing.report import FindingCallback, ImportReport
+from seriatim.dataset.importing.report import SKIPPED, FindingCallback, ImportReport
 from seriatim.dataset.importing.rows import MARKET_ROW, TRADE_ROW
 from seriatim.dataset.importing.trade_comparison import TradeComparison
 from seriatim.dataset.times import SECOND_NS, format_time
@@ -65,16 +65,20 @@ def _is_databento(lines: list[str]) -> bool:
     header = find_header(lines, csv_mbo.COLUMN_NAMES, {})
     if not set(csv_mbo.REQUIRED) <= set(header.columns):
         return False
+    if find_header(lines, csv_columns.COLUMN_NAMES, {}).columns.keys() & {"status", "time_in_force"}:
+        return False
     actions = (split(line, header.separator)[header.columns["action"] :][:1] for line in lines[header.line :])
-    return not any(name_key(cell) in csv_orders.ACTIONS and len(cell) > 1 for cells in actions for cell in cells)
+    return not any(name_key(cell) in csv_words.ACTIONS and len(cell) > 1 for cells in actions for cell in cells)
 
 
 def _is_lobster(lines: list[str]) -> bool:
     """True if the first message has numbers only, apart from LOBSTER's seventh column, and no header contradicts it."""
-    header = find_header(lines, csv_orders.COLUMN_NAMES, {})
+    header = find_header(lines, csv_columns.COLUMN_NAMES, {})
     rows = (cells_of(line)[0] for line in lines)
     cells = next((cells for cells in rows if not is_header_line(cells) and len(cells) > 3), [])
-    if len(header.columns) >= len(csv_orders.REQUIRED):
+    if len(header.columns) >= len(csv_columns.REQUIRED):
+        if header.columns.keys() & {"status", "time_in_force"} or name_key(header.name_of("action")) == "exectype":
+            return False
         action = header.columns.get("action", len(cells))
         return action < len(cells) and number_of(cells[action]) >= 0
     return bool(cells) and not any(cell[:1].isalpha() for cell in cells[1:6])
@@ -134,6 +138,7 @@ class _Import:
             self._check_times(rows)
             self._first_ns = self._first_ns or int(rows["time_ns"][0])
             self._report.add_messages(rows)
+            self._report.add_findings(rows[rows["finding"] != 0])
             self._importer.apply(rows)
             self._take_output()
 
@@ -163,7 +168,8 @@ class _Import:
     def finish(self) -> dict[str, Any]:
         feed = self._feed
         if self._first_ns is None:
-            raise ConfigError(f"{feed.path} has no orders among its {feed.messages:,} messages")
+            causes = "".join(f"; {count:,} are {SKIPPED[name]}" for name, count in feed.skipped.items() if count)
+            raise ConfigError(f"{feed.path} has no orders among its {feed.messages:,} messages{causes}")
         self._importer.finish()
         (data, state), trades = self._snapshot(), self._importer.trades
         del self._importer  # free its memory before the snapshot is loaded for verification

@@ -8,7 +8,7 @@ from typing import Any
 import numpy as np
 
 from seriatim.dataset.importing.feed import Feed
-from seriatim.dataset.importing.rows import ABSENT, DIFFERENCES, LEFT_OUT, Action, Finding
+from seriatim.dataset.importing.rows import ABSENT, ADDS, DIFFERENCES, LEFT_OUT, Action, Finding
 from seriatim.dataset.times import SECOND_NS
 
 FindingCallback = Callable[[dict[str, Any]], None]
@@ -16,13 +16,23 @@ FindingCallback = Callable[[dict[str, Any]], None]
 EXAMPLES_MAX = 5
 NOTES_MAX = 10
 CONTENTS = {
-    "adds": (Action.ADD, Action.ADD_UNTRADED),
-    "cancels": (Action.REDUCE, Action.DELETE),
+    "adds": ADDS,
+    "cancels": (Action.REDUCE, Action.DELETE, Action.REJECT),
     "replaces": (Action.MODIFY, Action.REPLACE),
     "clears": (Action.CLEAR,),
     "halts": (Action.HALT,),
 }
-SKIPPED = {"other_symbols": "messages of other symbols", "price_levels": "price levels, which are not orders"}
+SKIPPED = {
+    "other_symbols": "messages of other symbols",
+    "price_levels": "price levels, which are not orders",
+    "comments": "titles, comments and repeated headers",
+    "no_change": "pending requests and repeated states",
+    "rejected_by_exchange": "requests that the exchange rejected",
+    "conditional_orders": "rows of stop, pegged and auction-only orders",
+    "below_lot_size": "fills and cancels that round to no lot",
+}
+DERIVED = [Action.DELETE_REST, Action.EXPIRE]
+"""The actions that have no message of their own."""
 EXECUTIONS = [finding for finding in Finding if finding <= Finding.EXECUTION_OF_UNKNOWN_ORDER]
 
 
@@ -80,9 +90,12 @@ class ImportReport:
             seconds = f"{self.adjustment_max_ns / SECOND_NS:,.0f}"
             notes = [f"the file is not in time order: messages were timestamped up to {seconds} s late", *notes]
         more = [f"and {len(notes) - NOTES_MAX:,} more"] * (len(notes) > NOTES_MAX)
+        passed = int(self._actions.sum() - self._actions[DERIVED].sum())
         return {
             "format": feed.name,
             "messages": feed.messages,
+            "applied": passed - sum(self._counts[finding] for finding in LEFT_OUT),
+            "other_messages": feed.messages - passed - feed.skipped.total(),
             **{name: int(self._actions[list(actions)].sum()) for name, actions in CONTENTS.items()},
             "auction_executions": int(self._actions[Action.CROSS_EXECUTION]) + self._counts[Finding.AUCTION_EXECUTION],
             "executions": sum(self._counts[finding] for finding in EXECUTIONS),

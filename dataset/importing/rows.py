@@ -7,6 +7,8 @@ import numpy as np
 ABSENT = -(2**63)
 """Sentinel for a missing price or quantity."""
 BUY, SELL = 1, 2
+OrderKey = tuple[int, int]
+"""An instrument id and an order id."""
 
 MARKET_ROW = np.dtype(
     [
@@ -20,7 +22,7 @@ MARKET_ROW = np.dtype(
         ("action", "u1"),
         ("side", "u1"),
         ("finding", "u1"),
-        ("reserved", "u1"),
+        ("time_in_force", "u1"),
     ]
 )
 TRADE_ROW = np.dtype(
@@ -63,6 +65,12 @@ class Action(IntEnum):
     HALT = auto()
     RESUME = auto()
     LIST = auto()
+    REJECT = auto()
+    DELETE_REST = auto()
+    EXPIRE = auto()
+
+
+ADDS = Action.ADD, Action.ADD_UNTRADED
 
 
 class Finding(IntEnum):
@@ -86,6 +94,9 @@ class Finding(IntEnum):
     CANCELLED_ON_ENTRY = auto()
     REJECTED = auto()
     AUCTION_EXECUTION = auto()
+    RESTORED_ORDER = auto()
+    UNCONFIRMED_TRADE = auto()
+    ROUNDED_QUANTITY = auto()
     TRADE_NOT_REPRODUCED = auto()
     TRADE_NOT_IN_FILE = auto()
 
@@ -98,6 +109,9 @@ DIFFERENCES = {
     Finding.WHILE_NOT_MATCHING: "executions in a crossed or halted book",
     Finding.CROSSED_BOOK: "orders that crossed the book without a trade",
     Finding.STALE_ORDER: "orders that left the book without a message",
+    Finding.RESTORED_ORDER: "orders that were entered because a change names them",
+    Finding.UNCONFIRMED_TRADE: "orders that traded on entry without an execution in the file",
+    Finding.ROUNDED_QUANTITY: "quantities rounded to the lot size",
     Finding.REUSED_ID: "new orders with the id of a live one",
     Finding.TRADE_NOT_REPRODUCED: "trades of the exchange that we did not make",
     Finding.TRADE_NOT_IN_FILE: "trades of ours that the exchange did not make",

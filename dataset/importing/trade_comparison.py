@@ -9,24 +9,26 @@ from typing import Any
 
 import numpy as np
 
-from seriatim.dataset.importing import csv_orders
+from seriatim.dataset.importing import csv_columns
 from seriatim.dataset.importing.csv_orders import CsvFeed, parse_times
 from seriatim.dataset.importing.csv_reader import CsvTable
 from seriatim.dataset.importing.csv_values import Numbers, order_id
 from seriatim.dataset.importing.rows import MARKET_ROW, TRADE_ROW, Finding
 
 COLUMN_NAMES = {
-    **{field: csv_orders.COLUMN_NAMES[field] for field in ("time", "date", "price", "quantity", "symbol")},
+    **{field: csv_columns.COLUMN_NAMES[field] for field in ("time", "date", "price", "quantity", "symbol")},
     "first": ("buyorderid", "buyerorderid", "buyid", "bidorderid", "makerorderid", "makerid", "maker"),
     "second": ("sellorderid", "sellerorderid", "sellid", "askorderid", "takerorderid", "takerid", "taker"),
 }
+ROUNDING_LOTS_MAX = 3
+"""Tolerance for rounded quantities. An order's last fill has the rounding errors of all its counterparties."""
 
 
 class TradeComparison:
     """Matches trades by price, quantity and both order ids; by time instead of ids if the file has none."""
 
     def __init__(self, path: Path, feed: CsvFeed) -> None:
-        self._table, self._feed = CsvTable(path, COLUMN_NAMES, ("time", "price", "quantity"), {}), feed
+        self._table, self._feed = CsvTable(path, COLUMN_NAMES, ("time", "price", "quantity")), feed
         self._has_ids = {"first", "second"} <= set(self._table.header.columns)
         self._ours = [np.zeros(0, TRADE_ROW)]
 
@@ -40,6 +42,7 @@ class TradeComparison:
         findings, count, volume, reproduced = [], 0, Decimal(0), 0
         numbers = Numbers(self._table.header.separator)
         for block in self._table.blocks():
+            block.check_complete()
             numbers.learn(block["price"] + block["quantity"])
             amounts = (
                 block.parse(field, lambda cell: _required(numbers.parse(cell))) for field in ("price", "quantity")
@@ -52,8 +55,9 @@ class TradeComparison:
                 count, volume = count + 1, volume + quantity
                 terms = self._feed.instruments[instrument - 1]
                 ticks, lots = price / terms.tick_size, quantity / terms.lot_size
-                if candidates := unmatched.get(self._key(instrument, time_ns, orders, ticks, lots)):
-                    candidates.pop()
+                candidates = unmatched.get(self._key(instrument, time_ns, orders, ticks, lots), [])
+                if ours := next((each for each in candidates if abs(each[4] - lots) <= ROUNDING_LOTS_MAX), None):
+                    candidates.remove(ours)
                     reproduced += 1
                 else:
                     ticks, lots = (max(0, min(int(amount), 2**62)) for amount in (ticks, lots))
@@ -72,6 +76,7 @@ class TradeComparison:
         return index
 
     def _key(self, instrument: int, time_ns: int, orders: list[int], *amounts: int | Decimal) -> Hashable:
+        amounts = amounts[:1] if instrument in self._feed.rounded else amounts
         return instrument, frozenset(orders) if self._has_ids else time_ns, amounts
 
     def _instrument(self, symbol: str) -> int:

@@ -7,3 +7,4 @@ pub mod itch;
 mod log_builder;
 mod order_ids;
 pub mod row;
+mod stale_orders;

@@ -78,7 +78,7 @@ def test_a_dbn_modify_keeps_priority_only_if_the_order_shrinks_in_place(tmp_path
         tmp_path, b"".join([OAK, *orders, *changes, mbo("M", "B", 9, 100, 1), mbo("N", "N", 0, None, 0)])
     )
     assert imported.orders(BUY) == [(2, 1, 4), (5, 1, 5), (1, 1, 6), (9, 1, 1), (3, Decimal("0.99"), 1)]
-    assert (imported.orders(SELL), imported.findings) == ([(4, 2, 2)], {})
+    assert (imported.orders(SELL), imported.findings) == ([(4, 2, 2)], {"restored_order": 1})
 
 
 def test_dbn_fills_change_the_book_once(tmp_path: Path):

@@ -22,7 +22,7 @@ FORMS = {
     "UTF-16 with CRLF": PLAIN.replace("\n", "\r\n").encode("utf-16"),
     "a title, comments and blank rows": f"Orders, June\n\n{HEADER}# none yet\n,,,,,\n{ROW}{HEADER}\n",
     "other names and an index": f",Exchange Timestamp,Order-ID,Event,Direction,Price (USD),Size\n0,{ROW}",
-    "no action": PLAIN.replace("action,", "").replace("add,", ""),
+    "no action": PLAIN.replace("id,action,", "order_id,").replace("add,", ""),
     "an id as a float": PLAIN.replace(",7,", ",7.0,"),
     "a date column": "date," + PLAIN.replace("2012-06-21T", "21.06.2012,"),
     **{

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from seriatim.dataset.importing.csv_reader import CsvTable
-from seriatim.dataset.importing.csv_values import Numbers
+from seriatim.dataset.importing.csv_values import FLOAT_DIGITS, Numbers
 from seriatim.engine import Instrument, InstrumentTable
 from seriatim.engine.state.limits import EXPONENT_MAX, INSTRUMENTS_MAX
 from seriatim.errors import ConfigError
@@ -45,10 +45,12 @@ class InstrumentRow(NamedTuple):
 
 def read_instruments(path: Path) -> list[InstrumentRow]:
     """Read a whole file. Raises ConfigError with the line and column of the first invalid cell."""
-    table = CsvTable(path, COLUMN_NAMES, REQUIRED, {})
+    table = CsvTable(path, COLUMN_NAMES, REQUIRED)
     numbers, rows = Numbers(table.header.separator), list[InstrumentRow]()
     for block in table.blocks():
         numbers.learn(block["tick_size"] + block["lot_size"])
+        if table.header.columns["symbol"] == 0:
+            block.parse("symbol", _check_unmarked)
         symbols = block.parse("symbol", _symbol)
         ticks, lots = (block.parse(field, partial(_size, numbers)) for field in ("tick_size", "lot_size"))
         ids = block.parse("id", partial(_id, numbers))
@@ -62,8 +64,13 @@ def read_instruments(path: Path) -> list[InstrumentRow]:
 
 def unused_columns(path: Path) -> list[str]:
     """The names of the columns that `read_instruments` ignores."""
-    header = CsvTable(path, COLUMN_NAMES, REQUIRED, {}).header
-    return [name for index, name in enumerate(header.names) if name.strip() and index not in header.columns.values()]
+    header = CsvTable(path, COLUMN_NAMES, REQUIRED).header
+    return [header.names[index] for index in header.unread]
+
+
+def _check_unmarked(cell: str) -> None:
+    if cell.startswith("#") and not CONVERTED.fullmatch(cell):
+        raise ValueError("may be a symbol or a comment: begin a symbol's cell with ', or put a space after the #")
 
 
 def _symbol(cell: str) -> str:
@@ -84,7 +91,7 @@ def _size(numbers: Numbers, cell: str) -> Decimal:
         raise ValueError("is not a size above 0")
     if size > 10**EXPONENT_MAX or int(size.as_tuple().exponent) < -EXPONENT_MAX:
         raise ValueError(f"has more than {EXPONENT_MAX} digits before or after the decimal mark")
-    return Decimal(f"{size:f}")
+    return Decimal(f"{size.normalize(FLOAT_DIGITS):f}")
 
 
 def _id(numbers: Numbers, cell: str) -> int | None:

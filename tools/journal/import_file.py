@@ -21,6 +21,8 @@ FORMATS = ("lobster", "itch", "dbn", "databento-csv", "csv")
 INSTRUMENTS_SHOWN = 3
 CONTENTS = {
     "messages": "messages",
+    "applied": "messages applied",
+    "other_messages": "messages that are not about orders",
     "adds": "new orders",
     "cancels": "cancels",
     "replaces": "replaces",
@@ -52,7 +54,7 @@ def _size(_context: click.Context, _parameter: click.Parameter, text: str | None
 
 
 def _columns(_context: click.Context, _parameter: click.Parameter, pairs: tuple[str, ...]) -> dict[str, str]:
-    if invalid := [pair for pair in pairs if not pair.partition("=")[2]]:
+    if invalid := [pair for pair in pairs if "=" not in pair]:
         raise click.BadParameter(f"{invalid[0]!r} is not FIELD=NAME, such as time=ts_exchange.")
     return {field: name for field, _, name in (pair.partition("=") for pair in pairs)}
 
@@ -87,14 +89,17 @@ def _columns(_context: click.Context, _parameter: click.Parameter, pairs: tuple[
     help="Tick size, for DBN and CSV. [default: the finest decimal place in FILE]",
 )
 @option(
-    "--lot-size", callback=_size, metavar="SIZE", help="Lot size, for CSV. [default: the finest decimal place in FILE]"
+    "--lot-size",
+    callback=_size,
+    metavar="SIZE",
+    help="Lot size, for CSV. [default: the finest decimal place in FILE that fits]",
 )
 @option(
     "--column",
     multiple=True,
     callback=_columns,
     metavar="FIELD=NAME",
-    help="CSV column of a field: time, date, id, action, side, price, quantity or symbol. Repeatable.",
+    help="CSV column of a field, such as time, id, action, status or price; FIELD= reads none. Repeatable.",
 )
 @option(
     "--trades", type=FILE, help="CSV file of the exchange's trades, to compare with those from the imported orders."

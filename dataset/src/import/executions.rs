@@ -2,15 +2,19 @@
 
 use super::importer::{Crossing, Importer, leaves, opposite, price_of};
 use super::log_builder::{BOOK_SESSION, TAKER_SESSION};
+use super::order_ids::End;
 use super::row::{ABSENT, Finding, MarketRow};
 use engine::LiveOrder;
-use engine::command::{Command, NewOrder, OrdType, ReplaceOrder, Side, TimeInForce, TradingPhase};
+use engine::command::{Command, NewOrder, OrdType, ReplaceOrder, TimeInForce, TradingPhase};
 
 impl Importer {
     pub(super) fn execute(&mut self, row: &MarketRow) {
         let key = self.key(row);
-        if row.quantity > 0 && self.unreported.get(key).is_some_and(|fills| fills.lots >= row.quantity) {
+        // A fill between rounded orders can be a few lots below its report, which must not trade a second time.
+        let lots_min = if self.has_rounding { row.quantity - row.quantity / 2 } else { row.quantity };
+        if row.quantity > 0 && self.unreported.get(key).is_some_and(|fills| fills.lots >= lots_min) {
             self.unreported.confirm(key, row.quantity);
+            self.note_end(row, End::Done);
             return self.report(row, Finding::Reproduced);
         }
         let Some(order) = self.live(key) else {
@@ -20,6 +24,7 @@ impl Importer {
         if self.trade(row, &order) == 0 {
             self.reduce_or_cancel(&order, row.quantity);
         }
+        self.note_end(row, End::Done);
     }
 
     pub(super) fn fill(&mut self, row: &MarketRow) {
@@ -58,12 +63,12 @@ impl Importer {
     fn trade(&mut self, row: &MarketRow, order: &LiveOrder) -> i64 {
         let (instrument, side, price) = (row.instrument, order.side, price_of(order));
         let is_at_order_price = row.price == ABSENT || row.price == price;
+        if is_at_order_price && row.quantity > 0 && !self.halted.contains(&instrument) {
+            self.make_way(row, order);
+        }
         if self.log.engine().phase(instrument) != Some(TradingPhase::Continuous) {
             self.report(row, Finding::WhileNotMatching);
             return 0;
-        }
-        if self.crossing == Crossing::RemoveStale && is_at_order_price {
-            self.remove_stale(row, side, if side == Side::Buy { price + 1 } else { price - 1 });
         }
         if row.quantity < 1 || self.best(instrument, side) != Some(price) {
             self.report(row, if row.quantity < 1 { Finding::OutOfRange } else { Finding::BetterPriceOpen });

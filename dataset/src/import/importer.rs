@@ -1,7 +1,7 @@
 //! Turns market data messages into commands. The importer keeps no book of its own; it reads the engine's.
 
 use super::log_builder::{BOOK_SESSION, LogBuilder};
-use super::order_ids::{Aliases, OrderKey, Unreported, UnreportedFills};
+use super::order_ids::{Aliases, End, OrderKey, RecentOrders, Unreported, UnreportedFills};
 use super::row::{ABSENT, Action, Finding, MarketRow, TradeRow};
 use engine::LiveOrder;
 use engine::command::{
@@ -12,7 +12,7 @@ use engine::index::Secret;
 use engine::limits::{PRICE_MAX_TICKS, QUANTITY_MAX_LOTS};
 use sequencer::replica::Replica;
 use sequencer::replica::snapshot::ClusterId;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// The meaning of an order that crosses the book, which depends on the kind of feed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,6 +27,8 @@ pub enum Crossing {
 
 /// Maximum messages with one timestamp that are reordered together. Only a snapshot of a book has more.
 const EVENT_ROWS_MAX: usize = 1 << 16;
+/// Messages that are read ahead under [`Crossing::Match`], to see what became of a crossing order.
+const LOOKAHEAD_ROWS: usize = 1 << 12;
 
 /// The output since it was last taken.
 #[derive(Default)]
@@ -49,13 +51,20 @@ pub struct Importer {
     pub(super) crossing: Crossing,
     /// Instruments that are declared but not yet defined. Each is defined at its first message.
     declared: BTreeMap<u32, Instrument>,
-    halted: BTreeSet<u32>,
-    aliases: Aliases,
+    pub(super) halted: BTreeSet<u32>,
+    pub(super) aliases: Aliases,
+    /// The orders that were cancelled as stale, by their id in the file.
+    pub(super) stale: RecentOrders<MarketRow>,
+    /// The orders that have ended under [`Crossing::Match`], by their id in the file.
+    ended: RecentOrders<End>,
     pub(super) unreported: UnreportedFills,
     /// By instrument: the last [`Action::Trade`], whose fills may still arrive, and the finding to report if none does.
     pub(super) open_trades: BTreeMap<u32, (MarketRow, Option<Finding>)>,
-    /// The latest messages, which have one timestamp and have not been imported yet.
-    event: Vec<MarketRow>,
+    /// The messages that have not been imported yet. Under [`Crossing::Suspend`], they have one timestamp.
+    pub(super) pending: VecDeque<MarketRow>,
+    has_executions: bool,
+    has_rejects: bool,
+    pub(super) has_rounding: bool,
     pub(super) last_taker: u64,
     output: Output,
 }
@@ -71,7 +80,12 @@ impl Importer {
             aliases: Aliases::default(),
             unreported: UnreportedFills::default(),
             open_trades: BTreeMap::new(),
-            event: Vec::new(),
+            stale: RecentOrders::default(),
+            ended: RecentOrders::default(),
+            pending: VecDeque::new(),
+            has_executions: false,
+            has_rejects: false,
+            has_rounding: false,
             last_taker: 0,
             output: Output::default(),
         }
@@ -84,19 +98,36 @@ impl Importer {
 
     /// Imports the next message, possibly together with later ones.
     pub fn apply(&mut self, row: &MarketRow) {
-        if self.crossing != Crossing::Suspend {
-            return self.import(row);
+        match self.crossing {
+            Crossing::RemoveStale => return self.import(row),
+            Crossing::Match => {
+                self.has_executions |= row.action == Action::Execute as u8;
+                self.has_rounding |= row.finding == Finding::RoundedQuantity as u8;
+                self.has_rejects |= row.action == Action::Reject as u8;
+                self.import_pending(LOOKAHEAD_ROWS);
+            }
+            Crossing::Suspend => {
+                let is_later = self.pending.front().is_some_and(|first| first.time_ns != row.time_ns);
+                if is_later || self.pending.len() == EVENT_ROWS_MAX {
+                    self.import_event();
+                }
+            }
         }
-        if self.event.len() == EVENT_ROWS_MAX || self.event.first().is_some_and(|first| first.time_ns != row.time_ns) {
-            self.import_event();
+        self.pending.push_back(*row);
+    }
+
+    /// Imports all but the last `kept` pending messages.
+    fn import_pending(&mut self, kept: usize) {
+        while self.pending.len() > kept {
+            let row = self.pending.pop_front().expect("a message is pending");
+            self.import(&row);
         }
-        self.event.push(*row);
     }
 
     /// Imports the messages of one timestamp, beginning with the cancels of orders that nothing else has affected. CME
     /// reports a self-match prevention cancel late: after the fills or the new order that followed it in the book.
     fn import_event(&mut self) {
-        let mut rows = std::mem::take(&mut self.event);
+        let mut rows = std::mem::take(&mut self.pending);
         if rows.iter().skip(1).any(|row| row.action == Action::Reduce as u8) {
             let mut affected = BTreeSet::new();
             rows.retain(|row| {
@@ -109,8 +140,8 @@ impl Importer {
                 !goes_first
             });
         }
-        rows.drain(..).for_each(|row| self.import(&row));
-        self.event = rows;
+        self.pending = rows;
+        self.import_pending(0);
     }
 
     fn import(&mut self, row: &MarketRow) {
@@ -125,10 +156,15 @@ impl Importer {
         if let Some(terms) = self.declared.remove(&row.instrument) {
             self.log.define(&terms);
         }
+        if self.restore(row, action) {
+            return;
+        }
         match action {
             Action::Add | Action::AddUntraded => self.add(row, side_of(row)),
             Action::Reduce | Action::CrossExecution => self.reduce(row),
-            Action::Delete => self.delete(row),
+            Action::Delete | Action::Reject => self.delete(row),
+            Action::DeleteRest => self.live(self.key(row)).iter().for_each(|order| self.cancel(order.cl_ord_id)),
+            Action::Expire => self.live(self.key(row)).iter().for_each(|order| self.cancel_stale(row, order)),
             Action::Modify => self.modify(row),
             Action::Replace => self.replace(row),
             Action::Execute => self.execute(row),
@@ -159,7 +195,10 @@ impl Importer {
 
     /// Ends the log.
     pub fn finish(&mut self) {
-        self.import_event();
+        if self.crossing == Crossing::Suspend {
+            self.import_event();
+        }
+        self.import_pending(0);
         while let Some(&instrument) = self.open_trades.keys().next() {
             self.close_trade(instrument);
         }
@@ -193,6 +232,8 @@ impl Importer {
             self.cancel(key.1);
         }
         self.aliases.remove((row.instrument, row.order));
+        self.stale.remove((row.instrument, row.order));
+        self.ended.remove((row.instrument, row.order));
         let (engine, unreported) = (self.log.engine(), &self.unreported);
         let is_live = |cl_ord_id| engine.order(BOOK_SESSION, cl_ord_id).is_some();
         let mut cl_ord_id = row.order;
@@ -203,26 +244,44 @@ impl Importer {
         cl_ord_id
     }
 
-    fn add(&mut self, row: &MarketRow, side: Side) {
+    pub(super) fn add(&mut self, row: &MarketRow, side: Side) {
         let is_market = row.price == ABSENT && self.crossing == Crossing::Match;
         if side == Side::NullVal || !is_in_range(if is_market { 1 } else { row.price }, row.quantity) {
             return self.report(row, Finding::OutOfRange);
         }
         let cl_ord_id = self.claim_id(row);
-        if row.action == Action::AddUntraded as u8 && (is_market || self.crosses(row.instrument, side, row.price)) {
-            // This entry keeps the delete that follows from being reported as an unknown order.
-            self.unreported.add((row.instrument, cl_ord_id), 0, row.price);
+        let may_trade =
+            self.crossing == Crossing::Match && (is_market || self.crosses(row.instrument, side, row.price));
+        if may_trade && (row.action == Action::AddUntraded as u8 || self.is_rejected_later(row)) {
+            self.note_end(row, End::Done);
             return self.report(row, Finding::CancelledOnEntry);
         }
-        let (price, ord_type, time_in_force) = if is_market {
-            (None, OrdType::Market, TimeInForce::ImmediateOrCancel)
-        } else {
-            self.prepare_book(row, side);
-            (Some(row.price), OrdType::Limit, TimeInForce::GoodTillCancel)
+        let time_in_force = match TimeInForce::from(row.time_in_force) {
+            immediate @ (TimeInForce::ImmediateOrCancel | TimeInForce::FillOrKill) => immediate,
+            _ if is_market => TimeInForce::ImmediateOrCancel,
+            _ => TimeInForce::GoodTillCancel,
         };
+        if time_in_force == TimeInForce::GoodTillCancel {
+            self.prepare_book(row, side);
+        } else {
+            self.note_end(row, End::Done);
+        }
+        let (price, ord_type) = if is_market { (None, OrdType::Market) } else { (Some(row.price), OrdType::Limit) };
         let (quantity, instrument) = (row.quantity, row.instrument);
         let order = NewOrder { cl_ord_id, price, quantity, instrument, account: 0, side, ord_type, time_in_force };
         self.enter(row, &Command::New(order));
+    }
+
+    fn is_rejected_later(&self, row: &MarketRow) -> bool {
+        self.has_rejects
+            && self.next_message((row.instrument, row.order)).is_some_and(|next| next.action == Action::Reject as u8)
+    }
+
+    /// Remembers the end of the message's order, unless it is live, so that a late change does not enter it again.
+    pub(super) fn note_end(&mut self, row: &MarketRow, end: End) {
+        if self.crossing == Crossing::Match && self.live(self.key(row)).is_none() {
+            self.ended.set((row.instrument, row.order), end);
+        }
     }
 
     /// Prepares the book for an order at the message's price.
@@ -231,6 +290,7 @@ impl Importer {
             // Exchanges collect orders during a halt, but the engine rejects them in its `Halt` phase.
             Some(TradingPhase::Halt) => self.log.set_phase(row.instrument, TradingPhase::PreOpen),
             Some(TradingPhase::Continuous) if self.crosses(row.instrument, side, row.price) => match self.crossing {
+                Crossing::Match if self.has_executions => self.check_cross(row, side),
                 Crossing::Match => {}
                 Crossing::Suspend => {
                     self.report(row, Finding::CrossedBook);
@@ -267,13 +327,14 @@ impl Importer {
 
     fn reduce(&mut self, row: &MarketRow) {
         let key = self.key(row);
-        let was_filled = self.unreported.get(key).is_some();
+        let was_filled = self.crossing != Crossing::Match && self.unreported.get(key).is_some();
         let confirmed = if self.crossing == Crossing::Match { 0 } else { self.unreported.confirm(key, row.quantity) };
         match self.live(key) {
             Some(order) => self.reduce_or_cancel(&order, row.quantity.max(0) - confirmed),
-            None if was_filled => {}
+            None if was_filled || self.ended.get((row.instrument, row.order)) == Some(End::Done) => {}
             None => self.report(row, Finding::UnknownOrder),
         }
+        self.note_end(row, End::Deleted);
     }
 
     /// Reduces an order by `quantity`, or cancels it if nothing would remain.
@@ -286,18 +347,19 @@ impl Importer {
         }
     }
 
-    fn cancel(&mut self, orig_cl_ord_id: u64) {
+    pub(super) fn cancel(&mut self, orig_cl_ord_id: u64) {
         self.log.order_command(BOOK_SESSION, &Command::Cancel(CancelOrder { orig_cl_ord_id }));
     }
 
     fn delete(&mut self, row: &MarketRow) {
         let key = self.key(row);
-        let was_filled = self.unreported.remove(key).is_some();
+        let was_filled = self.unreported.remove(key).is_some() && row.quantity <= 0;
         match self.live(key) {
             Some(_) => self.cancel(key.1),
-            None if was_filled => {}
+            None if was_filled || self.ended.get((row.instrument, row.order)) == Some(End::Done) => {}
             None => self.report(row, Finding::UnknownOrder),
         }
+        self.note_end(row, End::Deleted);
     }
 
     fn modify(&mut self, row: &MarketRow) {
@@ -313,7 +375,14 @@ impl Importer {
         }
         let Some(order) = order else {
             let is_complete = row.price != ABSENT && row.quantity > 0 && side_of(row) != Side::NullVal;
-            return if is_complete { self.add(row, side_of(row)) } else { self.report(row, Finding::UnknownOrder) };
+            if !is_complete || self.ended.get((row.instrument, row.order)).is_some() {
+                return self.report(row, Finding::UnknownOrder);
+            }
+            let is_refilled_iceberg = fills.is_some() && self.crossing == Crossing::Suspend;
+            if !is_refilled_iceberg {
+                self.report(row, Finding::RestoredOrder);
+            }
+            return self.add(row, side_of(row));
         };
         let or_else = |value, unchanged| if value == ABSENT { unchanged } else { value };
         let row =
@@ -321,6 +390,10 @@ impl Importer {
         if row.quantity > 0 && side_of(row) == opposite(order.side) {
             self.cancel(order.cl_ord_id);
             self.add(row, side_of(row));
+        } else if row.quantity.saturating_add(order.filled) > QUANTITY_MAX_LOTS {
+            // The limit applies to a replaced order's quantity together with its fills.
+            self.cancel(order.cl_ord_id);
+            self.add(row, order.side);
         } else if row.quantity == 0 || keeps_priority(&order, row) {
             self.reduce_or_cancel(&order, open - row.quantity.max(0));
         } else {
@@ -359,24 +432,11 @@ impl Importer {
             }
         }
         self.unreported.clear(instrument);
-    }
-
-    /// Cancels the orders of one side at `price` or better.
-    pub(super) fn remove_stale(&mut self, row: &MarketRow, side: Side, price: i64) {
-        while let Some(best) = self.best(row.instrument, side).filter(|&best| !is_better(side, price, best)) {
-            for order in self.queue(row.instrument, side, best) {
-                let quantity = self.live((row.instrument, order)).as_ref().map_or(0, leaves);
-                self.report(
-                    &MarketRow { order, price: best, quantity, side: side.into(), ..*row },
-                    Finding::StaleOrder,
-                );
-                self.cancel(order);
-            }
-        }
+        self.stale.clear(instrument);
     }
 
     /// Returns to continuous trading once the instrument is neither halted nor crossed.
-    fn resume_if_possible(&mut self, instrument: u32) {
+    pub(super) fn resume_if_possible(&mut self, instrument: u32) {
         let is_suspended = self.log.engine().phase(instrument).is_some_and(|phase| phase != TradingPhase::Continuous);
         if is_suspended
             && !self.halted.contains(&instrument)
@@ -386,7 +446,7 @@ impl Importer {
         }
     }
 
-    fn crosses(&self, instrument: u32, side: Side, price: i64) -> bool {
+    pub(super) fn crosses(&self, instrument: u32, side: Side, price: i64) -> bool {
         self.best(instrument, opposite(side)).is_some_and(|best| !is_better(side, best, price))
     }
 
@@ -409,7 +469,7 @@ pub(super) fn opposite(side: Side) -> Side {
 }
 
 /// Returns true if an order of this side has priority at `price` over one at `other`.
-fn is_better(side: Side, price: i64, other: i64) -> bool {
+pub(super) fn is_better(side: Side, price: i64, other: i64) -> bool {
     if side == Side::Buy { price > other } else { price < other }
 }
 

@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 /// An instrument id and an order id.
 pub type OrderKey = (u32, u64);
 
-/// Capacity of each generation of [`UnreportedFills`]. A feed reports a fill within this many fills of other orders;
+/// Capacity of each generation of [`RecentOrders`]. A feed reports a fill within this many fills of other orders;
 /// a file of plain orders never reports fills.
 const UNREPORTED_ORDERS_MAX: usize = 1 << 16;
 
@@ -74,35 +74,52 @@ impl Unreported {
     }
 }
 
-/// The [`Unreported`] fills of the most recently filled orders, by client order id.
-#[derive(Default)]
-pub struct UnreportedFills {
-    newer: BTreeMap<OrderKey, Unreported>,
-    older: BTreeMap<OrderKey, Unreported>,
+/// A value for each of the orders that were stored most recently.
+pub struct RecentOrders<V> {
+    newer: BTreeMap<OrderKey, V>,
+    older: BTreeMap<OrderKey, V>,
 }
 
-impl UnreportedFills {
-    pub fn get(&self, key: OrderKey) -> Option<Unreported> {
+impl<V> Default for RecentOrders<V> {
+    fn default() -> Self {
+        Self { newer: BTreeMap::new(), older: BTreeMap::new() }
+    }
+}
+
+impl<V: Copy> RecentOrders<V> {
+    pub fn get(&self, key: OrderKey) -> Option<V> {
         self.newer.get(&key).or_else(|| self.older.get(&key)).copied()
     }
 
-    pub fn remove(&mut self, key: OrderKey) -> Option<Unreported> {
-        self.newer.remove(&key).or_else(|| self.older.remove(&key))
+    pub fn remove(&mut self, key: OrderKey) -> Option<V> {
+        self.newer.remove(&key).or(self.older.remove(&key))
     }
 
+    pub fn set(&mut self, key: OrderKey, value: V) {
+        if self.newer.len() == UNREPORTED_ORDERS_MAX {
+            self.older = std::mem::take(&mut self.newer);
+        }
+        self.newer.insert(key, value);
+    }
+
+    /// Forgets the orders of an instrument.
+    pub fn clear(&mut self, instrument: u32) {
+        for orders in [&mut self.newer, &mut self.older] {
+            let keys = Vec::from_iter(orders.range((instrument, 0)..=(instrument, u64::MAX)).map(|(key, _)| *key));
+            keys.iter().for_each(|key| _ = orders.remove(key));
+        }
+    }
+}
+
+/// The [`Unreported`] fills of the most recently filled orders, by client order id.
+pub type UnreportedFills = RecentOrders<Unreported>;
+
+impl UnreportedFills {
     /// Adds a fill.
     pub fn add(&mut self, key: OrderKey, lots: i64, price: i64) {
         let before = self.remove(key).unwrap_or(Unreported { lots: 0, lowest_price: price, highest_price: price });
         let (lowest_price, highest_price) = (before.lowest_price.min(price), before.highest_price.max(price));
         self.set(key, Unreported { lots: before.lots + lots, lowest_price, highest_price });
-    }
-
-    /// Stores an order's fills. The caller must have removed its previous entry.
-    pub fn set(&mut self, key: OrderKey, fills: Unreported) {
-        if self.newer.len() == UNREPORTED_ORDERS_MAX {
-            self.older = std::mem::take(&mut self.newer);
-        }
-        self.newer.insert(key, fills);
     }
 
     /// Marks up to `quantity` filled lots of an order as reported by the file, and returns how many.
@@ -115,14 +132,15 @@ impl UnreportedFills {
         }
         confirmed
     }
+}
 
-    /// Forgets the orders of an instrument.
-    pub fn clear(&mut self, instrument: u32) {
-        for fills in [&mut self.newer, &mut self.older] {
-            let keys = Vec::from_iter(fills.range((instrument, 0)..=(instrument, u64::MAX)).map(|(key, _)| *key));
-            keys.iter().for_each(|key| _ = fills.remove(key));
-        }
-    }
+/// The cause of an order's end.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum End {
+    /// The file has removed the order.
+    Deleted,
+    /// The order could not rest, or its executions left nothing. The file may still remove it.
+    Done,
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@ pub const ABSENT: i64 = i64::MIN;
 pub enum Action {
     /// A new order; without a price, a market order.
     Add = 1,
-    /// A new order that the exchange cancelled at once, without a fill.
+    /// A new order that takes no liquidity: it is post-only, or the exchange cancelled it at once without a fill.
     AddUntraded,
     /// Reduces an order by the quantity.
     Reduce,
@@ -42,10 +42,16 @@ pub enum Action {
     Resume,
     /// Lists the instrument.
     List,
+    /// The exchange rejected an order that the file has shown as new.
+    Reject,
+    /// Removes the rest of an order after the execution that the same message reports.
+    DeleteRest,
+    /// An order's time in force has ended, without a message.
+    Expire,
 }
 
 impl Action {
-    const ALL: [Self; 17] = {
+    const ALL: [Self; 20] = {
         use Action::*;
         [
             Add,
@@ -65,12 +71,21 @@ impl Action {
             Halt,
             Resume,
             List,
+            Reject,
+            DeleteRest,
+            Expire,
         ]
     };
 
     /// Returns the action with this code.
     pub fn of(code: u8) -> Option<Self> {
         Self::ALL.get(usize::from(code).checked_sub(1)?).copied()
+    }
+
+    /// Returns true for a message about an order that the exchange has.
+    pub fn changes_order(self) -> bool {
+        use Action::*;
+        matches!(self, Reduce | Delete | Modify | Replace | Execute | Fill | CrossExecution | Reject)
     }
 }
 
@@ -96,10 +111,10 @@ pub struct MarketRow {
     pub action: u8,
     /// 1 buy, 2 sell, 0 unknown.
     pub side: u8,
-    /// A [`Finding`], in the rows that the importer returns.
+    /// A [`Finding`], in the rows that the importer returns. A reader sets [`Finding::RoundedQuantity`].
     pub finding: u8,
-    /// Padding.
-    pub reserved: u8,
+    /// TimeInForce (59) of a new order: 3 is immediate or cancel, 4 is fill or kill, and any other order rests.
+    pub time_in_force: u8,
 }
 
 /// The outcome of importing an execution, or a message that needed special handling. `dataset/importing/rows.py`
@@ -126,6 +141,9 @@ pub enum Finding {
     CancelledOnEntry,
     Rejected,
     AuctionExecution,
+    RestoredOrder,
+    UnconfirmedTrade,
+    RoundedQuantity,
 }
 
 /// A trade that the engine made when two of the file's orders crossed.

@@ -30,6 +30,7 @@ def plan(folder: Path, text: str, encoding: str = "utf-8") -> list[Instrument]:
             "utf-8-sig",
         ),
         ('Name;Lot size;Tick size;Symbol\nSociété;1.000;0,005;NA\n;1;1E-08;="0700"\n', "cp1252"),
+        ("no,symbol,tick,lot\n#1,NA,0.005,1000\n# 2,FIR,1,1\n#3,0700,1e-8,1\n", "utf-8"),
         ("symbol\ttick\tlot\r\n NA \t0.0050\t1000.00\r\n0700\t1e-8\t1\r\n", "utf-16"),
     ],
 )
@@ -48,6 +49,9 @@ def test_an_old_file_undoes_no_amendment_or_delisting(tmp_path: Path):
     [
         ("symbol,tick\nASH,1", "no column for the lot_size"),
         ("symbol;tick;lot\nASH;1;1.000", "line 2.*ambiguous separator"),
+        (HEADER + "ASH,1,1\n#FIR,1,1\n", "line 3.*symbol or a comment"),
+        (HEADER + "ASH,1,100,5\nFIR,1,10", "line 3.*'id' is missing"),
+        (HEADER + 'ASH,1,1,"5', "line 2.*quotation mark"),
         (HEADER, "no instrument"),
         (HEADER + "ASH,0,1", "line 2, column 'tick size'.*above 0"),
         (HEADER + "A SH,1,1", "without spaces"),

@@ -1,0 +1,128 @@
+"""Derives events from rows that state an order's status and totals, as execution reports do."""
+
+from collections import Counter
+from dataclasses import dataclass
+from decimal import Decimal
+from typing import NamedTuple
+
+from seriatim.dataset.importing.csv_words import Meaning
+from seriatim.dataset.importing.rows import ADDS, Action, OrderKey
+
+Event = tuple[int, Decimal | None]
+"""An `Action` and its quantity."""
+NAME_THE_FILL = (
+    "name the column of this fill's quantity with --column last_quantity=NAME, that of all fills so far with "
+    "--column filled=NAME, or that of the open quantity with --column remaining=NAME"
+)
+UNCERTAIN_FILL = f"may not be the quantity that was filled: {NAME_THE_FILL}"
+
+
+class Quantities(NamedTuple):
+    """The quantities in a row."""
+
+    quantity: Decimal | None
+    last_quantity: Decimal | None
+    filled: Decimal | None
+    remaining: Decimal | None
+
+
+@dataclass(slots=True)
+class _Order:
+    price: int
+    open: Decimal
+    filled: Decimal
+    states_total: bool = False
+    """True if a fill's row has shown that the quantity column includes the fills."""
+
+
+class OrderStates:
+    """The orders that a file has entered and not ended. Rows without an event are counted in `skipped`."""
+
+    def __init__(self, skipped: Counter[str]) -> None:
+        self._orders: dict[OrderKey, _Order] = {}
+        self._skipped = skipped
+
+    def events(self, key: OrderKey, meaning: Meaning, price: int, row: Quantities) -> list[Event]:
+        """The events of the next row. Raises ValueError if the quantity of a fill is uncertain."""
+        action, order = meaning.action, self._orders.get(key)
+        if action == Action.CLEAR:
+            self._orders = {other: each for other, each in self._orders.items() if other[0] != key[0]}
+            return [(action, None)]
+        if action in ADDS and (order is None or not meaning.is_state):
+            return self._add(key, meaning, price, row)
+        if action == Action.REJECT and (order is None or order.filled or row.quantity not in (None, order.open)):
+            self._skipped["rejected_by_exchange"] += 1
+            return []
+        if order is None:
+            quantity = row.last_quantity if action == Action.EXECUTE else row.remaining
+            if action == Action.MODIFY and (size := quantity or row.quantity):
+                self._orders[key] = _Order(price, size, row.filled or Decimal(0))
+            return [(action, row.quantity if quantity is None else quantity)]
+        if not (events := _change(order, meaning, price, row)):
+            self._skipped["no_change"] += 1
+        if order.open <= 0:
+            del self._orders[key]
+        return events
+
+    def _add(self, key: OrderKey, meaning: Meaning, price: int, row: Quantities) -> list[Event]:
+        filled = row.filled or Decimal(0)
+        if filled and not meaning.is_state:
+            raise ValueError("is filled in a new order, at an unknown time: add --column filled= to enter all of it")
+        quantity = (row.remaining or Decimal(0)) if row.quantity is None else row.quantity - filled
+        self._orders[key] = _Order(price, quantity, filled)
+        return [(meaning.action, quantity)]
+
+
+def _change(order: _Order, meaning: Meaning, price: int, row: Quantities) -> list[Event]:
+    """Apply a row to its order, and return its events."""
+    action, events = meaning.action, list[Event]()
+    if fill := _fill(order, meaning, row):
+        order.states_total = row.quantity == order.open + order.filled
+        order.open, order.filled = order.open - fill, order.filled + fill
+        events.append((Action.EXECUTE, fill))
+    if action == Action.REDUCE and row.quantity and row.quantity < order.open and not fill:
+        order.open -= row.quantity
+        return [(action, row.quantity)]
+    if action in (Action.REDUCE, Action.DELETE, Action.REJECT) or "delete" in meaning.terms:
+        rest, order.open = order.open, Decimal(0)
+        if fill:
+            return [*events, (Action.DELETE_REST, None)]
+        return [(Action.REJECT if action == Action.REJECT else Action.DELETE, rest if row.quantity else row.remaining)]
+    if fill:
+        return events
+    quantity = row.remaining
+    if quantity is None and row.quantity is not None:
+        quantity = row.quantity - order.filled * order.states_total
+    quantity = order.open if quantity is None else max(quantity, Decimal(0))
+    if (price, quantity) == (order.price, order.open):
+        return []
+    order.price, order.open = price, quantity
+    return [(Action.MODIFY, quantity)]
+
+
+def _fill(order: _Order, meaning: Meaning, row: Quantities) -> Decimal | None:
+    """The quantity that an order has traded since its previous row."""
+    since = None if row.filled is None else row.filled - order.filled
+    if meaning.action != Action.EXECUTE:
+        return since if since and since > 0 else None
+    if row.last_quantity and not (meaning.is_state and since == 0):
+        return row.last_quantity
+    if since is not None:
+        if since < 0 or (since < order.open and "filled" in meaning.terms) or not (since or meaning.is_state):
+            raise ValueError(f"is not the total of the order's fills: {NAME_THE_FILL}")
+        return since
+    return _fill_without_totals(order, meaning, row)
+
+
+def _fill_without_totals(order: _Order, meaning: Meaning, row: Quantities) -> Decimal | None:
+    if row.last_quantity == 0 and "filled" not in meaning.terms:
+        return None
+    if row.remaining is not None:
+        before = row.quantity - order.filled if order.states_total and row.quantity else order.open  # it may be amended
+        return max(before - row.remaining, Decimal(0))
+    if "filled" in meaning.terms:
+        return min(row.quantity or order.open, order.open)
+    is_partial = "partially_filled" in meaning.terms
+    if not row.quantity or (is_partial and ("execute" not in meaning.terms or row.quantity >= order.open)):
+        raise ValueError(UNCERTAIN_FILL)
+    return row.quantity
