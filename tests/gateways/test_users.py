@@ -309,6 +309,7 @@ def test_removed_users_are_always_refused_and_unlisted_users_only_if_configured(
         assert "disabled: removed from the list" in exchange.admin("show")
         exchange.restart_node("--listed-users-only")
         assert web.order("buy", 1, "1.00", who="bob").body["error"] == "user_not_listed"
+        assert web.request("GET", "/orders", who="bob").body["error"] == "user_not_listed"
         assert web.order("buy", 1, "1.00", who="slow").status == 201
 
 

@@ -128,6 +128,7 @@ def test_unknown_symbols_do_not_stall_a_connection(http: Deployment, web: HttpCl
         try:
             for request in [*[unknown] * 300, PLACE]:
                 client.send(json.dumps(request))
+            wait_for(lambda: live_prices(web))
             assert [json.loads(client.recv(TIMEOUT_S))["status"] for _ in range(301)] == [404] * 300 + [201]
             assert web.request("POST", "/orders", unknown["order"]).status == 404
             for method, path in [("DELETE", "/orders"), ("GET", "/orders"), ("GET", "/history/orders")]:

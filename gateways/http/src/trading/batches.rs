@@ -2,8 +2,8 @@
 
 use crate::json::{Object, list};
 use crate::trading::account::{AccountQuery, write_query};
-use crate::trading::client_order_id::client_order_id;
-use crate::trading::commands::{NotSent, cl_ord_id_of};
+use crate::trading::client_order_id::{cl_ord_id_of, client_order_id};
+use crate::trading::commands::NotSent;
 use crate::trading::listings::Listings;
 use crate::trading::orders::{CommandResult, OrderTracker};
 use crate::trading::problem::Problem;

@@ -1,7 +1,7 @@
 //! The commands that the gateway sends to the venue.
 
 use crate::trading::body::{ChangeBody, OrderBody};
-use crate::trading::client_order_id::append_client_order_id;
+use crate::trading::client_order_id::{CL_ORD_ID_RANGE, append_client_order_id};
 use crate::trading::listings::Listings;
 use crate::trading::orders::{KEYED, OrderTracker};
 use crate::trading::problem::Problem;
@@ -17,8 +17,6 @@ use std::ops::Range;
 /// Byte range of the schema version in a message header. Up to logic version 6 the checksum of a keyed command covers
 /// these bytes, so orders always carry [`SCHEMA_VERSION_OF_KEYS`]; their messages have not changed since.
 const VERSION_RANGE: Range<usize> = 6..8;
-/// Byte range of `cl_ord_id`, the first field of both order messages.
-const CL_ORD_ID_RANGE: Range<usize> = 8..16;
 
 /// A new order that is ready to be encoded.
 #[derive(Debug, PartialEq, Eq)]
@@ -67,11 +65,6 @@ impl NewOrderCommand {
         command[CL_ORD_ID_RANGE].copy_from_slice(&cl_ord_id.to_le_bytes());
         command
     }
-}
-
-/// Returns the `cl_ord_id` of an encoded new order.
-pub(super) fn cl_ord_id_of(command: &[u8]) -> u64 {
-    command.get(CL_ORD_ID_RANGE).and_then(|bytes| bytes.try_into().ok()).map_or(0, u64::from_le_bytes)
 }
 
 /// Converts a keyed order to the encoding of gateways that predate client order ids: no trailer, and a `cl_ord_id`

@@ -2,8 +2,7 @@
 
 mod checkpoint;
 
-use crate::trading::client_order_id::client_order_id;
-use crate::trading::commands::cl_ord_id_of;
+use crate::trading::client_order_id::{cl_ord_id_of, client_order_id};
 use crate::trading::timeline::{Cursor, ResumePoint, Timeline};
 use engine::order_state::{Order, State, trade_id};
 use engine::rows::EventRow;
