@@ -36,11 +36,11 @@ class InstrumentTable:
 
     @classmethod
     def from_listings(cls, terms: np.ndarray) -> Self:
-        """Build a table from a `LISTING` array."""
+        """Build a table from a `LINKED_LISTING` array, or from a `LISTING` array in its original order."""
         return cls(map(instrument_of, terms), retirements(terms))
 
     def with_listings(self, terms: np.ndarray) -> Self:
-        """Return a table updated with the definitions and retirements in a `LISTING` array."""
+        """Return a table updated with the definitions and retirements in an array that `from_listings` takes."""
         if not len(terms):
             return self
         known = (*self, *(self[each] for each in self.retired), *map(instrument_of, terms))
