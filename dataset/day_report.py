@@ -11,11 +11,11 @@ import pyarrow as pa
 import pyarrow.compute
 
 from seriatim.dataset._valid_trades import valid_trades
+from seriatim.dataset.identity import instruments_at
 from seriatim.dataset.source import JournalRange
 from seriatim.dataset.state import JournalState
 from seriatim.dataset.tables import Table
 from seriatim.dataset.times import SECOND_NS, parse_zone
-from seriatim.engine import InstrumentTable
 from seriatim.engine.settings import Settings
 from seriatim.errors import InvalidMoment, PositionGone
 
@@ -128,8 +128,7 @@ def _rows(source: JournalRange, day: date, zone: tzinfo, decimals: int) -> Itera
     """The rows of all instruments, under the ids and symbols that they had at the end of the day."""
     start, end = (datetime.combine(day + timedelta(days), time(), zone).astimezone(UTC) for days in (0, 1))
     last_seq = source.between(end).first_seq - 1
-    with source.replica_at(last_seq) as replica:
-        table = InstrumentTable.from_listings(replica.linked_listings())
+    table = instruments_at(source, last_seq)
     bars: dict[int, _Bar] = {}
     for trades in valid_trades(source.between(start), last_seq, decimals):
         for instrument, bar in _bars(trades):

@@ -4,9 +4,9 @@ from seriatim.dataset.source import JournalRange
 from seriatim.engine import InstrumentTable
 
 
-def instruments_at_end(source: JournalRange) -> InstrumentTable:
-    """The instruments after the last command of a range."""
-    with source.replica_at(source.last_seq) as replica:
+def instruments_at(source: JournalRange, seq: int) -> InstrumentTable:
+    """The instruments after the command `seq`."""
+    with source.replica_at(seq) as replica:
         return InstrumentTable.from_listings(replica.linked_listings())
 
 

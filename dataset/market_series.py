@@ -12,7 +12,7 @@ from numpy.typing import NDArray
 
 from seriatim._core.book_history import DepthSampler
 from seriatim.dataset._valid_trades import valid_trades
-from seriatim.dataset.identity import current_ids, holders_of, instruments_at_end
+from seriatim.dataset.identity import current_ids, holders_of, instruments_at
 from seriatim.dataset.times import SECOND_NS
 from seriatim.engine import Instrument, Side
 from seriatim.engine.instrument_table import InstrumentTable
@@ -68,7 +68,7 @@ def market_series(journal: "Journal", symbol: str | None = None) -> MarketSeries
     """The series of an instrument, by default the one whose quote changed most often, from its first change to its
     last, across amendments. Raises ConfigError if no quote changed, and InstrumentLookupError for an unknown symbol.
     """
-    instruments = instruments_at_end(journal.source)
+    instruments = instruments_at(journal.source, journal.last_seq)
     current = current_ids(instruments)
     activity = _activity(journal, current)
     if not activity and symbol is None:

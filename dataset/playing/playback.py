@@ -12,6 +12,7 @@ import numpy as np
 from seriatim._common.log import Log
 from seriatim._core.importing import Player
 from seriatim.client import Client, administer
+from seriatim.dataset.identity import instruments_at
 from seriatim.dataset.playing.targets import find_targets
 from seriatim.dataset.source import JournalRange
 from seriatim.dataset.times import SECOND_NS
@@ -47,8 +48,7 @@ class Playback:
         on_progress: Callable[[float], None] = lambda _: None,
     ) -> None:
         self._source, self._client, self._speed, self._on_progress = source, client, speed, on_progress
-        with source.replica_at(source.last_seq) as replica:
-            table = _playable(source, InstrumentTable.from_listings(replica.linked_listings()), symbols)
+        table = _playable(source, instruments_at(source, source.last_seq), symbols)
         self._instruments = [table[symbol] for symbol in dict.fromkeys(symbols)] or list(table)
         if not self._instruments:
             raise ConfigError(f"{source.folder} has no instrument, so there is nothing to play")
@@ -230,8 +230,7 @@ def _playable(source: JournalRange, table: InstrumentTable, symbols: Sequence[st
     """The instruments that are listed at any time in the range. Raises ConfigError if a selected one changes its id."""
     if not table.retired:
         return table
-    with source.replica_at(source.first_seq - 1) as replica:
-        earlier = InstrumentTable.from_listings(replica.linked_listings()).retired
+    earlier = instruments_at(source, source.first_seq - 1).retired
     retired = [table[each] for each in table.retired if each not in earlier]
     ids_per_symbol = Counter(terms.symbol for terms in (*table, *retired))
     for terms in retired:
