@@ -28,13 +28,6 @@ KEY_LIFE_S = 86_400.0
 ResultCallback = Callable[[CommandResult | HttpError], None]
 
 
-def future_result(start: Callable[[ResultCallback], None]) -> asyncio.Future[CommandResult | HttpError]:
-    """Return a future for the result that `start` passes to its callback."""
-    future: asyncio.Future[CommandResult | HttpError] = asyncio.get_running_loop().create_future()
-    start(lambda result: None if future.done() else future.set_result(result))  # done if it was cancelled
-    return future
-
-
 class PendingCommand:
     """A command, a batch, or the number of an earlier command to query, with the callback for its result."""
 
@@ -128,7 +121,14 @@ class TradingSession:
         self, message: Any, key: str | None = None, key_life_s: float = KEY_LIFE_S
     ) -> asyncio.Future[CommandResult | HttpError]:
         """Send a command, and return a future for its result or HttpError."""
-        return future_result(lambda on_result: self.submit_with_callback(message, key, on_result, key_life_s))
+        future: asyncio.Future[CommandResult | HttpError] = asyncio.get_running_loop().create_future()
+
+        def on_result(result: CommandResult | HttpError) -> None:
+            if not future.done():  # it may be cancelled
+                future.set_result(result)
+
+        self.submit_with_callback(message, key, on_result, key_life_s)
+        return future
 
     def submit_with_callback(
         self, message: Any, key: str | None, on_result: ResultCallback, key_life_s: float = KEY_LIFE_S
