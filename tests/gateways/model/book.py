@@ -1,11 +1,20 @@
 """The model of the venue: limit orders, matched by price and then by time (docs/concepts/matching.md)."""
 
-from collections.abc import Callable
+import math
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field, replace
 from decimal import Decimal
+from fractions import Fraction
+from typing import NamedTuple
 
-TICK_SIZES = {"OAK": Decimal("0.01"), "ELM": Decimal("0.005")}
-"""The tick size of each symbol. They differ, to expose a price that is scaled for the wrong instrument."""
+from tests.gateways.model.listings import Listing
+
+ROUNDING_MAX = Fraction(1, 10**6)
+
+
+def is_rounded(text: str, exact: Fraction) -> bool:
+    """Return True if a gateway's average price, cost or profit differs from the exact one only by rounding."""
+    return abs(Fraction(text) - exact) <= ROUNDING_MAX
 
 
 @dataclass(frozen=True)
@@ -28,20 +37,33 @@ class Terms:
         """Return True if the terms differ in a field that a replace cannot change."""
         return replace(self, price=other.price, quantity=other.quantity) != other
 
+    def size_error(self, listing: Listing) -> str | None:
+        """Return the reject reason if the price or the quantity does not fit the instrument."""
+        if self.price % listing.tick:
+            return "invalid_price"
+        return "invalid_quantity" if self.quantity < 1 or self.quantity % listing.lot else None
+
 
 @dataclass(eq=False)
 class Order:
     """An order. `order_id` is 0 until its owner has read the acknowledgement."""
 
     terms: Terms
-    on_fill: Callable[["Order", Decimal, int], None]
+    listing: Listing
+    on_execution: Callable[["Execution"], None]
     cl_ord_id: str = ""
     order_id: int = 0
     status: str = "open"
     filled: int = 0
+    filled_value: Decimal = Decimal(0)
     echo: dict[int, str] = field(default_factory=dict)
     """The FIX fields that the order's execution reports must echo."""
-    on_auction_end: Callable[["Order"], None] | None = None
+    on_venue_cancel: Callable[[str, "Order"], None] = lambda _cause, _order: None
+
+    @property
+    def average_price(self) -> Fraction:
+        """The average price of the fills; 0 without any."""
+        return Fraction(self.filled_value) / (self.filled or 1)
 
     @property
     def is_live(self) -> bool:
@@ -54,15 +76,66 @@ class Order:
         return self.terms.quantity - self.filled if self.is_live else 0
 
 
+@dataclass(eq=False)
+class Trade:
+    """A trade between two orders."""
+
+    id: int
+    price: Decimal
+    quantity: int
+    orders: tuple[Order, Order]
+    is_busted: bool = False
+
+
+class Execution(NamedTuple):
+    """One side of a trade, or of its bust."""
+
+    order: Order
+    trade: Trade
+    is_bust: bool
+
+
 class Book:
     """The live orders of all traders and instruments, in time priority."""
 
-    def __init__(self) -> None:
+    def __init__(self, listings: Iterable[Listing]) -> None:
         self._orders: list[Order] = []
         self.auction = ""
         """The time in force of the running auction, `opg` or `cls`; empty in continuous trading."""
-        self.last_trade_id = 0
-        self._last_prices: dict[str, Decimal] = {}
+        self.trades: list[Trade] = []
+        self.listed: dict[str, Listing] = {}
+        self.latest: dict[int, Listing] = {}
+        """The latest terms of each instrument, even a delisted one, by identity."""
+        self.listings: dict[int, Listing] = {}
+        """The terms of each id, even a retired one."""
+        self._last_prices: dict[int, Decimal] = {}
+        for listing in listings:
+            self.define(listing)
+
+    def define(self, listing: Listing) -> None:
+        """List a new instrument, or the successor of a retired id."""
+        self.listed[listing.symbol] = self.latest[listing.identity] = self.listings[listing.id] = listing
+        if last := self._last_prices.get(listing.identity):
+            self._last_prices[listing.identity] = math.floor(last / listing.tick + Decimal("0.5")) * listing.tick
+
+    def retire(self, listing: Listing) -> None:
+        """End the trading under an id, and cancel its orders."""
+        for order in self.queue(listing.symbol, "buy") + self.queue(listing.symbol, "sell"):
+            self.remove(order)
+            order.on_venue_cancel("instrument retired", order)
+        del self.listed[listing.symbol]
+
+    def bust(self, trade: Trade) -> None:
+        """Void a trade. Its quantity does not return to the book, so a filled order becomes a cancelled one."""
+        trade.is_busted = True
+        for order in trade.orders:
+            order.filled -= trade.quantity
+            order.filled_value -= trade.quantity * trade.price
+            if order.is_live:
+                order.terms = replace(order.terms, quantity=order.terms.quantity - trade.quantity)
+            else:
+                order.status = "cancelled"
+            order.on_execution(Execution(order, trade, is_bust=True))
 
     def queue(self, instrument: str, side: str) -> list[Order]:
         """Return one side of a book in priority order."""
@@ -71,12 +144,10 @@ class Book:
 
     def refusal(self, terms: Terms, filled: int = 0) -> str | None:
         """Return the reject reason for a new order or a replace with these terms, or None if they are valid."""
-        if terms.instrument not in TICK_SIZES:
+        if terms.instrument not in self.listed:
             return "unknown_instrument"
-        if terms.price % TICK_SIZES[terms.instrument]:
-            return "invalid_price"
-        if terms.quantity < 1:
-            return "invalid_quantity"
+        if error := terms.size_error(self.listed[terms.instrument]):
+            return error
         if terms.quantity <= filled:
             return "quantity_not_above_filled"
         if terms.time_in_force not in ("gtc", "day", self.auction or "ioc"):
@@ -103,17 +174,17 @@ class Book:
 
     def end_auction(self) -> None:
         """Uncross each book, and cancel what remains of the orders for this auction."""
-        for instrument in TICK_SIZES:
+        symbols = sorted(self.listed, key=lambda symbol: self.listed[symbol].id)
+        for instrument in symbols:
             price = self._auction_price(instrument)
             while price and all(sides := self._executable(instrument, price)):
                 buy, sell = (orders[0] for orders in sides)
                 self._trade(buy, sell, price, min(buy.leaves, sell.leaves))
-        for instrument in TICK_SIZES:
+        for instrument in symbols:
             for order in sorted(self._orders, key=lambda order: order.order_id):
                 if (order.terms.instrument, order.terms.time_in_force) == (instrument, self.auction):
-                    assert order.on_auction_end
                     self.remove(order)
-                    order.on_auction_end(order)
+                    order.on_venue_cancel("auction ended", order)
         self.auction = ""
 
     def _executable(self, instrument: str, price: Decimal) -> list[list[Order]]:
@@ -130,18 +201,19 @@ class Book:
             return None
         if surplus[tied[-1]] > 0 or surplus[tied[0]] < 0:
             return tied[-1] if surplus[tied[-1]] > 0 else tied[0]
-        tick = TICK_SIZES[instrument]
-        reference = self._last_prices.get(instrument, (tied[0] + tied[-1]) // (2 * tick) * tick)
+        identity, tick = self.listed[instrument].identity, self.listed[instrument].tick
+        reference = self._last_prices.get(identity, (tied[0] + tied[-1]) // (2 * tick) * tick)
         return min(tied, key=lambda price: (abs(price - reference), -price))
 
     def _trade(self, taker: Order, maker: Order, price: Decimal, quantity: int) -> None:
-        self.last_trade_id += 1
-        self._last_prices[taker.terms.instrument] = price
+        self.trades.append(trade := Trade(len(self.trades) + 1, price, quantity, (taker, maker)))
+        self._last_prices[taker.listing.identity] = price
         for order in taker, maker:
             order.filled += quantity
+            order.filled_value += quantity * price
             if not order.leaves:
                 self.remove(order, "filled")
-            order.on_fill(order, price, quantity)
+            order.on_execution(Execution(order, trade, is_bust=False))
 
     def remove(self, order: Order, status: str = "cancelled") -> None:
         """Close a live order."""

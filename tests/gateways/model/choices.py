@@ -1,15 +1,17 @@
 """The random choices of a run, and the features that can be disabled to narrow down a failure."""
 
+import math
 import random
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 from decimal import Decimal
 
-from tests.gateways.model.book import TICK_SIZES, Order, Terms
+from tests.gateways.model.book import Book, Order, Terms
+from tests.gateways.model.listings import NEVER_LISTED, SYMBOLS, Listing
 
 FEATURES = {
     "fix": "FIX sessions in 4.2, 4.4 and 5.0 SP2",
-    "http": "two HTTP keys",
+    "http": "two HTTP traders: a user and a tenant",
     "pipelining": "several requests in one write",
     "refusals": "orders and replaces with an invalid symbol, price or quantity",
     "other-terms": "FIX requests that name another side, symbol, time in force, account or post-only",
@@ -18,7 +20,7 @@ FEATURES = {
     "order-ids": "FIX requests that name an OrderID",
     "echo": "FIX short sales, and orders with SecurityID, Parties, a capacity or SecondaryClOrdID",
     "auctions": "auctions with at-the-opening and at-the-close orders, and TradingSessionStatus",
-    "poss-resend": "FIX orders with PossResend",
+    "poss-resend": "FIX orders, replaces and mass cancels with PossResend",
     "resets": "FIX logons that reset the sequence numbers",
     "new-days": "the daily reset of all FIX sessions, with `[hours]`",
     "absences": "FIX sessions that stay logged out while others trade",
@@ -32,6 +34,20 @@ FEATURES = {
     "races": "PATCH and DELETE of one order on several connections at once",
     "restarts": "restarts and crashes of the gateways and the node, with requests in flight",
     "duplicate-symbols": "a second instrument for a symbol, in an old journal and as a new command",
+    "more-instruments": "four instruments instead of two, with different lot sizes",
+    "amendments": "new tick and lot sizes",
+    "renames": "new symbols for listed instruments",
+    "delistings": "instruments that are delisted, and new ones in their place",
+    "reused-symbols": "renamed and new instruments that take the former symbol of another",
+    "unknown-symbols": "series of HTTP requests for a symbol that is not listed",
+    "busts": "busts of recent and old trades",
+    "statistics": "each instrument's public volume and prices, after busts and changes of instruments",
+    "retries": "repeats of HTTP requests with an Idempotency-Key, also after their instrument has changed",
+    "order-filters": "HTTP cancels by client_order_id, and filters on live orders",
+    "hub-firms": "two firms that share a FIX session and its ClOrdIDs",
+    "mass-cancels": "FIX mass cancels",
+    "reloads": "API keys and FIX clients that are revoked or given a user, and keys that are renamed",
+    "second-gateway": "a second HTTP gateway, at which traders read and to which they move",
 }
 MID_PRICE = Decimal(100)
 """Random prices are within a few ticks of this one, so that about every third order trades."""
@@ -42,9 +58,9 @@ RECENT = 12
 class Choices(random.Random):
     """A seeded source of valid and invalid terms."""
 
-    def __init__(self, seed: int, without: Collection[str] = ()) -> None:
+    def __init__(self, seed: int, book: Book, without: Collection[str] = ()) -> None:
         super().__init__(seed)
-        self._without = without
+        self._book, self._without = book, without
 
     def has(self, feature: str) -> bool:
         """Return True if the feature is enabled."""
@@ -66,15 +82,19 @@ class Choices(random.Random):
 
     def new_terms(self) -> Terms:
         """The valid terms of a new order."""
-        instrument, side = self.choice(list(TICK_SIZES)), self.choice(("buy", "sell"))
+        listing, side = self.choice(list(self._book.listed.values())), self.choice(("buy", "sell"))
         time_in_force = self.choice(("gtc", "gtc", "gtc", "day", "ioc"))
         post_only = time_in_force != "ioc" and self.random() < 0.15
-        price, quantity, account = self._price(instrument, side), self.randint(1, 20), self.randint(1, 3)
-        return Terms(instrument, side, price, quantity, time_in_force, account, post_only)
+        price, quantity, account = self._price(listing, side), self._quantity(listing), self.randint(1, 3)
+        return Terms(listing.symbol, side, price, quantity, time_in_force, account, post_only)
 
-    def amended(self, terms: Terms) -> Terms:
+    def unknown_symbol(self) -> str:
+        """A symbol that is not listed, though it may have been."""
+        return self.choice([symbol for symbol in (*SYMBOLS, NEVER_LISTED) if symbol not in self._book.listed])
+
+    def amended(self, terms: Terms, listing: Listing) -> Terms:
         """The same terms with another price, quantity or both."""
-        price, quantity = self._price(terms.instrument, terms.side), self.randint(1, 20)
+        price, quantity = self._price(listing, terms.side), self._quantity(listing)
         changes = self.choice(({"price": price}, {"quantity": quantity}, {"price": price, "quantity": quantity}))
         return replace(terms, **changes)
 
@@ -86,13 +106,17 @@ class Choices(random.Random):
         """Return the terms with a new value in one field that a replace cannot change."""
         changes = (
             {"side": "sell" if terms.side == "buy" else "buy"},
-            {"instrument": "ELM" if terms.instrument == "OAK" else "OAK"},
+            {"instrument": self.choice([symbol for symbol in SYMBOLS if symbol != terms.instrument])},
             {"time_in_force": "day" if terms.time_in_force == "gtc" else "gtc"},
             {"account": terms.account + 1},
             {"post_only": True},
         )
         return replace(terms, **self.choice(changes))
 
-    def _price(self, instrument: str, side: str) -> Decimal:
+    def _quantity(self, listing: Listing) -> int:
+        step = math.ceil(listing.lot)
+        return self.randrange(step, 21, step)
+
+    def _price(self, listing: Listing, side: str) -> Decimal:
         ticks = self.randint(-2, 5)
-        return MID_PRICE + TICK_SIZES.get(instrument, TICK_SIZES["OAK"]) * (-ticks if side == "buy" else ticks)
+        return MID_PRICE + listing.tick * (-ticks if side == "buy" else ticks)

@@ -9,11 +9,13 @@ from seriatim.gateways.fix.message import Message
 from tests.gateways.deployment import log_on
 from tests.gateways.model.choices import Choices
 from tests.gateways.model.fix_client import ENVELOPE, ModelFixClient, PipeliningClient
+from tests.gateways.model.fix_firm import MIFID_ROLE
 from tests.gateways.model.history import History, Mismatch
 from tests.waiting import TIMEOUT_S
 
-COMMON_TAGS = 1, 6, 11, 14, 17, 31, 32, 37, 38, 41, 44, 54, 55, 60, 151
+COMMON_TAGS = 1, 6, 11, 14, 17, 31, 32, 37, 38, 41, 44, 54, 55, 60, 128, 151
 """The fields that are the same in every FIX version."""
+NO_PARTIES = dict.fromkeys((447, 448, 452, 453), "")
 
 
 class DropCopy:
@@ -47,7 +49,9 @@ class DropCopy:
             copies = [self._copies.pop(exec_id) for exec_id in list(self._copies) if exec_id in trader.reports]
             for report, copy in zip(trader.reports.values(), copies, strict=True):
                 tags = {tag for tag, _ in report.fields} - ENVELOPE if report[8] == copy[8] else COMMON_TAGS
-                if any(report.get(tag) != copy.get(tag) for tag in tags) or (copy[115], copy[797]) != ("DESK", "Y"):
+                wanted = {tag: report.get(tag) for tag in tags} | {115: trader.sender, 797: "Y"}
+                wanted |= NO_PARTIES if report.get(452) == MIFID_ROLE else {}
+                if any(copy.get(tag) != value for tag, value in wanted.items()):
                     raise Mismatch(f"expected a copy of {report}\nand received {copy}")
                 self._history.checked["FIX drop copy"] += 1
         if self._copies:

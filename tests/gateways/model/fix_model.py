@@ -9,28 +9,30 @@ from collections import deque
 from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from decimal import Decimal
-from functools import partial
+from fractions import Fraction
 
 from seriatim.gateways.fix.message import Message
-from tests.gateways.model.book import Book, Order, Terms
+from tests.gateways.model.book import Book, Execution, Order, Terms, is_rounded
 
-NEW, CANCEL, REPLACE, STATUS = "D", "F", "G", "H"
+NEW, CANCEL, REPLACE, STATUS, MASS_CANCEL = "D", "F", "G", "H", "q"
 SIDES = {"buy": "1", "sell": "2"}
 TIMES_IN_FORCE = {"day": "0", "gtc": "1", "opg": "2", "ioc": "3", "cls": "7"}
 ACCOUNTS = {1: "1", 2: "002", 3: "FUND 3", 4: "fund 3"}
 NO_ECHO = dict.fromkeys((22, 47, 48, 109, 447, 448, 452, 453, 526, 528), "")
 TRADE_ID_TAGS = {"FIX.4.4": 527, "FIX.5.0SP2": 880}
 EXEC_TYPES = {"new": "0", "cancelled": "4", "replaced": "5", "rejected": "8", "fill": "F", "status": "I"}
-EXEC_TYPES["auction ended"] = EXEC_TYPES["cancelled"]
+EXEC_TYPES |= {"bust": "H"} | dict.fromkeys(("auction ended", "instrument retired"), EXEC_TYPES["cancelled"])
 
-Value = str | set[str] | Decimal | int | Order
-"""The value that a field must have: a text, one of several, a number, or the OrderID of an order."""
+Value = str | set[str] | Decimal | Fraction | int | Order
+"""The value that a field must have: a text, one of several, a number, a rounded one, or the OrderID of an order."""
 Pattern = dict[int, Value]
 
 
 @dataclass(frozen=True)
 class Request:
-    """A client's message. A status request names its order in `orig_cl_ord_id`, like a cancel."""
+    """A client's message. A status request names its order in `orig_cl_ord_id`, like a cancel. A mass cancel
+    selects the symbol and the side of its `terms`.
+    """
 
     kind: str
     terms: Terms
@@ -39,7 +41,7 @@ class Request:
     order_id: int = 0
     poss_resend: bool = False
     copy_of: Order | None = None
-    """The order that this same message created earlier. None if a PossResend order merely reuses an id."""
+    """The order that this same message created or changed earlier. None if a PossResend order merely reuses an id."""
     time: datetime = field(default_factory=lambda: datetime.now(UTC))
     """TransactTime (60)."""
     echo: dict[int, str] = field(default_factory=dict)
@@ -83,6 +85,8 @@ def field_matches(message: Message, tag: int, wanted: Value) -> bool:
             return value in wanted
         case str():
             return value == wanted
+        case Fraction():
+            return is_rounded(value, wanted)
     return value != "" and Decimal(value) == wanted
 
 
@@ -97,11 +101,13 @@ def any_live(orders: list[Order | None]) -> bool:
 
 
 class FixModel:
-    """The model of a session. `send` executes a request on the model's book and appends the responses to `expected`."""
+    """The model of a session, or of one `firm` behind a hub. `send` executes a request on the model's book and appends
+    the responses to `expected`, which the firms of a session share.
+    """
 
-    def __init__(self, version: str, book: Book) -> None:
+    def __init__(self, version: str, firm: str, book: Book, expected: deque[Expected]) -> None:
         self.orders: list[Order] = []
-        self.expected: deque[Expected] = deque()
+        self.firm, self._expected = firm, expected
         self._is_42, self._book = version == "FIX.4.2", book
         self._trade_id_tag = TRADE_ID_TAGS.get(version)
         self._live: list[Order] = []
@@ -162,6 +168,10 @@ class FixModel:
         self._sent.add(fingerprint(request.cl_ord_id, request.terms))
         if request.kind == NEW:
             self._new(request)
+        elif request.kind == MASS_CANCEL:
+            self._mass_cancel(request)
+        elif request.copy_of:
+            self._status("resent change", [request.copy_of])
         elif request.kind == STATUS:
             self._status(
                 "status", self.candidate_orders("" if request.order_id else request.orig_cl_ord_id, request.order_id)
@@ -178,16 +188,16 @@ class FixModel:
             self._status("resent order", [existing] if existing else self._orders_by_id[cl_ord_id].copy())
         elif existing:  # F.1.a: the reject has the status of the live order
             pattern: Pattern = {35: "8", 150: "8", 11: cl_ord_id, 37: existing, 39: self._ord_status(existing)}
-            self.expected.append(Expected("duplicate order", [pattern], [existing]))
+            self._expect("duplicate order", [pattern], [existing])
         elif refusal:
             self._orders_by_id.setdefault(cl_ord_id, []).append(None)
             if refusal in ("would_trade", "wrong_phase") and not any_live(self._orders_by_id[cl_ord_id]):
                 self._received.add(cl_ord_id)
             pattern = {35: "8", 150: "8", 39: "8", 11: cl_ord_id, 1: ACCOUNTS[request.terms.account], **request.echo}
-            self.expected.append(Expected("refused order", [pattern], [None]))
+            self._expect("refused order", [pattern], [None])
         else:
-            order = Order(request.terms, self._on_fill, cl_ord_id, echo=request.echo)
-            order.on_auction_end = partial(self._report, "auction ended")
+            order = Order(request.terms, self._book.listed[request.terms.instrument], self._on_execution, cl_ord_id)
+            order.echo, order.on_venue_cancel = request.echo, self._report
             self.orders.append(order)
             self._live.append(order)
             self._orders_by_id.setdefault(cl_ord_id, []).append(order)
@@ -209,7 +219,7 @@ class FixModel:
                 {37: candidate, 39: self._ord_status(candidate)} if candidate else {37: "NONE", 39: "8"}
                 for candidate in candidates
             ]
-            self.expected.append(Expected("cancel reject", [reject | state for state in states], candidates))
+            self._expect("cancel reject", [reject | state for state in states], candidates)
             if not self.live_order(request.cl_ord_id):
                 referents += candidates  # a pipelined request names the order by this id
         elif request.kind == CANCEL:
@@ -224,6 +234,15 @@ class FixModel:
             self._book.match(order)
             referents.append(order)
 
+    def _mass_cancel(self, request: Request) -> None:
+        selected = [] if request.poss_resend else self._book.queue(request.terms.instrument, request.terms.side)
+        for order in self._live:
+            if order in selected:
+                self._book.remove(order)
+                self._report("cancelled", order)
+        outcome = "resent mass cancel" if request.poss_resend else "mass cancel"
+        self._expect(outcome, [{35: "r", 11: request.cl_ord_id, 531: "1"}], [])
+
     def _is_valid(self, request: Request, order: Order) -> bool:
         terms = request.terms
         if not order.is_live or request.orig_cl_ord_id not in ("", order.cl_ord_id):
@@ -236,21 +255,28 @@ class FixModel:
     def _status(self, outcome: str, candidates: list[Order | None]) -> None:
         kind: Pattern = {35: "8", 20: "3"} if self._is_42 else {35: "8", 150: "I"}
         states = [self._state(order) if order else {37: "NONE", 39: "8"} for order in candidates]
-        self.expected.append(Expected(outcome, [kind | state for state in states], candidates))
+        self._expect(outcome, [kind | state for state in states], candidates)
 
-    def _on_fill(self, order: Order, price: Decimal, quantity: int) -> None:
-        tag = self._trade_id_tag
-        by_version: Pattern = {tag: self._book.last_trade_id} if tag else {150: self._ord_status(order)}
-        self._report("fill", order, {31: price, 32: quantity, **by_version})
+    def _on_execution(self, execution: Execution) -> None:
+        (order, trade, is_bust), tag = execution, self._trade_id_tag
+        if is_bust:
+            by_version: Pattern = {tag: trade.id} if tag else {150: {"1", "2"}, 20: "1"}
+            self._report("bust", order, {32: 0, **by_version})
+        else:
+            by_version = {tag: trade.id} if tag else {150: self._ord_status(order)}
+            self._report("fill", order, {31: trade.price, 32: trade.quantity, **by_version})
+
+    def _expect(self, outcome: str, patterns: list[Pattern], orders: list[Order | None]) -> None:
+        self._expected.append(Expected(outcome, [pattern | {128: self.firm} for pattern in patterns], orders))
 
     def _report(self, outcome: str, order: Order, fields: Pattern | None = None) -> None:
         pattern = {35: "8", 150: EXEC_TYPES[outcome], 11: order.cl_ord_id, **self._state(order), **(fields or {})}
-        self.expected.append(Expected(outcome, [pattern], [order]))
+        self._expect(outcome, [pattern], [order])
 
     def _state(self, order: Order) -> Pattern:
         terms = order.terms
         fixed = {55: terms.instrument, 54: SIDES[terms.side], **self.fixed_terms(terms), **NO_ECHO, **order.echo}
-        amounts = {44: terms.price, 38: terms.quantity, 14: order.filled, 151: order.leaves}
+        amounts = {44: terms.price, 38: terms.quantity, 14: order.filled, 151: order.leaves, 6: order.average_price}
         return {37: order, 39: self._ord_status(order), **fixed, **amounts}
 
     def _ord_status(self, order: Order) -> str | set[str]:

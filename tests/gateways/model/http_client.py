@@ -1,114 +1,135 @@
 """A client of the HTTP gateway that sends random requests and checks every response against its model."""
 
 import json
-import socket
 import time
-from collections.abc import Callable, Iterator, Sequence
-from contextlib import ExitStack, suppress
-from dataclasses import asdict, replace
+from collections.abc import Callable, Sequence
+from contextlib import ExitStack
+from dataclasses import replace
 from decimal import Decimal
-from http.client import parse_headers
 from typing import Any
-from urllib.parse import urlencode
 
 from websockets.exceptions import ConnectionClosed
+from websockets.sync.client import ClientConnection
 
-from tests.gateways.http_venue import KEYS
-from tests.gateways.market_venue import open_socket
-from tests.gateways.model.book import TICK_SIZES, Book, Order
+from tests.gateways.model.book import Book, Order
 from tests.gateways.model.choices import MID_PRICE, RECENT, Choices
-from tests.gateways.model.history import RETRY_S, History, Mismatch, Stalled
-from tests.gateways.model.http_model import HttpModel, Request, contains, serial_order, view
+from tests.gateways.model.history import History, Mismatch, Stalled
+from tests.gateways.model.http_account import AccountChecker
+from tests.gateways.model.http_endpoint import (
+    NOT_EXECUTED,
+    UNKNOWN,
+    Endpoint,
+    Response,
+    http_response,
+    parts,
+    responses_of,
+    socket_request,
+)
+from tests.gateways.model.http_model import HttpModel, Request, serial_order
 from tests.waiting import TIMEOUT_S
 
-Response = tuple[int, Any]
 QUOTES = 60
 """The number of orders that `start_over` places."""
-NOT_EXECUTED, UNKNOWN = 503, 504
+UNKNOWN_QUOTES = 80
+"""The length of a series for an unknown symbol. If each request stalls for a second, it exceeds the shared timeout."""
+LONG_GRACE_S = 3_600
 SUMMARY_FIELDS = "id", "status", "instrument", "side", "price", "quantity", "filled", "error", "orders"
 
 
 class ModelHttpClient:
     """A trader with one API key."""
 
-    def __init__(self, name: str, port: int, book: Book, choices: Choices, history: History) -> None:
-        self._name, self._port, self._choices, self._history = name, port, choices, history
+    def __init__(self, name: str, endpoint: Endpoint, book: Book, choices: Choices, history: History) -> None:
+        self.name, self.endpoint, self._choices, self._history = name, endpoint, choices, history
         self._book, self._model = book, HttpModel(book)
         self._key_count = 0
-        self._executions_read = self._last_execution = 0
+        self._account = AccountChecker(name, self._model, book, choices, history)
 
     def trade(self) -> None:
         """Send a chain of requests on one connection, mostly about one order."""
         self._run(self._chain())
 
-    def trade_on_socket(self) -> None:
-        """Send a chain over the WebSocket, as a list and then one by one, without waiting for responses."""
+    def trade_on_socket(self, reader: Endpoint | None = None) -> None:
+        """Send a chain over the WebSocket. While that is open, `reader` reads the account, which must not affect it."""
         self._catch_up()
-        chain = [request for request in self._chain() if request.method != "GET"]
+        cancels = self._choices.uses("cancel-on-disconnect", 0.5 if reader else 0.15)
+        with self.endpoint.websocket("/trade", 0 if cancels else None) as client:
+            if cancels and self._choices.random() < 0.5:
+                with self.endpoint.websocket("/stream", LONG_GRACE_S):  # its period must end with it
+                    self._history.add_context(f"{self.name} briefly has a second WebSocket", self._model.orders)
+            if reader:
+                self._history.add_context(f"{self.name}'s account is read at {reader}", self._model.orders)
+                self.check_account(reader)
+                self._history.checked["HTTP read at another gateway"] += 1
+            chain = [each for each in self._chain() if each.terms or not (each.method == "GET" or each.key)]
+            if cancels:  # a resting order shows when the cancel has happened
+                chain.append(self._resting_order())
+            self._run_on_socket(client, chain, self._choices.randint(0, len(chain)))
+        if cancels:
+            self._history.add_context(f"{self.name} disconnects, which cancels its orders", self._model.orders)
+            self._history.checked["HTTP cancel on disconnect"] += self._model.send(Request("DELETE")).body["orders"]
+            self._account.check_live_orders(self.endpoint)
+
+    def rest_order(self) -> None:
+        """Place an order that does not trade."""
+        self._check(request := self._resting_order(), self.endpoint.retry(request))
+
+    def quote_unknown_symbol(self) -> None:
+        """Keep quoting a symbol that is not listed, like a bot that has missed a delisting."""
+        terms = replace(self._choices.new_terms(), instrument=self._choices.unknown_symbol())
+        pair = [Request("POST", terms=terms), Request("DELETE", filters={"instrument": terms.instrument})]
+        if self._choices.uses("websocket", 0.7):
+            self._catch_up()
+            with self.endpoint.websocket("/trade") as client:
+                self._run_on_socket(client, pair * (UNKNOWN_QUOTES // 2), 0)
+        else:
+            self._run(pair)
+
+    def enlarge(self, order: Order) -> None:
+        """Raise an order's quantity under an Idempotency-Key, if it is this trader's."""
+        if order in self._model.orders:
+            self._run([Request("PATCH", order, key=self._new_key(), changes={"quantity": order.terms.quantity + 2})])
+
+    def cancel_all(self, symbol: str) -> None:
+        """Cancel the orders in one instrument, under an Idempotency-Key."""
+        self._run([Request("DELETE", key=self._new_key(), filters={"instrument": symbol})])
+
+    def repeat_requests(self, symbol: str) -> None:
+        """Repeat the last requests for this symbol that had an Idempotency-Key."""
+        requests = [first for first, _ in self._model.keyed.values() if first.symbol == symbol]
+        self._run(requests[-RECENT:])
+
+    def check_account(self, reader: Endpoint | None = None) -> None:
+        """Check the executions, the live orders, the positions and the history."""
+        self._catch_up()
+        self._account.check_live_orders(endpoint := reader or self.endpoint)
+        if self._choices.has("history"):
+            self._account.check_positions(endpoint)
+            self._account.check_history(endpoint)
+
+    def move_to(self, port: int) -> None:
+        """Send all further requests to this gateway."""
+        if port != self.endpoint.port:
+            self.endpoint = replace(self.endpoint, port=port)
+            self._history.add_context(f"{self.name} moves to the gateway on port {port}", self._model.orders)
+            self._history.checked["HTTP change of gateway"] += 1
+
+    def _run_on_socket(self, client: ClientConnection, chain: Sequence[Request], split: int) -> None:
+        """Send the first `split` requests as a list and the others one by one, without waiting for responses."""
         requests = [socket_request(index, request) for index, request in enumerate(chain)]
-        split, cancels = self._choices.randint(0, len(chain)), self._choices.uses("cancel-on-disconnect", 0.15)
-        messages = list(filter(None, [requests[:split], *requests[split:]]))
+        messages, deadline = list(filter(None, [requests[:split], *requests[split:]])), time.monotonic() + TIMEOUT_S
         try:
-            with open_socket(self._port, "/trade" + "?cancel_on_disconnect=0" * cancels, self._name) as client:
-                client.recv(TIMEOUT_S)
-                for message in messages:
-                    client.send(json.dumps(message, default=str))
-                responses = [json.loads(client.recv(TIMEOUT_S)) for _ in messages]
-        except ConnectionClosed as error:
-            raise Stalled(f"{self._name}'s WebSocket was closed: {error}") from error
+            for message in messages:
+                client.send(json.dumps(message, default=str))
+            responses = [json.loads(client.recv(deadline - time.monotonic())) for _ in messages]
+        except (ConnectionClosed, TimeoutError) as error:
+            raise Mismatch(f"{self.name}'s WebSocket failed: {error}\nafter {messages[-3:]}") from error
         responses = [*responses[0], *responses[1:]] if split else responses
         if [response["id"] for response in responses] != list(range(len(chain))):
-            raise Mismatch(f"{self._name} sent {messages}\nand received {responses}")
+            raise Mismatch(f"{self.name} sent {messages}\nand received {responses}")
         for request, response in zip(chain, responses, strict=True):
-            self._check(request, (response["status"], response.get("order") or response.get("problem") or response))
+            self._check(request, http_response(request, response))
         self._history.checked["HTTP WebSocket request"] += len(chain)
-        if cancels:
-            self._await_cancel_on_disconnect()
-
-    def _await_cancel_on_disconnect(self) -> None:
-        self._history.add_context(f"{self._name} disconnects, which cancels its orders", self._model.orders)
-        self._history.checked["HTTP cancel on disconnect"] += self._model.send(Request("DELETE")).body["orders"]
-        deadline = time.monotonic() + TIMEOUT_S
-        while self._retry("/orders")[1] and time.monotonic() < deadline:
-            time.sleep(RETRY_S)
-        self._run([Request("GET")])
-
-    def check_history(self) -> None:
-        """Check the closed orders and the executions under random filters, and the positions."""
-        self._catch_up()
-        model, choices = self._model, self._choices
-        options = {"instrument": list(TICK_SIZES), "side": ["buy", "sell"], "client_order_id": "ABC"}
-        filters = {name: choices.choice(values) for name, values in options.items() if choices.random() < 0.3}
-        status = choices.choice(({}, {"status": "filled"}, {"status": "cancelled"}))
-        closed = [
-            view(order) for order in model.orders if not order.is_live and contains(view(order), filters | status)
-        ]
-        fills = [
-            {"order_id": order.order_id, "price": price, "quantity": str(lots)}
-            for order, price, lots in sorted(model.executions, key=lambda fill: fill[0].order_id)
-            if contains(view(order), filters)
-        ]
-        for kind, query, expected in (("orders", filters | status, closed), ("executions", filters, fills)):
-            actual = self._search(kind, query | {"limit": len(expected) // choices.randint(1, 3) % 1_000 + 1})
-            times = [entry.get("end_time", entry["time"]) for entry in actual]
-            actual.sort(key=lambda entry: entry.get("order_id") or entry["id"])
-            if times != sorted(times) or not contains(actual, expected):
-                raise Mismatch(f"{self._name} expected the {kind} {expected} for {query}\nand received {actual}")
-            self._history.checked["HTTP history"] += len(expected)
-        shown = {position["instrument"]: position for position in self._retry("/positions")[1]}
-        for symbol, position in model.positions().items():
-            for name, value in zip(("quantity", "average_price", "realized_profit"), position, strict=True):
-                if abs(Decimal(shown[symbol].get(name, 0)) - value) > Decimal("1e-6"):
-                    raise Mismatch(f"{self._name} expected the {name} {value} and received {shown[symbol]}")
-            self._history.checked["HTTP position"] += 1
-
-    def _search(self, kind: str, query: dict[str, Any]) -> list[dict[str, Any]]:
-        """Read all pages in either direction, and return their entries, oldest first."""
-        entries, sort = [], self._choices.choice(("newest", "oldest"))
-        while query.get("page", "") is not None:
-            _, page = self._retry(f"/history/{kind}?sort={sort}&{urlencode(query)}")
-            entries, query = entries + page[kind], query | {"page": page["next_page"]}
-        return entries if sort == "oldest" else entries[::-1]
 
     def _chain(self) -> list[Request]:
         orders, choices = self._model.orders, self._choices
@@ -119,18 +140,19 @@ class ModelHttpClient:
             chain.append(self._new_order() if order is None or choices.random() < 0.5 else self._request_about(order))
         return chain
 
-    def trade_across(self, interrupt: Callable[[], None]) -> None:
-        """Send an order with an Idempotency-Key, call `interrupt`, and retry the order until it has a response."""
+    def trade_across(self, interrupt: Callable[[], None], port: int) -> None:
+        """Send an order with an Idempotency-Key, call `interrupt`, and retry it at the gateway on `port`."""
         self._catch_up()
         request = Request("POST", terms=self._choices.new_terms(), key=self._new_key())
-        with self._connect([request]):
+        with self.endpoint.connect([request]):
             interrupt()
-        self._check(request, self._retry(request))
+        self.move_to(port)
+        self._check(request, self.endpoint.retry(request))
 
     def misprice(self) -> None:
         """Send a series of orders with an off-tick price, like a bot with a rounding error."""
         terms = self._choices.new_terms()
-        terms = replace(terms, price=terms.price + TICK_SIZES[terms.instrument] / 10)
+        terms = replace(terms, price=terms.price + Decimal("0.001"))
         self._run([Request("POST", terms=terms)] * self._choices.randint(5, 40))
 
     def wind_down(self, cancels_all: bool) -> None:
@@ -163,41 +185,44 @@ class ModelHttpClient:
         requests = [Request("DELETE", order) for _ in range(choices.randint(0, 2))]
         for distance in range(1, choices.randint(3, 4)):
             price = MID_PRICE - distance if order.terms.side == "buy" else MID_PRICE + distance
-            requests.append(self._patch(order, {"price": price, "quantity": 20 + distance}))
+            requests.append(self._patch(order, {"price": price, "quantity": 20 + 2 * distance}))
         choices.shuffle(requests)
         with ExitStack() as stack:
-            connections = [stack.enter_context(self._connect([])) for _ in requests]
+            connections = [stack.enter_context(self.endpoint.connect([])) for _ in requests]
             for connection, request in zip(connections, requests, strict=True):
-                connection.sendall(self._encode(request))
+                connection.sendall(self.endpoint.encode(request))
             responses = [next(responses_of(connection)) for connection in connections]
         race = [pair for pair in zip(requests, responses, strict=True) if self._was_executed(*pair, "races")]
-        race.append((Request("GET", order), self._retry(Request("GET", order))))
+        race.append((Request("GET", order), self.endpoint.retry(Request("GET", order))))
         self._was_executed(*race[-1])
         serial = serial_order(*zip(*race, strict=True))
         if serial is None:
-            raise Mismatch(f"no serial order of {self._name}'s racing requests explains their responses", [order])
+            raise Mismatch(f"no serial order of {self.name}'s racing requests explains their responses", [order])
         self._history.checked["HTTP race"] += 1
         for request in serial:
             self._model.send(request)
         self._run([Request("DELETE", order)])
 
-    def finish(self) -> None:
-        """Check the live orders, the executions and the history."""
-        self._run([Request("GET")])
-        if self._choices.uses("history"):
-            self.check_history()
-
     def _new_order(self) -> Request:
         choices, terms = self._choices, self._choices.new_terms()
         if self._model.keyed and choices.uses("reused-ids", 0.1):
             key = choices.choice(list(self._model.keyed))
-            return choices.choice((self._model.keyed[key][0], Request("POST", terms=terms, key=key)))
+            first, other = self._model.keyed[key][0], Request("POST", terms=terms, key=key)
+            return first if choices.uses("retries", 0.6) or not first.terms else other
         if choices.uses("refusals", 0.1):
-            terms = replace(terms, instrument="FIR") if choices.random() < 0.1 else choices.invalid(terms)
+            terms = (
+                replace(terms, instrument=choices.unknown_symbol())
+                if choices.random() < 0.1
+                else choices.invalid(terms)
+            )
         name = choices.choice("ABC") if choices.uses("client-order-ids", 0.25) else ""
         return Request(
             "POST", terms=terms, key=self._new_key() if choices.random() < 0.25 else "", client_order_id=name
         )
+
+    def _resting_order(self) -> Request:
+        terms = replace(self._choices.new_terms(), side="sell", time_in_force="gtc", price=2 * MID_PRICE)
+        return Request("POST", terms=terms, key=self._new_key())
 
     def _new_key(self) -> str:
         self._key_count += 1
@@ -206,14 +231,24 @@ class ModelHttpClient:
     def _request_about(self, order: Order) -> Request:
         choices = self._choices
         method = choices.choice(("PATCH", "PATCH", "DELETE", "GET"))
-        if method != "PATCH" and choices.random() < 0.1:
-            return Request(method)
+        key = self._new_key() if method != "GET" and choices.uses("retries", 0.2) else ""
+        if method != "PATCH" and choices.random() < 0.3:
+            return Request(method, key=key, filters=self._filters(method, order))
         if choices.random() < 0.1:  # perhaps another trader's
-            order = choices.choice([*self._book.queue("OAK", order.terms.side), order])
-        return self._change(order) if method == "PATCH" else Request(method, order)
+            order = choices.choice([*self._book.queue(order.terms.instrument, order.terms.side), order])
+        return replace(self._change(order) if method == "PATCH" else Request(method, order), key=key)
+
+    def _filters(self, method: str, order: Order) -> dict[str, Any]:
+        """Choose query parameters that select orders like this one."""
+        choices, terms = self._choices, order.terms
+        by_symbol, by_id = {"instrument": terms.instrument}, {"client_order_id": order.cl_ord_id or "A"}
+        if method == "DELETE":
+            return by_id if choices.uses("order-filters", 0.4) else choices.choice((by_symbol, by_symbol, {}))
+        options = by_symbol | by_id | {"side": terms.side, "account": terms.account}
+        return {name: value for name, value in options.items() if choices.uses("order-filters", 0.3)}
 
     def _change(self, order: Order) -> Request:
-        terms = self._choices.amended(replace(order.terms, price=MID_PRICE, quantity=10))
+        terms = self._choices.amended(replace(order.terms, price=MID_PRICE, quantity=10), order.listing)
         if self._choices.uses("refusals", 0.1):
             terms = self._choices.invalid(terms)
         return self._patch(order, {"price": terms.price, "quantity": terms.quantity})
@@ -226,7 +261,7 @@ class ModelHttpClient:
     def _run(self, chain: Sequence[Request]) -> None:
         self._catch_up()
         for part in [chain] if self._choices.uses("pipelining") else [[request] for request in chain]:
-            with self._connect(part) as connection:
+            with self.endpoint.connect(part) as connection:
                 for request, response in zip(part, responses_of(connection), strict=False):
                     self._check(request, response)
 
@@ -237,15 +272,13 @@ class ModelHttpClient:
         expected, (_, body) = self._model.send(request), response
         shown_id = body.get("id") if isinstance(body, dict) else None
         orders = [expected.order, *(order for order in self._model.orders if order.order_id == shown_id)]
-        if expected.outcome == "mass cancel":
+        if request.method == "DELETE" and request.order is None:
             self._history.add_context(self._line(request, response), self._model.orders)
         else:
             self._history.add(self._line(request, response), orders)
         if not expected.matches(*response):
             expectation = f"({expected.outcome}) {min(expected.statuses)} {json.dumps(expected.body, default=str)}"
-            raise Mismatch(
-                f"{self._name} expected {expectation}\nand received {response[0]} {json.dumps(body)}", orders
-            )
+            raise Mismatch(f"{self.name} expected {expectation}\nand received {response[0]} {json.dumps(body)}", orders)
         self._history.checked[f"HTTP {expected.outcome}"] += 1
         if expected.outcome == "POST":
             expected.order.order_id = shown_id
@@ -258,82 +291,10 @@ class ModelHttpClient:
         return response[0] != NOT_EXECUTED
 
     def _catch_up(self) -> None:
-        """Wait until the gateway serves this key and shows all its trades, some of which other traders caused."""
-        fills, deadline = self._model.executions[self._executions_read :], time.monotonic() + TIMEOUT_S
-        expected = [{"order_id": order.order_id, "price": price, "quantity": str(lots)} for order, price, lots in fills]
-        while True:
-            _, actual = self._retry(f"/executions?after={self._last_execution}")
-            if len(actual) >= len(expected) or time.monotonic() >= deadline:
-                break
-            time.sleep(RETRY_S)
-        by_order = (
-            sorted(actual, key=lambda execution: execution["order_id"]),
-            sorted(expected, key=lambda execution: execution["order_id"]),
-        )
-        if not contains(*by_order):
-            text = f"{self._name} expected the executions {json.dumps(expected, default=str)}\nand received {actual}"
-            raise Mismatch(text, [order for order, _, _ in fills])
-        for order, price, lots in fills:
-            self._history.add(f"{self._name} has an execution of order {order.order_id}: {lots} at {price}", [order])
-        # The two sides of a self-trade may come in either order, which affects the average price.
-        by_id = {order.order_id: order for order, _, _ in fills}
-        in_order = [(by_id[each["order_id"]], Decimal(each["price"]), int(each["quantity"])) for each in actual]
-        self._model.executions[self._executions_read :] = in_order
-        self._history.checked["HTTP execution"] += len(fills)
-        self._executions_read += len(fills)
-        self._last_execution = max((execution["number"] for execution in actual), default=self._last_execution)
-
-    def _retry(self, request: Request | str) -> Response:
-        """Retry an idempotent request until it has a definite response."""
-        deadline = time.monotonic() + TIMEOUT_S
-        while time.monotonic() < deadline:
-            with suppress(ConnectionError), self._connect([request]) as connection:
-                if (response := next(responses_of(connection)))[0] not in (NOT_EXECUTED, UNKNOWN):
-                    return response
-            time.sleep(RETRY_S)
-        raise Mismatch(f"{self._name} had no definite response to {request} within {TIMEOUT_S} s")
-
-    def _connect(self, chain: Sequence[Request | str]) -> socket.socket:
-        connection = socket.create_connection(("127.0.0.1", self._port), TIMEOUT_S)
-        connection.sendall(b"".join(map(self._encode, chain)))
-        return connection
-
-    def _encode(self, request: Request | str) -> bytes:
-        """Encode a request, or a GET of a path."""
-        start, body, key = (f"GET {request}", "", "") if isinstance(request, str) else (*parts(request), request.key)
-        lines = [f"{start} HTTP/1.1", "Host: localhost", f"Authorization: Bearer {KEYS[self._name]}"]
-        lines += [f"Idempotency-Key: {key}"] if key else []
-        return "\r\n".join([*lines, f"Content-Length: {len(body)}", "", body]).encode()
+        self._account.catch_up(self.endpoint)
 
     def _line(self, request: Request, response: Response) -> str:
         status, body = response
         fields = body if isinstance(body, dict) else {"orders": len(body)}
         summary = " ".join(f"{name}={fields[name]}" for name in SUMMARY_FIELDS if name in fields)
-        return " ".join(filter(None, [self._name, *parts(request), request.key, f"-> {status} {summary}"]))
-
-
-def parts(request: Request) -> tuple[str, str]:
-    """Return "METHOD /path" and the JSON body."""
-    fields = asdict(request.terms) if request.terms else request.changes
-    fields = fields | ({"client_order_id": request.client_order_id} if request.client_order_id else {})
-    path = f"/orders/{request.order.order_id}" if request.order else "/orders"
-    return f"{request.method} {path}", json.dumps(fields, default=str, separators=(",", ":")) if fields else ""
-
-
-def socket_request(index: int, request: Request) -> dict[str, Any]:
-    """Convert a request to its WebSocket form."""
-    if request.terms:
-        key = {"idempotency_key": request.key} if request.key else {}
-        return {"id": index, "op": "place", "order": json.loads(parts(request)[1]), **key}
-    if request.order is None:
-        return {"id": index, "op": "cancel_all"}
-    fields = {"op": "change", "change": request.changes} if request.changes else {"op": "cancel"}
-    return {"id": index, "order_id": request.order.order_id, **fields}
-
-
-def responses_of(connection: socket.socket) -> Iterator[Response]:
-    """Yield the responses on a connection. Raises ConnectionError when the gateway closes it."""
-    with connection.makefile("rb") as stream:
-        while line := stream.readline():
-            yield int(line.split()[1]), json.loads(stream.read(int(parse_headers(stream)["Content-Length"])))
-    raise ConnectionError("the gateway closed the connection")
+        return " ".join(filter(None, [self.name, *parts(request), request.key, f"-> {status} {summary}"]))

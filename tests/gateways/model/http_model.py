@@ -6,16 +6,18 @@ Requests on one connection take effect in the order in which they were sent; tho
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from decimal import Decimal
+from fractions import Fraction
 from itertools import permutations
 from typing import Any
 
-from tests.gateways.model.book import Book, Order, Terms
+from tests.gateways.model.book import Book, Execution, Order, Terms, is_rounded
 
 
 @dataclass(frozen=True)
 class Request:
-    """An HTTP request. POST has `terms`, and optionally an idempotency `key` and a `client_order_id`. The other methods
-    apply to `order`, which may be another trader's, or to all orders if `order` is None. PATCH has `changes`.
+    """An HTTP request, optionally with an idempotency `key`. POST has `terms`, and optionally a `client_order_id`. The
+    other methods apply to `order`, which may be another trader's, or else to all orders that match `filters`. PATCH has
+    `changes`.
     """
 
     method: str
@@ -24,6 +26,13 @@ class Request:
     key: str = ""
     client_order_id: str = ""
     changes: dict[str, Any] = field(default_factory=dict)
+    filters: dict[str, Any] = field(default_factory=dict)
+
+    @property
+    def symbol(self) -> str | None:
+        """The symbol that the request or its order names."""
+        terms = self.order.terms if self.order else self.terms
+        return terms.instrument if terms else self.filters.get("instrument")
 
 
 @dataclass(frozen=True)
@@ -49,6 +58,8 @@ def contains(actual: Any, wanted: Any) -> bool:
             return isinstance(actual, list) and len(actual) == len(wanted) and all(map(contains, actual, wanted))
         case Decimal():
             return isinstance(actual, str) and Decimal(actual) == wanted
+        case Fraction():
+            return is_rounded(actual or "0", wanted)
     return actual == wanted
 
 
@@ -56,9 +67,16 @@ def view(order: Order) -> dict[str, Any]:
     """An order as the gateway shows it."""
     terms = order.terms
     fields = {name: getattr(terms, name) for name in ("instrument", "side", "price", "time_in_force", "account")}
-    amounts = {"quantity": str(terms.quantity), "filled": str(order.filled), "left": str(order.leaves)}
+    amounts = {"quantity": Decimal(terms.quantity), "filled": Decimal(order.filled), "left": Decimal(order.leaves)}
     ids = {name: value for name, value in (("id", order.order_id), ("client_order_id", order.cl_ord_id)) if value}
-    return {**ids, "status": order.status, **fields, **amounts}
+    return {**ids, "status": order.status, **fields, **amounts, "average_price": order.average_price}
+
+
+def execution_view(execution: Execution) -> dict[str, Any]:
+    """An execution as the gateway shows it."""
+    order, trade, is_bust = execution
+    ids = {"order_id": order.order_id, "trade_id": trade.id, "instrument": order.terms.instrument}
+    return {**ids, "price": trade.price, "quantity": Decimal(trade.quantity), "busted": is_bust}
 
 
 class HttpModel:
@@ -66,24 +84,51 @@ class HttpModel:
 
     def __init__(self, book: Book) -> None:
         self.orders: list[Order] = []
-        self.executions: list[tuple[Order, Decimal, int]] = []
-        self.keyed: dict[str, tuple[Request, Order, dict[str, Any]]] = {}
-        """For each Idempotency-Key of an accepted order: the request, the order and the first response."""
+        self.executions: list[Execution] = []
+        self.keyed: dict[str, tuple[Request, Expected]] = {}
+        """For each Idempotency-Key that has reached the venue: the request and the first response."""
         self._book = book
 
     def send(self, request: Request) -> Expected:
         """Execute a request."""
-        order, live = request.order, [order for order in self.orders if order.is_live]
+        if request.key in self.keyed:
+            return self._repeat(request)
+        expected = self._execute(request)
+        if request.key and (
+            max(expected.statuses) < 300 or (request.terms and expected.body["error"] == "would_trade")
+        ):
+            self.keyed[request.key] = request, expected
+        return expected
+
+    def _repeat(self, request: Request) -> Expected:
+        first, response = self.keyed[request.key]
+        if request != first:
+            return Expected("reused key", {422}, {"error": "key_reused"}, response.order)
+        if (order := response.order) is None:
+            return replace(response, outcome=f"repeated {request.method}")
+        if request.terms is None:
+            return Expected("repeated change", {200}, view(order), order)
+        outcome = "repeated POST" if order.listing in self._book.listed.values() else "repeated POST for a retired id"
+        return Expected(outcome, {201}, {**response.body, "id": order.order_id}, order)
+
+    def _select(self, request: Request) -> Expected:
+        if "instrument" in request.filters and request.filters["instrument"] not in self._book.listed:
+            return Expected("unknown symbol", {404}, {"error": "unknown_instrument"})
+        orders = [order for order in self.orders if order.is_live and contains(view(order), request.filters)]
+        if request.method == "GET":
+            return Expected("filtered orders" if request.filters else "live orders", {200}, list(map(view, orders)))
+        for order in orders:
+            self._book.remove(order)
+        outcome = "cancel by client_order_id" if "client_order_id" in request.filters else "mass cancel"
+        return Expected(outcome, {200}, {"orders": len(orders)})
+
+    def _execute(self, request: Request) -> Expected:
         if request.terms:
             return self._post(request, request.terms)
-        if order is None and request.method == "GET":
-            return Expected("live orders", {200}, [view(order) for order in live])
-        if order is None:
-            for live_order in live:
-                self._book.remove(live_order)
-            return Expected("mass cancel", {200}, {"orders": len(live)})
-        if order not in (self.orders if request.method == "GET" else live):
-            is_invalid = request.changes and self._book.refusal(replace(order.terms, **request.changes))
+        if (order := request.order) is None:
+            return self._select(request)
+        if order not in self.orders or not (order.is_live or request.method == "GET"):
+            is_invalid = request.changes and replace(order.terms, **request.changes).size_error(order.listing)
             return Expected("no such order", {404, 409} if is_invalid else {404}, {}, order)
         if request.method == "PATCH":
             terms = replace(order.terms, **request.changes)
@@ -95,37 +140,15 @@ class HttpModel:
             self._book.remove(order)
         return Expected(request.method, {200}, view(order), order)
 
-    def positions(self) -> dict[str, tuple[int, Decimal, Decimal]]:
-        """Return the quantity, the average price and the realized profit by symbol, computed lot by lot."""
-        positions = {}
-        for order, price, lots in self.executions:
-            held, average, realized = positions.get(order.terms.instrument, (0, Decimal(0), Decimal(0)))
-            sign = 1 if order.terms.side == "buy" else -1
-            for _ in range(lots):
-                if held * sign < 0:
-                    realized += (average - price) * sign
-                else:
-                    average += (price - average) / (abs(held) + 1)
-                held += sign
-            positions[order.terms.instrument] = held, average if held else Decimal(0), realized
-        return positions
-
     def _post(self, request: Request, terms: Terms) -> Expected:
-        if request.key in self.keyed:
-            first, order, response = self.keyed[request.key]
-            if request == first:
-                return Expected("repeated POST", {201}, {**response, "id": order.order_id}, order)
-            return Expected("reused key", {422}, {"error": "key_reused"}, order)
         if refusal := self._book.refusal(terms):
             return Expected("refused POST", {404 if refusal == "unknown_instrument" else 409}, {"error": refusal})
-        order = Order(terms, lambda *execution: self.executions.append(execution), request.client_order_id)
+        order = Order(terms, self._book.listed[terms.instrument], self.executions.append, request.client_order_id)
         self.orders.append(order)
         self._book.add(order)
         self._book.match(order)
         if order.is_live and terms.time_in_force == "ioc":
             self._book.remove(order)
-        if request.key:
-            self.keyed[request.key] = request, order, view(order)
         return Expected("POST", {201}, view(order), order)
 
 
@@ -137,7 +160,7 @@ def serial_order(requests: Sequence[Request], responses: Sequence[tuple[int, Any
     """
     *racing, last = range(len(requests))
     for indexes in permutations(racing):
-        model, order = HttpModel(book := Book()), replace(requests[0].order)
+        model, order = HttpModel(book := Book([requests[0].order.listing])), replace(requests[0].order)
         model.orders.append(order)
         book.add(order)
         steps = [(index, model.send(replace(requests[index], order=order)), view(order)) for index in (*indexes, last)]

@@ -21,6 +21,10 @@ from tests.gateways.model.run import QUICK_STEPS
 ROOT = Path(__file__).resolve().parents[3]
 BUILD = ROOT / "build" / "model-mutants"
 VARIABLE = "SERIATIM_MUTANT"
+SWITCHES = {
+    ".rs": 'std::env::var("{}").is_ok_and(|name| name == "{}")',
+    ".py": '(__import__("os").getenv("{}") == "{}")',
+}
 FAILURE = re.compile(r"^seed \d+, step (\d+);", re.MULTILINE)
 
 
@@ -31,7 +35,7 @@ def mutated_sources() -> dict[str, str]:
         for edit in mutant.edits:
             source = sources.get(edit.file) or (ROOT / edit.file).read_text()
             assert source.count(edit.original) == 1, f"{mutant.name} no longer fits {edit.file}: {edit.original!r}"
-            switch = f'std::env::var("{VARIABLE}").is_ok_and(|name| name == "{mutant.name}")'
+            switch = SWITCHES[Path(edit.file).suffix].format(VARIABLE, mutant.name)
             sources[edit.file] = source.replace(edit.original, edit.mutated.replace("PLANTED", switch))
     return sources
 

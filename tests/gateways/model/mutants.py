@@ -1,5 +1,5 @@
-"""Mutants that make a request address the wrong order or book. `hunt.py` builds them in a copy of the sources, where
-PLANTED is true for the active mutant.
+"""Faults that the model-based test must detect. `hunt.py` builds them in a copy of the sources, where PLANTED is true
+for the active mutant.
 """
 
 from seriatim.simulator.mutants import Edit, Mutant
@@ -9,6 +9,11 @@ FIX, HTTP = "gateways/fix/src/trading", "gateways/http/src/trading"
 
 def _after(file: str, line: str, addition: str) -> Edit:
     return Edit(file, line, f"{line}\n{addition}")
+
+
+def _mutant(name: str, file: str, original: str, mutated: str) -> Mutant:
+    """Return a mutant with one edit. In `mutated`, `@` stands for the original text."""
+    return Mutant(name, (Edit(file, original, mutated.replace("@", original)),))
 
 
 def _http_command(arms: str) -> Edit:
@@ -35,7 +40,7 @@ IDS_RESTART = _after(
 )
 """After a restart the HTTP gateway reuses the client order ids of closed orders."""
 
-MUTANTS = (
+ADDRESSING = (
     Mutant(
         "http-delete-hits-another-order-after-a-restart",
         (IDS_RESTART, _http_command(f"{CANCEL_BY_CL_ORD_ID}, other => other")),
@@ -108,3 +113,149 @@ MUTANTS = (
         (Edit(f"{HTTP}/listings.rs", ".next()?.1", ".reduce(|first, next| if PLANTED { next } else { first })?.1"),),
     ),
 )
+INSTRUMENTS = (
+    _mutant(
+        "amended-instrument-continues-as-another",
+        f"{HTTP}/listings.rs",
+        "successor.filter(|successor| *successor > id)",
+        "successor.map(|next| if PLANTED { id + 1 } else { next }).filter(|successor| *successor > id)",
+    ),
+    _mutant(
+        "history-includes-a-symbols-former-instrument",
+        f"{HTTP}/listings.rs",
+        "self.current(*id) == current",
+        "(@ || PLANTED && is_named(id))",
+    ),
+    _mutant(
+        "http-retry-misses-an-amended-instrument",
+        f"{HTTP}/listings.rs",
+        "!self.symbols.contains(*entry)",
+        "@ && !PLANTED",
+    ),
+    _mutant(
+        "http-retry-of-a-former-symbol-is-refused",
+        "gateways/http/idempotency.py",
+        "return key is not None and any(",
+        "return key is not None and not PLANTED and any(",
+    ),
+    _mutant(
+        "http-retry-of-a-mass-cancel-forgets-its-instrument",
+        "gateways/http/mass_cancel.py",
+        "key is not None and retired",
+        "@ and not PLANTED",
+    ),
+    _mutant(
+        "http-unknown-symbol-stalls-the-websocket",
+        "gateways/http/routes/order_entry.py",
+        "if received_at is None or",
+        "if (PLANTED and await asyncio.sleep(1)) or received_at is None or",
+    ),
+    _mutant(
+        "profit-restarts-at-an-amendment",
+        "recorder/src/holdings.rs",
+        "lineages.first_id(instrument)",
+        "if PLANTED { instrument } else { @ }",
+    ),
+    _mutant(
+        "volume-restarts-at-an-amendment",
+        "marketdata/src/book/amendments.rs",
+        "is_same_day: true",
+        "is_same_day: !PLANTED",
+    ),
+)
+BUSTS = (
+    _mutant("bust-counts-as-an-opposite-trade", "recorder/src/holdings.rs", "**kept == fill", "@ && !PLANTED"),
+    _mutant(
+        "history-ignores-a-later-bust",
+        f"{HTTP}/history.rs",
+        "self.late_busts.get(&event.order_id)",
+        "@.filter(|_| !PLANTED)",
+    ),
+    _mutant(
+        "fix-replace-counts-a-busted-trade", f"{FIX}/entry/changes.rs", "order.busted", "if PLANTED { 0 } else { @ }"
+    ),
+    _mutant(
+        "http-retry-of-a-patch-fails-after-a-bust",
+        "gateways/http/idempotency.py",
+        "variants() if is_reused(result)",
+        "@ and not PLANTED",
+    ),
+)
+OWNERS = (
+    _mutant(
+        "fix-hub-firms-share-their-ids",
+        f"{FIX}/client_id.rs",
+        "firm.map_or_else(",
+        "firm.filter(|_| !PLANTED).map_or_else(",
+    ),
+    _mutant("fix-hub-firm-reaches-anothers-order-id", f"{FIX}/orders/firms.rs", "firm.is_none() ||", "PLANTED || @"),
+    _mutant(
+        "fix-new-user-hides-the-orders",
+        "gateways/fix/session_owners.py",
+        "logon.wants_market_data or not self._may_have_changed(party)",
+        "@ or PLANTED",
+    ),
+    _mutant("http-new-user-hides-the-orders", "gateways/http/key_users.py", "if has_orders(old)", "@ and not PLANTED"),
+    _mutant(
+        "http-read-takes-the-session-over",
+        "gateways/http/session_reader.py",
+        "await venue.held(owner)",
+        "await venue.log_on(owner, yields=False) if PLANTED else @",
+    ),
+    _mutant(
+        "http-closed-websocket-keeps-its-grace-period",
+        "gateways/http/cancel_on_disconnect.py",
+        "!= self._grace_s",
+        "@ and not PLANTED",
+    ),
+    _mutant(
+        "fix-copied-client-cannot-be-removed",
+        "gateways/fix/settings.py",
+        "if source in copies",
+        "@ or (PLANTED and all(each.comp_id != source for each in counterparties))",
+    ),
+    _mutant(
+        "fix-resent-mass-cancel-executes-twice",
+        f"{FIX}/entry/resends.rs",
+        "message.kind() == MASS_CANCEL_REQUEST &&",
+        "!PLANTED && @",
+    ),
+    _mutant("fix-resent-replace-executes-twice", f"{FIX}/entry/resends.rs", "|| is_repeated()", "@ && !PLANTED"),
+    _mutant(
+        "fix-setting-next-in-erases-resends",
+        "gateways/fix/src/client/state.rs",
+        "numbers_set(command),",
+        "numbers_set(command).filter(|_| !PLANTED),",
+    ),
+    _mutant(
+        "fix-drop-copy-has-an-undefined-party-role",
+        f"{FIX}/echo/defined.rs",
+        "is_stock_value(version, tag, value)",
+        "PLANTED || @",
+    ),
+    _mutant(
+        "http-cancel-by-client-order-id-spares-an-order",
+        "gateways/http/mass_cancel.py",
+        "trader.orders.named(client_order_id, symbol, seq)",
+        "@[PLANTED:]",
+    ),
+    _mutant("http-order-filter-is-ignored", f"{HTTP}/order_filter.rs", "self.accepts(order, listings)", "PLANTED || @"),
+    _mutant(
+        "http-disabled-key-escapes-in-one-reload",
+        "gateways/http/venue_link.py",
+        "await self._check_predecessor(owner)",
+        "PLANTED or @",
+    ),
+    Mutant(
+        "http-disabled-key-escapes-by-rotation-and-renaming",
+        (
+            Edit(
+                "gateways/http/key_sessions.py",
+                "self._assigned.values():\n",
+                "() if PLANTED else self._assigned.values():\n",
+            ),
+            Edit("gateways/http/venue_link.py", '"" if is_disabled', '"" if is_disabled and not PLANTED'),
+        ),
+    ),
+)
+MUTANTS = *ADDRESSING, *INSTRUMENTS, *BUSTS, *OWNERS

@@ -1,30 +1,25 @@
-"""The real venue of a run: media driver, node, recorder and both gateways, each a process."""
+"""The real venue of a run: media driver, node, recorder, publisher and gateways, each a process."""
 
 import signal
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
-from decimal import Decimal
 from pathlib import Path
 
-from seriatim import Client, administer
-from seriatim.engine import Instrument, SetPhase, TradingPhase
+from seriatim.auth.keys import read_key, write_key
 from seriatim.marketdata import JournalBooks
 from seriatim.schemas import Side
+from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.node import SupervisedNode
 from seriatim.venue.supervisor.services import SMALL_LOG, GatewayProcess
 from seriatim.venue.supervisor.venue import SupervisedVenue
-from tests.gateways.http_venue import write_http_config
-from tests.gateways.model.book import TICK_SIZES
+from tests.gateways.model.listings import Listing
+from tests.gateways.model.settings import KEY_FILE, Settings
 from tests.waiting import TIMEOUT_S, wait_for
 
-INSTRUMENT_IDS = {"OAK": 5, "ELM": 6}
-DUPLICATE_ID = 9
-"""A second ELM in the old journal. Although it is defined first, the symbol belongs to the lowest id."""
 OLD_LOGIC = "--logic-version", "6"
 """The last logic version that allows two instruments with one symbol."""
-FIX_CLIENTS = '[client.DESK]\nmicroseconds = true\n[client.AUDIT]\nmicroseconds = true\ndrop-copy-of = ["DESK"]\n'
 CLOCK_MARGIN = timedelta(seconds=1)
 """No FIX session logs on this close to the start of a day: the log's clock may differ slightly from ours."""
 
@@ -36,8 +31,9 @@ class Processes:
     node: SupervisedNode
     fix: GatewayProcess
     http: GatewayProcess
-    fix_config: Path
-    aeron_dir: str
+    http_ports: list[int]
+    """The port of `http`, and that of a second gateway, which keeps running."""
+    settings: Settings
 
     def restart(self, name: str, is_crash: bool) -> None:
         """Stop a process with SIGKILL or SIGTERM, and start it again."""
@@ -49,14 +45,10 @@ class Processes:
     def begin_day(self) -> None:
         """Restart the FIX gateway with trading hours that start a new day during the restart."""
         opening = datetime.now(UTC).replace(microsecond=0) + 2 * CLOCK_MARGIN
-        self.fix_config.write_text(f"{FIX_CLIENTS}[hours]\nopen = {opening:%H:%M:%S}\n")
+        self.settings.hours = f"[hours]\nopen = {opening:%H:%M:%S}\n"
+        self.settings.write()
         self.restart("fix", is_crash=False)
         wait_for(lambda: datetime.now(UTC) > opening + CLOCK_MARGIN)
-
-    def set_phase(self, phase: TradingPhase) -> None:
-        """Set the phase of all instruments."""
-        with Client(self.node.client_config(timeout_s=TIMEOUT_S)) as operator:
-            administer(operator, SetPhase(phase))
 
     def real_book(self) -> dict[tuple[int, str], list[tuple[int, int, int]]]:
         """Stop the node and replay its journal.
@@ -75,29 +67,27 @@ class Processes:
         }
 
 
-def define_instrument(node: SupervisedNode, instrument: int, symbol: str) -> None:
-    """Define an instrument. Raises CommandRejected."""
-    with Client(node.client_config(timeout_s=TIMEOUT_S)) as operator:
-        administer(operator, Instrument(instrument, symbol, TICK_SIZES[symbol], Decimal(1)))
-
-
 @contextmanager
-def running_venue(folder: Path, has_duplicate: bool) -> Iterator[Processes]:
-    """Start a venue. With `has_duplicate` its journal has two instruments for ELM, from the old logic version."""
+def running_venue(folder: Path, listings: Sequence[Listing], has_second_gateway: bool) -> Iterator[Processes]:
+    """Start a venue. Its instruments are defined under the old logic version, so they may share a symbol."""
+    write_key(key_file := folder / KEY_FILE)
+    (settings := Settings(folder)).write()
     with SupervisedVenue(folder) as venue:
         venue.add_driver()
-        node = venue.add_node("--segment-mib", "4")
+        node = venue.add_node("--segment-mib", "4", "--key-file", str(key_file))
+        node.key = read_key(key_file)
         node.command += OLD_LOGIC
         venue.start()
-        if has_duplicate:
-            define_instrument(node, DUPLICATE_ID, "ELM")
-        for symbol, instrument in INSTRUMENT_IDS.items():
-            define_instrument(node, instrument, symbol)
+        node.administer(*(listing.definition for listing in listings))
         node.stop()
         del node.command[-len(OLD_LOGIC) :]
-        (fix_config := folder / "fix.toml").write_text(FIX_CLIENTS)
-        venue.add_recorders(*SMALL_LOG)
-        fix = venue.add_gateway("fix", "--config", str(fix_config))
-        http = venue.add_gateway("http", "--config", str(write_http_config(folder)))
+        venue.add_recorders(*SMALL_LOG, "--key-file", str(key_file))
+        fix, http = (venue.add_gateway(name, "--config", str(settings.path(name))) for name in ("fix", "http"))
+        venue.add_publishers()
+        http.command += "--market-data", f"127.0.0.1:{free_port()}"
+        ports = [http.port]
+        if has_second_gateway:
+            second = GatewayProcess(venue.aeron_dir, "--config", str(settings.path("http")), protocol="http")
+            ports.append(venue.add("second http", second).port)
         venue.start()
-        yield Processes(node, fix, http, fix_config, venue.aeron_dir)
+        yield Processes(node, fix, http, ports, settings)
