@@ -114,15 +114,15 @@ class RetentionPolicy:
                 raise ConfigError(f"the archive {self.archive} is inside {folder}; give it a directory of its own")
 
     def check_journal(self, journal: Path) -> str | None:
-        """Like `check`, for a journal's archive. Earlier releases accepted one inside the journal, so if such an
-        archive exists, return a warning instead.
+        """Like `check`, for a journal's archive. Earlier releases accepted one inside the journal, and created it
+        only at the first truncation. So if the journal is in use already, return a warning instead.
         """
         self.check()
         if self.archive is None or not self.archive.resolve().is_relative_to(journal.resolve()):
             return None
         if self.archive.resolve() == journal.resolve():
             raise ConfigError(f"the archive {self.archive} is the journal itself; give it a directory of its own")
-        if not self.archive.is_dir():
+        if not any(journal.glob("*")):
             self.check(journal)
         return f"the archive {self.archive} is inside the journal, and a restore would move it away; move it out"
 

@@ -365,8 +365,9 @@ def test_an_archive_needs_a_limit_and_a_directory_of_its_own(tmp_path: Path):
             kind(**settings(tmp_path, keep_bytes=0, archive=tmp_path / "small" / "archive"))
 
 
-def test_an_existing_archive_inside_its_journal_is_accepted_with_a_warning(tmp_path: Path):
-    (archive := tmp_path / "archive").mkdir()
+def test_an_archive_inside_an_existing_journal_is_accepted_with_a_warning(tmp_path: Path):
+    (tmp_path / "meta.lmdb").touch()
+    archive = tmp_path / "archive"
     policy = NodeConfig(journal=tmp_path, keep_ns=1, archive=archive).retention
     assert str(archive) in policy.check_journal(tmp_path)
     assert policy.check_journal(tmp_path / "journal") is None

@@ -97,6 +97,8 @@ def truncate_command(
     from seriatim.recorder.truncation.truncate import truncate  # noqa: PLC0415 - nothing else here reads event logs
 
     policy = RetentionPolicy(0 if keep_bytes is None and keep_ns is None else keep_bytes, keep_ns, archive)
+    if archive is not None and not archive.is_dir():
+        policy.check(folder)
     if warning := policy.check_journal(folder):
         log.warning(warning)
     release_claims(folder, released)
