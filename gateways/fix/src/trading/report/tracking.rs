@@ -29,7 +29,8 @@ pub(super) fn track(event: &EventRow, command: &[u8], orders: &mut Orders) {
     let fix_fields = || commands::fix_fields(command);
     match u16::from(event.kind) {
         administered_codec::SBE_TEMPLATE_ID if commands::resets_sequence(command) => {
-            if commands::numbers_set(command).is_none_or(|set| set.inbound && set.outbound) {
+            let resets_both = commands::numbers_set(command).is_none_or(|set| set.inbound && set.outbound);
+            if resets_both {
                 orders.reset(event);
             }
         }
