@@ -15,6 +15,7 @@ use web::limits::RESUMABLE_EVENTS;
 use web::trading::account::{AccountQuery, QueryError, changes, run_query, snapshot};
 use web::trading::body::Body;
 use web::trading::fast_path::FastPathInput;
+use web::trading::history::{Filter, HistoryPage};
 use web::trading::listings::Listings;
 use web::trading::order_filter::OrderFilter;
 use web::trading::orders::{CommandResult, OrderTracker};
@@ -333,4 +334,21 @@ proptest! {
         }
         FastPathInput::read(&data[..end.index(data.len())]);
     }
+}
+
+#[test]
+fn a_search_by_client_order_id_finds_a_bust_although_its_replay_starts_after_the_order() {
+    let mut venue = TradingFixture::new();
+    venue.order(OTHER, Side::Sell, 1, 10_000);
+    let empty_message = [0, 0, messages::SBE_SCHEMA_ID, 0].map(u16::to_le_bytes).concat();
+    venue.orders.record_command(venue.seq + 1, &[&empty_message[..], b"oid=mine"].concat());
+    venue.order(OWNER, Side::Buy, 1, 10_000);
+    venue.apply(OPERATOR, Command::BustTrade(BustTrade { trade_id: 1 }));
+    let (instruments, side, order_id, is_filled) = Default::default();
+    let (times_ns, client_order_id) = (0..i64::MAX, Some("mine".into()));
+    let filter = Filter { wants_executions: true, times_ns, instruments, side, order_id, client_order_id, is_filled };
+    let mut page = HistoryPage::new(filter, 1..2, 10, true);
+    page.use_busts_of(&venue.orders);
+    page.replay(&venue.orders.late_busts[&2], std::iter::empty());
+    assert!(text(page.entries(&venue.listings).unwrap()).contains(r#""busted":true"#));
 }

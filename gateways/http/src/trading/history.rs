@@ -39,7 +39,9 @@ pub struct HistoryPage {
     /// The state of the current replay. Replace it to start another.
     pub tracker: OrderTracker,
     /// The busts to apply to closed orders. They may lie beyond the events that are searched.
-    pub late_busts: LateBusts,
+    late_busts: LateBusts,
+    /// The client order ids of those orders. A replay that starts after an order's end lacks them.
+    busted_ids: BTreeMap<u64, String>,
     filter: Filter,
     /// The session event numbers to search.
     events: Range<u64>,
@@ -54,8 +56,26 @@ pub struct HistoryPage {
 impl HistoryPage {
     /// Creates a page for up to `limit` entries among these event numbers.
     pub fn new(filter: Filter, events: Range<u64>, limit: usize, is_newest_first: bool) -> Self {
-        let (tracker, late_busts, orders, executions) = Default::default();
-        Self { tracker, late_busts, filter, events, limit, is_newest_first, orders, executions, overflow: None }
+        let (tracker, late_busts, busted_ids, orders, executions) = Default::default();
+        Self {
+            tracker,
+            late_busts,
+            busted_ids,
+            filter,
+            events,
+            limit,
+            is_newest_first,
+            orders,
+            executions,
+            overflow: None,
+        }
+    }
+
+    /// Takes the busts of closed orders from the session's current state.
+    pub fn use_busts_of(&mut self, current: &OrderTracker) {
+        self.late_busts.clone_from(&current.late_busts);
+        let named = |id: &u64| Some((*id, current.find(*id)?.client_order_id.as_deref()?.to_owned()));
+        self.busted_ids = current.late_busts.keys().filter_map(named).collect();
     }
 
     /// Continues the replay, like [`OrderTracker::replay`].
@@ -72,10 +92,12 @@ impl HistoryPage {
                 continue;
             }
             if filter.wants_executions {
-                if let Some(execution) = self.tracker.executions(previous, u64::MAX).next()
-                    && filter.accepts(execution.instrument, execution.side, execution.client_order_id.as_deref())
-                {
-                    self.executions.insert(number, execution.clone());
+                let Some(mut execution) = self.tracker.executions(previous, u64::MAX).next().cloned() else { continue };
+                if let Some(id) = self.busted_ids.get(&event.order_id) {
+                    execution.client_order_id = Some(id.as_str().into());
+                }
+                if filter.accepts(execution.instrument, execution.side, execution.client_order_id.as_deref()) {
+                    self.executions.insert(number, execution);
                 }
             } else if let Some(order) = self.tracker.find(event.order_id)
                 && was_live

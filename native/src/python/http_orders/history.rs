@@ -41,7 +41,7 @@ impl HistoryPage {
     }
 
     fn use_busts_of(&self, orders: PyRef<'_, super::OrderTracker>) {
-        self.0.lock().late_busts.clone_from(&orders.orders.lock().late_busts);
+        self.0.lock().use_busts_of(&orders.orders.lock());
     }
 
     fn start_at(&self, py: Python<'_>, checkpoint: &[u8], restored_epoch: u32) -> PyResult<bool> {
