@@ -160,6 +160,5 @@ async def _on_venue_error(request: Request, error: Exception) -> Response:
 async def _on_invalid_request(request: Request, error: Exception) -> Response:
     assert isinstance(error, RequestValidationError)
     first_error = error.errors()[0]
-    return await _on_http_error(
-        request, HttpError(422, "invalid_request", f"{first_error['loc'][-1]}: {first_error['msg']}")
-    )
+    parameter = first_error["loc"][:2][-1]  # after it comes the member of a union type
+    return await _on_http_error(request, HttpError(422, "invalid_request", f"{parameter}: {first_error['msg']}"))

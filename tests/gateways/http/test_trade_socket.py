@@ -114,6 +114,7 @@ def test_live_orders_are_listed_and_cancelled_by_filters(http: Deployment, web: 
     for method in ("GET", "DELETE"):
         refused = "instrument=YEW&client_order_id=a", "instrument=", "client_order_id=", "symbol=OAK"
         assert [web.request(method, f"/orders?{query}").status for query in refused] == [404, 404, 422, 422]
+        assert web.request(method, "/orders?client_order_id=").body["message"].startswith("client_order_id: ")
     for query, count, left in [("a&instrument=FIR", 1, [1, 2]), ("a", 1, [2]), ("a", 0, [2])]:
         assert (web.request("DELETE", f"/orders?client_order_id={query}").body, listed("")) == ({"orders": count}, left)
 
