@@ -5,11 +5,17 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 
 from seriatim._common.log import Log
+from seriatim._transport.session_claim import NO_TAG
 from seriatim.client._named_sessions import GatewaySession, NamedSession
-from seriatim.gateways.http.key_sessions import DIGEST_BYTES, USER_SESSION_NAME, assign_sessions, tag_of
+from seriatim.gateways.http.key_sessions import DIGEST_BYTES, USER_SESSION_NAME, KeySession, assign_sessions, tag_of
 from seriatim.gateways.http.keys import ApiKey, Scope
 
 log = Log("seriatim.http")
+
+RECORD_PREFIX = "http-key "
+"""With a user's name, an empty session of the gateway whose tag overrides that of the user's session. Only a logon can
+change a tag, and one to the user's session would interrupt its connections and its cancel-on-disconnect.
+"""
 
 
 def with_deferred_users(
@@ -30,13 +36,13 @@ def with_deferred_users(
 
 
 def with_recorded_users(
-    keys: Sequence[ApiKey], sessions: Sequence[GatewaySession], own_user: str
+    keys: Sequence[ApiKey], sessions: Sequence[GatewaySession], own: Sequence[NamedSession]
 ) -> tuple[ApiKey, ...]:
     """Return the keys to use at a start, when only the sessions' tags show the former users."""
-    own = [NamedSession(it.session, it.name, it.client_tag, it.has_orders) for it in sessions if it.owner == own_user]
     tenants, _ = assign_sessions([replace(key, user="") for key in keys], own)
     busy_tenants, served = {session.name for session in own if session.has_orders}, _served_users(keys)
     busy_users = {it.owner: it.client_tag for it in sessions if it.name == USER_SESSION_NAME and it.has_orders}
+    busy_users |= {user: tag for user, tag in _records(own).items() if user in busy_users}
     # Only the digest of the hash counts: any user could tag a session with that of a key's name.
     unserved = {tag[DIGEST_BYTES:]: user for user, tag in busy_users.items() if user not in served}
 
@@ -51,6 +57,40 @@ def with_recorded_users(
         return _deferred(key, unserved[digest]) if digest in unserved else key
 
     return tuple(resolve(key, tenant.name) for key, tenant in zip(keys, tenants.values(), strict=True))
+
+
+def user_tags(keys: Sequence[ApiKey]) -> dict[str, bytes]:
+    """Return the tag of each user's first key that may trade."""
+    return {key.user: tag_of(key) for key in reversed(keys) if key.user and Scope.TRADE in key.scopes}
+
+
+def stale_records(
+    keys: Sequence[ApiKey], sessions: Sequence[GatewaySession], own: Sequence[NamedSession]
+) -> list[KeySession]:
+    """Return the records to write for the users whose key was replaced since their logon."""
+    in_use = (it for it in sessions if it.name == USER_SESSION_NAME and (it.has_orders or it.is_connected))
+    stored = {it.owner: it.client_tag for it in in_use if it.client_tag != NO_TAG} | _records(own)
+    return [
+        KeySession(RECORD_PREFIX + user, tag, is_tag_stale=True)
+        for user, tag in user_tags(keys).items()
+        if stored.get(user, tag)[DIGEST_BYTES:] != tag[DIGEST_BYTES:]
+    ]
+
+
+def warn_of_unserved_users(keys: Sequence[ApiKey], sessions: Sequence[GatewaySession]) -> None:
+    """Log each user that has live HTTP orders, but no key that may cancel them."""
+    served = _served_users(keys)
+    for it in sessions:
+        if it.name == USER_SESSION_NAME and it.has_orders and it.owner not in served:
+            log.warning(
+                "a user has live orders, but no key that may trade at this gateway. Add one, or cancel them with "
+                f"`seriatim admin session kill {it.session}`",
+                user=it.owner,
+            )
+
+
+def _records(own: Sequence[NamedSession]) -> dict[str, bytes]:
+    return {it.name.removeprefix(RECORD_PREFIX): it.client_tag for it in own if it.name.startswith(RECORD_PREFIX)}
 
 
 def _served_users(keys: Sequence[ApiKey]) -> Counter[str]:

@@ -33,10 +33,15 @@ from seriatim.gateways.http.key_sessions import (
     KeySession,
     default_name,
     predecessor_of,
-    tag_of,
 )
-from seriatim.gateways.http.key_users import with_deferred_users, with_recorded_users
-from seriatim.gateways.http.keys import ApiKey, Scope
+from seriatim.gateways.http.key_users import (
+    stale_records,
+    user_tags,
+    warn_of_unserved_users,
+    with_deferred_users,
+    with_recorded_users,
+)
+from seriatim.gateways.http.keys import ApiKey
 from seriatim.gateways.http.native_orders import OrderCodec
 from seriatim.gateways.http.session_loader import load_session
 from seriatim.gateways.http.trading_session import COMMAND_TIMEOUT_S, PendingCommand, TradingSession
@@ -120,7 +125,9 @@ class VenueLink:
         """
         await self.instruments.load()
         states = await asyncio.to_thread(gateway_sessions, self._config)
-        self.keys = with_recorded_users(keys, states, self._config.user) if self._config.key else keys
+        if self._config.key:
+            keys = with_recorded_users(keys, states, await asyncio.to_thread(named_sessions, self._config))
+        self.keys = keys
         self._key_changes.add(self.keys)
         await self._assign_sessions(states)
 
@@ -135,8 +142,8 @@ class VenueLink:
         self._config = replace(self._config, key=venue.key, tls_ca=venue.tls_ca)
         keys = self._with_deferred_users(keys)
         old, new = ({(default_name(key), key.hash) for key in each if not key.user} for each in (self.keys, keys))
-        self.keys = keys
-        if names := {name for name, _ in old ^ new}:
+        previous, self.keys = self.keys, keys
+        if (names := {name for name, _ in old ^ new}) or user_tags(previous) != user_tags(keys):
             self._key_changes.add(keys)
             self._key_sessions = {name: kept for name, kept in self._key_sessions.items() if name not in names}
             logons = [logon for name in names if (logon := self._logons.pop(Owner("", name), None))]
@@ -203,21 +210,28 @@ class VenueLink:
             # The key may change again before its first request.
             is_disabled = key_session.name in disabled
             logs_on = Owner("", name) in self._logons and not (is_disabled or predecessor_of(key_session.name))
-            if key_session.is_tag_stale and not logs_on and not self._is_stopping:
-                try:
-                    await self._run_blocking(functools.partial(self._record_tag, key_session, is_disabled=is_disabled))
-                except LogonRefused as refusal:
-                    log.warning(
-                        "the change of a key could not be recorded. Do not change its name or hash again until it has "
-                        "logged on: it would lose its orders and its status",
-                        name=key_session.name,
-                        reason=str(refusal),
-                    )
+            if key_session.is_tag_stale and not logs_on:
+                # A disabled tenant cannot log on, so the gateway does so in its own name. The session keeps its tenant.
+                await self._record_tag(key_session, tenant="" if is_disabled else key_session.name)
+        warn_of_unserved_users(self.keys, states)
+        for record in stale_records(self.keys, states, sessions):
+            await self._record_tag(record, tenant="")
 
-    def _record_tag(self, key_session: KeySession, *, is_disabled: bool) -> None:
-        """A disabled tenant cannot log on, so the gateway does so in its own name. The session keeps its tenant."""
-        tenant = "" if is_disabled else key_session.name
-        self._link.session(name=key_session.name, tenant=tenant, client_tag=key_session.tag, yields=True).close()
+    async def _record_tag(self, key_session: KeySession, tenant: str) -> None:
+        if self._is_stopping:
+            return
+        name, tag, _ = key_session
+        try:
+            await self._run_blocking(
+                lambda: self._link.session(name=name, tenant=tenant, client_tag=tag, yields=True).close()
+            )
+        except LogonRefused as refusal:
+            log.warning(
+                "the change of a key could not be recorded. Do not change its name or hash again until it has "
+                "logged on: it would lose its orders and its status",
+                name=name,
+                reason=str(refusal),
+            )
 
     async def _check_predecessor(self, owner: Owner, states: Iterable[GatewaySession] | None = None) -> None:
         """Raise HttpError if an unused key may be a disabled or killed one under another name and hash."""
@@ -393,10 +407,8 @@ class VenueLink:
 
     def _open(self, owner: Owner, yields: bool) -> LinkSession:
         if owner.user:
-            tags = (tag_of(key) for key in self.keys if key.user == owner.user and Scope.TRADE in key.scopes)
-            return self._link.session(
-                name=owner.session, on_behalf_of=owner.user, client_tag=next(tags, NO_TAG), yields=yields
-            )
+            tag = user_tags([key for key in self.keys if key.user == owner.user]).get(owner.user, NO_TAG)
+            return self._link.session(name=owner.session, on_behalf_of=owner.user, client_tag=tag, yields=yields)
         if (key_session := self._key_sessions.get(owner.session)) is None:
             raise venue_unreachable()  # no recorder has responded since the key was changed
         return self._link.session(

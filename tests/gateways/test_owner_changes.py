@@ -10,12 +10,12 @@ from websockets.exceptions import ConnectionClosed
 
 from seriatim._transport.recorder_query import query_rows
 from seriatim.client import Client, administer
-from seriatim.client._named_sessions import FIX_SESSION, GatewaySession, gateway_sessions
+from seriatim.client._named_sessions import FIX_SESSION, GatewaySession, gateway_sessions, named_sessions
 from seriatim.engine import NewOrder, SetUserStatus, Side, UserAction
 from seriatim.errors import Disconnected, FixLogonRefused
 from seriatim.gateways.fix.client import FixClient
 from seriatim.schemas import FixSessionsRequest
-from tests.bus.bus_help import popen
+from tests.bus.bus_help import has_logged, popen
 from tests.command_line import output_of
 from tests.gateways.deployment import BUY, TIME, LongTimeoutClient, order, request
 from tests.gateways.http.test_trade_socket import trading
@@ -236,3 +236,18 @@ def test_a_request_without_the_trailer_gets_the_short_rows_of_the_fix_sessions(e
     with Client(config, name="FIX listed"), Client(config, name="http omitted"):
         _, rows = query_rows(exchange.client().config, "the sessions", query, FIX_SESSION)
     assert rows[["name", "owner"]].tolist()[-1] == (b"FIX listed", b"firm")
+
+
+@pytest.mark.system
+def test_a_rotated_key_keeps_its_orders_when_a_restart_changes_its_user(exchange: Exchange, n: int):
+    web, config, user = exchange.web, exchange.client().config, f"eve{n}"
+    configure(exchange, "http", key("retiring", "old", user) + key(f"k{n}", "new", user))
+    with trading(web, None, "new"):
+        resting = web.order("buy", 1, str(n), who="new").body["id"]
+        configure(exchange, "http", key(f"k{n}", "new", user))
+        assert next(each for each in gateway_sessions(config) if each.owner == user).is_connected
+    wait_for(lambda: any(user in each.name for each in named_sessions(exchange.client("gateway").config)))
+    configure(exchange, "http", key(f"k{n}", "new", f"fay{n}"), restarts=True)
+    assert web.request("GET", f"/orders/{resting}", who="new").status == 200
+    configure(exchange, "http", key(f"other{n}", "old", f"fay{n}"))
+    wait_for(lambda: has_logged(exchange.http_gateway, "has live orders, but no key", user))
