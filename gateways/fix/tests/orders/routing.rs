@@ -146,3 +146,14 @@ fn a_firm_whose_name_is_too_long_to_log_is_not_taken_for_the_hub() {
     let request = format!("35=H 37=1 115={}", "B".repeat(65));
     assert_eq!(OrderFixture::new(&[Fix50]).exchange(&[ORDERS[0], &request], &[35]), ["8", "j"]);
 }
+
+#[test]
+fn the_hubs_resent_change_of_a_firms_order_spares_its_own_newer_order() {
+    for change in ["35=F 11=2 41=1", "35=G 11=2 41=1"] {
+        let (resent, by_order_id) = (format!("{change} 97=Y"), format!("{change} 97=Y 37=2"));
+        let requests = ["35=D 115=A 11=1", change, "35=D 11=1", &resent, &by_order_id];
+        let responses = pipeline(&mut OrderFixture::new(&[Fix50]), &requests);
+        assert_eq!(responses[3], "|||", "{change}");
+        assert!(["|4|2|4", "|5|2|0"].contains(&&responses[4][..]), "{responses:?}");
+    }
+}

@@ -14,6 +14,8 @@ use crate::wire::tags::{ORIG_SENDING_TIME, POSS_DUP, POSS_RESEND, SENDING_TIME};
 use crate::wire::time::read_time;
 
 const TOO_OLD: &str = "the resent request is too old to check whether it was executed; check your reports, and send a new one if it was not";
+const AMBIGUOUS: &str =
+    "a request with these ids has already reached a firm's order; to change the newer order, state its OrderID (37)";
 
 impl CommandEncoder {
     /// Returns true unless the session layer proves that the message is new. It does for a PossDup (43) message that
@@ -40,12 +42,35 @@ impl CommandEncoder {
         if message.kind() == MASS_CANCEL_REQUEST && is_executed_mass_cancel(message, orders) {
             return Some(self.responder.repeated_mass_cancel(message, next_in));
         }
+        if matches!(message.kind(), CANCEL_REQUEST | REPLACE_REQUEST) && may_have_reached_firm(message, orders) {
+            return Some(self.responder.business_reject(message, AMBIGUOUS, next_in));
+        }
         let changes_orders =
             matches!(message.kind(), NEW_ORDER | CANCEL_REQUEST | REPLACE_REQUEST | MASS_CANCEL_REQUEST);
         let is_too_old =
             changes_orders && message.get(TRANSACT_TIME).and_then(read_time)? <= orders.forgotten_until_ns()?;
         is_too_old.then(|| self.responder.business_reject(message, TOO_OLD, next_in))
     }
+}
+
+/// Returns true if a hub's own cancel or replace may have acted on a firm's order, before another order took its
+/// OrigClOrdID (41). The log does not show whether the hub or the firm sent that request.
+fn may_have_reached_firm(message: &Message, orders: &Orders) -> bool {
+    let (Some(id), Some(original_id)) = (message.get(CL_ORD_ID), message.get(ORIG_CL_ORD_ID)) else { return false };
+    if message.get(ON_BEHALF_OF_COMP_ID).is_some() || message.number(ORDER_ID).is_some_and(|order_id| order_id != 0) {
+        return false;
+    }
+    let acting = acting_firm(message, orders);
+    let Some(target) = orders.assignments(acting, original_id).next() else { return false };
+    orders.firms().map(Some).filter(|firm| *firm != acting).any(|firm| {
+        let replaces = orders.assignments(firm, id).filter(|earlier| orders.is_replace(earlier));
+        let cancels = orders.requests(firm, id).map(|earlier| (earlier.order, earlier.origin));
+        replaces.map(|earlier| (earlier.order, earlier.origin.time_ns)).chain(cancels).any(|(order, time_ns)| {
+            (order.id.text() == original_id || orders.had_cl_ord_id(order, original_id))
+                && time_ns <= target.origin.time_ns
+                && may_have_existed(message, time_ns)
+        })
+    })
 }
 
 fn is_executed_mass_cancel(message: &Message, orders: &Orders) -> bool {

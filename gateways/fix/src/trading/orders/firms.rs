@@ -30,6 +30,11 @@ impl Orders {
         !self.firms.is_empty()
     }
 
+    /// Returns the firms for which the session has entered orders.
+    pub fn firms(&self) -> impl Iterator<Item = &[u8]> {
+        self.firms.iter().map(|firm| &firm[..])
+    }
+
     /// Returns the firm that owns an order.
     pub fn firm_of(&self, order: &Order) -> Firm<'_> {
         firm_in(&self.record(order.order_id)?.fields)
@@ -37,8 +42,7 @@ impl Orders {
 
     /// Returns the firm that has an order by this ClOrdID, unless several have.
     pub fn only_firm_with(&self, id: &[u8]) -> Firm<'_> {
-        let firms = self.firms.iter().map(|firm| &firm[..]);
-        let mut firms = firms.filter(|firm| self.find(Some(firm), None, Some(id)).is_some());
+        let mut firms = self.firms().filter(|firm| self.find(Some(firm), None, Some(id)).is_some());
         firms.next().filter(|_| firms.next().is_none())
     }
 
