@@ -35,6 +35,12 @@ def venue_unreachable() -> HttpError:
     return HttpError(503, "venue_away", "the venue cannot be reached; nothing was done, try again", retry_after_s=1.0)
 
 
+def recorder_too_old() -> HttpError:
+    """Return the error for a read that a recorder of 0.3.0 cannot serve."""
+    message = "the venue's recorder is too old for this request; try again when the operator has upgraded it"
+    return HttpError(503, "venue_away", message, retry_after_s=1.0)
+
+
 def venue_busy() -> HttpError:
     """Return the error for a request while the venue is overloaded."""
     return HttpError(503, "venue_busy", "the venue is busy; nothing was done, try again", retry_after_s=1.0)

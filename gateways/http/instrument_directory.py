@@ -11,8 +11,8 @@ import numpy as np
 from seriatim._transport.recorder_connection import RecorderConnectionPool, recorder_channel
 from seriatim.client._instruments import query_instruments
 from seriatim.config import ClientConfig
-from seriatim.engine import Instrument, InstrumentTable
-from seriatim.gateways.http.errors import HttpError, venue_unreachable
+from seriatim.engine import Instrument, InstrumentTable, ListingStatus
+from seriatim.gateways.http.errors import HttpError, recorder_too_old, venue_unreachable
 from seriatim.gateways.http.native_orders import OrderCodec
 from seriatim.gateways.http.shared_query import SILENCE_S, SharedQuery
 from seriatim.gateways.retirement_watch import INTERVAL_S, ROWS_PER_S
@@ -91,8 +91,16 @@ class InstrumentDirectory:
             await self.load()
             output = call()
         if output is None:
+            self.check_links(self._table.next_id)
             raise venue_unreachable()
         return output
+
+    def check_links(self, last_id: int) -> None:
+        """Raise HttpError if the recorder does not state the successor of an amended id up to `last_id`."""
+        if self._terms is not None:
+            amended = self._terms[(self._terms["status"] == ListingStatus.AMENDED) & (self._terms["id"] <= last_id)]
+            if not amended["successor"].all():
+                raise recorder_too_old()
 
     async def _poll(self) -> None:
         due_at = time.monotonic() + INTERVAL_S

@@ -14,7 +14,7 @@ import numpy as np
 from seriatim.client._named_sessions import GatewaySession, gateway_sessions
 from seriatim.engine import EVENT
 from seriatim.errors import PositionGone
-from seriatim.gateways.http.errors import HttpError, venue_busy
+from seriatim.gateways.http.errors import HttpError, recorder_too_old, venue_busy
 from seriatim.gateways.http.native_orders import OrderTracker
 from seriatim.gateways.http.session_loader import RESUMABLE_EVENTS, SessionView, fetch_events, load_session
 from seriatim.gateways.http.shared_query import SharedQuery
@@ -80,7 +80,7 @@ class SessionReader:
                 return trader
             await self._query.refresh(time.monotonic())  # another gateway has just created it
         if (session := self._table.get(name)) is None:
-            raise venue_busy()
+            raise venue_busy() if self._table else recorder_too_old()
         if (view := self._recorded.get(owner)) is not None and view.generation < session.generation:
             view.is_logged_off = True  # it may be waiting for events that a restore has undone
         if session.is_disabled:

@@ -2,7 +2,7 @@
 
 use engine::command::{Decimal, Instrument};
 use engine::{Engine, ListingStatus};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A tick size and a lot size.
 pub type Sizes = [Decimal; 2];
@@ -12,6 +12,8 @@ pub type Sizes = [Decimal; 2];
 pub struct Lineages {
     sizes: BTreeMap<u32, Sizes>,
     predecessors: BTreeMap<u32, u32>,
+    /// Amended ids whose successor is unknown, because a recorder of 0.3.0 does not state it.
+    unlinked: BTreeSet<u32>,
 }
 
 impl Lineages {
@@ -35,6 +37,17 @@ impl Lineages {
     pub fn link(&mut self, id: u32, successor: u32) {
         assert!(id < successor, "a lineage has no cycle");
         self.predecessors.insert(successor, id);
+        self.unlinked.remove(&id);
+    }
+
+    /// Records that an instrument continues under an unknown id, until [`Lineages::link`] states it.
+    pub fn add_unlinked(&mut self, id: u32) {
+        self.unlinked.insert(id);
+    }
+
+    /// Returns the amended ids whose successor is unknown.
+    pub fn unlinked(&self) -> &BTreeSet<u32> {
+        &self.unlinked
     }
 
     /// Returns the id with which an instrument was first listed. It is the instrument's identity.
@@ -42,7 +55,8 @@ impl Lineages {
         std::iter::successors(Some(id), |id| self.predecessors.get(id).copied()).last().unwrap_or(id)
     }
 
+    /// Returns `None` also for an id that may be an unknown successor, so that no cost is kept under a wrong identity.
     pub(crate) fn sizes(&self, id: u32) -> Option<Sizes> {
-        self.sizes.get(&id).copied()
+        self.sizes.get(&id).copied().filter(|_| self.unlinked.first().is_none_or(|first| id <= *first))
     }
 }

@@ -79,6 +79,7 @@ class HistoryRoutes:
         if not self._venue.codec.ids_named(symbol):
             await self._venue.instruments.look_up()
         if ids := self._venue.codec.ids_named(symbol):
+            self._venue.instruments.check_links(ids[-1])
             return ids
         raise HttpError(404, "unknown_instrument", f"the venue has never listed {symbol!r}")
 

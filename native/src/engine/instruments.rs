@@ -69,6 +69,11 @@ impl LinkedRow {
         .collect()
     }
 
+    /// The id, if it was amended.
+    pub(crate) fn amended(&self) -> Option<u32> {
+        (self.terms.status == AMENDED).then_some(self.terms.id)
+    }
+
     /// The id and its successor, if the id is retired.
     pub(crate) fn retirement(&self) -> Option<(u32, Option<u32>)> {
         (self.terms.status != LISTED).then_some((self.terms.id, Some(self.successor).filter(|id| *id != 0)))

@@ -114,6 +114,7 @@ impl OrderCodec {
                 .iter()
                 .filter_map(LinkedRow::retirement)
                 .for_each(|(id, successor)| self.listings.retire(id, successor));
+            terms.iter().filter_map(LinkedRow::amended).for_each(|id| self.listings.mark_amended(id));
         })
     }
 
@@ -399,7 +400,10 @@ impl OrderTracker {
 
     fn positions(&self, py: Python<'_>) -> PyResult<Option<Vec<PositionFields>>> {
         self.read(py, |orders, listings| {
-            let totals = orders.holdings.totals(listings.lineages())?;
+            let (totals, unlinked) = (orders.holdings.totals(listings.lineages()), listings.lineages().unlinked());
+            if (totals.is_none() && unlinked.is_empty()) || orders.positions.keys().any(|id| unlinked.contains(id)) {
+                return None;
+            }
             let fields = |sizes: recorder::lineages::Sizes| sizes.map(|size| (size.mantissa, size.exponent));
             let mut lots_held = BTreeMap::<u32, Vec<_>>::new();
             for (&id, &lots) in &orders.positions {
@@ -407,7 +411,7 @@ impl OrderTracker {
                 lots_held.entry(listings.lineages().first_id(id)).or_default().push((fields(sizes), lots));
             }
             let position = |(first_id, lots)| {
-                let (current, holding) = (listings.current(first_id), totals.get(&first_id).copied().flatten());
+                let (current, holding) = (listings.current(first_id), totals.and_then(|all| *all.get(&first_id)?));
                 let holding = holding.map(|it| (fields(it.sizes), [it.basis.lots, it.basis.cost, it.basis.paid]));
                 Some((listings.terms(current)?.symbol.to_vec(), listings.is_retired(current), lots, holding))
             };

@@ -59,9 +59,14 @@ def test_a_position_follows_its_instrument_and_omits_a_busted_trade(tmp_path: Pa
                 snapshot = replica.save(reader.meta.cluster_id)
             replica = LedgerReplica.load(snapshot, reader.meta.cluster_id)
     with replica:
-        codec.add(replica.linked_listings()[::-1].copy())
+        unlinked = replica.linked_listings().copy()
+        unlinked["successor"] = 0  # as from a recorder of 0.3.0
+        codec.add(unlinked)
         orders = OrderTracker(codec)
         assert orders.start_at(replica.ledger.checkpoint(BOT), NO_EPOCH)
+        assert orders.positions() is None
+        codec.add(replica.linked_listings()[::-1].copy())
+        codec.add(unlinked)
     assert [list(position.values()) for position in positions_of(orders.positions())] == [
         ["ELM", "7", "3", "21", "0", True],
         ["ELM", "5", "11.5", "57.5", "212.5"],

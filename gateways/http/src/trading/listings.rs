@@ -47,6 +47,13 @@ impl Listings {
         std::iter::successors(Some(id), |id| *self.retired.get(id)?).last().unwrap_or(id)
     }
 
+    /// Records that a retired id has a successor, even if that is unknown.
+    pub fn mark_amended(&mut self, id: u32) {
+        if self.current(id) == id {
+            self.lineages.add_unlinked(id);
+        }
+    }
+
     /// Returns true if the id was delisted or amended.
     pub fn is_retired(&self, id: u32) -> bool {
         self.retired.contains_key(&id)
