@@ -9,6 +9,7 @@ import numpy as np
 
 from seriatim.dataset.importing.csv_reader import CellBlock, CsvTable, find_header, first_lines, name_key
 from seriatim.dataset.importing.csv_values import MISSING
+from seriatim.dataset.importing.csv_words import FLAGS
 from seriatim.errors import ConfigError
 
 NAMES = {
@@ -41,11 +42,14 @@ REQUIRED = ("time", "id", "side", "price", "quantity")
 FILL_FIELDS = ("last_quantity", "filled", "remaining")
 
 TRADE_COLUMN = re.compile(
-    r"(aggr?|trd)?(trade|match|exec|execution|fill|deal)(id|no|number)|.*(maker|taker|aggressor).*"
+    r"(aggr?|trd)?(trade|match|exec|execution|fill|deal)(id|no|number)|.*((?<!market)maker|taker|aggressor).*"
     r"|(buy|sell)(er)?orderid|fees?|commission|liquidity"
 )
 """The names of columns that only a trade has."""
 ID_CHANGE_COLUMN = re.compile(r"(new|orig|original|old|replaced)(order)?(id|ref)")
+TRIGGER_COLUMN = re.compile(r"(stop|trigger)(price|px)")
+NAME_COLUMN = re.compile(r"(account|trader|user|firm|broker|client)(id|name)?|mpid|(stp|selftrade).*")
+"""The columns whose words say nothing about an order's state or terms."""
 TELLTALE_WORDS = {
     "time_in_force": "ioc fok fak immediateorcancel fillorkill fillandkill",
     "status": "cancel canceled cancelled delete deleted rejected expired filled partiallyfilled executed",
@@ -90,17 +94,33 @@ def check_unread(block: CellBlock, is_add: np.ndarray, is_change: np.ndarray) ->
     header, chosen = block.table.header, block.table.chosen
     has_client_ids = name_key(header.name_of("id")) == "clordid"
     for index in header.unread:
-        name, cells = header.names[index], block[index]
+        name, cells, key = header.names[index], block[index], name_key(header.names[index])
+        if NAME_COLUMN.fullmatch(key):
+            continue
         for cell in dict.fromkeys(compress(cells, is_add)):
-            if not cell[:1].isdigit() and (field := TELLTALES.get(name_key(cell))) and field not in chosen:
+            if (field := _telltale(key, cell)) and field not in chosen:
                 options = f"read it with --column {f'{field}={name}'!r}, or ignore it with --column "
                 options += repr(f"{field}={header.name_of(field)}")
                 block.refuse(is_add & (np.array(cells) == cell), index, f"may change the row's meaning: {options}")
-        key = name_key(name)
+        if TRIGGER_COLUMN.fullmatch(key) and "order_type" not in (*header.columns, *chosen):
+            advice = "name its type's column with --column order_type=NAME, or enter it with --column order_type="
+            is_typed = np.array(block.parse("action", lambda cell: name_key(cell) in ("limit", "market")))
+            block.refuse(is_add & ~is_typed & _is_nonzero(block, index), index, f"suggests a stop order: {advice}")
         if "id" not in chosen and (ID_CHANGE_COLUMN.fullmatch(key) or (has_client_ids and key == "origclordid")):
-            differs = _has_value(block, index) & (np.array(cells) != np.array(block["id"]))
+            differs = _is_nonzero(block, index) & (np.array(cells) != np.array(block["id"]))
             advice = "name a column that is the same in all rows of an order with --column id=NAME"
             block.refuse(is_change & differs, index, f"is a second id of the order: {advice}")
+
+
+def _telltale(column: str, cell: str) -> str | None:
+    """The field that a cell belongs to by its word, or as a set flag in a column such as `is_ioc`."""
+    if (field := TELLTALES.get(column.removeprefix("is"))) and field != "status" and FLAGS.get(cell.strip().lower()):
+        return field
+    return None if cell[:1].isdigit() else TELLTALES.get(name_key(cell))
+
+
+def _is_nonzero(block: CellBlock, index: int) -> np.ndarray:
+    return _has_value(block, index) & [bool(cell.strip(" 0.,")) for cell in block[index]]
 
 
 def _has_value(block: CellBlock, index: int) -> np.ndarray:

@@ -1,5 +1,6 @@
 """A CSV file of order events, with named columns, as a feed."""
 
+import re
 from collections.abc import Generator, Iterator
 from dataclasses import dataclass
 from datetime import UTC
@@ -9,7 +10,7 @@ from pathlib import Path
 
 import numpy as np
 
-from seriatim.dataset.importing.csv_columns import FILL_FIELDS, check_are_orders, check_unread, open_orders
+from seriatim.dataset.importing.csv_columns import FILL_FIELDS, REQUIRED, check_are_orders, check_unread, open_orders
 from seriatim.dataset.importing.csv_expiry import Expiries
 from seriatim.dataset.importing.csv_lots import (
     AMOUNT_MAX,
@@ -32,6 +33,10 @@ GENERATED_ID_BASE = 1 << 63
 """A new order without an id is assigned this base plus its line number. Hashed ids are all lower."""
 PRICES = ("price", "new_price", "last_price")
 QUANTITIES = ("quantity", "new_quantity", *FILL_FIELDS)
+FLOAT_RESIDUE = Decimal("1e-12")
+"""A smaller open quantity is the error of a subtraction of floats, such as 0.3 - 0.1 - 0.2."""
+NEVER = re.compile(r"never|gtc|nat|-1(\.0*)?|0(\.0*)?|(0001|9999)-.*", re.I)
+"""The placeholders for an expire time."""
 Lots = list[Decimal | None]
 """A column of quantities in lots, before rounding."""
 
@@ -114,18 +119,25 @@ class CsvFeed(Feed):
         for field in fields:
 
             def widen(key: tuple[str, str], field: str = field) -> None:
-                if not (extent := extents.get(key[0])) or not (number := self._numbers.parse(key[1].strip())):
+                if not (extent := extents.get(key[0])) or not (number := self._number(field, key[1])):
                     return
                 decimals = max(0, -int(number.as_tuple().exponent))
                 if field in PRICES and not self.options.tick_size:
                     if decimals > DECIMALS_MAX or (decimals and abs(number.scaleb(decimals)) > AMOUNT_MAX):
-                        raise ValueError("has too many digits for any tick size: round the column")
+                        raise ValueError(f"has too many digits for any tick size: round the column{_opt_out(field)}")
                     extent.price_decimals = max(extent.price_decimals, decimals)
                 elif field in QUANTITIES and number <= QUANTITY_MAX:
                     extent.quantity_decimals = max(extent.quantity_decimals, decimals)
                     extent.quantity_max = max(extent.quantity_max, number)
 
             block.parse_cells(field, list(zip(symbols, block[field], strict=True)), widen)
+
+    def _number(self, field: str, cell: str) -> Decimal | None:
+        try:
+            number = self._numbers.parse(cell.strip())
+        except ValueError as error:
+            raise ValueError(f"{error}{_opt_out(field)}") from None
+        return Decimal(0) if field == "remaining" and number and abs(number) < FLOAT_RESIDUE else number
 
     def _rows(self, block: CellBlock) -> np.ndarray:
         rows, meanings = np.zeros(len(block.lines), MARKET_ROW), read_meanings(block)
@@ -155,9 +167,9 @@ class CsvFeed(Feed):
 
     def _expire_time(self, cell: str) -> int:
         try:
-            return 0 if cell.lower() in MISSING or cell == "0" else min(self.times.parse(cell), UNITS_MAX)
+            return 0 if cell.lower() in MISSING or NEVER.fullmatch(cell) else min(self.times.parse(cell), UNITS_MAX)
         except ValueError as error:
-            raise ValueError(f"{error}; --column expire_time= ignores the column") from None
+            raise ValueError(f"{error}{_opt_out('expire_time')}") from None
 
     def _read_ids(self, block: CellBlock, rows: np.ndarray, is_add: np.ndarray) -> None:
         lacks_id, lacks_maker = (
@@ -176,7 +188,7 @@ class CsvFeed(Feed):
         rows["price"], price = self._ticks(block, rows, "price"), rows["price"]
         if "new_price" in self._table.header.columns:
             new = self._ticks(block, rows, "new_price")
-            np.copyto(price, new, where=(rows["action"] == Action.MODIFY) & (new != ABSENT))
+            np.copyto(price, new, where=(rows["action"] == Action.MODIFY) & (new != ABSENT) & (new != 0))
         is_market, is_limit = (np.array([term in each.terms for each in meanings]) for term in ("market", "limit"))
         is_limit |= rows["action"] == Action.ADD_UNTRADED
         lacks_price = is_add & ~is_market & (price == ABSENT)
@@ -197,7 +209,9 @@ class CsvFeed(Feed):
         action = rows["action"]
         quantity, new, *fills = (self._lots(block, rows, field) for field in QUANTITIES)
         if "new_quantity" in self._table.header.columns:
-            quantity = [old if value is None else value for old, value in zip(quantity, new, strict=True)]
+            for index in np.flatnonzero(np.isin(action, (*ADDS, Action.MODIFY))):
+                if new[index] is not None and (action[index] == Action.MODIFY or quantity[index] is None):
+                    quantity[index] = new[index]
         is_missing = np.array([value is None and rest is None for value, rest in zip(quantity, fills[-1], strict=True)])
         block.refuse(np.isin(action, ADDS) & is_missing, "quantity", "is missing")
         if not self._has_states:
@@ -245,10 +259,10 @@ class CsvFeed(Feed):
 
     def _lots(self, block: CellBlock, rows: np.ndarray, field: str) -> Lots:
         def parse(key: tuple[int, str]) -> Decimal | None:
-            if not key[0] or (number := self._numbers.parse(key[1].strip())) is None:
+            if not key[0] or (number := self._number(field, key[1])) is None:
                 return None
             if number < 0:
-                raise ValueError("is negative")
+                raise ValueError(f"is negative{_opt_out(field)}")
             size = self.instruments[key[0] - 1].lot_size
             if (count := number / size) != count.to_integral_value() and self.options.lot_size:
                 raise ValueError(f"is not a multiple of the lot size {size:f}: correct or omit --lot-size")
@@ -295,6 +309,10 @@ def parse_times(block: CellBlock, times: Times) -> list[int]:
             raise ValueError(f"on the day {day[:QUOTED_MAX]!r} {error}" if day else error) from None
 
     return block.parse_cells("time", list(zip(block["date"], block["time"], strict=True)), parse)
+
+
+def _opt_out(field: str) -> str:
+    return "" if field in REQUIRED else f"; --column {field}= ignores the column"
 
 
 def _by_instrument(block: CellBlock, rows: np.ndarray, field: str) -> list[tuple[int, str]]:

@@ -244,6 +244,8 @@ class CsvTable:
         if earlier and len(row) < min(len(names), *map(len, earlier)):
             raise csv.Error(f"the column {names[len(row)]!r} is missing: {CUT_SHORT}")
         field = next((field for field, each in self.header.columns.items() if each == index), None)
+        if (symbol := self.header.columns.get("symbol", index)) < index:
+            earlier = [other for other in earlier if other[symbol : symbol + 1] == [row[symbol]]]
         cells = {other[index] for other in earlier if len(other) > index} - {""}
         if field and row[index] and cells and row[index] not in cells and _looks_cut(field, row[index], cells):
             raise csv.Error(f"{row[index][:QUOTED_MAX]!r} is unlike the rest of column {names[index]!r}: {CUT_SHORT}")
@@ -255,6 +257,8 @@ def _looks_cut(field: str, cell: str, others: set[str]) -> bool:
         return field == "symbol" and any(other.startswith(cell) for other in others)
     whole, mark, fraction = cell.replace(",", ".").partition(".")
     parts = [other.replace(",", ".").partition(".") for other in others]
+    if cell.isalpha() or (cell == "0" and field == "price" and all(part[0] != "0" for part in parts)):
+        return False
     decimals = {len(part[2]) for part in parts}
     is_padded = len(decimals) == 1 and any(part[2].endswith("0") for part in parts)
     if (mark and not fraction) or (is_padded and len(fraction) < min(decimals)):

@@ -1,5 +1,6 @@
 """The words with which exchanges describe an order event, and what a row's words mean together."""
 
+import re
 from collections.abc import Container, Mapping
 from functools import partial
 from typing import NamedTuple
@@ -15,11 +16,13 @@ def _synonyms(**words: str) -> dict[str, str]:
 
 
 EVENTS = _synonyms(
-    add="added new create created open insert submit submitted place placed accepted live active working a n",
+    add="added new create created open insert submit submitted place placed accepted ack acked acknowledged live "
+    "active working resting a n",
     modify="modified change changed update updated amend amended replace replaced restated m u",
     cancel="reduce reduced partialcancel c x",
     cancelled="canceled",
-    delete="deleted remove removed done closed expire expired expiredinmatch doneforday partiallyfilledcanceled d",
+    delete="deleted remove removed done closed expire expired expiredinmatch doneforday d "
+    "partiallyfilledcanceled partiallyfilledcancelled partiallyfilledandcancelled",
     execute="executed execution fill partialfill trade match e f t",
     filled="",
     partially_filled="partial partfilled",
@@ -28,31 +31,37 @@ EVENTS = _synonyms(
     clear="",
 )
 ORDER_TYPES = _synonyms(
-    limit="lmt l",
-    market="mkt",
-    post_only="limitmaker gtx alo",
+    limit="lmt lim lo l",
+    market="mkt mo",
+    post_only="limitmaker gtx alo po poc",
     ioc="immediateorcancel fak fillandkill",
     fok="fillorkill",
     conditional="stop stp stplmt stoplimit stopmarket stoploss stoplosslimit takeprofit takeprofitlimit "
     "takeprofitmarket trailingstop trailingstopmarket marketiftouched limitiftouched pegged moo moc loo loc",
 )
 TIMES_IN_FORCE = {word: term for word, term in ORDER_TYPES.items() if term in ("post_only", "ioc", "fok")} | _synonyms(
-    gtc="goodtillcancel goodtilcancel goodtillcanceled goodtillcancelled goodtilcancelled gooduntilcancelled",
+    gtc="goodtillcancel goodtilcancel goodtillcanceled goodtillcancelled goodtilcanceled goodtilcancelled "
+    "gooduntilcanceled gooduntilcancelled",
     day="gfd goodforday goodtilday",
     gtd="gtt goodtilldate goodtildate goodtilltime",
     conditional="opg cls ato atc attheopening attheclose",
 )
 ACTIONS = ORDER_TYPES | EVENTS
+FLAGS = dict.fromkeys(("true", "t", "yes", "y", "1"), True) | dict.fromkeys(("false", "f", "no", "n", "0"), False)
+ASSET_CLASS = re.compile("spot|margin|futures?|options?|perp(etual)?|swap|equity|stock|etf|bond|fx|forex|crypto")
 WORDS: dict[str, tuple[Mapping[str, str], str]] = {
     "action": (ACTIONS, "an action: add, modify, cancel, delete, execute or clear"),
     "status": (
-        ACTIONS | dict.fromkeys(("ok", "success"), "ok"),
+        ACTIONS
+        | dict.fromkeys(("ok", "success", "processed"), "ok")
+        | dict.fromkeys(("partiallycanceled", "partiallycancelled"), "delete"),
         "a status: new, partially filled, filled, cancelled, expired or rejected",
     ),
     "order_type": (ORDER_TYPES, "an order type: limit, market, post-only or stop"),
     "time_in_force": (TIMES_IN_FORCE, "a time in force: GTC, DAY, GTD, IOC or FOK"),
     "post_only": (
-        _synonyms(post_only="true t yes y 1 participatedonotinitiate", no="false f n 0 reduceonly close"),
+        _synonyms(post_only="participatedonotinitiate", no="reduceonly close lastprice markprice indexprice")
+        | {word: "post_only" if is_set else "no" for word, is_set in FLAGS.items()},
         "true or false",
     ),
 }
@@ -121,10 +130,13 @@ def _term(header: Header, field: str, cell: str) -> str:
     if cell.lower() in MISSING:
         return ""
     (words, description), column = WORDS[field], name_key(header.name_of(field))
-    word = name_key(cell.removesuffix(".0")).removeprefix("order").removesuffix("order")
+    word = name_key(cell.removesuffix(".0"))
+    if word in FLAGS and (term := words.get(column.removeprefix("is"))):
+        return term if FLAGS[word] else ""
+    word = re.sub("^(order(type|status)?|timeinforce|exchange)|order$", "", word)  # as in OrderType.LIMIT
     if (term := FIX_CODES.get(column, {}).get(word, words.get(word))) is not None:
         return term
-    if field == "order_type" and column in ("type", "kind") and word in ("", "spot", "future", "option", *SIDES):
+    if field == "order_type" and column in ("type", "kind") and (word in SIDES or ASSET_CLASS.fullmatch(word)):
         return ""
     raise ValueError(f"is not {description}; --column {field}=NAME reads another column, and --column {field}= none")
 

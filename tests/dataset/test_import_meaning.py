@@ -21,6 +21,7 @@ MBO = "ts_event,action,side,price,size,order_id,symbol"
         (f"{STATES},type 1,1,NEW,buy,5,10,LIMIT 2,1,OPEN,buy,5,10,LIMIT 3,1,REJECTED,,,,", {"no_change": 1}),
         (f"{EVENTS},status 1,1,add,buy,5,10,rejected", {"rejected_by_exchange": 1}),
         (f"{EVENTS},tif 1,1,add,buy,5,10,IOC 2,1,modify,buy,4,10,", {"unknown_order": 1}),
+        (f"{STATES} 1,1,NEW,buy,5,10 2,1,PARTIALLY_FILLED_CANCELLED,buy,5,10", {}),
         (f"{EVENTS},tif 1,1,add,buy,5,10,DAY", {"stale_order": 1}),
         (f"{EVENTS},expire_time 1,1,add,buy,5,10,7", {"stale_order": 1}),
         (f"{EVENTS},note 1,1,add,buy,5,10, 2,1,delete 3,1,modify,buy,4,10,", {"unknown_order": 1}),
@@ -40,6 +41,9 @@ def test_an_order_that_is_not_in_the_exchanges_book_does_not_trade(tmp_path: Pat
         (f"{EVENTS},status 1,1,add,buy,5,10,cancelled", "status", "status="),
         (f"{STATES},type 1,1,,buy,5,10,LIMIT", "status", "status="),
         (f"{EVENTS},validity 1,1,add,buy,5,10,IOC", "validity", "time_in_force=validity"),
+        (f"{EVENTS},is_ioc 1,1,add,buy,5,10,True", "is_ioc", "time_in_force=is_ioc"),
+        (f"{EVENTS},stop_price 1,1,add,buy,5,10,12", "stop_price", "order_type="),
+        (f"{EVENTS},filled 1,1,add,buy,5,10,False", "filled", "filled="),
         (f"{EVENTS},tif 1,1,add,buy,5,10,3", "tif", "time_in_force="),
         (f"{EVENTS},style 1,1,add,buy,5,NaN,market", "price", "order_type=style"),
         (f"{EVENTS},new_order_id 1,1,replace,buy,5,10,2", "new_order_id", "id=id"),
@@ -66,6 +70,24 @@ def test_an_uncertain_row_is_refused_with_the_option_that_settles_it(
 )
 def test_a_cut_line_is_refused(tmp_path: Path, rows: str):
     assert "line 3" in refusal(tmp_path, rows.replace(" ", "\n"))
+
+
+@pytest.mark.parametrize(
+    "rows",
+    [
+        f"{EVENTS},new_size 1,1,add,buy,7,10,0 2,1,fill,buy,1,10,6 3,1,cancel,buy,1,10,5",
+        f"{EVENTS},new_size,new_price 1,1,add,buy,7,10,, 2,1,modify,buy,7,10,5,0",
+        f"{EVENTS},expire_time 1,1,add,buy,5,10,0.0 2,2,add,sell,5,11,never",
+        f"{EVENTS},remaining 1,1,add,buy,5,10,5 2,2,add,buy,1,11,1 3,2,fill,buy,1,11,-2.7e-17",
+        f"{EVENTS},orig_id,stop_price,ioc 1,1,add,buy,7,10,0,0.00,false 2,1,cancel,buy,2,10,0,,",
+        f"{EVENTS},type,tif,status,stp 1,1,add,buy,5,10,equity,TimeInForce.GTC,ACK,cancel",
+        "time,order_id,side,price,size,market_maker 1,1,buy,10,5,ELM",
+        f"symbol,{EVENTS} ELM,1,2,add,buy,5,67000.50 OAK,2,1,add,buy,5,10",
+        f"{EVENTS} 1,1,add,buy,7,10 2,1,cancel,buy,2,0",
+    ],
+)
+def test_placeholders_and_unrelated_values_do_not_change_an_order(tmp_path: Path, rows: str):
+    assert Imported(tmp_path, rows.replace(" ", "\n")).orders(BUY) == [(1, 10, 5)]
 
 
 def test_a_crossing_order_that_is_rejected_later_does_not_trade(tmp_path: Path):
