@@ -77,9 +77,6 @@ class AccountChecker:
             actual = self._search(endpoint, kind, query | {"limit": len(expected) // choices.randint(1, 3) % 1_000 + 1})
             times = [entry.get("end_time", entry["time"]) for entry in actual]
             actual.sort(key=lambda entry: entry.get("order_id") or entry["id"])
-            if "client_order_id" in query:  # the reference allows a bust to lack that id
-                for entries in actual, expected:
-                    entries[:] = [entry for entry in entries if not entry.get("busted")]
             if times != sorted(times) or not contains(actual, expected):
                 raise self._mismatch(f"{kind} for {query}", expected, actual, [])
             self._history.checked["HTTP history"] += len(expected)
