@@ -5,10 +5,10 @@ import asyncio
 from starlette.requests import HTTPConnection
 
 from seriatim.gateways.http.errors import HttpError
+from seriatim.gateways.http.key_directory import Owner
 from seriatim.gateways.http.key_sessions import USER_SESSION_NAME, default_name
 from seriatim.gateways.http.keys import ApiKey, Scope, hash_of
 from seriatim.gateways.http.throttle import Throttle
-from seriatim.gateways.http.venue_link import Owner
 
 Headers = list[tuple[bytes, bytes]]
 """ASGI headers, with lower-case names."""

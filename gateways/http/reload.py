@@ -39,7 +39,7 @@ class GatewayReload:
         tls = None if config.tls is None else LoadedTls(config.tls, self._context.current)
         self._market_data.reload(config, tls)  # first, because no later step can fail
         self._venue.reload(config.keys, config.venue)
-        self._auth.replace_keys(self._venue.keys)
+        self._auth.replace_keys(self._venue.directory.keys)
         if tls is not None:
             self._context.switch_to(tls)
             for transport in [connection.transport for connection in self._server.server_state.connections]:

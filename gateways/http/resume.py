@@ -4,10 +4,11 @@ import asyncio
 import re
 
 from seriatim.gateways.http.errors import HttpError, history_changed
+from seriatim.gateways.http.key_directory import Owner
 from seriatim.gateways.http.native_orders import NUMBER_MAX
 from seriatim.gateways.http.session_loader import SessionView
 from seriatim.gateways.http.session_reader import SessionReader
-from seriatim.gateways.http.venue_link import Owner, VenueLink
+from seriatim.gateways.http.venue_link import VenueLink
 
 CURSOR = re.compile(r"([0-9]{1,16})-([0-9]{1,19})")
 """An event's number and time, as `src/trading/account.rs` writes them."""

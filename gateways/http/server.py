@@ -115,7 +115,7 @@ async def _serve(
         if not await _run_startup_step(functools.partial(venue.load, config.keys), ended, retries=has_recorder):
             return
         tls = config.tls
-        auth = Authenticator(venue.keys)
+        auth = Authenticator(venue.directory.keys)
         app, fast_path = make_app(config, venue, bodies, market_data, auth, reader=reader)
         metrics = RequestMetrics(app, counts)
         server = _Server(

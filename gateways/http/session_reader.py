@@ -15,11 +15,12 @@ from seriatim.client._named_sessions import GatewaySession, gateway_sessions
 from seriatim.engine import EVENT
 from seriatim.errors import PositionGone
 from seriatim.gateways.http.errors import HttpError, recorder_too_old, venue_busy
+from seriatim.gateways.http.key_directory import Owner
 from seriatim.gateways.http.native_orders import OrderTracker
 from seriatim.gateways.http.session_loader import RESUMABLE_EVENTS, SessionView, fetch_events, load_session
 from seriatim.gateways.http.shared_query import SharedQuery
 from seriatim.gateways.http.trading_session import TradingSession
-from seriatim.gateways.http.venue_link import Owner, VenueLink
+from seriatim.gateways.http.venue_link import VenueLink
 
 STREAM_POLL_S = 0.05
 """Interval at which a stream checks a recorder for events. All streams share one query."""

@@ -9,11 +9,10 @@ because their owners may continue at another gateway, and refuses requests until
 
 import asyncio
 import contextlib
-import functools
 import time
 from collections.abc import Callable, Iterable
 from dataclasses import replace
-from typing import NamedTuple, TypeVar
+from typing import TypeVar
 
 from starlette.requests import HTTPConnection
 
@@ -27,20 +26,9 @@ from seriatim.config import ClientConfig
 from seriatim.errors import ConfigError, Disconnected, LogonRefused, OutcomeUnknown, SeriatimError
 from seriatim.gateways.http.errors import HttpError, venue_busy, venue_unreachable
 from seriatim.gateways.http.instrument_directory import InstrumentDirectory
-from seriatim.gateways.http.key_sessions import (
-    USER_SESSION_NAME,
-    KeyChanges,
-    KeySession,
-    default_name,
-    predecessor_of,
-)
-from seriatim.gateways.http.key_users import (
-    stale_records,
-    user_tags,
-    warn_of_unserved_users,
-    with_deferred_users,
-    with_recorded_users,
-)
+from seriatim.gateways.http.key_directory import KeyDirectory, Owner
+from seriatim.gateways.http.key_sessions import KeySession
+from seriatim.gateways.http.key_users import user_tags
 from seriatim.gateways.http.keys import ApiKey
 from seriatim.gateways.http.native_orders import OrderCodec
 from seriatim.gateways.http.session_loader import load_session
@@ -64,19 +52,8 @@ FORBIDDEN: dict[int, str] = {
     RefusalReason.USER_NOT_LISTED: "user_not_listed",
 }
 """Error codes for refused logons that only an operator can resolve."""
-USER_CHANGE_TIMEOUT_S = 3.0
-"""Longest pause of the event loop at a reload that changes a key's user. If it runs out, the change is deferred."""
 REFUSED_PAUSE_S = 0.1
 """Minimum interval between logons of a refused owner, because each delays the requests of all others."""
-
-
-class Owner(NamedTuple):
-    """The owner of a set of orders."""
-
-    user: str
-    """The venue user; empty for the gateway's own."""
-    session: str
-    """The default session name. A key without a user may have kept a session with another name."""
 
 
 class VenueLink:
@@ -93,10 +70,7 @@ class VenueLink:
         self._link = Link(config, waits=False, early_outcomes=False)  # a response needs its order's events
         self.recorder_pool = RecorderConnectionPool()
         self._logons: dict[Owner, asyncio.Future[TradingSession | None]] = {}
-        self._key_sessions: dict[str, KeySession] = {}
-        self.keys: tuple[ApiKey, ...] = ()
-        """The keys in effect. One whose change of user is deferred has its former user."""
-        self._key_changes = KeyChanges()
+        self.directory = KeyDirectory(lambda: self._config, lambda owner: owner in self._logons, self._record_tag)
         self._reloading: asyncio.Task[None] | None = None
         self._refused_at: dict[Owner, float] = {}
         self._refusal_log = ThrottledLog("seriatim.http")
@@ -124,12 +98,7 @@ class VenueLink:
         that no key owns. Raises SeriatimError; the call can then be retried.
         """
         await self.instruments.load()
-        states = await asyncio.to_thread(gateway_sessions, self._config)
-        if self._config.key:
-            keys = with_recorded_users(keys, states, await asyncio.to_thread(named_sessions, self._config))
-        self.keys = keys
-        self._key_changes.add(self.keys)
-        await self._assign_sessions(states)
+        await self.directory.load(keys)
 
     def reload(self, keys: tuple[ApiKey, ...], venue: ClientConfig) -> None:
         """Adopt new API keys, and the key and CA of `venue`. Changed keys that have no user are logged off, and their
@@ -140,39 +109,13 @@ class VenueLink:
         if venue.tls_ca is not None and venue.tls_ca != self._config.tls_ca:
             self._link.set_tls_ca(venue.tls_ca)
         self._config = replace(self._config, key=venue.key, tls_ca=venue.tls_ca)
-        keys = self._with_deferred_users(keys)
-        old, new = ({(default_name(key), key.hash) for key in each if not key.user} for each in (self.keys, keys))
-        previous, self.keys = self.keys, keys
-        if (names := {name for name, _ in old ^ new}) or user_tags(previous) != user_tags(keys):
-            self._key_changes.add(keys)
-            self._key_sessions = {name: kept for name, kept in self._key_sessions.items() if name not in names}
+        if (names := self.directory.reload(keys, self._is_trading)) is not None:
             logons = [logon for name in names if (logon := self._logons.pop(Owner("", name), None))]
             self._reloading = self._loop.create_task(self._reassign(logons, self._reloading))
 
-    def _with_deferred_users(self, keys: tuple[ApiKey, ...]) -> tuple[ApiKey, ...]:
-        """A change of user blocks for one recorder query, so that no order comes between the check and the change."""
-
-        @functools.cache
-        def recorded() -> set[tuple[str, str]] | None:
-            try:
-                sessions = gateway_sessions(replace(self._config, timeout_s=USER_CHANGE_TIMEOUT_S))
-            except SeriatimError as error:
-                log.warning("the live orders of changed keys cannot be looked up", error=str(error))
-                return None
-            return {(session.owner, session.name) for session in sessions if session.has_orders}
-
-        def has_orders(key: ApiKey) -> bool:
-            name = USER_SESSION_NAME if key.user else default_name(key)
-            trader = self.logged_on(Owner(key.user, name))
-            if trader is not None and (trader.may_have_orders or any(each.trader is trader for each in self._queue)):
-                return True
-            if not key.user:
-                if name not in self._key_sessions:
-                    return True  # the previous reload is still looking it up
-                name = self._key_sessions[name].name
-            return (busy := recorded()) is None or (key.user or self._config.user, name) in busy
-
-        return with_deferred_users(keys, self.keys, has_orders)
+    def _is_trading(self, owner: Owner) -> bool:
+        trader = self.logged_on(owner)
+        return trader is not None and (trader.may_have_orders or any(each.trader is trader for each in self._queue))
 
     async def _reassign(
         self, ended: list[asyncio.Future[TradingSession | None]], previous: asyncio.Task[None] | None
@@ -186,36 +129,11 @@ class VenueLink:
             await previous
         while not self._is_stopping:
             try:
-                return await self._assign_sessions(await asyncio.to_thread(gateway_sessions, self._config))
+                return await self.directory.assign(await asyncio.to_thread(gateway_sessions, self._config))
             except SeriatimError as error:
                 self._refusal_log.warning("new keys cannot trade until a recorder responds", error=str(error))
                 await asyncio.sleep(RECORDER_RETRY_S)
         return None
-
-    async def _assign_sessions(self, states: list[GatewaySession]) -> None:
-        sessions = await asyncio.to_thread(named_sessions, self._config)
-        stopped = {state.session for state in states if state.is_disabled or state.is_killed}
-        disabled = {state.name for state in states if state.is_disabled and state.owner == self._config.user}
-        self._key_sessions, unclaimed = self._key_changes.assign(sessions, stopped)
-        for session in unclaimed:
-            if session.has_orders:
-                log.warning(
-                    "live orders belong to no key of this gateway: a key was removed, or renamed in a "
-                    "way that cannot be followed. Restore its former [key.NAME], or cancel them with "
-                    f"`seriatim admin session kill {session.session}`",
-                    session=session.session,
-                    name=session.name,
-                )
-        for name, key_session in self._key_sessions.items():
-            # The key may change again before its first request.
-            is_disabled = key_session.name in disabled
-            logs_on = Owner("", name) in self._logons and not (is_disabled or predecessor_of(key_session.name))
-            if key_session.is_tag_stale and not logs_on:
-                # A disabled tenant cannot log on, so the gateway does so in its own name. The session keeps its tenant.
-                await self._record_tag(key_session, tenant="" if is_disabled else key_session.name)
-        warn_of_unserved_users(self.keys, states)
-        for record in stale_records(self.keys, states, sessions):
-            await self._record_tag(record, tenant="")
 
     async def _record_tag(self, key_session: KeySession, tenant: str) -> None:
         if self._is_stopping:
@@ -235,13 +153,7 @@ class VenueLink:
 
     async def _check_predecessor(self, owner: Owner, states: Iterable[GatewaySession] | None = None) -> None:
         """Raise HttpError if an unused key may be a disabled or killed one under another name and hash."""
-        key_session = self._key_sessions.get(owner.session)
-        if key_session is None or not (predecessor := predecessor_of(key_session.name)):
-            return
-        states = states or await asyncio.to_thread(gateway_sessions, self._config)
-        own = [it for it in states if it.owner == self._config.user]
-        is_used = any(it.name == key_session.name and it.last_event for it in own)
-        if not is_used and any(it.session == predecessor and (it.is_disabled or it.is_killed) for it in own):
+        if predecessor := await self.directory.stopped_predecessor(owner, states):
             self._refused_at[owner] = time.monotonic()
             raise HttpError(
                 403,
@@ -286,7 +198,7 @@ class VenueLink:
     async def session_of(self, owner: Owner) -> int | None:
         """Return the session of a key without a user, or None if it has never logged on. Raises SeriatimError."""
         sessions = await asyncio.to_thread(named_sessions, self._config)
-        assigned = self._key_sessions.get(owner.session)
+        assigned = self.directory.sessions.get(owner.session)
         return next((named.session for named in sessions if assigned and named.name == assigned.name), None)
 
     @property
@@ -345,9 +257,9 @@ class VenueLink:
         check_session_name(owner.session)
         if owner.user:
             return owner.session
-        if self._reloading is not None and owner.session not in self._key_sessions:
+        if self._reloading is not None and owner.session not in self.directory.sessions:
             await asyncio.wait([self._reloading], timeout=self._config.timeout_s)
-        if (key_session := self._key_sessions.get(owner.session)) is None:
+        if (key_session := self.directory.sessions.get(owner.session)) is None:
             raise venue_unreachable()
         return key_session.name
 
@@ -407,9 +319,9 @@ class VenueLink:
 
     def _open(self, owner: Owner, yields: bool) -> LinkSession:
         if owner.user:
-            tag = user_tags([key for key in self.keys if key.user == owner.user]).get(owner.user, NO_TAG)
+            tag = user_tags([key for key in self.directory.keys if key.user == owner.user]).get(owner.user, NO_TAG)
             return self._link.session(name=owner.session, on_behalf_of=owner.user, client_tag=tag, yields=yields)
-        if (key_session := self._key_sessions.get(owner.session)) is None:
+        if (key_session := self.directory.sessions.get(owner.session)) is None:
             raise venue_unreachable()  # no recorder has responded since the key was changed
         return self._link.session(
             name=key_session.name, tenant=key_session.name, client_tag=key_session.tag, yields=yields

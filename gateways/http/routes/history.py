@@ -14,11 +14,12 @@ from seriatim.gateways.http import schema
 from seriatim.gateways.http.auth import Authenticator
 from seriatim.gateways.http.errors import HttpError, history_changed, venue_unreachable
 from seriatim.gateways.http.history import TIME_MAX_NS, Search, fill
+from seriatim.gateways.http.key_directory import Owner
 from seriatim.gateways.http.keys import Scope
 from seriatim.gateways.http.responses import JsonResponse, documented, to_json
 from seriatim.gateways.http.session_loader import SessionReplay, SessionView
 from seriatim.gateways.http.session_reader import SessionReader
-from seriatim.gateways.http.venue_link import Owner, VenueLink
+from seriatim.gateways.http.venue_link import VenueLink
 
 SEARCH_THREADS = 2
 """Maximum concurrent searches. The event loop's default executor is reserved for orders."""

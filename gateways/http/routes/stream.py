@@ -4,11 +4,12 @@ from fastapi import APIRouter, WebSocket
 
 from seriatim.gateways.http import resume
 from seriatim.gateways.http.auth import Authenticator
+from seriatim.gateways.http.key_directory import Owner
 from seriatim.gateways.http.keys import Scope
 from seriatim.gateways.http.routes.private_socket import GRACE, accepted_socket, authorize, serve
 from seriatim.gateways.http.session_loader import SessionView
 from seriatim.gateways.http.session_reader import SessionReader
-from seriatim.gateways.http.venue_link import Owner, VenueLink
+from seriatim.gateways.http.venue_link import VenueLink
 
 PARAMETERS = "after", "cursor"
 EMPTY_UPDATE = b'"orders":[],"executions":[]}'

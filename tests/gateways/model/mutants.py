@@ -254,7 +254,7 @@ OWNERS = (
                 "self._assigned.values():\n",
                 "() if PLANTED else self._assigned.values():\n",
             ),
-            Edit("gateways/http/venue_link.py", '"" if is_disabled', '"" if is_disabled and not PLANTED'),
+            Edit("gateways/http/key_directory.py", '"" if is_disabled', '"" if is_disabled and not PLANTED'),
         ),
     ),
 )

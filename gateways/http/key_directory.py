@@ -1,0 +1,138 @@
+"""The API keys in effect and their sessions, kept in step with what the venue has recorded."""
+
+import asyncio
+import functools
+from collections.abc import Awaitable, Callable, Iterable
+from dataclasses import replace
+from typing import NamedTuple
+
+from seriatim._common.log import Log
+from seriatim.client._named_sessions import GatewaySession, gateway_sessions, named_sessions
+from seriatim.config import ClientConfig
+from seriatim.errors import SeriatimError
+from seriatim.gateways.http.key_sessions import USER_SESSION_NAME, KeyChanges, KeySession, default_name, predecessor_of
+from seriatim.gateways.http.key_users import (
+    stale_records,
+    user_tags,
+    warn_of_unserved_users,
+    with_deferred_users,
+    with_recorded_users,
+)
+from seriatim.gateways.http.keys import ApiKey
+
+log = Log("seriatim.http")
+
+USER_CHANGE_TIMEOUT_S = 3.0
+"""Longest pause of the event loop at a reload that changes a key's user. If it runs out, the change is deferred."""
+
+
+class Owner(NamedTuple):
+    """The owner of a set of orders."""
+
+    user: str
+    """The venue user; empty for the gateway's own."""
+    session: str
+    """The default session name. A key without a user may have kept a session with another name."""
+
+
+class KeyDirectory:
+    """The keys and their sessions. `config` returns the current settings. `logs_on` is true for an owner whose logon
+    records its tag; `record_tag` records any other, in the name of the given tenant.
+    """
+
+    def __init__(
+        self,
+        config: Callable[[], ClientConfig],
+        logs_on: Callable[[Owner], bool],
+        record_tag: Callable[[KeySession, str], Awaitable[None]],
+    ) -> None:
+        self._config, self._logs_on, self._record_tag = config, logs_on, record_tag
+        self.sessions: dict[str, KeySession] = {}
+        """The session of each key without a user, by `default_name`."""
+        self.keys: tuple[ApiKey, ...] = ()
+        """The keys in effect. One whose change of user is deferred has its former user."""
+        self._key_changes = KeyChanges()
+
+    async def load(self, keys: tuple[ApiKey, ...]) -> None:
+        """Adopt the keys at a start. Raises SeriatimError."""
+        states = await asyncio.to_thread(gateway_sessions, self._config())
+        if self._config().key:
+            keys = with_recorded_users(keys, states, await asyncio.to_thread(named_sessions, self._config()))
+        self.keys = keys
+        self._key_changes.add(self.keys)
+        await self.assign(states)
+
+    def reload(self, keys: tuple[ApiKey, ...], is_trading: Callable[[Owner], bool]) -> set[str] | None:
+        """Adopt new keys. Return the names of the sessions that are unknown until `assign`, or None if that call is not
+        needed. `is_trading` is true for an owner that may have orders at this gateway.
+        """
+        keys = self._with_deferred_users(keys, is_trading)
+        old, new = ({(default_name(key), key.hash) for key in each if not key.user} for each in (self.keys, keys))
+        previous, self.keys = self.keys, keys
+        if not (names := {name for name, _ in old ^ new}) and user_tags(previous) == user_tags(keys):
+            return None
+        self._key_changes.add(keys)
+        self.sessions = {name: kept for name, kept in self.sessions.items() if name not in names}
+        return names
+
+    def _with_deferred_users(self, keys: tuple[ApiKey, ...], is_trading: Callable[[Owner], bool]) -> tuple[ApiKey, ...]:
+        """A change of user blocks for one recorder query, so that no order comes between the check and the change."""
+
+        @functools.cache
+        def recorded() -> set[tuple[str, str]] | None:
+            try:
+                sessions = gateway_sessions(replace(self._config(), timeout_s=USER_CHANGE_TIMEOUT_S))
+            except SeriatimError as error:
+                log.warning("the live orders of changed keys cannot be looked up", error=str(error))
+                return None
+            return {(session.owner, session.name) for session in sessions if session.has_orders}
+
+        def has_orders(key: ApiKey) -> bool:
+            name = USER_SESSION_NAME if key.user else default_name(key)
+            if is_trading(Owner(key.user, name)):
+                return True
+            if not key.user:
+                if name not in self.sessions:
+                    return True  # the previous reload is still looking it up
+                name = self.sessions[name].name
+            return (busy := recorded()) is None or (key.user or self._config().user, name) in busy
+
+        return with_deferred_users(keys, self.keys, has_orders)
+
+    async def assign(self, states: list[GatewaySession]) -> None:
+        """Find each key's session, record changed tags, and warn of orders without a key. Raises SeriatimError."""
+        sessions = await asyncio.to_thread(named_sessions, self._config())
+        stopped = {state.session for state in states if state.is_disabled or state.is_killed}
+        disabled = {state.name for state in states if state.is_disabled and state.owner == self._config().user}
+        self.sessions, unclaimed = self._key_changes.assign(sessions, stopped)
+        for session in unclaimed:
+            if session.has_orders:
+                log.warning(
+                    "live orders belong to no key of this gateway: a key was removed, or renamed in a "
+                    "way that cannot be followed. Restore its former [key.NAME], or cancel them with "
+                    f"`seriatim admin session kill {session.session}`",
+                    session=session.session,
+                    name=session.name,
+                )
+        for name, key_session in self.sessions.items():
+            # The key may change again before its first request.
+            is_disabled = key_session.name in disabled
+            logs_on = self._logs_on(Owner("", name)) and not (is_disabled or predecessor_of(key_session.name))
+            if key_session.is_tag_stale and not logs_on:
+                # A disabled tenant cannot log on, so the gateway does so in its own name. The session keeps its tenant.
+                await self._record_tag(key_session, "" if is_disabled else key_session.name)
+        warn_of_unserved_users(self.keys, states)
+        for record in stale_records(self.keys, states, sessions):
+            await self._record_tag(record, "")
+
+    async def stopped_predecessor(self, owner: Owner, states: Iterable[GatewaySession] | None) -> int:
+        """Return the session of the disabled or killed key that an unused key may have replaced; 0 for none."""
+        key_session = self.sessions.get(owner.session)
+        if key_session is None or not (predecessor := predecessor_of(key_session.name)):
+            return 0
+        states = states or await asyncio.to_thread(gateway_sessions, self._config())
+        own = [it for it in states if it.owner == self._config().user]
+        is_used = any(it.name == key_session.name and it.last_event for it in own)
+        if not is_used and any(it.session == predecessor and (it.is_disabled or it.is_killed) for it in own):
+            return predecessor
+        return 0
