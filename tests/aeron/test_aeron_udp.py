@@ -190,8 +190,11 @@ def test_an_exception_in_an_image_handler_propagates_from_the_poll(aeron: Aeron,
     with aeron.add_subscription("aeron:ipc", stream_id, on_available_image=fail) as subscription:
         publication = aeron.add_publication("aeron:ipc", stream_id)
         offer_until_sent(lambda: publication.offer(b"x"))
+        # Aeron's conductor adds an image before it reports it. Its next response shows that it has done both.
+        wait_for(lambda: subscription.is_connected)
+        aeron.add_publication("aeron:ipc", stream_id).close()
         with pytest.raises(LookupError):
-            wait_for(lambda: subscription.poll(lambda *_: None))
+            subscription.poll(lambda *_: None)
         assert receive(subscription, 1) == [b"x"]
         publication.close()
 
