@@ -23,14 +23,12 @@ from tests.gateways.http_venue import KEYS
 from tests.gateways.test_users import GATEWAY_VENUE, Exchange, key, running_exchange
 from tests.waiting import TIMEOUT_S, wait_for
 
+pytestmark = pytest.mark.system
+
 NUMBERS = itertools.count(1)
 CHANGES = pytest.mark.parametrize(
     ("old", "new", "restarts"),
-    [
-        pytest.param(old, new, restarts, marks=[pytest.mark.system] if old or restarts else [])
-        for old, new in (("", "ann"), ("bob", "cy"), ("dan", ""))
-        for restarts in (False, True)
-    ],
+    [(old, new, restarts) for old, new in (("", "ann"), ("bob", "cy"), ("dan", "")) for restarts in (False, True)],
 )
 
 
@@ -112,7 +110,6 @@ def test_a_fix_client_gets_its_new_user_once_its_orders_have_ended(
         exchange.execute(SetUserStatus(UserAction.ENABLE, new))
 
 
-@pytest.mark.system
 def test_a_missed_last_fill_and_the_sequence_numbers_survive_a_change_of_user(exchange: Exchange, n: int):
     configure(exchange, "fix", clients(n, ""))
     with firm(exchange, f"A{n}") as audit, firm(exchange, f"D{n}") as desk:
@@ -126,7 +123,6 @@ def test_a_missed_last_fill_and_the_sequence_numbers_survive_a_change_of_user(ex
         assert request(continued, "D", order("next", BUY, 1, str(n)))[39] == "0"
 
 
-@pytest.mark.system
 def test_a_fix_order_that_crosses_the_reload_stays_with_its_client(exchange: Exchange, n: int):
     configure(exchange, "fix", clients(n, ""))
     (desk := firm(exchange, f"D{n}")).log_on()
@@ -140,7 +136,6 @@ def test_a_fix_order_that_crosses_the_reload_stays_with_its_client(exchange: Exc
         wait_for(lambda: not owners_of_orders(exchange, n))
 
 
-@pytest.mark.system
 def test_a_new_version_applies_once_the_orders_of_the_old_one_have_ended(exchange: Exchange, n: int):
     configure(exchange, "fix", clients(n, ""))
     with firm(exchange, f"D{n}") as old:
@@ -154,7 +149,6 @@ def test_a_new_version_applies_once_the_orders_of_the_old_one_have_ended(exchang
         old.log_on()
 
 
-@pytest.mark.system
 def test_another_users_session_of_the_same_name_is_neither_continued_nor_copied(exchange: Exchange, n: int):
     configure(exchange, "fix", clients(n, "ann"))
     with firm(exchange, f"A{n}") as audit:
@@ -165,7 +159,7 @@ def test_another_users_session_of_the_same_name_is_neither_continued_nor_copied(
     assert owners_of_orders(exchange, n) == ["firm", "ann"]
 
 
-@pytest.mark.parametrize("restarts", [False, pytest.param(True, marks=pytest.mark.system)])
+@pytest.mark.parametrize("restarts", [False, True])
 def test_a_drop_copys_only_client_is_removed_and_its_fills_are_still_copied(exchange: Exchange, n: int, restarts: bool):
     configure(exchange, "fix", clients(n, "ann"))
     with firm(exchange, f"A{n}") as audit:
@@ -205,7 +199,7 @@ def test_a_key_gets_its_new_user_once_its_orders_have_ended(
     [
         (UserAction.DISABLE, False, False),
         (UserAction.KILL, True, False),
-        *(pytest.param(UserAction.DISABLE, at_once, True, marks=pytest.mark.system) for at_once in (False, True)),
+        *((UserAction.DISABLE, at_once, True) for at_once in (False, True)),
     ],
 )
 def test_a_stopped_key_does_not_escape_by_a_rotation_and_a_rename(
@@ -238,7 +232,6 @@ def test_a_request_without_the_trailer_gets_the_short_rows_of_the_fix_sessions(e
     assert rows[["name", "owner"]].tolist()[-1] == (b"FIX listed", b"firm")
 
 
-@pytest.mark.system
 def test_a_rotated_key_keeps_its_orders_when_a_restart_changes_its_user(exchange: Exchange, n: int):
     web, config, user = exchange.web, exchange.client().config, f"eve{n}"
     configure(exchange, "http", key("retiring", "old", user) + key(f"k{n}", "new", user))

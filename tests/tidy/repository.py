@@ -1,6 +1,7 @@
 """The tracked files of the repository, by kind."""
 
 import ast
+import gc
 import subprocess
 from functools import cache
 from pathlib import Path
@@ -34,4 +35,6 @@ def text(name: str) -> str:
 @cache
 def syntax_tree(name: str) -> ast.Module:
     """A Python file's syntax tree."""
-    return ast.parse(text(name))
+    tree = ast.parse(text(name))
+    gc.freeze()  # the cached trees would add a second to each full collection of this process
+    return tree
