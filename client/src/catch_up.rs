@@ -23,10 +23,11 @@ const DISCOVERY_BACKOFF_NS: i64 = 60 * SECOND_NS;
 const CONNECT_TIMEOUT_NS: i64 = 500 * MS_NS;
 /// Time after which the next recorder is tried if the connected one sends no events.
 const LAG_TIMEOUT_NS: i64 = 2 * SECOND_NS;
-/// Time without a connected recorder after which responses stop waiting for the missed events.
-const ABSENT_TIMEOUT_NS: i64 = SECOND_NS;
-/// Replaces `ABSENT_TIMEOUT_NS` if a recorder is connected but sends no events. It also lets a discovery end first.
-const STALLED_TIMEOUT_NS: i64 = DISCOVERY_TIMEOUT_NS + SECOND_NS / 2;
+/// Time without a connection, per recorder, after which responses stop waiting for the missed events. It lets a
+/// discovery end first.
+const ABSENT_TIMEOUT_NS: i64 = DISCOVERY_TIMEOUT_NS + SECOND_NS / 2;
+/// Replaces `ABSENT_TIMEOUT_NS` while a recorder is connected. On a busy machine its first events take seconds.
+const STALLED_TIMEOUT_NS: i64 = 10 * SECOND_NS;
 /// Delay before the next connection attempt.
 const RETRY_DELAY_NS: i64 = 50 * MS_NS;
 /// Time after which a session whose program does not poll gives up its connection.
@@ -173,7 +174,8 @@ impl<C: Connection> CatchUp<C> {
             self.advance(queue, queue_limit, Context { transport, recorders, config, now_ns });
         }
         if !self.is_complete(queue) {
-            if may_hold && !queue.is_holding() && self.is_stalled(queue.received() > received, config, now_ns) {
+            let (has_events, count) = (queue.received() > received, recorders.count(config));
+            if may_hold && !queue.is_holding() && self.is_stalled(has_events, count, config, now_ns) {
                 queue.hold(self.session, self.before_logon, std::mem::take(&mut self.has_missed_copies));
             }
             return false;
@@ -191,13 +193,13 @@ impl<C: Connection> CatchUp<C> {
     }
 
     /// Notes a step, and returns true if no events have come for so long that responses must not wait for them.
-    fn is_stalled(&mut self, has_events: bool, config: &Config, now_ns: i64) -> bool {
-        let was_paused = self.last_step_ns.replace(now_ns).is_none_or(|last_ns| now_ns - last_ns > ABSENT_TIMEOUT_NS);
+    fn is_stalled(&mut self, has_events: bool, recorders: usize, config: &Config, now_ns: i64) -> bool {
+        let was_paused = self.last_step_ns.replace(now_ns).is_none_or(|last_ns| now_ns - last_ns > SECOND_NS);
         if has_events || was_paused {
             self.stalled_since_ns = now_ns;
         }
-        let is_absent = !config.uses_default_recorder && self.fetch.as_ref().is_some_and(|fetch| !fetch.is_subscribed);
-        let timeout_ns = if is_absent { ABSENT_TIMEOUT_NS } else { STALLED_TIMEOUT_NS };
+        let is_absent = self.fetch.as_ref().is_some_and(|fetch| !fetch.is_subscribed);
+        let timeout_ns = if is_absent { ABSENT_TIMEOUT_NS * recorders as i64 } else { STALLED_TIMEOUT_NS };
         now_ns - self.stalled_since_ns > timeout_ns.min(config.timeout_ns / 2)
     }
 
