@@ -23,9 +23,9 @@ T = TypeVar("T")
 class InstrumentDirectory:
     """Keeps the instruments of `codec` current. Create it in the event loop. `config` returns the current settings."""
 
-    def __init__(self, config: Callable[[], ClientConfig], codec: OrderCodec) -> None:
-        self._config, self._codec, self._pool = config, codec, RecorderConnectionPool()
-        self._query = SharedQuery(self._fetch, self._pool, self._add)
+    def __init__(self, config: Callable[[], ClientConfig], codec: OrderCodec, pool: RecorderConnectionPool) -> None:
+        self._config, self._codec = config, codec
+        self._query = SharedQuery(self._fetch, pool, self._add, config())
         self._table = InstrumentTable(())
         self._by_symbol: dict[str, Instrument] = {}
         """In old journals several may share a symbol; the lowest id wins."""
@@ -38,7 +38,6 @@ class InstrumentDirectory:
         """Stop querying."""
         self._polling.cancel()
         await self._query.close()
-        self._pool.close()
 
     def clear(self) -> None:
         """Forget all instruments."""

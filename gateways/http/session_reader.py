@@ -44,7 +44,10 @@ class SessionReader:
     def __init__(self, venue: VenueLink) -> None:
         self._venue = venue
         self._query = SharedQuery(
-            lambda pool, sleep: gateway_sessions(venue.config, pool, sleep), venue.recorder_pool, self._on_table
+            lambda pool, sleep: gateway_sessions(venue.config, pool, sleep),
+            venue.recorder_pool,
+            self._on_table,
+            venue.config,
         )
         self._table: dict[tuple[str, str], GatewaySession] = {}
         self._recorded: dict[Owner, _RecordedSession] = {}

@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Generic, TypeVar
 
 from seriatim._transport.recorder_connection import RecorderConnectionPool
+from seriatim.config import ClientConfig
 from seriatim.errors import Disconnected, SeriatimError
 
 Table = TypeVar("Table", bound=Sized)
@@ -21,7 +22,9 @@ RETRY_S = 0.5
 SILENCE_S = 2.0
 """A recorder that has not responded for this long counts as away."""
 POOLED_TIMEOUT_S = 0.75
-"""A query then moves to a new connection, because one to a restarted recorder looks alive for seconds."""
+"""A query then moves to a new connection, because one to a restarted recorder looks alive for seconds. With
+several recorders a query fails over instead, and a busy machine may be unable to open a connection in time.
+"""
 SLEEP_MAX_S = 0.02
 
 
@@ -30,7 +33,10 @@ class SharedQuery(Generic[Table]):
     pool and the function with which to sleep. Times are those of `time.monotonic`.
     """
 
-    def __init__(self, query: Query[Table], pool: RecorderConnectionPool, on_table: Callable[[Table], None]) -> None:
+    def __init__(
+        self, query: Query[Table], pool: RecorderConnectionPool, on_table: Callable[[Table], None], config: ClientConfig
+    ) -> None:
+        self._can_fail_over = len(config.recorders) > 1
         self._query, self._pool, self._on_table = query, pool, on_table
         self._thread, self._stopping = ThreadPoolExecutor(1, "seriatim-query"), threading.Event()
         self._running: asyncio.Task[SeriatimError | None] | None = None
@@ -82,7 +88,7 @@ class SharedQuery(Generic[Table]):
         return None
 
     def _fetch(self) -> Table:
-        if self._pool.has_idle:
+        if self._pool.has_idle and not self._can_fail_over:
             try:
                 return self._query(self._pool, self._sleep_on_pooled)
             except TimeoutError:

@@ -91,7 +91,7 @@ class VenueLink:
         await self._run_blocking(self._link.connect)
         self._checked_connection = self._link.connections
         self._timeout_timer = self._loop.call_later(TIMEOUT_CHECK_S, self._check_timeouts)
-        self.instruments = InstrumentDirectory(lambda: self._config, self.codec)
+        self.instruments = InstrumentDirectory(lambda: self._config, self.codec, self.recorder_pool)
 
     async def load(self, keys: tuple[ApiKey, ...]) -> None:
         """Query a recorder for the instruments and for the session of each key without a user, and warn of live orders
