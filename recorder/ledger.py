@@ -85,6 +85,12 @@ class LedgerReplica(RecordingReplica):
         assert self.ledger is not None, "a recorder rebuilds a missing ledger before it serves"
         return np.frombuffer(self.ledger.fix_sessions(self._native, native_name(user), is_gateway), GATEWAY_SESSION)
 
+    def has_other_ledger_than(self, other: Self) -> bool:
+        """True if both replicas have a ledger, and these differ by more than the releases that derived them."""
+        if self.ledger is None or other.ledger is None:
+            return False
+        return self.ledger.comparable(self._native) != other.ledger.comparable(other._native)
+
     def encode_ledger(self) -> bytes:
         """All sessions' orders and positions, as the event log stores them."""
         assert self.ledger is not None, "a recorder rebuilds a missing ledger before it records"

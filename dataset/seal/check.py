@@ -157,5 +157,4 @@ class _Check:
         journal_id = self._meta.cluster_id
         if Replica.save(stored, journal_id) != Replica.save(replayed, journal_id):
             return "state"
-        has_ledgers = stored.ledger is not None and replayed.ledger is not None
-        return "positions and fills" if has_ledgers and stored.save(journal_id) != replayed.save(journal_id) else None
+        return "positions and fills" if stored.has_other_ledger_than(replayed) else None

@@ -18,6 +18,11 @@ pub trait GatewayState: Sized {
     /// Appends the encoded state.
     fn write(&self, out: &mut Vec<u8>);
 
+    /// Writes the part that every release derives alike from the same events.
+    fn write_comparable(&self, out: &mut Vec<u8>) {
+        self.write(out);
+    }
+
     /// Decodes a state.
     fn read(bytes: &[u8], secret: Secret) -> Option<Self>;
 }

@@ -311,6 +311,21 @@ impl<G: GatewayState> Ledger<G> {
         bytes
     }
 
+    /// Returns bytes that are equal for the pruned ledgers of one log, whichever releases have derived them. They omit
+    /// the holdings, which depend on where an upgrade began to keep them.
+    pub fn comparable(&self) -> Vec<u8> {
+        let mut copy = Self::decode(&self.encode(true), self.secret).expect("an encoded ledger can be decoded");
+        let mut bytes = Vec::new();
+        for named in copy.sessions.iter_mut().filter_map(|session| session.named.as_mut()) {
+            let mut state = Vec::new();
+            if let Some(gateway) = named.take_gateway() {
+                gateway.write_comparable(&mut state);
+            }
+            Encoder(&mut bytes).bytes(&state);
+        }
+        [copy.encode(true), bytes].concat()
+    }
+
     /// Decodes a ledger. Returns `None` if it is malformed or of another version.
     pub fn decode(bytes: &[u8], secret: Secret) -> Option<Self> {
         let (input, mut ledger, mut trade_id) = (&mut Decoder(bytes), Self::new(secret), 0_u64);

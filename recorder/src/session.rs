@@ -177,6 +177,12 @@ impl<G: GatewayState> NamedState<G> {
         self.due_event = self.last_event + CHECKPOINT_EVENTS_MIN.max(stored_bytes as u64 / CHECKPOINT_BYTES_PER_EVENT);
     }
 
+    /// Drops the holdings, and takes the gateway state.
+    pub fn take_gateway(&mut self) -> Option<G> {
+        self.holdings = None;
+        self.gateway.take()
+    }
+
     /// Returns the holdings, and keeps them from here on.
     pub fn holdings(&mut self) -> &mut Holdings {
         if self.holdings.is_none() {

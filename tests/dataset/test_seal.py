@@ -32,6 +32,7 @@ from seriatim.tools.journal.decode import CommandDecoder
 from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.tools.journal.state import journal_state
 from tests.command_line import error_of, output_of, run_main
+from tests.dataset.written_venue import INSTRUMENTS, WrittenVenue
 from tests.files import file_contents
 from tests.golden.test_golden import HERE as GOLDEN
 from tests.golden.test_golden import KEY as GOLDEN_KEY
@@ -328,3 +329,24 @@ def test_keys_made_by_openssl_work_if_they_are_ed25519():
     openssl("pkey", "-in", PRIVATE, "-pubout", "-out", PUBLIC)
     output_of(*seal)
     assert problems(seal=Path("new.seal")) == []
+
+
+@pytest.mark.parametrize(("order_id", "request_id", "differs"), [(b"A", b"N", False), (b"B", b"M", True)])
+def test_fix_orders_are_compared_but_not_the_memory_of_requests(order_id: bytes, request_id: bytes, differs: bool):
+    """Release 0.3.0 does not remember mass cancels, and its snapshots must not break a seal."""
+
+    def replayed(folder: Path, order_id: bytes, request_id: bytes) -> LedgerReplica:
+        venue, replica = WrittenVenue(folder), LedgerReplica()
+        with venue.epoch():
+            venue.log_on(1, name="FIX.4.4:DESK")
+            venue.send(1, INSTRUMENTS[0])
+            venue.send(1, engine.MassCancel(), b"11=%b\x01" % request_id)
+            venue.send(1, engine.NewOrder(1, 1, engine.Side.BUY, 1, 1), b"11=first\x01")
+            venue.send(1, engine.ReplaceOrder(2, 1, 1, 2), b"11=%b\x01" % order_id)
+        for block in blocks_of(folder):
+            replica.apply(block)
+        return replica
+
+    with replayed(Path("one"), b"A", b"M") as one, replayed(Path("other"), order_id, request_id) as other:
+        assert one.ledger.checkpoint(1) != other.ledger.checkpoint(1)
+        assert one.has_other_ledger_than(other) == differs

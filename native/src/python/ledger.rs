@@ -115,6 +115,13 @@ impl LedgerHandle {
         })
     }
 
+    fn comparable(&self, py: Python<'_>, replica: &ReplicaHandle) -> PyResult<Vec<u8>> {
+        self.call_with(py, replica, |ledger, replica| {
+            ledger.prune(replica);
+            ledger.comparable()
+        })
+    }
+
     fn encode_without_names(&self, py: Python<'_>, replica: &ReplicaHandle) -> PyResult<Vec<u8>> {
         self.call_with(py, replica, |ledger, replica| {
             ledger.prune(replica);

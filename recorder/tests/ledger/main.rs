@@ -8,6 +8,7 @@ use engine::rows::EventRow;
 use messages::{accepted_codec, administered_codec, cancelled_codec, filled_codec, trade_busted_codec};
 use recorder::checkpoint::{Position, SessionCheckpoint};
 use recorder::gateway_state::GatewayState;
+use recorder::holdings::Holdings;
 use recorder::ledger::{Ledger, Record};
 use sequencer::event_log::session_events::{IndirectResponse, session_events};
 use sequencer::replica::Replica;
@@ -35,8 +36,8 @@ impl GatewayState for Collected {
 
     fn write(&self, _: &mut Vec<u8>) {}
 
-    fn read(_: &[u8], _: Secret) -> Option<Self> {
-        Some(Self::default())
+    fn read(bytes: &[u8], _: Secret) -> Option<Self> {
+        (bytes == [0]).then(Self::default)
     }
 }
 
@@ -136,4 +137,15 @@ fn damaged_bytes_never_panic_and_a_truncated_checkpoint_is_refused() {
         damaged[offset] ^= 1 << bit;
         Ledger::<Collected>::decode(&damaged, 0);
     }
+}
+
+#[test]
+fn a_ledger_is_comparable_with_that_of_a_release_without_holdings() {
+    let comparable = |gateway, last_event| {
+        let checkpoint = SessionCheckpoint { gateway, last_event, ..SessionCheckpoint::default() }.encode();
+        let ledger = Ledger::<Collected>::decode(&[&[1, 0, 0, 1, 1], &checkpoint[..]].concat(), 0);
+        ledger.unwrap().comparable()
+    };
+    assert_eq!(comparable(Holdings::default().encode(), 1), comparable(Vec::new(), 1));
+    assert_ne!(comparable(Vec::new(), 2), comparable(Vec::new(), 1));
 }

@@ -29,6 +29,9 @@ class Ledger:
     def save(self, replica: Replica, cluster_id: bytes) -> bytes:
         """The replica's snapshot, with this ledger."""
 
+    def comparable(self, replica: Replica) -> bytes:
+        """Bytes that are equal for the ledgers of one log, whichever releases have derived them."""
+
     def encode_without_names(self, replica: Replica) -> bytes:
         """Encode only orders and positions, as if no session had a name."""
 

@@ -240,6 +240,10 @@ impl GatewayState for SessionState {
         self.cursor.orders.write(out);
     }
 
+    fn write_comparable(&self, out: &mut Vec<u8>) {
+        self.cursor.orders.write_comparable(&mut Encoder(out));
+    }
+
     fn read(bytes: &[u8], secret: Secret) -> Option<Self> {
         let (inbound_start_ns, earlier_spans, bytes) = match bytes.strip_prefix(&[RENUMBERING_SECTION]).map(Decoder) {
             Some(mut input) => (Some(input.signed()?), input.list(NumberSpan::read)?, input.0),

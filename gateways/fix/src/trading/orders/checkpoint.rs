@@ -2,6 +2,7 @@
 
 use super::{Alias, IdAssignment, OrderRecord, Orders, State};
 use crate::trading::client_id::ClientOrderId;
+use crate::trading::echo::Echo;
 use crate::trading::report_format::ReportFormat;
 use engine::index::Secret;
 use engine::order_state::Order;
@@ -41,6 +42,19 @@ impl Orders {
         }
         write_aliases(&self.former, IdAssignment::write, out);
         write_aliases(&self.requests, |time_ns, out| out.signed(*time_ns), out);
+    }
+
+    /// Writes what a journal's readers use: the orders that are live or can be busted, with their FIX fields. Releases
+    /// differ in what else they remember in order to recognise resent requests.
+    pub(crate) fn write_comparable(&self, out: &mut Encoder) {
+        let live = self.slots.iter().filter(|record| record.order.state == State::Live);
+        let mut records = Vec::from_iter(live.chain(self.bustable.iter().map(|slot| &self.slots[*slot as usize])));
+        records.sort_unstable_by_key(|record| record.order.order_id);
+        for record in records {
+            write_order(&record.order.with_id(()), out);
+            out.bytes(record.order.id.text());
+            out.bytes(Echo::of(&record.fields).bytes());
+        }
     }
 
     pub(crate) fn read(input: &mut Decoder, secret: Secret) -> Option<Self> {
