@@ -46,7 +46,7 @@ class InstrumentDirectory:
         self._query.invalidate()
 
     def allow_failover(self, timeout_s: float) -> None:
-        """Wait for a silent recorder during this time, because the cluster has a new leader."""
+        """Wait for a silent recorder during this time, because it may be returning with the venue."""
         self._failover_end = time.monotonic() + timeout_s
 
     async def load(self) -> None:

@@ -459,8 +459,7 @@ class VenueLink:
             return
         self._reconnecting = None
         self._end_waiting()
-        if self._config.members:
-            self.instruments.allow_failover(self._config.timeout_s)
+        self.instruments.allow_failover(self._config.timeout_s)
         log.info("venue connection restored")
         self._checked_connection = self._link.connections
         self._drop_lost_history(failed)
