@@ -125,6 +125,7 @@ def test_unknown_symbols_do_not_stall_a_connection(http: Deployment, web: HttpCl
     unknown = {"op": "place", "order": {**ORDER, "instrument": symbol}}
     with trading(web, 0) as client:
         if not has_recorder:
+            wait_for(lambda: web.request("GET", "/instruments").body)  # a new gateway may not know OAK yet
             http.recorder.kill()
         try:
             for request in [*[unknown] * 300, PLACE]:
