@@ -47,7 +47,10 @@ TIMES_IN_FORCE = {word: term for word, term in ORDER_TYPES.items() if term in ("
     conditional="opg cls ato atc attheopening attheclose",
 )
 ACTIONS = ORDER_TYPES | EVENTS
-FLAGS = dict.fromkeys(("true", "t", "yes", "y", "1"), True) | dict.fromkeys(("false", "f", "no", "n", "0"), False)
+FLAGS: dict[str, bool] = {
+    **dict.fromkeys(("true", "t", "yes", "y", "1"), True),
+    **dict.fromkeys(("false", "f", "no", "n", "0"), False),
+}
 ASSET_CLASS = re.compile("spot|margin|futures?|options?|perp(etual)?|swap|equity|stock|etf|bond|fx|forex|crypto")
 WORDS: dict[str, tuple[Mapping[str, str], str]] = {
     "action": (ACTIONS, "an action: add, modify, cancel, delete, execute or clear"),
