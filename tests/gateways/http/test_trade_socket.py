@@ -19,7 +19,7 @@ from seriatim.config import ClientConfig
 from seriatim.engine import CancelOrder, NewOrder, Side
 from tests.bus.bus_help import run_command
 from tests.gateways.deployment import Deployment
-from tests.gateways.http_venue import KEYS, HttpClient
+from tests.gateways.http_venue import KEYS, HttpClient, http_venue
 from tests.gateways.market_venue import open_socket
 from tests.waiting import TIMEOUT_S, wait_for
 
@@ -162,9 +162,11 @@ def test_reads_follow_a_session_that_another_client_holds(http: Deployment, web:
 
 
 @pytest.mark.system
-def test_a_second_gateway_answers_reads_alike_and_cancels_nothing(http: Deployment, web: HttpClient):
-    config = "--config", str(http.node.folder / "http.toml")
-    with http.another_gateway(*config, protocol="http") as other:
+def test_a_second_gateway_answers_reads_alike_and_cancels_nothing(tmp_path: Path):
+    with (
+        http_venue(tmp_path) as (http, web),  # its trades would change the positions on the shared venue
+        http.another_gateway("--config", str(http.node.folder / "http.toml"), protocol="http") as other,
+    ):
         second = HttpClient(other.gateway.port)
         with trading(web, 0) as client:
             for lots in (1, 2):
