@@ -87,6 +87,7 @@ fn results_pass_a_gap_whose_recorder_is_away_but_polled_events_do_not() {
     let (mut script, wire) = Script::returning(5);
     let (first, _, interrupted) = (script.call(), script.submit(), script.call());
     respond(&wire, &[0, 1, 2, 3, 0]);
+    script.idle(&wire, 3);
     assert_eq!(script.check(first.0), Ok(false), "the recorder may be about to respond");
     script.idle(&wire, 3);
     assert!(matches!(script.finish(first)[..], [(EventRow { kind: CANCELLED, number: 1, .. }, _)]));
@@ -103,7 +104,7 @@ fn without_early_outcomes_a_response_waits_for_the_gap() {
     let (mut script, wire) = Script::returning(5);
     script.link.has_early_outcomes = false;
     respond(&wire, &[script.submit()]);
-    script.idle(&wire, 5);
+    script.idle(&wire, 8);
     assert_eq!(script.polled(), []);
 }
 
@@ -113,7 +114,7 @@ fn held_events_outlast_a_second_logon_unless_a_crash_has_undone_them() {
         let (mut script, wire) = Script::returning(5);
         let call = script.call();
         respond(&wire, &[1, 0]);
-        script.idle(&wire, 3);
+        script.idle(&wire, 6);
         script.finish(call);
         script.log_on_again(&wire, next_event);
         script.idle(&wire, 31);
