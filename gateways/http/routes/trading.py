@@ -15,6 +15,7 @@ from seriatim.engine import Side
 from seriatim.gateways.http import idempotency, mass_cancel, resume, schema
 from seriatim.gateways.http.auth import Authenticator
 from seriatim.gateways.http.body import BodyReader
+from seriatim.gateways.http.cancel_on_disconnect import ARMED
 from seriatim.gateways.http.errors import HttpError
 from seriatim.gateways.http.idempotency import key_of
 from seriatim.gateways.http.keys import Scope
@@ -164,7 +165,13 @@ class TradingRoutes:
         """Get the outcome of a request that timed out with status 504, at the URL in that response. The outcome is
         final: a command that has not been executed never will be.
         """
-        trader = await self._venue.trader(self._auth.authorize(request, Scope.TRADE).owner, request)
+        owner = self._auth.authorize(request, Scope.TRADE).owner
+        session = await self._reader.find(owner)
+        if not isinstance(session, TradingSession) and session.is_connected and session.next_in >= ARMED:
+            # Only a logon makes the outcome final, and it would close the WebSockets that keep the orders alive.
+            message = "another gateway holds this key's session with cancel-on-disconnect; ask there, or try again"
+            raise HttpError(503, "venue_busy", message, retry_after_s=1.0)
+        trader = await self._venue.trader(owner, request)
         result = await trader.outcome(number, logon)
         if result is None:
             return JsonResponse({"executed": False})

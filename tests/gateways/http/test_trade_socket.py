@@ -174,7 +174,9 @@ def test_a_second_gateway_answers_reads_alike_and_cancels_nothing(tmp_path: Path
                 web.order("sell", lots, "50.00", who="bob")
                 for path in ("/orders", f"/orders/{order_id}", "/positions", "/executions", "/history/executions"):
                     assert second.request("GET", path).body == web.request("GET", path).body
+            assert [gateway.request("GET", "/outcomes/1").status for gateway in (second, web)] == [503, 200]
             assert call(client, {"op": "cancel_all"})["orders"] == 2
+        wait_for(lambda: second.request("GET", "/outcomes/1").status == 200)
         with open_socket(second.port, "/stream", "bob") as stream:  # it stays open when its gateway gets the session
             stream.recv(TIMEOUT_S)
             for gateway in (web, second):
