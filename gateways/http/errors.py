@@ -41,6 +41,12 @@ def recorder_too_old() -> HttpError:
     return HttpError(503, "venue_away", message, retry_after_s=1.0)
 
 
+def symbol_unverified() -> HttpError:
+    """Return the error for an unknown symbol that may have been listed since a recorder last responded."""
+    message = "the gateway does not know this symbol, and no recorder responds; nothing was done, try again"
+    return HttpError(503, "venue_away", message, retry_after_s=1.0)
+
+
 def venue_busy() -> HttpError:
     """Return the error for a request while the venue is overloaded."""
     return HttpError(503, "venue_busy", "the venue is busy; nothing was done, try again", retry_after_s=1.0)

@@ -12,7 +12,7 @@ from seriatim._transport.recorder_connection import RecorderConnectionPool, reco
 from seriatim.client._instruments import query_instruments
 from seriatim.config import ClientConfig
 from seriatim.engine import Instrument, InstrumentTable, ListingStatus
-from seriatim.gateways.http.errors import HttpError, recorder_too_old, venue_unreachable
+from seriatim.gateways.http.errors import HttpError, recorder_too_old, symbol_unverified, venue_unreachable
 from seriatim.gateways.http.native_orders import OrderCodec
 from seriatim.gateways.http.shared_query import SILENCE_S, SharedQuery
 from seriatim.gateways.retirement_watch import INTERVAL_S, ROWS_PER_S
@@ -53,17 +53,18 @@ class InstrumentDirectory:
         """Fetch the current instruments. Raises SeriatimError."""
         await self._query.refresh(time.monotonic())
 
-    async def look_up(self) -> None:
-        """Fetch the current instruments, unless the recorder is away. Raises SeriatimError only if none are loaded."""
+    async def look_up(self) -> bool:
+        """Fetch the instruments. Return False if the recorder is away. Raises SeriatimError only if none are loaded."""
         query, now = self._query, time.monotonic()
         while query.as_of < now:
             if self._terms is None:
-                return await self.load()
+                await self.load()
+                break
             running, deadline = query.start(), max(min(query.unanswered_since, now) + SILENCE_S, self._failover_end)
             if (timeout_s := deadline - time.monotonic()) <= 0:
-                break
+                return False
             await asyncio.wait([running], timeout=timeout_s)
-        return None
+        return True
 
     def has(self, symbol: str) -> bool:
         """Return True if the symbol was listed at the last query."""
@@ -71,8 +72,8 @@ class InstrumentDirectory:
 
     async def find(self, symbol: str) -> Instrument:
         """Return the instrument with this symbol. Raises HttpError."""
-        if symbol not in self._by_symbol:
-            await self.look_up()
+        if symbol not in self._by_symbol and not await self.look_up():
+            raise symbol_unverified()
         if symbol not in self._by_symbol:
             raise HttpError(404, "unknown_instrument", f"the venue does not trade {symbol!r}")
         return self._by_symbol[symbol]

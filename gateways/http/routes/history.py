@@ -12,7 +12,7 @@ from seriatim._core.http_orders import HistoryPage
 from seriatim.engine import Side
 from seriatim.gateways.http import schema
 from seriatim.gateways.http.auth import Authenticator
-from seriatim.gateways.http.errors import HttpError, history_changed, venue_unreachable
+from seriatim.gateways.http.errors import HttpError, history_changed, symbol_unverified, venue_unreachable
 from seriatim.gateways.http.history import TIME_MAX_NS, Search, fill
 from seriatim.gateways.http.key_directory import Owner
 from seriatim.gateways.http.keys import Scope
@@ -77,8 +77,8 @@ class HistoryRoutes:
         return JsonResponse(b'{"%b":%b,%b' % (name.encode(), entries, rest[1:].encode()))
 
     async def _ids_named(self, symbol: str) -> list[int]:
-        if not self._venue.codec.ids_named(symbol):
-            await self._venue.instruments.look_up()
+        if not self._venue.codec.ids_named(symbol) and not await self._venue.instruments.look_up():
+            raise symbol_unverified()
         if ids := self._venue.codec.ids_named(symbol):
             self._venue.instruments.check_links(ids[-1])
             return ids

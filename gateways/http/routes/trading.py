@@ -16,7 +16,7 @@ from seriatim.gateways.http import idempotency, mass_cancel, resume, schema
 from seriatim.gateways.http.auth import Authenticator
 from seriatim.gateways.http.body import BodyReader
 from seriatim.gateways.http.cancel_on_disconnect import ARMED
-from seriatim.gateways.http.errors import HttpError
+from seriatim.gateways.http.errors import HttpError, symbol_unverified
 from seriatim.gateways.http.idempotency import key_of
 from seriatim.gateways.http.keys import Scope
 from seriatim.gateways.http.native_orders import NUMBER_MAX, OrderHeaders, Received, Result, accepted, reject_reason
@@ -76,11 +76,12 @@ class TradingRoutes:
         body, raw_key = await self._bodies.read(request), idempotency_key(request)
         key = key_of(raw_key)
         digest, orders = trader.orders.new_orders(body, raw_key)
+        is_verified = True
         if any(isinstance(order, HttpError) and order.code == "unknown_instrument" for order in orders):
-            await self._venue.instruments.look_up()
+            is_verified = await self._venue.instruments.look_up()
             digest, orders = trader.orders.new_orders(body, raw_key)
         if not digest and isinstance(orders[0], HttpError) and not idempotency.was_valid(trader, body, key):
-            raise orders[0]
+            raise orders[0] if is_verified else symbol_unverified()
         await self._venue.ensure_reachable()
         caller.take_orders(len(orders))
         results = await idempotency.place_all(trader, body, orders, digest, key)

@@ -362,13 +362,14 @@ def test_a_missing_recorder_is_reported_and_the_gateway_recovers(crashing: tuple
     deployment, web = crashing
     assert web.order("buy", 1, "50.00").status == 201
     deployment.recorder.kill()
-    assert web.order("buy", 1, "50.00", instrument="ELM").status == 404
-    refused = web.request("GET", "/orders", who="admin")
-    assert (refused.status, refused.body["error"]) == (503, "venue_away")
-    assert "recorder" in refused.body["message"]
+    deployment.define(77, "ELM")
+    for refused in (web.order("buy", 1, "50.00", instrument="ELM"), web.request("GET", "/orders", who="admin")):
+        assert (refused.status, refused.body["error"]) == (503, "venue_away")
+        assert "recorder" in refused.body["message"]
     assert web.order("buy", 1, "50.00").status == 201
     deployment.recorder.start()
     assert web.request("GET", "/orders", who="admin").status == 200
+    wait_for(lambda: web.order("buy", 1, "50.00", instrument="ELM").status == 201)
 
 
 @pytest.mark.system
