@@ -30,6 +30,17 @@ struct Fill {
     price: i64,
 }
 
+/// The bust of a trade of one of the session's orders.
+#[derive(Clone, Copy)]
+pub struct Bust {
+    /// The seq of the bust.
+    pub seq: u64,
+    /// The trade's price, in ticks.
+    pub price: i64,
+    /// Its quantity, in lots.
+    pub quantity: i64,
+}
+
 /// A session's holdings.
 #[derive(Default)]
 pub struct Holdings {
@@ -42,6 +53,8 @@ pub struct Holdings {
     span: u64,
     /// The result of the last query, and the number of `fills` that it includes.
     cache: Option<(Totals, usize)>,
+    /// All busts, by order id and oldest first. A search of the history needs those beyond the events that it replays.
+    pub busts: BTreeMap<u64, Vec<Bust>>,
 }
 
 impl Holdings {
@@ -65,7 +78,12 @@ impl Holdings {
     pub fn apply(&mut self, event: &EventRow) {
         let lots = signed(event.side, event.quantity);
         let fill = Fill { trade_id: trade_id(event), instrument: event.instrument, lots, price: event.price };
-        self.add(fill, u16::from(event.kind) == trade_busted_codec::SBE_TEMPLATE_ID);
+        let is_bust = u16::from(event.kind) == trade_busted_codec::SBE_TEMPLATE_ID;
+        if is_bust {
+            let bust = Bust { seq: event.seq, price: event.price, quantity: event.quantity };
+            self.busts.entry(event.order_id).or_default().push(bust);
+        }
+        self.add(fill, is_bust);
     }
 
     fn add(&mut self, fill: Fill, is_bust: bool) {
@@ -130,6 +148,12 @@ impl Holdings {
             out.signed(fill.lots);
             out.signed(fill.price);
         }
+        for (order_id, bust) in self.busts.iter().flat_map(|(id, busts)| busts.iter().map(move |bust| (*id, bust))) {
+            out.unsigned(order_id);
+            out.unsigned(bust.seq);
+            out.signed(bust.price);
+            out.signed(bust.quantity);
+        }
         bytes
     }
 
@@ -143,7 +167,19 @@ impl Holdings {
             let (instrument, lots, price) = (input.unsigned()?, input.signed()?, input.signed()?);
             holdings.push(Fill { trade_id, instrument, lots, price });
         }
+        while !input.0.is_empty() {
+            let busts = holdings.busts.entry(input.unsigned()?).or_default();
+            busts.push(Bust { seq: input.unsigned()?, price: input.signed()?, quantity: input.signed()? });
+        }
         Some(holdings)
+    }
+}
+
+impl Bust {
+    /// Returns as much of the bust's event as an order's state depends on.
+    pub fn event(&self) -> EventRow {
+        let Self { seq, price, quantity } = *self;
+        EventRow { kind: trade_busted_codec::SBE_TEMPLATE_ID as u8, seq, price, quantity, ..EventRow::default() }
     }
 }
 

@@ -9,11 +9,12 @@ use engine::event::Event;
 use engine::rows::EventRow;
 use messages::event_flags::EventFlags;
 use proptest::prelude::*;
-use recorder::checkpoint::SessionCheckpoint;
+use recorder::checkpoint::{LiveOrder, SessionCheckpoint};
 use sequencer::replica::recipients::for_each_recipient;
 use web::limits::RESUMABLE_EVENTS;
 use web::trading::account::{AccountQuery, QueryError, changes, run_query, snapshot};
 use web::trading::body::Body;
+use web::trading::commands::replaces_before_busts;
 use web::trading::fast_path::FastPathInput;
 use web::trading::history::{Filter, HistoryPage};
 use web::trading::listings::Listings;
@@ -32,6 +33,7 @@ struct TradingFixture {
     listings: Listings,
     orders: OrderTracker,
     results: Vec<CommandResult>,
+    events: Vec<EventRow>,
     seq: u64,
     time_ns: i64,
 }
@@ -42,8 +44,15 @@ impl TradingFixture {
         let symbol = *b"OAK\0\0\0\0\0\0\0\0\0\0\0\0\0";
         let oak = Instrument { id: 7, symbol, tick_size: size(-2), lot_size: size(0) };
         let (listings, orders) = (Listings::default(), OrderTracker::default());
-        let mut venue =
-            Self { engine: Engine::new(), listings, orders, results: Vec::new(), seq: 0, time_ns: START_NS };
+        let mut venue = Self {
+            engine: Engine::new(),
+            listings,
+            orders,
+            results: Vec::new(),
+            events: Vec::new(),
+            seq: 0,
+            time_ns: START_NS,
+        };
         venue.apply(OPERATOR, Command::DefineInstrument(oak));
         venue.listings.add(&oak);
         venue
@@ -77,6 +86,7 @@ impl TradingFixture {
             last.flags = EventFlags::default().set_last(true).0;
         }
         assert!(self.orders.on_events(&output, &mut self.results));
+        self.events.extend(output);
     }
 
     fn order(&mut self, session: u32, side: Side, quantity: i64, price: i64) {
@@ -349,6 +359,33 @@ fn a_search_by_client_order_id_finds_a_bust_although_its_replay_starts_after_the
     let filter = Filter { wants_executions: true, times_ns, instruments, side, order_id, client_order_id, is_filled };
     let mut page = HistoryPage::new(filter, 1..2, 10, true);
     page.use_busts_of(&venue.orders);
-    page.replay(&venue.orders.late_busts[&2], std::iter::empty());
+    page.replay(&venue.events[2..], std::iter::empty());
     assert!(text(page.entries(&venue.listings).unwrap()).contains(r#""busted":true"#));
+}
+
+#[test]
+fn busts_before_a_checkpoint_still_apply_to_retries_and_to_closed_orders() {
+    let restarted = |orders: &OrderTracker| {
+        let live = |now| LiveOrder { now, entered: None, seq: 0, time_ns: 0, fields: [].into() };
+        let (gateway, orders) = (orders.holdings.encode(), orders.live().map(|order| live(order.now)).collect());
+        OrderTracker::from_checkpoint(&SessionCheckpoint { orders, gateway, ..SessionCheckpoint::default() }, u32::MAX)
+    };
+    let mut venue = TradingFixture::new();
+    venue.order(OWNER, Side::Buy, 15, 10_000);
+    [1, 2, 4].into_iter().for_each(|lots| venue.order(OTHER, Side::Sell, lots, 10_000));
+    (1..=2).for_each(|trade_id| venue.apply(OPERATOR, Command::BustTrade(BustTrade { trade_id })));
+    let retries = |orders: &OrderTracker| replaces_before_busts(1, br#"{"quantity":9}"#, orders, &venue.listings);
+    assert_eq!(retries(&venue.orders).len(), 2);
+    assert_eq!(retries(&restarted(&venue.orders)), retries(&venue.orders));
+
+    venue.order(OTHER, Side::Sell, 8, 10_000);
+    let until_filled = venue.events.clone();
+    venue.apply(OPERATOR, Command::BustTrade(BustTrade { trade_id: 3 }));
+    let (wants_executions, instruments, side, order_id, client_order_id, is_filled) = Default::default();
+    let times_ns = 0..i64::MAX;
+    let filter = Filter { wants_executions, times_ns, instruments, side, order_id, client_order_id, is_filled };
+    let mut page = HistoryPage::new(filter, 1..u64::MAX, 10, true);
+    page.use_busts_of(&restarted(&venue.orders));
+    page.replay(&until_filled, std::iter::empty());
+    assert!(text(page.entries(&venue.listings).unwrap()).contains(r#""filled":"8""#));
 }

@@ -168,7 +168,7 @@ BUSTS = (
     _mutant(
         "history-ignores-a-later-bust",
         f"{HTTP}/history.rs",
-        "self.late_busts.get(&event.order_id)",
+        "self.busts.get(&event.order_id)",
         "@.filter(|_| !PLANTED)",
     ),
     _mutant(

@@ -117,7 +117,13 @@ pub fn replaces_before_busts(order_id: u64, body: &[u8], orders: &OrderTracker, 
         let replace = ChangeBody::parse(body).ok()?.resolve(order_id, busted, terms).ok()?;
         Some(encode(&Command::ReplaceExtended(replace)))
     };
-    orders.find(order_id).into_iter().flat_map(|order| &order.earlier_busted).copied().filter_map(before).collect()
+    let busts = orders.holdings.busts.get(&order_id).into_iter().flatten();
+    let totals = busts.scan(0, |total, bust| {
+        *total += bust.quantity;
+        Some(*total)
+    });
+    let busted = orders.find(order_id).map_or(0, |order| order.now.busted);
+    std::iter::once(0).chain(totals).take_while(|total| *total < busted).filter_map(before).collect()
 }
 
 fn encode_for_order(

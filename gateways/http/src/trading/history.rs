@@ -2,9 +2,10 @@
 
 use crate::trading::account::{QueryError, write_executions, write_orders};
 use crate::trading::listings::Listings;
-use crate::trading::orders::{Execution, LateBusts, OrderTracker, TrackedOrder};
+use crate::trading::orders::{Execution, OrderTracker, TrackedOrder};
 use engine::order_state::State;
 use engine::rows::EventRow;
+use recorder::holdings::Bust;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
@@ -39,7 +40,7 @@ pub struct HistoryPage {
     /// The state of the current replay. Replace it to start another.
     pub tracker: OrderTracker,
     /// The busts to apply to closed orders. They may lie beyond the events that are searched.
-    late_busts: LateBusts,
+    busts: BTreeMap<u64, Vec<Bust>>,
     /// The client order ids of those orders. A replay that starts after an order's end lacks them.
     busted_ids: BTreeMap<u64, String>,
     filter: Filter,
@@ -56,26 +57,15 @@ pub struct HistoryPage {
 impl HistoryPage {
     /// Creates a page for up to `limit` entries among these event numbers.
     pub fn new(filter: Filter, events: Range<u64>, limit: usize, is_newest_first: bool) -> Self {
-        let (tracker, late_busts, busted_ids, orders, executions) = Default::default();
-        Self {
-            tracker,
-            late_busts,
-            busted_ids,
-            filter,
-            events,
-            limit,
-            is_newest_first,
-            orders,
-            executions,
-            overflow: None,
-        }
+        let (tracker, busts, busted_ids, orders, executions) = Default::default();
+        Self { tracker, busts, busted_ids, filter, events, limit, is_newest_first, orders, executions, overflow: None }
     }
 
-    /// Takes the busts of closed orders from the session's current state.
+    /// Takes the busts from the session's current state.
     pub fn use_busts_of(&mut self, current: &OrderTracker) {
-        self.late_busts.clone_from(&current.late_busts);
+        self.busts.clone_from(&current.holdings.busts);
         let named = |id: &u64| Some((*id, current.find(*id)?.client_order_id.as_deref()?.to_owned()));
-        self.busted_ids = current.late_busts.keys().filter_map(named).collect();
+        self.busted_ids = self.busts.keys().filter_map(named).collect();
     }
 
     /// Continues the replay, like [`OrderTracker::replay`].
@@ -105,7 +95,8 @@ impl HistoryPage {
                 && filter.accepts(order.now.instrument, order.now.side, order.client_order_id.as_deref())
             {
                 let mut order = order.clone();
-                self.late_busts.get(&event.order_id).into_iter().flatten().for_each(|bust| order.now.apply(bust));
+                let busts = self.busts.get(&event.order_id).into_iter().flatten();
+                busts.filter(|bust| bust.seq > event.seq).for_each(|bust| order.now.apply(&bust.event()));
                 if filter.is_filled.is_none_or(|wanted| wanted == (order.now.state == State::Filled)) {
                     self.orders.insert(number, order);
                 }

@@ -38,15 +38,10 @@ pub struct TrackedOrder {
     pub end_ns: i64,
     /// The client's own name for it.
     pub client_order_id: Option<Rc<str>>,
-    /// The values that `now.busted` has had before.
-    pub(super) earlier_busted: Vec<i64>,
     seq: u64,
     /// The seq at which it ended; 0 while it is live.
     end_seq: u64,
 }
-
-/// By order id: the busts that came after the order had ended.
-pub type LateBusts = BTreeMap<u64, Vec<EventRow>>;
 
 /// A fill of an order, or the bust of one.
 #[derive(Clone)]
@@ -101,8 +96,6 @@ pub struct OrderTracker {
     live: BTreeSet<u64>,
     /// Client order id and order id of the live orders that have both.
     live_names: BTreeSet<(Rc<str>, u64)>,
-    /// The corrections to closed orders in the history.
-    pub late_busts: LateBusts,
     /// Ids of the ended orders, in the order in which they ended.
     ended: VecDeque<u64>,
     executions: VecDeque<Execution>,
@@ -262,7 +255,6 @@ impl OrderTracker {
                 time_ns: event.time_ns,
                 end_ns: 0,
                 client_order_id,
-                earlier_busted: Vec::new(),
                 seq: event.seq,
                 end_seq: 0,
             };
@@ -289,9 +281,6 @@ impl OrderTracker {
 
     fn record_execution(&mut self, event: &EventRow) {
         let is_busted = u16::from(event.kind) == trade_busted_codec::SBE_TEMPLATE_ID;
-        if is_busted && !self.live.contains(&event.order_id) {
-            self.late_busts.entry(event.order_id).or_default().push(*event);
-        }
         let is_buy = event.side == Side::Buy as u8;
         *self.positions.entry(event.instrument).or_default() +=
             if is_buy == is_busted { -event.quantity } else { event.quantity };
@@ -357,11 +346,7 @@ impl OrderTracker {
 
 impl TrackedOrder {
     fn apply_event(&mut self, event: &EventRow) {
-        let busted = self.now.busted;
         self.now.apply(event);
-        if self.now.busted != busted {
-            self.earlier_busted.push(busted);
-        }
         if u16::from(event.kind) == messages::replaced_codec::SBE_TEMPLATE_ID {
             self.now.cl_ord_id = event.cl_ord_id;
         }

@@ -28,7 +28,6 @@ impl OrderTracker {
                 time_ns: order.time_ns,
                 end_ns: 0,
                 client_order_id: from_trailer(&order.fields).map(Into::into),
-                earlier_busted: Vec::from_iter((order.now.busted != 0).then_some(0)),
                 seq: order.seq,
                 end_seq: 0,
             };
