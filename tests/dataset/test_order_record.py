@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from seriatim import open_journal, schemas
-from seriatim.engine import BustTrade, NewOrder, RejectReason, ReplaceOrder, Side
+from seriatim.engine import BustTrade, CancelOrder, NewOrder, RejectReason, ReplaceOrder, Side
 from seriatim.tools.journal.snapshot import write_snapshot
 from tests.dataset.written_venue import INSTRUMENTS, WrittenVenue
 from tests.gateways.deployment import BUY, order, request
@@ -54,6 +54,13 @@ def test_fix_fields_last_through_replaces_busts_and_a_truncation(tmp_path: Path)
     assert rows(venue.folder, *FIX_COLUMNS, since=since) == later
     remove_segments(venue.folder, 1)
     assert rows(venue.folder, *FIX_COLUMNS) == later
+
+
+def test_the_rejected_cancel_of_an_unknown_order_names_its_firm(tmp_path: Path):
+    with (venue := WrittenVenue(tmp_path / "journal")).epoch():
+        venue.log_on(1, "desk", "DESK")
+        venue.send(1, CancelOrder(1), fields("128=FIRM|11=2|41=1|"))
+    assert rows(venue.folder, "kind", "on_behalf_of") == [("cancel_rejected", "FIRM")]
 
 
 def test_rejects_are_read_as_journals_store_them_with_and_without_their_request(tmp_path: Path):

@@ -183,14 +183,12 @@ impl OrderEvents {
         let Request { action, id, orig_id, order_id, terms } = request;
         let (price, quantity) = (terms.price.get().or(terms.stop_price()).into(), terms.quantity);
         let reject = Reject { reason, action, request_id: ClientId::Unknown, price, quantity, gateway };
+        out.fix[0] = addressed.and(order_id).and_then(|id| self.fix.get(id)).or_else(|| match &reject.gateway {
+            Some(gateway) => gateway.fields.clone(),
+            None => FixFields::new(fix_fields(out.frame.command.body)),
+        });
         let kind = match action {
-            Action::New => {
-                out.fix[0] = match &reject.gateway {
-                    Some(gateway) => gateway.fields.clone(),
-                    None => FixFields::new(fix_fields(out.frame.command.body)),
-                };
-                return out.push("rejected", None, id, terms, Detail::Rejected(Box::new(reject)));
-            }
+            Action::New => return out.push("rejected", None, id, terms, Detail::Rejected(Box::new(reject))),
             Action::Cancel => "cancel_rejected",
             Action::Reduce => "reduce_rejected",
             Action::Replace => "replace_rejected",
@@ -200,7 +198,6 @@ impl OrderEvents {
             Some((order_id, order)) => (self.ids.get(order_id, order.cl_ord_id), order),
             None => (orig_id, Order { instrument, side, ..Order::unknown(session, cl_ord_id) }),
         };
-        out.fix[0] = order_id.and_then(|order_id| self.fix.get(order_id));
         out.push(kind, order_id, own_id, order, Detail::Rejected(Box::new(Reject { request_id: id, ..reject })));
     }
 
