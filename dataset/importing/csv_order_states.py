@@ -41,13 +41,19 @@ class OrderStates:
     def __init__(self, skipped: Counter[str]) -> None:
         self._orders: dict[OrderKey, _Order] = {}
         self._skipped = skipped
+        self._time_ns = 0
+        self._ended_early: dict[OrderKey, Decimal | None] = {}
+        """The quantities of the unknown orders that have ended at `_time_ns`. Sorting by time may shuffle such rows."""
 
-    def events(self, key: OrderKey, meaning: Meaning, price: int, row: Quantities) -> list[Event]:
+    def events(self, time_ns: int, key: OrderKey, meaning: Meaning, price: int, row: Quantities) -> list[Event]:
         """The events of the next row. Raises ValueError if the quantity of a fill is uncertain."""
         action, order = meaning.action, self._orders.get(key)
         if action == Action.CLEAR:
             self._orders = {other: each for other, each in self._orders.items() if other[0] != key[0]}
             return [(action, None)]
+        if order is None and self._follows_its_end(time_ns, key, meaning, row):
+            self._skipped["after_its_end"] += 1
+            return []
         if action in ADDS and (order is None or not meaning.is_state):
             return self._add(key, meaning, price, row)
         if action == Action.REJECT and (order is None or order.filled or row.quantity not in (None, order.open)):
@@ -63,6 +69,14 @@ class OrderStates:
         if order.open <= 0:
             del self._orders[key]
         return events
+
+    def _follows_its_end(self, time_ns: int, key: OrderKey, meaning: Meaning, row: Quantities) -> bool:
+        """Note the row of an unknown order. True if it enters an order whose final status came first."""
+        if time_ns != self._time_ns:
+            self._time_ns, self._ended_early = time_ns, {}
+        if meaning.action == Action.DELETE or "filled" in meaning.terms:
+            self._ended_early[key] = row.quantity
+        return meaning.action in ADDS and key in self._ended_early and self._ended_early[key] in (None, row.quantity)
 
     def _add(self, key: OrderKey, meaning: Meaning, price: int, row: Quantities) -> list[Event]:
         filled = row.filled or Decimal(0)

@@ -220,14 +220,15 @@ class CsvFeed(Feed):
             block.refuse((action == Action.EXECUTE) & is_missing, "quantity", "is missing")
             return rows[action != 0], list(compress(quantity, action))
         events = []
-        fields = (rows[name].tolist() for name in ("action", "instrument", "order", "price"))
-        for index, (code, instrument, order, price, *amounts) in enumerate(zip(*fields, quantity, *fills, strict=True)):
+        fields = (rows[name].tolist() for name in ("action", "time_ns", "instrument", "order", "price"))
+        for index, values in enumerate(zip(*fields, quantity, *fills, strict=True)):
+            code, time_ns, instrument, order, price, *amounts = values
             row = Quantities(*amounts)
             try:
                 if code == Action.HIDDEN_TRADE:
                     events.append((index, code, row.last_quantity or row.quantity))
                 elif code:
-                    found = self._states.events((instrument, order), meanings[index], price, row)
+                    found = self._states.events(time_ns, (instrument, order), meanings[index], price, row)
                     events += ((index, *event) for event in found)
             except ValueError as error:
                 raise block.error(index, "quantity" if row.filled is None else "filled", str(error)) from None

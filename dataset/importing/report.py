@@ -28,6 +28,7 @@ SKIPPED = {
     "comments": "titles, comments and repeated headers",
     "no_change": "pending requests and repeated states",
     "rejected_by_exchange": "requests that the exchange rejected",
+    "after_its_end": "new orders that follow their own final status",
     "conditional_orders": "rows of stop, pegged and auction-only orders",
     "below_lot_size": "fills and cancels that round to no lot",
 }
