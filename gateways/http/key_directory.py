@@ -10,7 +10,14 @@ from seriatim._common.log import Log
 from seriatim.client._named_sessions import GatewaySession, gateway_sessions, named_sessions
 from seriatim.config import ClientConfig
 from seriatim.errors import SeriatimError
-from seriatim.gateways.http.key_sessions import USER_SESSION_NAME, KeyChanges, KeySession, default_name, predecessor_of
+from seriatim.gateways.http.key_sessions import (
+    PREFIX,
+    USER_SESSION_NAME,
+    KeyChanges,
+    KeySession,
+    default_name,
+    predecessor_of,
+)
 from seriatim.gateways.http.key_users import (
     stale_records,
     user_tags,
@@ -61,6 +68,21 @@ class KeyDirectory:
         self.keys = keys
         self._key_changes.add(self.keys)
         await self.assign(states)
+        self._warn_of_possible_successors(states)
+
+    def _warn_of_possible_successors(self, states: list[GatewaySession]) -> None:
+        """Unlike a reload, a start cannot tell a new key from one that was never used, so it refuses neither."""
+        own = {it.name: it for it in states if it.owner == self._config().user and it.name.startswith(PREFIX)}
+        removed = own.keys() - {session.name for session in self.sessions.values()}
+        stopped = sorted(name for name in removed if own[name].is_disabled or own[name].is_killed)
+        unused = [name.removeprefix(PREFIX) for name, session in self.sessions.items() if session.name not in own]
+        if stopped and unused:
+            log.warning(
+                "a disabled or killed key is missing from the settings. A key with another name and hash is a new "
+                "tenant; remove it if it replaces that key",
+                missing=", ".join(stopped),
+                unused_keys=", ".join(unused),
+            )
 
     def reload(self, keys: tuple[ApiKey, ...], is_trading: Callable[[Owner], bool]) -> set[str] | None:
         """Adopt new keys. Return the names of the sessions that are unknown until `assign`, or None if that call is not

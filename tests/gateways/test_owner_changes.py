@@ -222,6 +222,14 @@ def test_a_stopped_key_does_not_escape_by_a_rotation_and_a_rename(
     assert status("new") == 201
 
 
+def test_a_start_warns_of_a_new_key_in_place_of_a_disabled_one(exchange: Exchange, n: int):
+    configure(exchange, "http", key(f"k{n}", "old"))
+    assert exchange.web.order("buy", 1, str(n), who="old").status == 201
+    exchange.execute(SetUserStatus(UserAction.DISABLE, "", sessions(exchange)[-1].session))
+    configure(exchange, "http", key(f"renamed{n}", "new"), restarts=True)
+    assert has_logged(exchange.http_gateway, "disabled or killed key is missing", f"k{n}", f"renamed{n}")
+
+
 def test_a_request_without_the_trailer_gets_the_short_rows_of_the_fix_sessions(exchange: Exchange):
     def query(correlation_id: int, proof: bytes) -> FixSessionsRequest:
         return FixSessionsRequest(correlation_id=correlation_id, proof=proof, user="")
