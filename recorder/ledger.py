@@ -83,7 +83,7 @@ class LedgerReplica(RecordingReplica):
     def gateway_sessions(self, user: str, *, is_gateway: bool) -> np.ndarray:
         """The FIX and HTTP sessions that the user may log on to, as a GATEWAY_SESSION array."""
         assert self.ledger is not None, "a recorder rebuilds a missing ledger before it serves"
-        return np.frombuffer(self.ledger.fix_sessions(self._native, native_name(user), is_gateway), GATEWAY_SESSION)
+        return np.frombuffer(self.ledger.gateway_sessions(self._native, native_name(user), is_gateway), GATEWAY_SESSION)
 
     def has_other_ledger_than(self, other: Self) -> bool:
         """True if both replicas have a ledger, and these differ by more than the releases that derived them."""

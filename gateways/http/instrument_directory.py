@@ -31,7 +31,7 @@ class InstrumentDirectory:
         """In old journals several may share a symbol; the lowest id wins."""
         self._terms: np.ndarray | None = None
         """The last response; None if the instruments are not loaded."""
-        self._failover_end = 0.0
+        self._expected_until = 0.0
         self._polling = asyncio.create_task(self._poll())
 
     async def close(self) -> None:
@@ -45,9 +45,9 @@ class InstrumentDirectory:
         self._codec.clear()
         self._query.invalidate()
 
-    def allow_failover(self, timeout_s: float) -> None:
+    def expect_recorder(self, timeout_s: float) -> None:
         """Wait for a silent recorder during this time, because it may be returning with the venue."""
-        self._failover_end = time.monotonic() + timeout_s
+        self._expected_until = time.monotonic() + timeout_s
 
     async def load(self) -> None:
         """Fetch the current instruments. Raises SeriatimError."""
@@ -60,7 +60,7 @@ class InstrumentDirectory:
             if self._terms is None:
                 await self.load()
                 break
-            running, deadline = query.start(), max(min(query.unanswered_since, now) + SILENCE_S, self._failover_end)
+            running, deadline = query.start(), max(min(query.unanswered_since, now) + SILENCE_S, self._expected_until)
             if (timeout_s := deadline - time.monotonic()) <= 0:
                 return False
             await asyncio.wait([running], timeout=timeout_s)
@@ -117,7 +117,7 @@ class InstrumentDirectory:
 
     def _add(self, terms: np.ndarray) -> None:
         """Merge a recorder's instruments into the table. That recorder may lag behind the one queried last."""
-        self._failover_end = 0.0
+        self._expected_until = 0.0
         if self._terms is None or not np.array_equal(terms, self._terms):
             self._terms, self._table = terms, self._table.with_listings(terms)
             self._by_symbol = {each.symbol: each for each in sorted(self._table, key=lambda each: -each.id)}

@@ -459,7 +459,7 @@ class VenueLink:
             return
         self._reconnecting = None
         self._end_waiting()
-        self.instruments.allow_failover(self._config.timeout_s)
+        self.instruments.expect_recorder(self._config.timeout_s)
         log.info("venue connection restored")
         self._checked_connection = self._link.connections
         self._drop_lost_history(failed)

@@ -176,7 +176,7 @@ impl LedgerHandle {
         self.call_with(py, replica, |ledger, replica| sessions::unconfirmed(ledger, replica))
     }
 
-    fn fix_sessions<'py>(
+    fn gateway_sessions<'py>(
         &self,
         py: Python<'py>,
         replica: &ReplicaHandle,

@@ -66,7 +66,7 @@ class Ledger:
     def unconfirmed(self, replica: Replica) -> list[tuple[int, str, int, int]]:
         """The fields of `UnconfirmedSession`, for each FIX session with reports that its client has not confirmed."""
 
-    def fix_sessions(self, replica: Replica, user: bytes, is_gateway: bool) -> bytearray:
+    def gateway_sessions(self, replica: Replica, user: bytes, is_gateway: bool) -> bytearray:
         """The FIX and HTTP sessions that the user may log on to, as `GATEWAY_SESSION` rows."""
 
     def orders(self) -> bytearray:
