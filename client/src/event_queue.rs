@@ -313,11 +313,24 @@ impl RowSink for Sink<'_> {
     #[inline]
     fn commit(&mut self) {
         self.has_uncommitted = false;
+        let EventQueue { front, reservations, outcomes, .. } = &mut *self.queue;
+        let (row, _) = front.entries.back().expect("a row is written before it is committed");
+        let is_own = row.session == self.session;
+        let is_numbered = is_own && self.has_event_numbers && !matches!(row.kind, OUTCOME | SESSION_CLOSED);
+        if self.is_behind_gap || outcomes.is_some() || !reservations.is_empty() {
+            self.route(is_numbered);
+        } else {
+            front.advance(row.seq, is_numbered);
+        }
+    }
+}
+
+impl Sink<'_> {
+    /// Commits a row that a call may wait for, whose outcome may be kept, or that may belong behind a gap.
+    fn route(&mut self, is_numbered: bool) {
         let EventQueue { front, held, reservations, outcomes, .. } = &mut *self.queue;
         let (row, _) = front.entries.back_mut().expect("a row is written before it is committed");
-        let (seq, is_own) = (row.seq, row.session == self.session);
-        let is_numbered = is_own && self.has_event_numbers && !matches!(row.kind, OUTCOME | SESSION_CLOSED);
-        let is_response = is_own && row.number != 0;
+        let (seq, is_response) = (row.seq, row.session == self.session && row.number != 0);
         let outcome = outcomes.as_mut().filter(|_| is_response).and_then(|outcomes| outcomes.on_row(row));
         let held = held.last_mut().filter(|_| self.is_behind_gap && row.kind != OUTCOME);
         let ordinal = held.as_ref().map_or(front.end.ordinal, |held| held.run.end.ordinal);
