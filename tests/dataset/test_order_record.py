@@ -60,7 +60,7 @@ def test_the_rejected_cancel_of_an_unknown_order_names_its_firm(tmp_path: Path):
     with (venue := WrittenVenue(tmp_path / "journal")).epoch():
         venue.log_on(1, "desk", "DESK")
         venue.send(1, CancelOrder(1), fields("128=FIRM|11=2|41=1|"))
-    assert rows(venue.folder, "kind", "on_behalf_of") == [("cancel_rejected", "FIRM")]
+    assert rows(venue.folder, "kind", "on_behalf_of", "short_sale") == [("cancel_rejected", "FIRM", None)]
 
 
 def test_rejects_are_read_as_journals_store_them_with_and_without_their_request(tmp_path: Path):

@@ -183,10 +183,11 @@ impl OrderEvents {
         let Request { action, id, orig_id, order_id, terms } = request;
         let (price, quantity) = (terms.price.get().or(terms.stop_price()).into(), terms.quantity);
         let reject = Reject { reason, action, request_id: ClientId::Unknown, price, quantity, gateway };
-        out.fix[0] = addressed.and(order_id).and_then(|id| self.fix.get(id)).or_else(|| match &reject.gateway {
-            Some(gateway) => gateway.fields.clone(),
-            None => FixFields::new(fix_fields(out.frame.command.body)),
-        });
+        out.fix[0] = match (addressed.and(order_id), &reject.gateway) {
+            (Some(order_id), _) => self.fix.get(order_id),
+            (None, Some(gateway)) => gateway.fields.clone(),
+            (None, None) => FixFields::new(fix_fields(out.frame.command.body)),
+        };
         let kind = match action {
             Action::New => return out.push("rejected", None, id, terms, Detail::Rejected(Box::new(reject))),
             Action::Cancel => "cancel_rejected",
@@ -342,6 +343,14 @@ fn write_fix_fields(out: &mut Writer<Row>) {
     out.computed_text("on_behalf_of", |row| row.fix.as_ref()?.text(&[ON_BEHALF_OF_COMP_ID, DELIVER_TO_COMP_ID]));
     out.computed_text("parties", |row| Some(row.fix.as_ref()?.parties_json()?.into()));
     out.computed_text("capacity", |row| row.fix.as_ref()?.text(&[ORDER_CAPACITY, RULE_80A]));
-    out.bool("short_sale", |row| Some(matches!(row.fix.as_ref()?.text(&[SIDE]).as_deref(), Some("5" | "6"))));
-    out.bool("short_sale_exempt", |row| Some(row.fix.as_ref()?.text(&[SIDE]).as_deref() == Some("6")));
+    out.bool("short_sale", |row| has_fix_side(row, &["5", "6"]));
+    out.bool("short_sale_exempt", |row| has_fix_side(row, &["6"]));
+}
+
+/// A missing `Side` (54) means a plain buy or sale only if the order's terms are known.
+fn has_fix_side(row: &Row, sides: &[&str]) -> Option<bool> {
+    match row.fix.as_ref()?.text(&[SIDE]) {
+        Some(side) => Some(sides.contains(&&*side)),
+        None => row.order.leaves.get().map(|_| false),
+    }
 }
