@@ -239,7 +239,6 @@ def _create(
         "id": member_id,
         "members": _addresses(cluster),
         "first_membership": (writer.meta.membership, writer.meta.learners),
-        "journal": config.journal,
         "ca_pem": read_pem(cluster.ca),
         "certificate_pem": read_pem(own.certificate),
         "key_pem": read_pem(own.key),

@@ -201,6 +201,11 @@ impl Consensus {
         self.raft.store().get(index).map(|block| &*block.bytes)
     }
 
+    /// Returns the index of the last block that is both committed and durable on this member.
+    pub fn published(&self) -> u64 {
+        self.persistence.published
+    }
+
     /// Returns the index of the last block that is durable in a segment.
     pub fn checkpointed(&self) -> u64 {
         self.persistence.checkpointed

@@ -105,6 +105,7 @@ class NodeResources:
     def _native_config(self) -> dict[str, Any]:
         config = self._config
         return {
+            "journal": os.fspath(config.journal),
             "client": _address(self.aeron.pointer),
             "subscriptions": [_address(ingress.pointer) for ingress in self._subscriptions],
             "counters": [counter.address for counter in self._counters],

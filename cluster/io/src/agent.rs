@@ -13,6 +13,8 @@ use cluster::error::MemberError;
 use cluster::member::Io;
 use cluster::ports::Now;
 use journal_io::WalFiles;
+use journal_io::broadcast::{JOURNAL_CAPACITY_BYTES, Transmitter};
+use sequencer::log::stored::BlockCodec;
 use sequencer_io::clock::{steady_ns, wall_ns};
 use sequencer_io::error::{Code, Error, panic_text};
 use sequencer_io::node::counters::Counters;
@@ -47,6 +49,9 @@ pub struct Agent {
     driver: DriverWaker,
     /// Wakes the driver for the messages to peers.
     sender: Option<SenderWaker>,
+    /// The ring of committed blocks.
+    broadcast: Option<Transmitter>,
+    codec: BlockCodec,
 }
 
 /// Reads both clocks.
@@ -77,9 +82,11 @@ impl Agent {
         counters: Counters,
         idle: IdleStrategy,
         sender: Option<SenderWaker>,
+        broadcast: Option<Transmitter>,
     ) -> Self {
         let (reporter, driver) = (Reporter::new(counters), DriverWaker::new());
-        Self { member, ingress, peers, reporter, warnings: WarningThrottle::default(), idle, driver, sender }
+        let (warnings, codec) = Default::default();
+        Self { member, ingress, peers, reporter, warnings, idle, driver, sender, broadcast, codec }
     }
 
     /// Runs the member in this thread, and its disk I/O in another, until the member has stopped, fallen behind or
@@ -146,9 +153,25 @@ impl Agent {
             if let Some(sender) = self.sender.as_ref().filter(|_| work > 0) {
                 sender.wake();
             }
+            self.transmit_published();
             self.driver.after(work);
             self.idle.after(work);
         }
+    }
+
+    /// Passes the newly published blocks to the journal's followers. They read a backlog from the files, because it
+    /// would delay the duty cycle only to lap them.
+    fn transmit_published(&mut self) {
+        let (consensus, mut total_bytes) = (&self.member.consensus, 0);
+        let Some(ring) = self.broadcast.as_mut().filter(|ring| ring.last_key() < consensus.published()) else { return };
+        for index in ring.last_key() + 1..=consensus.published() {
+            let stored = consensus.block(index).filter(|_| total_bytes < JOURNAL_CAPACITY_BYTES);
+            let Some(block) = stored.and_then(|stored| self.codec.unpack(stored).ok()) else { break };
+            ring.transmit(index, &[block]);
+            total_bytes += block.len();
+        }
+        ring.skip(consensus.published());
+        ring.wake();
     }
 
     fn housekeeping(&mut self, now: Now, control: &Control) -> Result<usize, Error> {

@@ -47,7 +47,7 @@ pub struct Persistence {
     /// The hard state of the newest durable record.
     pub durable_state: HardState,
     /// Index of the last block that readers can see.
-    published: u64,
+    pub published: u64,
     pub checkpointed: u64,
 }
 

@@ -2,9 +2,12 @@
 //! makes them visible to readers and checkpoints. docs/internals/journal-format.md has the byte formats.
 //!
 //! The crate also reads segments: through their [`pages`], or with a raw [`scan`] if those are damaged.
-#![forbid(unsafe_code)]
+//! Followers on the same host get the newest blocks from memory, through a [`broadcast`].
+#![deny(unsafe_code)]
 
 mod appender;
+#[allow(unsafe_code)]
+pub mod broadcast;
 mod files;
 mod index;
 pub mod pages;

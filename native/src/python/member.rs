@@ -23,7 +23,6 @@ use sequencer::log::end::LogEnd;
 use sequencer::replica::Replica;
 use sequencer_io::error::Error;
 use std::mem::ManuallyDrop;
-use std::path::PathBuf;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -37,7 +36,6 @@ struct MemberConfig {
     members: Vec<(MemberId, String)>,
     /// The voters and the learners with which the journal was created.
     first_membership: (Vec<u16>, Vec<u16>),
-    journal: PathBuf,
     ca_pem: Vec<u8>,
     certificate_pem: Vec<u8>,
     key_pem: Vec<u8>,
@@ -270,7 +268,7 @@ impl MemberHandle {
 fn build(node_config: &NodeConfig, config: MemberConfig, mut replica: Replica) -> Result<Member, Error> {
     let MemberConfig { cluster, id, checkpointed, ca_pem, certificate_pem, key_pem, core, .. } = config;
     let MemberConfig { election_timeout_ns, stall_timeout_ns, retained_bytes, settings_digest, .. } = config;
-    let files = WalFiles::open(&config.journal).map_err(wal_error)?;
+    let files = WalFiles::open(&node_config.journal).map_err(wal_error)?;
     let file = files.read_all().map_err(wal_error)?;
     let stored =
         StoredLog { checkpointed, file: &file, wal: recover(&file, checkpointed.index).map_err(damage_error)? };
@@ -300,7 +298,8 @@ fn build(node_config: &NodeConfig, config: MemberConfig, mut replica: Replica) -
     let member = cluster_io::Member::new(cluster_config, epoch_config, stored, replica, connections, now());
     idle.park_up_to(park_max, true); // woken by the disk thread, and by the driver when a peer's message arrives
     idle.park_at_once();
-    let agent = Exclusive::new(Agent::new(member, ingress, peers, counters, idle, sender));
+    let broadcast = node_config.broadcast(checkpointed.index);
+    let agent = Exclusive::new(Agent::new(member, ingress, peers, counters, idle, sender, broadcast));
     Ok(Member { control: Control::new(unparker, checkpointed.index), files, core, agent })
 }
 

@@ -7,6 +7,7 @@ use aeron_io::parking::{Parker, Unparker};
 use aeron_io::sender_parking::SenderWaker;
 use engine::Engine;
 use engine::logic::{LOGIC_VERSION, LOGIC_VERSION_MIN};
+use journal_io::broadcast::{JOURNAL_CAPACITY_BYTES, Transmitter};
 use messages::assigned_kind::AssignedKind;
 use messages::durability::Durability;
 use messages::roles::Roles;
@@ -21,6 +22,7 @@ use sequencer_io::node::counters::Counters;
 use sequencer_io::node::encryption::TlsAcceptor;
 use sequencer_io::node::ingress::Ingress;
 use sequencer_io::node::users::{Credentials, UserList, Users};
+use std::path::PathBuf;
 use std::time::Duration;
 
 /// A node's configuration, from a dict. Python owns the Aeron objects and counters at these addresses, and keeps them
@@ -28,6 +30,8 @@ use std::time::Duration;
 #[derive(FromPyObject)]
 #[pyo3(from_item_all)]
 pub struct NodeConfig {
+    /// The journal's directory.
+    pub journal: PathBuf,
     /// The address of the node's `aeron_t`.
     pub client: usize,
     /// The address of each `aeron_subscription_t` of the ingress.
@@ -113,6 +117,11 @@ impl NodeConfig {
             idle: IdleStrategy::new(self.hot, park_max, parker),
             park_max,
         })
+    }
+
+    /// Creates the ring for the blocks after `last_index`, if the system allows it. Otherwise followers read the files.
+    pub fn broadcast(&self, last_index: u64) -> Option<Transmitter> {
+        Transmitter::create(&self.journal, JOURNAL_CAPACITY_BYTES, last_index).ok()
     }
 
     /// Checks and returns the settings that a reload replaces.

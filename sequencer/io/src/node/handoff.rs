@@ -10,6 +10,7 @@ use crate::histogram::LatencyHistogram;
 use crate::mailbox::Mailbox;
 use aeron_io::parking::Unparker;
 use journal_io::Appender;
+use journal_io::broadcast::Transmitter;
 use sequencer::limits::BLOCK_HEADER_BYTES;
 use sequencer::log::frame::SequencedFrame;
 use sequencer::log::stored::UNPACKED_BYTES_MAX;
@@ -50,6 +51,8 @@ pub struct JournalHandoff {
     /// contended.
     packed: Mutex<PackedBlock>,
     packs: AtomicBool,
+    /// The ring of committed blocks. Only the journal thread takes this lock.
+    broadcast: Mutex<Option<Transmitter>>,
     persisted: AtomicU64,
     /// Time at which the commit of `persisted` returned.
     committed_ns: AtomicI64,
@@ -67,7 +70,7 @@ pub struct JournalHandoff {
 
 impl JournalHandoff {
     /// `hot` trades processor time for latency; `agent` wakes the agent's thread.
-    pub fn new(hot: bool, agent: Unparker) -> Self {
+    pub fn new(hot: bool, agent: Unparker, broadcast: Option<Transmitter>) -> Self {
         Self {
             hot,
             is_block_requested: AtomicBool::default(),
@@ -76,6 +79,7 @@ impl JournalHandoff {
             length: AtomicUsize::default(),
             packed: Mutex::default(),
             packs: AtomicBool::default(),
+            broadcast: Mutex::new(broadcast),
             persisted: AtomicU64::default(),
             committed_ns: AtomicI64::default(),
             stopping: AtomicBool::default(),
@@ -100,12 +104,22 @@ impl JournalHandoff {
         self.packs.load(Ordering::Relaxed)
     }
 
-    /// Journal: reports that all blocks up to `index` are committed, and requests the next.
+    /// Journal: reports to the agent and to the journal's followers that its block is committed, and requests the next.
     pub fn persisted(&self, index: u64) {
+        let mut broadcast = self.broadcast.lock().unwrap_or_else(PoisonError::into_inner);
+        let bytes = self.bytes.swap(std::ptr::null_mut(), Ordering::Relaxed);
+        if let Some(broadcast) = broadcast.as_mut().filter(|_| !bytes.is_null()) {
+            // SAFETY: the agent keeps the block's bytes alive and unchanged until it sees the store to `persisted`.
+            let block = unsafe { std::slice::from_raw_parts(bytes, self.length.load(Ordering::Relaxed)) };
+            broadcast.transmit(index, &[block]);
+        }
         self.committed_ns.store(steady_ns(), Ordering::Relaxed);
         self.persisted.store(index, Ordering::Release);
         self.is_block_requested.store(true, Ordering::Release);
         self.agent.unpark_local();
+        if let Some(broadcast) = broadcast.as_mut() {
+            broadcast.wake();
+        }
     }
 
     /// Journal: appends blocks to the write-ahead log and returns the first that it refuses, or `None` once the agent
