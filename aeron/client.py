@@ -34,10 +34,10 @@ _REPORT_TIMEOUT_S = 2.0
 class Aeron:
     """A client of the driver in `dir` (a path, a :class:`MediaDriver`, or None for Aeron's default directory).
 
-    Aeron's conductor runs in a native thread with the idle strategy `idle`, or in :meth:`do_work` with
-    ``invoker=True``. Its errors are collected. A fatal one (driver or client timeout) is raised by every later call on
-    the client and on its publications, subscriptions and counters. The others are kept for :meth:`take_errors`, and are
-    logged at close if they were not taken.
+    Aeron's conductor runs in a native thread, which parks until it has work unless `idle` names an idle strategy, or in
+    :meth:`do_work` with ``invoker=True``. Its errors are collected. A fatal one (driver or client timeout) is raised by
+    every later call on the client and on its publications, subscriptions and counters. The others are kept for
+    :meth:`take_errors`, and are logged at close if they were not taken.
 
     Raises :class:`DriverTimeoutError` if no driver responds within `driver_timeout_ms`, and :class:`DriverDeniedError`
     if this user may not use the driver.
@@ -50,7 +50,7 @@ class Aeron:
         name: str = "",
         driver_timeout_ms: int = 10_000,
         keepalive_interval_ms: int | None = None,
-        idle: str = "sleeping:4000000",
+        idle: str | None = None,
         resource_linger_ns: int | None = None,
         pre_touch_mapped_memory: bool = False,
         invoker: bool = False,
@@ -67,10 +67,11 @@ class Aeron:
         self._fatal: AeronError | None = None
         self._fatal_was_raised = False
         self._children: weakref.WeakSet[Any] = weakref.WeakSet()
+        self._futex_word: Counter | None = None
         self._lock = threading.Lock()
         # The queue in which the conductor's native callbacks leave errors for Python.
         self._inbox = ffi.gc(lib.seriatim_inbox_new(), lib.seriatim_inbox_free)
-        strategy, arguments = idle_arguments(idle)
+        strategy, arguments = (None, None) if idle is None else idle_arguments(idle)
         settings: dict[str, int | bool | bytes | None] = {
             "dir": path.encode(),
             "client_name": name.encode() or None,
@@ -78,7 +79,7 @@ class Aeron:
             "keepalive_interval_ns": None if keepalive_interval_ms is None else keepalive_interval_ms * 1_000_000,
             # The arguments go first: Aeron reads them when the strategy is set.
             "idle_strategy_init_args": arguments.encode() if arguments is not None else None,
-            "idle_strategy": strategy.encode(),
+            "idle_strategy": strategy.encode() if strategy is not None else None,
             "resource_linger_duration_ns": resource_linger_ns,
             "pre_touch_mapped_memory": pre_touch_mapped_memory,
             "use_conductor_agent_invoker": invoker,
@@ -106,6 +107,8 @@ class Aeron:
             try:
                 # Survive steps of the wall clock; see io/c/clock_steps.c.
                 check(lib.seriatim_client_survive_clock_steps(client[0]), "starting the client")
+                if settings["idle_strategy"] is None and not self._invoker:
+                    lib.seriatim_client_install_parking(client[0])
                 check(lib.aeron_start(client[0]), "starting the client")
             except BaseException:
                 lib.aeron_close(client[0])

@@ -103,6 +103,7 @@ class Image(Pollable):
             if lib.aeron_image_is_closed(image):
                 return  # Aeron has released the subscription that this call needs
             check(lib.aeron_image_reject(image, reason.encode()), f"rejecting {self._gate.name}")
+            lib.seriatim_wake_conductor(self._gate.pointer)
 
     def __repr__(self) -> str:
         return f"Image(session_id={self.session_id}, source_identity={self._source_identity!r})"

@@ -133,6 +133,7 @@ class Registrar:
             raise
 
     def _pause(self, pause_s: float) -> None:
+        lib.seriatim_wake_conductor(self._gate.pointer)
         if self._invoker:
             lib.aeron_main_do_work(self._gate.resource)
         else:

@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 use std::{env, fs};
 
 const SOURCE_MANIFEST: &str = "../../native/aeron-source/Cargo.toml";
-const CLOCK_STEPS: &str = "../../aeron/io/c/clock_steps.c";
+const ADDITIONS: [&str; 2] = ["../../aeron/io/c/client_conductor.c", "../../aeron/io/c/clock_steps.c"];
 /// The results of Aeron's CMake checks on Linux without libbsd.
 const DEFINITIONS: [&str; 7] = [
     "_DEFAULT_SOURCE",
@@ -19,7 +19,9 @@ const DEFINITIONS: [&str; 7] = [
 
 fn main() {
     println!("cargo::rerun-if-changed={SOURCE_MANIFEST}");
-    println!("cargo::rerun-if-changed={CLOCK_STEPS}");
+    for file in ADDITIONS {
+        println!("cargo::rerun-if-changed={file}");
+    }
     assert_eq!(env::var("CARGO_CFG_TARGET_OS").as_deref(), Ok("linux"), "the client runs only on Linux");
     let aeron = aeron_source();
     let (client, driver) = (aeron.join("aeron-client/src/main/c"), aeron.join("aeron-driver/src/main/c"));
@@ -41,7 +43,7 @@ fn main() {
         .include(&driver)
         .files(c_files(&client))
         .file(driver.join("aeron_driver_context.c")) // for `aeron_is_driver_active`; the linker drops the rest
-        .file(CLOCK_STEPS)
+        .files(ADDITIONS)
         // The crates that call Aeron follow this one on the linker's command line.
         .link_lib_modifier("+whole-archive")
         .compile("seriatim_aeron");

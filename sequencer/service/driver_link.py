@@ -11,8 +11,10 @@ from typing import Generic, Protocol, TypeVar
 from seriatim._common.closeable import Closeable
 from seriatim._common.limits import DRIVER_TIMEOUT_MS
 from seriatim._common.throttled_log import ThrottledLog
+from seriatim._core.waiter import Waiter
 from seriatim._transport.drivers import CNC_FILE, is_driver_running
 from seriatim.aeron import Aeron, AeronError
+from seriatim.aeron._waiter import attach_waiter
 
 CHECK_INTERVAL_S = 0.5
 
@@ -47,11 +49,18 @@ class DriverLink(Closeable, Generic[S]):
         self._throttled_log = ThrottledLog(f"seriatim.{who}")
         self.service: S | None = None
         """The open service; None without a driver."""
+        self.waiter = Waiter()
+        """Woken when a subscription of the service has data."""
+
+    @property
+    def until_check_s(self) -> float:
+        """The time until `check` would probe the driver."""
+        return self._checked_at + CHECK_INTERVAL_S - time.monotonic()
 
     @property
     def is_check_due(self) -> bool:
         """True if `check` would probe the driver."""
-        return time.monotonic() - self._checked_at >= CHECK_INTERVAL_S
+        return self.until_check_s <= 0
 
     def check(self) -> None:
         """If a check is due, probe the driver and connect or disconnect as needed. May block."""
@@ -63,6 +72,10 @@ class DriverLink(Closeable, Generic[S]):
         """Check the driver and run the service's duty cycle. Return True if any work was done."""
         self.check()
         return self.attempt(lambda service: service.do_work(), False)
+
+    def wait(self, timeout_s: float) -> None:
+        """After a duty cycle without work, block until `waiter` is woken or a check is due, for at most `timeout_s`."""
+        self.waiter.wait(min(timeout_s, self.until_check_s))
 
     def attempt(self, work: Callable[[S], T], otherwise: T) -> T:
         """Call `work` with the service. Return `otherwise` if there is none, or its driver fails."""
@@ -88,6 +101,7 @@ class DriverLink(Closeable, Generic[S]):
                 return
             name, timeout_ms = f"seriatim-{self._service_name}", DRIVER_TIMEOUT_MS
             aeron = self._stack.enter_context(Aeron(self._aeron_dir, name=name, driver_timeout_ms=timeout_ms))
+            attach_waiter(aeron, self.waiter)
             self.service = self._open_service(aeron, self._stack)
         except AeronError as error:
             self.disconnect(str(error))

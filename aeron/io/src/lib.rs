@@ -1,9 +1,15 @@
 //! Aeron's C API for Rust, and idle strategies that other processes can interrupt. The directory `c` holds the
 //! additions that are compiled into Aeron's driver.
 
+pub mod conductor;
+mod counters;
 pub mod driver_parking;
 pub mod idle;
+pub mod images;
 pub mod parking;
+pub mod publication_waker;
 pub mod route;
 pub mod sender_parking;
 pub mod sys;
+pub mod wakeup_fd;
+pub mod wakeup_fifo;

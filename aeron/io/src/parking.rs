@@ -1,29 +1,23 @@
 //! Parking across processes: a thread announces in shared memory that it is parked, and senders wake it.
 //!
-//! The futex word is the value of an Aeron counter, which every client of a driver has mapped. Parks are still short,
-//! because waking is optional and not every sender can do it.
+//! The futex word is the value of an Aeron counter, which every client of a driver has mapped. Waking is optional:
+//! [`crate::images`] limits the parks of a thread whose senders do not wake it.
 
-use crate::sys::{
-    aeron_counters_reader, aeron_counters_reader_addr, aeron_counters_reader_counter_owner_id,
-    aeron_counters_reader_counter_reference_id, aeron_counters_reader_counter_state,
-    aeron_counters_reader_counter_type_id, aeron_counters_reader_t, aeron_t,
-};
-use std::ffi::c_int;
+use crate::counters::Counters;
+use crate::sys::aeron_t;
 use std::ptr;
 use std::sync::atomic::{AtomicI64, Ordering, fence};
 use std::time::Duration;
 
 /// Type of the counters that are futex words. An Aeron client has one, for the thread that polls all its streams.
 pub const FUTEX_WORD_TYPE_ID: i32 = 5304;
-/// Aeron's counter type for subscriber positions.
-const SUBSCRIBER_POSITION_TYPE_ID: i32 = 4;
-const UNUSED: i32 = 0;
-const ALLOCATED: i32 = 1;
 
 pub(crate) const RUNNING: i64 = 0;
 /// State of a parked thread that any sender may wake. No other counter holds this value, so a stale pointer to a freed
 /// word never causes a write to the counter that reuses its slot.
 pub(crate) const PARKED: i64 = i64::from_le_bytes(*b"asleep !");
+/// Like [`PARKED`], for a thread that waits on the word's FIFO: see [`crate::wakeup_fifo`].
+pub(crate) const PARKED_ON_FIFO: i64 = i64::from_le_bytes(*b"on fifo!");
 /// State of a parked thread that only its own process wakes: there is a backlog, and the producers should not pay for
 /// wake-ups.
 const PARKED_LOCAL: i64 = i64::from_le_bytes(*b"resting!");
@@ -102,11 +96,10 @@ impl Unparker {
         Self(word)
     }
 
-    /// Wakes the thread after a send. If it is running this is one cached load without a fence. Should the load be
-    /// ordered before the send, the thread almost always finds the message in its extra poll, and otherwise when its
-    /// park times out.
+    /// Wakes the thread after a send.
     #[inline]
     pub fn unpark(self) {
+        fence(Ordering::SeqCst); // a thread that parks now sees the message, or is seen parked
         // SAFETY: the word outlives the unparker.
         if unsafe { &*self.0 }.load(Ordering::Relaxed) == PARKED {
             self.wake(PARKED);
@@ -133,64 +126,14 @@ impl Unparker {
     }
 }
 
-/// Finds the unparker of a connected publication's subscriber. Returns `None` over a network, or if the subscriber has
-/// no futex word.
-///
-/// # Safety
-/// `client` is open and outlives the result.
-pub unsafe fn subscriber_unparker(client: *mut aeron_t, publication: i64) -> Option<Unparker> {
-    // SAFETY: `client` is open.
-    let counters = Counters(unsafe { aeron_counters_reader(client) });
-    let belongs_to_publication = |id| counters.read(id, aeron_counters_reader_counter_reference_id) == publication;
-    let position = counters.find(SUBSCRIBER_POSITION_TYPE_ID, belongs_to_publication)?;
-    let subscriber: i64 = counters.read(position, aeron_counters_reader_counter_owner_id);
-    let word = counters
-        .find(FUTEX_WORD_TYPE_ID, |id| counters.read(id, aeron_counters_reader_counter_owner_id) == subscriber)?;
-    // SAFETY: `word` is the id of an allocated counter, and the client is open.
-    Some(Unparker(unsafe { aeron_counters_reader_addr(counters.0, word) }.cast()))
-}
-
 /// Finds the value of the first counter of this type.
 ///
 /// # Safety
 /// `client` is open.
 pub(crate) unsafe fn find_counter(client: *mut aeron_t, type_id: i32) -> Option<*const AtomicI64> {
     // SAFETY: `client` is open.
-    let counters = Counters(unsafe { aeron_counters_reader(client) });
-    let id = counters.find(type_id, |_| true)?;
-    // SAFETY: `id` is that of an allocated counter.
-    Some(unsafe { aeron_counters_reader_addr(counters.0, id) }.cast())
-}
-
-/// The counters of a driver.
-struct Counters(*mut aeron_counters_reader_t);
-
-impl Counters {
-    /// Returns the first matching counter of this type. Ids are allocated in order, so the first unused one ends the
-    /// search.
-    fn find(&self, type_id: i32, predicate: impl Fn(i32) -> bool) -> Option<i32> {
-        (0..)
-            .map(|id| (id, self.read(id, aeron_counters_reader_counter_state)))
-            .take_while(|(_, state)| *state != UNUSED)
-            .find(|(id, state)| {
-                *state == ALLOCATED
-                    && self.read(*id, aeron_counters_reader_counter_type_id) == type_id
-                    && predicate(*id)
-            })
-            .map(|(id, _)| id)
-    }
-
-    /// Reads one field of a counter's metadata; the default if `id` is out of range.
-    fn read<T: Default>(
-        &self,
-        id: i32,
-        get: unsafe extern "C" fn(*mut aeron_counters_reader_t, i32, *mut T) -> c_int,
-    ) -> T {
-        let mut value = T::default();
-        // SAFETY: the client is open, and `value` writable.
-        unsafe { get(self.0, id, &raw mut value) };
-        value
-    }
+    let counters = unsafe { Counters::new(client) };
+    counters.of_type(type_id).next().map(|id| &raw const counters.get(id).value)
 }
 
 /// Announces a park on behalf of the word's owner. Returns true if the park was not announced yet: the owner must then
@@ -218,7 +161,7 @@ pub fn futex_wake(word: *const AtomicI64, count: i32) {
 }
 
 /// Returns the address of the word's low 32 bits, which are the futex.
-fn lower_half(word: *const AtomicI64) -> *const u32 {
+pub(crate) fn lower_half(word: *const AtomicI64) -> *const u32 {
     word.cast::<u32>().wrapping_add(usize::from(cfg!(target_endian = "big")))
 }
 

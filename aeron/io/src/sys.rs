@@ -116,6 +116,7 @@ unsafe extern "C" {
     pub fn seriatim_client_survive_clock_steps(client: *mut aeron_t) -> c_int;
     pub fn aeron_start(client: *mut aeron_t) -> c_int;
     pub fn aeron_main_do_work(client: *mut aeron_t) -> c_int;
+    pub fn aeron_client_id(client: *mut aeron_t) -> i64;
     pub fn aeron_is_closed(client: *mut aeron_t) -> bool;
     pub fn aeron_close(client: *mut aeron_t) -> c_int;
     pub fn aeron_context(client: *mut aeron_t) -> *mut aeron_context_t;
@@ -127,6 +128,7 @@ unsafe extern "C" {
     pub fn aeron_publication_offer(publication: *mut aeron_publication_t, buffer: *const u8, length: usize, supplier: aeron_reserved_value_supplier_t, clientd: *mut c_void) -> i64;
     pub fn aeron_publication_offerv(publication: *mut aeron_publication_t, iov: *mut aeron_iovec_t, iovcnt: usize, supplier: aeron_reserved_value_supplier_t, clientd: *mut c_void) -> i64;
     pub fn aeron_publication_try_claim(publication: *mut aeron_publication_t, length: usize, claim: *mut aeron_buffer_claim_t) -> i64;
+    pub fn aeron_publication_constants(publication: *mut aeron_publication_t, constants: *mut aeron_publication_constants_t) -> c_int;
     pub fn aeron_publication_is_closed(publication: *mut aeron_publication_t) -> bool;
     pub fn aeron_publication_close(publication: *mut aeron_publication_t, on_complete: aeron_notification_t, clientd: *mut c_void) -> c_int;
     pub fn aeron_exclusive_publication_offer(publication: *mut aeron_exclusive_publication_t, buffer: *const u8, length: usize, supplier: aeron_reserved_value_supplier_t, clientd: *mut c_void) -> i64;

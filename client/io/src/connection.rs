@@ -63,11 +63,6 @@ impl AeronConnection {
         Self { driver, route, _relay, stream_id, response_stream, streams: None, failure: None }
     }
 
-    /// Returns true if the server wakes this client when it sends. That holds if the outbox can wake the server.
-    pub fn can_be_woken(&self) -> bool {
-        self.streams.as_ref().and_then(|streams| streams.outbox.as_ref()).is_some_and(Outbox::wakes_receiver)
-    }
-
     #[inline]
     fn outbox(&mut self) -> Option<&mut Outbox> {
         self.streams.as_mut()?.outbox.as_mut()
@@ -186,7 +181,8 @@ impl Streams {
         }
         let (tunnel, sender) = (self.tunnel.clone(), self.client.sender.clone());
         // SAFETY: `self` keeps the client and the publication open.
-        self.outbox = Some(unsafe { Outbox::new(self.client.raw, self.publication, tunnel, sender) });
+        let outbox = unsafe { Outbox::new(self.client.raw, self.publication, tunnel, sender) };
+        self.outbox.insert(outbox).expect_new_receivers();
         Ok(())
     }
 

@@ -26,6 +26,11 @@ int32_t seriatim_gate_close(seriatim_gate_t *gate);
 /* Call in the child of a fork. All existing gates then belong to the parent, and refuse calls. */
 void seriatim_gate_forked(void);
 
+/* Call between `aeron_init` and `aeron_start`. Makes the conductor thread park when idle. */
+void seriatim_client_install_parking(aeron_t *client);
+/* Call inside the gate of a client or of one of its objects, after giving the conductor a command. */
+void seriatim_wake_conductor(seriatim_gate_t *gate);
+
 /* Makes a driver use the kernel's UDP offloads (aeron/io/c/udp_offload.c). */
 int seriatim_driver_context_set_udp_offload(aeron_driver_context_t *context, bool is_on);
 /* Call right after `aeron_driver_init`, in shared threading mode (aeron/io/c/resource_thread.c). */

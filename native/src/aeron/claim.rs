@@ -49,7 +49,9 @@ pub unsafe extern "C" fn seriatim_claim(gate: *const Gate, length: usize, claim:
             Publication::Shared(publication) => aeron_publication_try_claim(publication, length, buffer),
             Publication::Exclusive(publication) => aeron_exclusive_publication_try_claim(publication, length, buffer),
         };
-        if position >= 0 {
+        if position < 0 {
+            (*gate).after_offer(position);
+        } else {
             (*claim).term_id = Frame::around((*buffer).data).term_id();
             std::mem::forget(guard);
         }
@@ -71,6 +73,7 @@ pub unsafe extern "C" fn seriatim_claim_finish(gate: *const Gate, claim: *mut Cl
             _ if commit != 0 => to_code(aeron_buffer_claim_commit(&raw mut (*claim).buffer)),
             _ => to_code(aeron_buffer_claim_abort(&raw mut (*claim).buffer)),
         };
+        (*gate).after_offer(result.into()); // an aborted claim may have held back later messages
         seriatim_gate_leave(gate);
         result
     }

@@ -6,11 +6,12 @@
 //! is released, so a parent is always released after its children.
 
 use std::ffi::c_void;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
 use super::inbox::{Inbox, drop_inbox};
 use super::resource::{Resource, to_code};
+use super::waking::Waker;
 use aeron_io::sys::*;
 use sequencer_io::error::Code;
 
@@ -29,14 +30,31 @@ pub struct Gate {
     parent: Option<Arc<Gate>>,
     owns_inbox: AtomicBool,
     inbox_pointer: *const Inbox,
+    waker: Mutex<Waker>,
 }
 
-// SAFETY: Aeron allows its objects to be closed from any thread, and all mutable state is atomic.
+// SAFETY: Aeron allows its objects to be closed from any thread, and all mutable state is atomic or locked.
 unsafe impl Send for Gate {}
-// SAFETY: all mutable state is atomic, and the pointers are only released after the last call has left.
+// SAFETY: all mutable state is atomic or locked, and the pointers are only released after the last call has left.
 unsafe impl Sync for Gate {}
 
 impl Gate {
+    /// Returns another reference to the gate at `address`. It does not keep the object open.
+    ///
+    /// # Safety
+    /// `address` is that of a live gate.
+    pub unsafe fn share(address: usize) -> Arc<Self> {
+        // SAFETY: a gate pointer is an `Arc` that its owner still holds.
+        unsafe {
+            Arc::increment_strong_count(address as *const Self);
+            Arc::from_raw(address as *const Self)
+        }
+    }
+
+    pub(super) fn waker(&self) -> MutexGuard<'_, Waker> {
+        self.waker.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
     /// Keeps the object open until the guard is dropped.
     pub fn enter(&self) -> Result<GateGuard<'_>, Code> {
         if FORKS.load(Ordering::Relaxed) != self.fork_generation {
@@ -65,8 +83,12 @@ impl Gate {
         if self.released.swap(true, Ordering::AcqRel) {
             return 1;
         }
+        *self.waker() = Waker::None;
         let result = self.release_resource();
         if let Some(parent) = &self.parent {
+            if !matches!(self.resource, Resource::Image(_)) {
+                parent.wake_conductor();
+            }
             parent.leave();
         }
         if result < 0 { result } else { 1 }
@@ -159,6 +181,8 @@ pub unsafe extern "C" fn seriatim_gate_new(
         state: AtomicU64::new(0),
         released: AtomicBool::new(false),
         fork_generation: FORKS.load(Ordering::Relaxed),
+        // SAFETY: the object and its parent are open, and `release` drops the waker first.
+        waker: unsafe { Waker::new(resource, parent.as_deref()) },
         resource,
         parent,
         owns_inbox: AtomicBool::new(!inbox.is_null()),

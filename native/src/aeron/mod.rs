@@ -14,3 +14,7 @@ mod inbox;
 mod offer;
 mod poller;
 mod resource;
+mod waking;
+
+pub use gate::Gate;
+pub use offer::NativePublication;

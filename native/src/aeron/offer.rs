@@ -1,6 +1,7 @@
 //! Offers one message, a message in parts, or many messages in one call.
 
 use std::ffi::c_void;
+use std::sync::Arc;
 
 use super::gate::{Gate, GateGuard};
 use super::resource::Publication;
@@ -82,7 +83,7 @@ pub unsafe extern "C" fn seriatim_offer(
     // SAFETY: the entered gate keeps the publication open, and the message is readable.
     unsafe {
         match enter(gate) {
-            Ok((publication, _guard)) => publication.offer(message, length, &Reserved(reserved_value)),
+            Ok((publication, _guard)) => (*gate).after_offer(publication.offer(message, length, &Reserved(reserved_value))),
             Err(code) => code as i64,
         }
     }
@@ -103,10 +104,10 @@ pub unsafe extern "C" fn seriatim_offer_parts(
     unsafe {
         match enter(gate) {
             Ok((Publication::Shared(publication), _guard)) => {
-                aeron_publication_offerv(publication, parts, count, supplier, value)
+                (*gate).after_offer(aeron_publication_offerv(publication, parts, count, supplier, value))
             }
             Ok((Publication::Exclusive(publication), _guard)) => {
-                aeron_exclusive_publication_offerv(publication, parts, count, supplier, value)
+                (*gate).after_offer(aeron_exclusive_publication_offerv(publication, parts, count, supplier, value))
             }
             Err(code) => code as i64,
         }
@@ -179,13 +180,61 @@ unsafe fn offer_each(
                 return 0;
             }
         };
-        for index in 0..count {
-            let (start, length) = message(index);
+        let refused = (0..count).find(|index| {
+            let (start, length) = message(*index);
             *position = publication.offer_through_rotation(start, length, &reserved);
-            if *position < 0 {
-                return index as i64;
+            *position < 0
+        });
+        if refused.is_some_and(|index| index > 0) {
+            (*gate).after_offer(0);
+        }
+        (*gate).after_offer(*position);
+        refused.unwrap_or(count) as i64
+    }
+}
+
+/// An exclusive publication that Python has opened, for a native thread. Python may close it at any time, but must
+/// not offer concurrently.
+pub struct NativePublication(Arc<Gate>);
+
+impl NativePublication {
+    /// Returns `None` unless the gate is that of an exclusive publication.
+    ///
+    /// # Safety
+    /// `gate_address` is that of a live gate.
+    pub unsafe fn new(gate_address: usize) -> Option<Self> {
+        // SAFETY: the gate is live.
+        let gate = unsafe { Gate::share(gate_address) };
+        matches!(gate.resource().publication(), Some(Publication::Exclusive(_))).then_some(Self(gate))
+    }
+
+    /// Offers a message without waking its readers. Returns the new position, or a negative code.
+    pub fn offer(&mut self, message: &[u8]) -> i64 {
+        // SAFETY: the entered gate keeps the publication open.
+        unsafe {
+            match enter(Arc::as_ptr(&self.0)) {
+                Ok((publication, _guard)) => {
+                    let result = publication.offer_through_rotation(message.as_ptr(), message.len(), &Reserved(0));
+                    if result < 0 { self.0.after_offer(result) } else { result }
+                }
+                Err(code) => code as i64,
             }
         }
-        count as i64
+    }
+
+    /// Wakes the readers of the messages offered so far.
+    pub fn wake(&mut self) {
+        if let Ok(_guard) = self.0.enter() {
+            self.0.after_offer(0);
+        }
+    }
+
+    /// Returns true if the publication is open, and has a subscriber.
+    pub fn is_connected(&self) -> bool {
+        // SAFETY: the entered gate keeps the publication open.
+        unsafe {
+            let Ok((Publication::Exclusive(raw), _guard)) = enter(Arc::as_ptr(&self.0)) else { return false };
+            aeron_exclusive_publication_is_connected(raw)
+        }
     }
 }

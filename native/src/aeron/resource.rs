@@ -2,6 +2,7 @@
 
 use std::ffi::c_void;
 
+use aeron_io::conductor::close_client;
 use aeron_io::sys::*;
 use sequencer_io::error::Code;
 
@@ -47,7 +48,7 @@ impl Resource {
                     result
                 }
                 Self::Client(client, context) => {
-                    let result = aeron_close(client);
+                    let result = close_client(client);
                     aeron_context_close(context);
                     result
                 }

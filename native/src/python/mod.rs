@@ -33,6 +33,7 @@ mod simulator;
 mod tables;
 mod timer;
 mod tls;
+pub mod waiter;
 
 use pyo3::prelude::*;
 
@@ -93,4 +94,6 @@ mod seriatim_core {
     use super::timer::timer;
     #[pymodule_export]
     use super::tls::tls;
+    #[pymodule_export]
+    use super::waiter::waiter;
 }

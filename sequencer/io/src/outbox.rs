@@ -1,6 +1,6 @@
 //! An outbound queue of frames for one receiver, over an Aeron publication.
 
-use aeron_io::parking::{Unparker, subscriber_unparker};
+use aeron_io::publication_waker::PublicationWaker;
 use aeron_io::sender_parking::SenderWaker;
 use aeron_io::sys::{
     AERON_PUBLICATION_ADMIN_ACTION, AERON_PUBLICATION_BACK_PRESSURED, AERON_PUBLICATION_NOT_CONNECTED,
@@ -14,7 +14,7 @@ use sequencer::egress::long_frame::{LongFrame, PendingEvent};
 use sequencer::egress::outbox;
 use sequencer::node::responses::FlushState;
 use std::cell::RefCell;
-use std::ffi::{CStr, c_void};
+use std::ffi::c_void;
 use std::ptr;
 use std::rc::Rc;
 
@@ -34,13 +34,8 @@ pub type SharedTunnel = Rc<RefCell<Tunnel>>;
 
 /// The unsent frames for one receiver, and the publication that carries them.
 pub struct Outbox {
-    client: *mut aeron_t,
     publication: *mut aeron_exclusive_publication_t,
-    registration: i64,
-    /// Wakes the subscriber. Looked up after the first successful offer, when the subscriber is known to exist.
-    unparker: Option<Option<Unparker>>,
-    /// Wakes the driver instead, on a network channel.
-    sender: Option<SenderWaker>,
+    waker: PublicationWaker,
     frames: outbox::Outbox,
     tunnel: Option<SharedTunnel>,
     packet_bytes_max: usize,
@@ -71,15 +66,12 @@ impl Outbox {
         let packet_bytes_max = fragments.max(1) * constants.max_payload_length;
         let frames =
             outbox::Outbox::new(if tunnel.is_some() { batch_bytes(packet_bytes_max) } else { packet_bytes_max });
-        let registration = constants.original_registration_id;
-        // SAFETY: the open publication holds its NUL-terminated channel.
-        let is_udp = unsafe { CStr::from_ptr(constants.channel) }.to_bytes().starts_with(b"aeron:udp");
+        // SAFETY: the client and the publication are open, and stay so while the outbox is flushed.
+        let mut waker = unsafe { PublicationWaker::new(client, &constants, sender) };
+        waker.expects_new_subscribers = false;
         Self {
-            client,
             publication,
-            registration,
-            unparker: None,
-            sender: sender.filter(|_| is_udp),
+            waker,
             frames,
             tunnel,
             packet_bytes_max,
@@ -91,7 +83,12 @@ impl Outbox {
 
     /// Returns true if a send wakes the receiver or the driver. Waking is mutual, so they also wake this process.
     pub fn wakes_receiver(&self) -> bool {
-        self.sender.is_some() || matches!(self.unparker, Some(Some(_)))
+        self.waker.wakes_reader()
+    }
+
+    /// Also wakes receivers that subscribe after the first send, as a restarted server does.
+    pub fn expect_new_receivers(&mut self) {
+        self.waker.expects_new_subscribers = true;
     }
 
     /// Makes the next frame start a new Aeron message.
@@ -122,22 +119,12 @@ impl Outbox {
         let mut has_sent = false;
         let state = self.send(bytes_max, &mut has_sent);
         if has_sent {
-            self.wake_receiver();
+            self.waker.wake();
+        }
+        if matches!(state, FlushState::BackPressured) {
+            self.waker.wake_for_limit();
         }
         state
-    }
-
-    #[inline]
-    fn wake_receiver(&mut self) {
-        if let Some(sender) = &self.sender {
-            return sender.wake();
-        }
-        // SAFETY: the client is open and outlives this outbox.
-        let unparker =
-            *self.unparker.get_or_insert_with(|| unsafe { subscriber_unparker(self.client, self.registration) });
-        if let Some(unparker) = unparker {
-            unparker.unpark();
-        }
     }
 
     #[inline]
