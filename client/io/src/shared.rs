@@ -164,8 +164,7 @@ impl SharedLink {
             if word.is_some_and(|(was_woken, _)| was_woken) {
                 continue;
             }
-            let can_be_woken =
-                link.connection().is_some_and(|connection| connection.queued_bytes() == 0);
+            let can_be_woken = link.connection().is_some_and(|connection| connection.queued_bytes() == 0);
             drop(link);
             let left_ns = Some(wait.remaining_ns(now_ns)).filter(|left_ns| *left_ns > 0).unwrap_or(PARK_MAX_NS);
             let park = Duration::from_nanos((if can_be_woken { PARK_MAX_NS } else { park_ns }).min(left_ns) as u64);

@@ -6,8 +6,8 @@
 //! is released, so a parent is always released after its children.
 
 use std::ffi::c_void;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::inbox::{Inbox, drop_inbox};
 use super::resource::{Resource, to_code};

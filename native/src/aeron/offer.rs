@@ -83,7 +83,9 @@ pub unsafe extern "C" fn seriatim_offer(
     // SAFETY: the entered gate keeps the publication open, and the message is readable.
     unsafe {
         match enter(gate) {
-            Ok((publication, _guard)) => (*gate).after_offer(publication.offer(message, length, &Reserved(reserved_value))),
+            Ok((publication, _guard)) => {
+                (*gate).after_offer(publication.offer(message, length, &Reserved(reserved_value)))
+            }
             Err(code) => code as i64,
         }
     }
