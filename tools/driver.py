@@ -12,9 +12,10 @@ from seriatim.tools.options.service import service
 from seriatim.tools.options.shared import driver_option, option
 from seriatim.venue.runtime.readiness import notify_serving
 from seriatim.venue.runtime.signals import stop_signals
+from seriatim.venue.runtime.wakeups import Wakeups
 
-POLL_S = 0.25
-"""Interval between checks for a stop signal."""
+POLL_S = 1.0
+"""Interval between checks where nothing wakes the loop, as for the parent's exit on a kernel without pidfd."""
 
 log = Log("seriatim.driver")
 
@@ -40,9 +41,9 @@ def command(*, aeron_dir: str, low_latency: bool, liveness_s: float, parent_exit
       seriatim driver --aeron-dir /dev/shm/venue
       seriatim node my-journal --aeron-dir /dev/shm/venue --external-driver
     """
-    with stop_signals() as stopped, start_driver(aeron_dir, low_latency, liveness_s) as driver:
+    with stop_signals() as stopped, Wakeups() as wakeups, start_driver(aeron_dir, low_latency, liveness_s) as driver:
         log.info("driver started", aeron_dir=driver.dir)
         notify_serving()
-        while not stopped.wait(POLL_S) and not parent_exited():
-            pass
+        while not stopped.is_set() and not parent_exited():
+            wakeups.take(POLL_S)
     log.info("driver stopped", aeron_dir=driver.dir)

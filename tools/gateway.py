@@ -136,9 +136,9 @@ def run_fix(
         )
         with reloader:
             notify_ready()
-            poll = reloader.polling(lambda: stopped.is_set() or parent_exited())
             ports = {"ports": gateway.ports, "market_ports": gateway.market_ports}
-            gateway.run(notifying_when(lambda: gateway.has_started, poll, **ports))
+            ended = notifying_when(lambda: gateway.has_started, lambda: stopped.is_set() or parent_exited(), **ports)
+            gateway.run(reloader.polling(ended))
 
 
 @command.command("http")

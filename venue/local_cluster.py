@@ -8,6 +8,7 @@ from seriatim.cluster.clients import client_config
 from seriatim.config import KEEP_ALL, ClientConfig, RetentionPolicy
 from seriatim.errors import ConfigError
 from seriatim.metrics._activity import Activity
+from seriatim.metrics.counters import node_counts
 from seriatim.venue.supervisor.cluster import SupervisedCluster
 
 VENUE_TABLE = f'[venue]\ncluster = "{CLUSTER_FILE}"\nkey-file = "{OPERATOR_KEY_FILE}"\n'
@@ -47,11 +48,13 @@ class LeaderActivity:
     """The `Activity` of whichever member leads."""
 
     def __init__(self, cluster: SupervisedCluster) -> None:
-        self._activities = [Activity(member.aeron_dir) for member in cluster.members]
+        self._activities = {member.aeron_dir: Activity(member.aeron_dir) for member in cluster.members}
 
     def sample(self) -> dict[str, Any]:
         """The leader's sample, or else that of a running member."""
-        samples = [activity.sample() for activity in self._activities]
-        members = [sample for sample in samples if sample["member"]]
-        leaders = [sample for sample in members if sample["member"]["role"] == "leader"]
-        return max(leaders or members, key=lambda sample: sample["member"]["term"], default=samples[0])
+        return self._activities[max(self._activities, key=_rank)].sample()
+
+
+def _rank(aeron_dir: str) -> tuple[int, int]:
+    counters = node_counts(aeron_dir)
+    return counters.get("is leader", -1), counters.get("term", -1)

@@ -154,7 +154,7 @@ class RunningVenue:
 def _await_recorder(aeron_dir: str, stopped: Event) -> None:
     """Wait until the recorder has caught up with the node's current seq. Raises NoAnswer if it stalls."""
     target, last_seq, deadline = node_counts(aeron_dir).get("executed seq"), 0, time.monotonic() + TIMEOUT_S
-    while not stopped.wait(POLL_S):
+    while not stopped.is_set():
         seq = next((each.value for each in counts(aeron_dir) if (each.who, each.name) == ("recorder", "seq")), 0)
         if target is None or (seq == last_seq and time.monotonic() > deadline):
             raise NoAnswer("instruments and calendars need the node and its recorder; try again when both are up")
@@ -162,3 +162,4 @@ def _await_recorder(aeron_dir: str, stopped: Event) -> None:
             return
         if seq != last_seq:
             last_seq, deadline = seq, time.monotonic() + TIMEOUT_S
+        stopped.wait(POLL_S)

@@ -1,5 +1,6 @@
 """Shows the state of a venue's processes while `seriatim up` keeps them running."""
 
+import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 
@@ -15,6 +16,8 @@ from seriatim.venue.components import Component, warn
 from seriatim.venue.local_cluster import LeaderActivity
 
 POLL_S = 0.5
+IDLE_REFRESH_S = 2.0
+"""Interval between samples while the view stays the same. A sample costs more than an idle process does in a second."""
 
 
 def supervise(
@@ -26,16 +29,36 @@ def supervise(
 ) -> None:
     """Keep the components running until `stopped(seconds)`, which waits up to that long, returns True."""
     with ExitStack() as stack:
-        live = stack.enter_context(Live(console=console, auto_refresh=False)) if live_view else None
+        view = LiveView(stack.enter_context(Live(console=console, auto_refresh=False)), activity) if live_view else None
         while not stopped(POLL_S):
             exited = [component for component in components if component.poll()]
-            if live is not None:
-                live.update(
-                    Group(status_table(components), *exit_reasons(components), rates(activity.sample())), refresh=True
-                )
+            if view is not None:
+                view.update(components)
                 continue
             for component in exited:
                 warn(f"{component.name}: {component.exit_reason}")
+
+
+class LiveView:
+    """The tables on a terminal. They are drawn only when they change."""
+
+    def __init__(self, live: Live, activity: Activity | LeaderActivity) -> None:
+        self._live, self._activity, self._sample_at = live, activity, 0.0
+        self._health: object = None
+        self._shown: object = None
+
+    def update(self, components: list[Component]) -> None:
+        """Sample the venue, unless it was idle a moment ago and no process has started or exited."""
+        health = [(each.name, each.supervised.is_ready, each.restarts, each.exit_reason) for each in components]
+        if health == self._health and time.monotonic() < self._sample_at:
+            return
+        self._health, tables = health, (status_table(components), rates(self._activity.sample()))
+        shown = health, console.size, [(column.header, *column.cells) for table in tables for column in table.columns]
+        if shown == self._shown:
+            self._sample_at = time.monotonic() + IDLE_REFRESH_S
+            return
+        self._shown, self._sample_at = shown, 0.0
+        self._live.update(Group(tables[0], *exit_reasons(components), tables[1]), refresh=True)
 
 
 def exit_reasons(components: list[Component]) -> Iterator[Text]:

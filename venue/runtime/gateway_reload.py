@@ -10,6 +10,7 @@ from seriatim.gateways.settings import certificate_files, cluster_file_of
 from seriatim.venue.runtime.readiness import notify_serving
 from seriatim.venue.runtime.reload import Reloader
 from seriatim.venue.runtime.signals import stop_signals
+from seriatim.venue.runtime.wakeups import StopCondition
 
 C = TypeVar("C", HttpConfig, GrpcConfig)
 
@@ -41,4 +42,5 @@ def serve_reloading(
         kind, config.venue.aeron_dir, reload, files=files, certificates=lambda: certificate_files(config.tls)
     )
     with stop_signals() as stopped, reloader:
-        serve(config, has_ended, lambda addresses: notify_serving(**addresses), on_reloadable=appliers.append)
+        ended = StopCondition(has_ended, reloader.fileno)
+        serve(config, ended, lambda addresses: notify_serving(**addresses), on_reloadable=appliers.append)

@@ -15,10 +15,12 @@ from seriatim.auth.certificates import Expiry, first_expiry
 from seriatim.errors import ConfigError, SeriatimError
 from seriatim.metrics.counters import Counts
 from seriatim.venue.runtime.signals import on_hangup
+from seriatim.venue.runtime.wakeups import StopCondition, Wakeups
 
 log = Log("seriatim.reload")
 
-POLL_INTERVAL_S = 0.04
+RETRY_INTERVAL_S = 5.0
+"""Interval at which the control socket is polled without a wake-up, in case an `accept` has lacked a descriptor."""
 EXPIRY_WARNING = timedelta(days=14)
 """Warning period before a certificate expires. ACME clients renew 30 days ahead, so they cause no warning."""
 WARNING_INTERVAL_S = 24 * 3_600
@@ -51,14 +53,15 @@ class Reloader:
         self._server: ControlServer | None = None
         self._stack = ExitStack()
         self._is_requested = False
-        self._poll_at = self._warn_at = 0.0
+        self._retry_at = self._warn_at = 0.0
 
     def __enter__(self) -> Self:
         self._read_expiries()
         self._stack.enter_context(self._counts)
         self._stack.enter_context(on_hangup(self._request))
+        self._wakeups = self._stack.enter_context(Wakeups())
         try:
-            server = ControlServer(self._kind, self._aeron_dir, self._files, self._commands)
+            server = ControlServer(self._kind, self._aeron_dir, self._files, self._commands, self._wakeups.watch)
             self._server = self._stack.enter_context(closing(server))
         except (ConfigError, OSError) as error:
             log.warning("`seriatim admin` cannot reach this process; reload it with SIGHUP", error=str(error))
@@ -67,30 +70,35 @@ class Reloader:
     def __exit__(self, *_: object) -> None:
         self._stack.close()
 
-    def poll(self) -> None:
-        """Handle pending requests. Call it at least once a second; more frequent calls cost little."""
-        if (now := time.monotonic()) < self._poll_at:
-            return
-        self._poll_at = now + POLL_INTERVAL_S
+    def fileno(self) -> int:
+        """A descriptor that a request, a signal or the parent's exit makes readable until the next `poll`."""
+        return self._wakeups.fileno()
+
+    def poll(self, timeout_s: float = 0.0) -> None:
+        """Wait for that descriptor, and handle pending requests. Call it at least once a second; more frequent calls
+        cost little.
+        """
+        is_woken, now = self._wakeups.take(timeout_s), time.monotonic()
         if self._is_requested:
             self._is_requested = False
             with suppress(ConfigError):
                 self._reload()
-        if self._server is not None:
+        if self._server is not None and (is_woken or now >= self._retry_at):
+            self._retry_at = now + RETRY_INTERVAL_S
             self._server.poll()
         if now >= self._warn_at:
             self._warn_at = now + WARNING_INTERVAL_S
             self._warn_of_expiries()
         self._counts.write()
 
-    def polling(self, should_stop: Callable[[], bool]) -> Callable[[], bool]:
+    def polling(self, should_stop: Callable[[], bool]) -> StopCondition:
         """Wrap the stop condition of a service's loop, so that the loop also polls."""
 
         def poll_and_check() -> bool:
             self.poll()
             return should_stop()
 
-        return poll_and_check
+        return StopCondition(poll_and_check, self.fileno)
 
     def _request(self) -> None:
         self._is_requested = True

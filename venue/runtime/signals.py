@@ -11,6 +11,7 @@ INTERRUPTED = 130
 """The exit code after Ctrl-C."""
 
 _hangup_callbacks: list[Callable[[], None]] = []
+_stop_callbacks: list[Callable[[], None]] = []
 _received: set[int] = set()
 """Holds SIGHUP once it has arrived inside `stop_signals`."""
 
@@ -54,9 +55,14 @@ def stop_signals() -> Iterator[threading.Event]:
     is_nohup |= signal.SIGHUP in signal.pthread_sigmask(signal.SIG_BLOCK, ())
     had_terminal = has_terminal() and not is_nohup
 
+    def set_and_wake() -> None:
+        stopped.set()
+        for callback in _stop_callbacks.copy():
+            callback()
+
     def stop(*_: object) -> None:
         # Set the event from another thread: the interrupted thread may hold the event's lock in `wait`.
-        _thread.start_new_thread(stopped.set, ())
+        _thread.start_new_thread(set_and_wake, ())
 
     def hang_up(*_: object) -> None:
         if had_terminal and not has_terminal():
@@ -75,6 +81,16 @@ def stop_signals() -> Iterator[threading.Event]:
         for number, handler in previous.items():
             signal.signal(number, handler)
         _received.clear()
+
+
+@contextmanager
+def on_stop(callback: Callable[[], None]) -> Iterator[None]:
+    """Call `callback` in another thread whenever a signal has set the event of `stop_signals`."""
+    _stop_callbacks.append(callback)
+    try:
+        yield
+    finally:
+        _stop_callbacks.remove(callback)
 
 
 @contextmanager

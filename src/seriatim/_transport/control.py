@@ -75,11 +75,20 @@ def local_processes() -> list[LocalProcess]:
 
 
 class ControlServer:
-    """Runs the commands that other processes request, in the thread that calls `poll`."""
+    """Runs the commands that other processes request, in the thread that calls `poll`. `watch` receives each
+    descriptor whose input needs such a call.
+    """
 
-    def __init__(self, kind: str, aeron_dir: str, files: Mapping[str, Path], commands: Commands) -> None:
+    def __init__(
+        self,
+        kind: str,
+        aeron_dir: str,
+        files: Mapping[str, Path],
+        commands: Commands,
+        watch: Callable[[int], None] = lambda _: None,
+    ) -> None:
         local_processes()  # removes stale files
-        self._commands = commands
+        self._commands, self._watch = commands, watch
         self._address = _folder() / f"{secrets.token_hex(8)}.sock"
         self._connections: list[socket.socket] = []
         self._listener = _new_socket(0)
@@ -88,6 +97,7 @@ class ControlServer:
         try:
             self._listener.bind(str(self._address))
             self._listener.listen()
+            watch(self._listener.fileno())
             self._address.with_suffix(".new").write_text(json.dumps(description))
             self._address.with_suffix(".new").replace(self._address.with_suffix(".json"))
         except OSError:
@@ -99,6 +109,7 @@ class ControlServer:
         with suppress(OSError):
             while True:
                 self._connections.append(self._listener.accept()[0])
+                self._watch(self._connections[-1].fileno())
         for connection in list(self._connections):
             try:
                 if request := connection.recv(MESSAGE_BYTES_MAX, socket.MSG_DONTWAIT):

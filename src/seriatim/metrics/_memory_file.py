@@ -26,9 +26,10 @@ class MemoryFile:
     def write(self, text: str) -> None:
         """Replace the content, or refresh the modification time if it is unchanged."""
         with suppress(OSError):
-            if text == self._written and self._path.exists():
-                os.utime(self._path)
-                return
+            if text == self._written:
+                with suppress(FileNotFoundError):  # a reader has taken this process for dead
+                    os.utime(self._path)
+                    return
             temporary = self._path.with_suffix(".new")
             with open(os.open(temporary, os.O_CREAT | os.O_WRONLY | os.O_TRUNC, 0o600), "w") as file:
                 file.write(text)

@@ -44,23 +44,25 @@ class Count(NamedTuple):
 def counts(aeron_dir: str) -> list[Count]:
     """Read the counters of all running processes of the venue."""
     folder = driver_folder(aeron_dir)
-    return [*_read_aeron_counters(folder), *_read_status_files(folder)]
+    return [*_read_aeron_counters(folder, *PROCESS_BY_TYPE_ID), *_read_status_files(folder)]
 
 
 def node_counts(aeron_dir: str) -> dict[str, int]:
     """The node's counters that have no labels, by name; empty if no node runs."""
-    counters = _read_aeron_counters(driver_folder(aeron_dir))
-    return {count.name: count.value for count in counters if count.who == "node" and not count.labels}
+    counters = _read_aeron_counters(driver_folder(aeron_dir), NODE)
+    return {count.name: count.value for count in counters if not count.labels}
 
 
-def _read_aeron_counters(aeron_dir: str) -> Iterator[Count]:
+def _read_aeron_counters(aeron_dir: str, *type_ids: int) -> Iterator[Count]:
     """Read Aeron counters. Those of a killed process linger for some seconds, so the newest registration wins."""
     if has_ended(aeron_dir, DRIVER_TIMEOUT_MS):
         return  # a killed driver leaves its counters behind
     try:
         with CncFile(aeron_dir, timeout_ms=0) as file:
             counters = [
-                (who, counter) for type_id, who in PROCESS_BY_TYPE_ID.items() for counter in file.counters.find(type_id)
+                (PROCESS_BY_TYPE_ID[type_id], counter)
+                for type_id in type_ids
+                for counter in file.counters.find(type_id)
             ]
     except (AeronError, OSError):
         return  # no driver
