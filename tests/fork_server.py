@@ -11,7 +11,6 @@ import inspect
 import json
 import os
 import resource
-import runpy
 import socket
 import subprocess
 import sys
@@ -21,10 +20,15 @@ from importlib import import_module
 from pathlib import Path
 from typing import Any
 
+from seriatim._common.process_title import set_title
+from seriatim._common.spares import run_module
+
 PRELOADED = (
     *(f"seriatim.tools.{name}" for name in ("main", "node", "driver", "recorder", "marketdata", "gateway", "sink")),
     *(f"seriatim.gateways.{name}" for name in ("fix.gateway", "http.server")),
     "seriatim.cluster.member",
+    "seriatim.cluster.peer_service.server",
+    "seriatim.recorder.truncation.worker",
     "seriatim.sinks.runner",
 )
 READ_AT_START = "LD_", "GLIBC_", "MALLOC_", "PYTHON", "AERON_DIR", "LANG", "LC_", "TZ"
@@ -49,8 +53,9 @@ def inherited_state(environment: dict[str, str]) -> object:
 class ForkServer:
     """The caller's side. The server starts with the first request, and exits when its caller does."""
 
-    def __init__(self, connection: socket.socket | None = None) -> None:
-        self._connection, self._pid, self._lock = connection, os.getpid(), threading.Lock()
+    def __init__(self) -> None:
+        self._connection: socket.socket | None = None
+        self._pid, self._lock = os.getpid(), threading.Lock()
         self._state = inherited_state(dict(os.environ))
 
     def install(self) -> None:
@@ -114,8 +119,8 @@ class ForkServer:
         return ours
 
 
-def serve(connection: socket.socket) -> list[str]:
-    """Fork a process for each request. Returns only in those, with the command line to run."""
+def serve(connection: socket.socket) -> None:
+    """Fork a process for each request. Returns only in those, when their command has ended."""
     while True:
         message, received, _, _ = socket.recv_fds(connection, REQUEST_BYTES, 16)
         if not message:
@@ -132,28 +137,17 @@ def serve(connection: socket.socket) -> list[str]:
             os.close(descriptor)
 
 
-def become(request: dict[str, Any], received: list[int], connection: socket.socket) -> list[str]:
-    """Take on the requested settings, and report this process to its new parent."""
+def become(request: dict[str, Any], received: list[int], connection: socket.socket) -> None:
+    """Take on the requested settings, report this process to its new parent, and run the command."""
     if request["new_session"]:
         os.setsid()
     elif request["group"] >= 0:
         os.setpgid(0, request["group"])
     os.chdir(request["directory"])
-    os.environ.clear()
-    os.environ.update(request["environment"])
-    start, end = map(int, Path("/proc/self/stat").read_text().rpartition(")")[2].split()[45:47])
-    title = b"\0".join(map(os.fsencode, request["command"]))[: end - start - 1]
-    ctypes.memmove(start, title.ljust(end - start, b"\0"), end - start)  # what /proc/PID/cmdline shows
+    set_title(request["command"])  # the parent may read it at once
     with connection:
         connection.send(str(os.getpid()).encode())
-    spare = max(*received, *request["descriptors"]) + 1  # first out of each other's way
-    for index, descriptor in enumerate(received):
-        os.dup2(descriptor, spare + index)
-        os.close(descriptor)
-    for index, descriptor in enumerate(request["descriptors"]):
-        os.dup2(spare + index, descriptor)
-        os.close(spare + index)
-    return request["command"]
+    run_module(request["command"], dict(zip(request["descriptors"], received, strict=True)), request["environment"])
 
 
 def main() -> None:
@@ -162,19 +156,7 @@ def main() -> None:
         import_module(name)
     gc.freeze()
     gc.enable()
-    command = serve(socket.socket(fileno=int(sys.argv[1])))
-    if "--member" in command:  # a member starts its peer service, and can only adopt its own descendants
-        ours, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
-        if os.fork():
-            theirs.close()
-            ForkServer(ours).install()
-        else:
-            ours.close()
-            for stream in (0, 1, 2):
-                os.dup2(os.open(os.devnull, os.O_RDWR), stream)
-            command = serve(theirs)
-    sys.argv = command[2:]
-    runpy.run_module(command[2], run_name="__main__", alter_sys=True)
+    serve(socket.socket(fileno=int(sys.argv[1])))
 
 
 if __name__ == "__main__":

@@ -114,11 +114,11 @@ def main(*, on_loaded: Callable[[], None] | None = None) -> None:
 
 
 def print_error(error: Exception) -> None:
-    from rich.markup import escape  # noqa: PLC0415 - rich is slow to import
+    """Print an error on a new console: in a forked process, an inherited one has the colours of its parent's stream."""
+    from rich.console import Console  # noqa: PLC0415 - rich is slow to import
+    from rich.markup import escape  # noqa: PLC0415
 
-    from seriatim.tools.output.tables import stderr_console  # noqa: PLC0415
-
-    stderr_console.print("[bold red]seriatim:[/]", escape(str(error)), highlight=False, soft_wrap=True)
+    Console(stderr=True).print("[bold red]seriatim:[/]", escape(str(error)), highlight=False, soft_wrap=True)
 
 
 def is_expected(error: Exception) -> bool:

@@ -1,6 +1,7 @@
 """`seriatim node`: run a node."""
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -8,10 +9,12 @@ from typing import Any
 import click
 
 from seriatim._common.limits import ORDERS_MAX
+from seriatim._common.spares import spare
 from seriatim.auth.users import read_credentials
 from seriatim.config import TICK_INTERVAL_NS_MIN, NodeConfig
 from seriatim.journal import JournalError
 from seriatim.journal.storage.bounds import journal_end
+from seriatim.sequencer.node.retention import WORKER_MODULE, WORKER_OPTIONS
 from seriatim.tools.options.param_types import Integer, NonEmptyPath, Number
 from seriatim.tools.options.placement import place_node
 from seriatim.tools.options.retention import retention_options
@@ -162,7 +165,7 @@ def command(
     files = {"key": key_file, "users": users_file, "cluster": cluster_file}
     certificates = list(filter(None, [*placement.certificates, config.tls_certificate]))
     reloader = Reloader("node", config.aeron_dir, reload, files=files, certificates=lambda: certificates)
-    with stop_signals() as stopped, reloader:
+    with spare_children(config, is_member=cluster_file is not None), stop_signals() as stopped, reloader:
         with progress("recovering", last_seq(config.journal)) as advance_to:
             node = placement.create(config, on_replay=lambda _, seq: advance_to(seq))
             node.start()
@@ -170,6 +173,19 @@ def command(
         while not stopped.is_set() and not node.wait(POLL_S) and not parent_exited():
             reloader.poll()
         return node.stop().as_dict()
+
+
+@contextmanager
+def spare_children(config: NodeConfig, *, is_member: bool) -> Iterator[None]:
+    """Fork the node's child processes, before it opens anything."""
+    with ExitStack() as stack:
+        if is_member:
+            from seriatim.cluster.peer_service import service as peers  # noqa: PLC0415 - a single node needs no TLS
+
+            stack.enter_context(spare(peers.SERVER_MODULE, **peers.SERVER_OPTIONS))
+        if not config.retention.keeps_all:
+            stack.enter_context(spare(WORKER_MODULE, **WORKER_OPTIONS))
+        yield
 
 
 def last_seq(journal: Path) -> int | None:

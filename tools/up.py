@@ -1,4 +1,4 @@
-"""`seriatim up`: run a complete venue on this machine, with one process per component."""
+"""`seriatim up`: run a complete venue on this machine."""
 
 import json
 from contextlib import ExitStack
@@ -21,6 +21,7 @@ from seriatim.gateways.http.settings import LISTEN as HTTP
 from seriatim.gateways.http.settings import MARKET_LISTEN
 from seriatim.gateways.http.settings import read_config as read_http_config
 from seriatim.metrics._activity import Activity
+from seriatim.tools.forking import forked_ahead
 from seriatim.tools.options.param_types import NonEmptyPath
 from seriatim.tools.options.retention import retention_options
 from seriatim.tools.options.shared import FILE, driver_option, nodes_option, option
@@ -108,7 +109,8 @@ def command(
     components = plan_components(supervised, *addresses, cluster, retention=retention, files=files)
     add_options(components, venue, files, is_cluster=cluster is not None)
     running = RunningVenue(supervised, users_file, venue, files, components, command_named)
-    run(running, secret, is_new=is_new, as_json=as_json)
+    with forked_ahead(supervised):
+        run(running, secret, is_new=is_new, as_json=as_json)
 
 
 def top_level_settings(
@@ -150,9 +152,9 @@ def run(running: RunningVenue, secret: str | None, *, is_new: bool, as_json: boo
         notify_serving()
 
         def poll_and_wait(seconds: float) -> bool:
-            reloader.poll()
+            reloader.poll(seconds)
             running.poll()
-            return stopped.wait(seconds)
+            return stopped.is_set()
 
         activity = LeaderActivity(supervised.cluster) if supervised.cluster else Activity(supervised.aeron_dir)
         supervise(components, activity, poll_and_wait, live_view=not as_json and console.is_terminal)
@@ -170,6 +172,7 @@ def start(running: RunningVenue, stopped: Event, *, is_new: bool, as_json: bool)
             print_line(f"starting {name} …")
 
     if start_through(Stage.NODES) and is_new and not running.venue.exists:
+        running.supervised.spawn(Stage.FOLLOWERS, on_spawn=show)  # they start during the election
         running.send([(FIRST_INSTRUMENT.symbol, FIRST_INSTRUMENT)])
     if start_through(Stage.FOLLOWERS):
         running.send(running.plan(running.venue.listing, None, stopped))

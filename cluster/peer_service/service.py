@@ -15,6 +15,7 @@ from typing import Any
 
 from seriatim._common.closeable import Closeable
 from seriatim._common.log import Log
+from seriatim._common.spares import start_process
 from seriatim.cluster.certificates import tls_context
 from seriatim.cluster.config import ClusterConfig, MemberConfig, StandbyConfig, certificate_name
 from seriatim.cluster.file_watch import ClusterFileWatch
@@ -29,6 +30,11 @@ MESSAGE_BYTES_MAX = 1 << 16
 BIND_TIMEOUT_S = 10.0
 """How long to retry the bind: on a busy machine, a killed member's child may still hold the address."""
 RESTART_INTERVAL_S = 1.0
+SERVER_MODULE = "seriatim.cluster.peer_service.server"
+SERVER_OPTIONS: dict[str, Any] = {"stdin": subprocess.DEVNULL, "stdout": subprocess.DEVNULL, "process_group": 0}
+"""A separate process group shields the child from Ctrl-C. `setsid` would too, but the kernel's autogrouping would then
+cancel the effect of its niceness.
+"""
 
 OperatorRequestHandler = Callable[[str, int], tuple[str, bool] | None]
 """See `MemberRun.operate`."""
@@ -97,12 +103,8 @@ class PeerService(Closeable):
                 listener_fd=fds[0],
                 parent_fd=fds[1],
             )
-            command = [sys.executable, "-m", "seriatim.cluster.peer_service.server", json.dumps(asdict(settings))]
-            # A separate process group shields the child from Ctrl-C. `setsid` would too, but the kernel's autogrouping
-            # would then cancel the effect of its niceness.
-            self._child = subprocess.Popen(
-                command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, pass_fds=fds, process_group=0
-            )
+            command = [sys.executable, "-m", SERVER_MODULE, json.dumps(asdict(settings))]
+            self._child = start_process(command, pass_fds=fds, **SERVER_OPTIONS)
 
     def set_status(self, status: dict[str, Any], operate: OperatorRequestHandler | None = None) -> None:
         """Publish the member's status. The progress of its `peers` advances their retention claims. Call it several

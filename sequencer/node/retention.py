@@ -8,12 +8,16 @@ import subprocess
 import sys
 from contextlib import ExitStack, suppress
 from dataclasses import asdict, dataclass
+from typing import Any
 
 from seriatim._common.closeable import Closeable
 from seriatim._common.log import Log
+from seriatim._common.spares import start_process
 from seriatim.config import NodeConfig
 from seriatim.metrics._retention import RetentionCounts
 
+WORKER_MODULE = "seriatim.recorder.truncation.worker"
+WORKER_OPTIONS: dict[str, Any] = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "start_new_session": True}
 READ_BYTES = 1 << 16
 EXIT_TIMEOUT_S = 5.0
 USAGE = "usage"
@@ -39,8 +43,7 @@ class Retention(Closeable):
         self._log = log
         self._counts = RetentionCounts("journal", aeron_dir)
         self._partial_line = b""
-        command = [sys.executable, "-m", "seriatim.recorder.truncation.worker"]
-        self._child = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, start_new_session=True)
+        self._child = start_process([sys.executable, "-m", WORKER_MODULE], **WORKER_OPTIONS)
         assert self._child.stdin is not None
         assert self._child.stdout is not None
         self._input, self._output = self._child.stdin, self._child.stdout

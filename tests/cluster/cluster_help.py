@@ -94,7 +94,7 @@ def wait_shown(cluster: SupervisedCluster, text: str) -> None:
 
 
 def peer_service_of(member: SupervisedMember) -> int:
-    """The process id of a member's peer service. Its other child is the tests' fork server."""
+    """The process id of a member's peer service."""
     commands = {pid: Path(f"/proc/{pid}/cmdline").read_text() for pid in children(popen(member).pid)}
     (pid,) = (pid for pid, command in commands.items() if "seriatim.cluster.peer_service" in command)
     return pid

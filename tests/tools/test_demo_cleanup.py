@@ -11,17 +11,15 @@ from urllib.request import urlopen
 
 import pytest
 
-from seriatim.venue.runtime.readiness import PIPE_VARIABLE
 from tests.command_line import SERIATIM
 from tests.tools.processes import children, driver_folders
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.system
 
-MUTE_NODE = f"""
-import os, sys
-if "node" in sys.orig_argv:
-    del os.environ["{PIPE_VARIABLE}"]
+MUTE_NODE = """
+from seriatim.venue.runtime import readiness
+readiness.notify_serving = lambda: None
 """
 """A `sitecustomize` module that keeps the node from reporting its readiness, so that the demo keeps waiting."""
 

@@ -18,6 +18,7 @@ from seriatim.tools.demo.steps import Steps
 from seriatim.tools.demo.traders import Traders
 from seriatim.tools.demo.trading import open_view, watch
 from seriatim.tools.demo.venue import connection_of, page_lines, plan_venue, start_venue, stop_venue
+from seriatim.tools.forking import forked_ahead
 from seriatim.tools.options.param_types import Integer, Number
 from seriatim.tools.options.shared import durability_option, new_journal_option, nodes_option, option, segment_option
 from seriatim.tools.output import emit
@@ -78,10 +79,11 @@ def command(
         raise click.UsageError("a cluster acknowledges once a majority has flushed; omit --durability or --nodes")
     steps = Steps(Console(quiet=True, force_terminal=False) if as_json else console)
     with ExitStack() as stack:
-        with steps.step("Creating a cluster" if nodes > 1 else "Creating a venue"):
+        with steps.step("Creating a cluster" if nodes > 1 else "Creating a venue", animated=False):
             scratch = stack.enter_context(scratch_folder("seriatim-demo-"))
             venue = plan_venue(scratch, journal, nodes=nodes, durability=durability, segment_mib=segment_mib, page=page)
         stack.enter_context(venue)
+        stack.enter_context(forked_ahead(venue))
         traders = stack.enter_context(Traders(scratch / "stats", sessions=sessions, rate=rate))
         summary = run(venue, traders, steps, seconds=seconds, durability="quorum" if nodes > 1 else durability)
     emit(summary, as_json, "summary and journal replay")

@@ -2,7 +2,7 @@
 
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from threading import Event, Thread
 
 from rich.console import Console
@@ -28,16 +28,20 @@ class Steps:
         (Steps(Console(stderr=True)) if self.console.quiet else self).print(text, style)
 
     @contextmanager
-    def step(self, title: str) -> Iterator[None]:
-        """Show `title` while the block runs. On a terminal it has a spinner, and then a mark with its duration."""
+    def step(self, title: str, *, animated: bool = True) -> Iterator[None]:
+        """Show `title` while the block runs. On a terminal it has a spinner, and then a mark with its duration.
+        Unless it is `animated` it starts no thread, so that the process can still fork.
+        """
         started_at = time.monotonic()
         if not self.console.is_terminal:
             self.print(f"{title} …")
-            with self._reminding(started_at):
+            with self._reminding(started_at) if animated else nullcontext():
                 yield
             return
         columns = SpinnerColumn(), TextColumn("{task.description}"), TimeElapsedColumn()
-        with Progress(*columns, console=self.console, transient=True, refresh_per_second=4) as spinner:
+        with Progress(
+            *columns, console=self.console, transient=True, auto_refresh=animated, refresh_per_second=4
+        ) as spinner:
             spinner.add_task(title)
             yield
         self.console.print(Text.assemble(("✓ ", "green"), title, (f"  {time.monotonic() - started_at:.1f} s", "dim")))

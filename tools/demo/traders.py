@@ -8,10 +8,12 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any, Self
 
+from seriatim._common.spares import import_shared
 from seriatim.errors import NodeFailed
 from seriatim.tools.demo import stats as demo_stats
-from seriatim.venue.supervisor.helpers import trader_process
+from seriatim.venue.supervisor.helpers import spare_trader, trader_process
 
+MODULE = "seriatim.tools.demo.trader"
 SYMBOLS = ("OAK", "ELM", "ASH", "FIR")
 LOGON_TIMEOUT_S = 60.0
 STOP_TIMEOUT_S = 40.0
@@ -19,7 +21,7 @@ POLL_S = 0.02
 
 
 class Traders:
-    """Trader processes with a STATS row each. A context manager that kills them on exit."""
+    """Trader processes with a STATS row each. A context manager that forks them on entry, and kills them on exit."""
 
     def __init__(self, stats_file: Path, *, sessions: int, rate: int) -> None:
         self.stats = demo_stats.create(stats_file, sessions)
@@ -34,7 +36,7 @@ class Traders:
         `venue_config`. Raises NodeFailed.
         """
         for index in range(len(self.stats)):
-            trader = trader_process("seriatim.tools.demo.trader", connection=connection, index=index, **self._settings)
+            trader = trader_process(MODULE, connection=connection, index=index, **self._settings)
             self._processes.append(self._stack.enter_context(trader))
         deadline = time.monotonic() + LOGON_TIMEOUT_S
         while not self.stats["session"].all():
@@ -72,6 +74,9 @@ class Traders:
                 raise NodeFailed(f"a trader exited with code {code}")
 
     def __enter__(self) -> Self:
+        import_shared(MODULE, "numpy.random")
+        for _ in self.stats:
+            self._stack.enter_context(spare_trader(MODULE))
         return self
 
     def __exit__(self, *_: object) -> None:

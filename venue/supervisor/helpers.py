@@ -10,6 +10,7 @@ from contextlib import AbstractContextManager, contextmanager, suppress
 from typing import Any
 
 from seriatim._common.ports import free_ports
+from seriatim._common.spares import spare, start_process
 
 
 @contextmanager
@@ -17,7 +18,7 @@ def python_process(*arguments: object, launcher: Sequence[str] = (), **options: 
     """Run Python with these arguments, after the command prefix `launcher`, and kill it on exit. `options` are those of
     `Popen`.
     """
-    with subprocess.Popen([*launcher, sys.executable, *map(str, arguments)], text=True, **options) as process:
+    with start_process([*launcher, sys.executable, *map(str, arguments)], text=True, **options) as process:
         try:
             yield process
         finally:
@@ -30,6 +31,11 @@ def trader_process(
     """Run a trader module, shielded from Ctrl-C. It receives `settings` and `parent_pid` as a JSON object."""
     argument = json.dumps({**settings, "parent_pid": os.getpid()})
     return python_process("-m", module, argument, launcher=launcher, start_new_session=True)
+
+
+def spare_trader(module: str) -> AbstractContextManager[None]:
+    """A `spare` for a `trader_process`."""
+    return spare(module, text=True, start_new_session=True)
 
 
 def freeze(process: subprocess.Popen[Any]) -> None:

@@ -10,10 +10,11 @@ import threading
 import time
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from contextlib import suppress
+from contextlib import AbstractContextManager, suppress
 from datetime import UTC, datetime
 from typing import Any, Self
 
+from seriatim._common.spares import spare, start_process
 from seriatim.errors import NoAnswer, NodeFailed
 from seriatim.venue.runtime.readiness import PIPE_VARIABLE, READY, SERVING, SOCKET_VARIABLE
 
@@ -24,6 +25,12 @@ LOG_LINES_KEPT = 200
 LOG_TAIL_LINES = 8
 PIPE_BYTES = 1 << 16
 SERIATIM = ("-m", "seriatim")
+POPEN_OPTIONS: dict[str, Any] = {
+    "stdout": subprocess.PIPE,
+    "stderr": subprocess.PIPE,
+    "text": True,
+    "start_new_session": True,
+}
 
 
 class SupervisedProcess:
@@ -84,14 +91,11 @@ class SupervisedProcess:
         self._reap()
         reports, childs_end = os.pipe()
         try:
-            self.process = subprocess.Popen(
+            self.process = start_process(
                 [*self.command, "--parent-pid", str(os.getpid())],
-                stdout=subprocess.PIPE,
-                stderr=subprocess.PIPE,
-                text=True,
-                start_new_session=True,
                 pass_fds=(childs_end,),
                 env={**self._environment, PIPE_VARIABLE: str(childs_end)},
+                **POPEN_OPTIONS,
             )
         except BaseException:
             os.close(reports)
@@ -256,13 +260,23 @@ class _LineReader:
         return [line.decode(errors="replace").strip() for line in lines]
 
 
-def start_together(processes: Iterable[SupervisedProcess], stopped: Callable[[], bool] | None = None) -> None:
-    """Start the processes at the same time, and wait until each is ready. With `stopped` it waits without a timeout,
-    and returns early once that is true. Raises NodeFailed or NoAnswer.
-    """
+def spare_process(*arguments: str, preload: Sequence[str] = ()) -> AbstractContextManager[None]:
+    """A `spare` for a `SupervisedProcess` whose arguments begin with these."""
+    return spare("seriatim", *arguments, preload=preload, **POPEN_OPTIONS)
+
+
+def start_together(processes: Iterable[SupervisedProcess]) -> None:
+    """Start the processes at the same time, and wait until each is ready. Raises NodeFailed or NoAnswer."""
     pending = list(processes)
     for process in pending:
         process.spawn()
+    await_ready(pending)
+
+
+def await_ready(pending: list[SupervisedProcess], stopped: Callable[[], bool] | None = None) -> None:
+    """Wait until each process is ready. With `stopped` it waits without a timeout, and returns early once that is true.
+    Raises NodeFailed or NoAnswer.
+    """
     deadline = time.monotonic() + READY_TIMEOUT_S
     while pending := [process for process in pending if not process.wait_ready(READY_POLL_S)]:
         if stopped is None and time.monotonic() > deadline:

@@ -13,7 +13,7 @@ from seriatim.errors import NodeFailed
 from seriatim.venue.supervisor.cluster import SupervisedCluster
 from seriatim.venue.supervisor.driver import SupervisedDriver
 from seriatim.venue.supervisor.node import SupervisedNode
-from seriatim.venue.supervisor.process import STOP_TIMEOUT_S, SupervisedProcess, start_together
+from seriatim.venue.supervisor.process import STOP_TIMEOUT_S, SupervisedProcess, await_ready
 from seriatim.venue.supervisor.services import GatewayProcess
 
 P = TypeVar("P", bound=SupervisedProcess)
@@ -54,6 +54,7 @@ class SupervisedVenue(Closeable):
         """The media driver of clients, gateways and sinks, and of a single node. Members have their own."""
         self.cluster: SupervisedCluster | None = None
         self.processes: dict[str, SupervisedProcess] = {}
+        self._starting: dict[Stage, list[SupervisedProcess]] = {}
 
     def add(self, name: str, process: P, launcher: Sequence[str] = ()) -> P:
         """Add any process. `launcher` is a prefix for its command."""
@@ -119,13 +120,20 @@ class SupervisedVenue(Closeable):
         `on_spawn` receives their names. With `stopped` it waits without a timeout, and returns early once that is true.
         Raises NodeFailed or NoAnswer.
         """
-        for stage in self._stages()[: through + 1]:
+        for stage in list(Stage)[: through + 1]:
             if stopped and stopped():
                 return
-            down = {name: process for name, process in stage.items() if not process.is_running}
-            for name in down:
+            self.spawn(stage, on_spawn=on_spawn)
+            await_ready(self._starting.pop(stage), stopped)
+
+    def spawn(self, stage: Stage, *, on_spawn: Callable[[str], None] = lambda _: None) -> None:
+        """Start the processes of a stage that are not running. The next `start` waits for them."""
+        starting = self._starting.setdefault(stage, [])
+        for name, process in self._stages()[stage].items():
+            if not process.is_running and process not in starting:
                 on_spawn(name)
-            start_together(down.values(), stopped)
+                process.spawn()
+                starting.append(process)
 
     def administer(self, *commands: Any) -> None:
         """Send operator commands to the node or the leader. Raises the errors of `seriatim.administer`."""
