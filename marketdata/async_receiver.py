@@ -1,6 +1,8 @@
 """A receiver of the public feed for asyncio."""
 
 import asyncio
+import math
+import os
 import time
 from typing import Self
 
@@ -9,9 +11,6 @@ import numpy as np
 from seriatim._common.worker import AsyncCloseable, Worker
 from seriatim.aeron import AeronError
 from seriatim.marketdata.base_receiver import BaseReceiver
-
-IDLE_S = 0.001
-"""Pause after an empty poll. An event loop's timers are no finer."""
 
 
 class AsyncReceiver(BaseReceiver, AsyncCloseable):
@@ -27,8 +26,9 @@ class AsyncReceiver(BaseReceiver, AsyncCloseable):
     """
 
     def _start(self) -> None:
-        self._worker = Worker("receiver", self._maintain, self._link.close)
+        self._worker = Worker("receiver", self._maintain, self._close_link)
         self._has_connected = self._was_current = False
+        self._waiting: set[asyncio.Event] = set()
         self._stream_error: AeronError | None = None
 
     def _maintain(self) -> None:
@@ -39,7 +39,6 @@ class AsyncReceiver(BaseReceiver, AsyncCloseable):
         if self._stream_error is not None:
             error, self._stream_error = self._stream_error, None
             self._link.disconnect(str(error))
-        self._link.check()
         self._maintain_lines()
 
     async def poll(self) -> np.ndarray:
@@ -48,21 +47,51 @@ class AsyncReceiver(BaseReceiver, AsyncCloseable):
         self._check_usable(is_closed=self._worker.is_closed)
         return self.books.updates()
 
-    async def _receive(self) -> bool:
-        """Apply the received packets. Return True if there were any."""
+    async def _receive(self) -> None:
+        """Apply the received packets."""
         self._check_not_forked()
         if self._worker.is_busy or self._link.is_check_due or self._stream_error is not None:
             await self._worker.run()
         else:
             await asyncio.sleep(0)  # a busy feed must not starve other tasks
-        streams = self._link.service
-        if self._worker.is_closed or self._worker.is_busy or streams is None:
-            return False
+        if self._worker.is_closed or self._worker.is_busy:
+            return
+        self._link.waiter.clear()
         try:
-            return streams.do_work()
+            if self._link.service is not None:
+                self._link.service.do_work()
         except AeronError as error:
             self._stream_error = error
-            return False
+        if self._waiting:  # this task may have consumed the timeout that another relies on
+            self._link.waiter.arm(self._until_due_s())
+
+    async def _wait(self, deadline: float = math.inf) -> None:
+        """Wait until a poll is due."""
+        if self._worker.is_closed or self._worker.is_busy or self._stream_error is not None:
+            return
+        loop, waiter, is_due = asyncio.get_running_loop(), self._link.waiter, asyncio.Event()
+        waiter.arm(self._until_due_s())
+        loop.add_reader(waiter.fileno(), self._wake_tasks)
+        self._waiting.add(is_due)
+        timer = None if deadline == math.inf else loop.call_later(deadline - time.monotonic(), is_due.set)
+        try:
+            await is_due.wait()
+        finally:
+            if timer is not None:
+                timer.cancel()
+            self._waiting.remove(is_due)
+            if not self._waiting:
+                loop.remove_reader(waiter.fileno())
+
+    def _wake_tasks(self) -> None:
+        for is_due in self._waiting:
+            is_due.set()
+
+    async def close(self) -> None:
+        """Release all resources, and end any iteration. Idempotent, and completes even if it is cancelled."""
+        if self._pid == os.getpid():
+            self._wake_tasks()
+        await super().close()
 
     def __aiter__(self) -> Self:
         return self
@@ -70,22 +99,20 @@ class AsyncReceiver(BaseReceiver, AsyncCloseable):
     async def __anext__(self) -> np.ndarray:
         """Wait for updates, or for a change of `is_current`. Raises FeedChanged, UsedAfterFork."""
         while not self._worker.is_closed:
-            has_received = await self._receive()
+            await self._receive()
             updates, is_current = self.books.updates(), self.is_current
             if len(updates) or is_current != self._was_current:
                 self._was_current = is_current
                 return updates
-            if not has_received:
-                await asyncio.sleep(IDLE_S)
+            await self._wait()
         raise StopAsyncIteration
 
     async def wait_until_current(self, timeout_s: float = 10.0) -> None:
         """Like `Receiver.wait_until_current`, which discards the updates."""
         deadline = time.monotonic() + timeout_s
         while True:
-            updates = await self.poll()
+            await self.poll()
             self._was_current = self._has_become_current(deadline, timeout_s)
             if self._was_current:
                 return
-            if not len(updates):
-                await asyncio.sleep(IDLE_S)
+            await self._wait(deadline)

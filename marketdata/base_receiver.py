@@ -32,8 +32,6 @@ from seriatim.sequencer.service.opening import ChannelOpenGuard
 
 log = Log("seriatim.receiver")
 
-PUBLISHERS_CHECK_S = 0.5
-
 
 @with_member_aliases
 class BaseReceiver:
@@ -53,7 +51,7 @@ class BaseReceiver:
     ) -> None:
         self._asks, self._response_channel = asks, response_channel
         self._publishers = _publishers(PublisherChannels(channel, requests), publishers, cluster)
-        self._channels, self._check_publishers_at = self._channels_of(self._publishers), 0.0
+        self._channels = self._channels_of(self._publishers)
         self._aeron_dir = driver_folder(aeron_dir or default_aeron_dir())
         self.books = Books() if books is None else books
         """The books built so far."""
@@ -80,14 +78,18 @@ class BaseReceiver:
         return " or ".join(each.channel for each in self._channels)
 
     def _maintain_lines(self) -> None:
-        """Follow changes of the cluster file, and retry the lines that could not be opened. May block."""
-        if time.monotonic() >= self._check_publishers_at:
-            self._check_publishers_at = time.monotonic() + PUBLISHERS_CHECK_S
-            if (channels := self._channels_of(self._publishers)) != self._channels:
-                self._channels = channels
-                log.info("the cluster's publishers have changed", channels=self._channel_names)
-                self._link.attempt(lambda streams: streams.change_lines(channels), None)
+        """Check the driver, follow the cluster file, and retry the lines that could not be opened. May block."""
+        self._link.check()
+        if (channels := self._channels_of(self._publishers)) != self._channels:
+            self._channels = channels
+            log.info("the cluster's publishers have changed", channels=self._channel_names)
+            self._link.attempt(lambda streams: streams.change_lines(channels), None)
         self._link.attempt(ReceiverStreams.open_lines, None)
+
+    def _until_due_s(self) -> float:
+        """Return the time until the next poll is due, unless something arrives earlier."""
+        link = self._link
+        return (link.check_at if link.service is None else min(link.check_at, link.service.due_at)) - time.monotonic()
 
     def _connect(self) -> None:
         """Open the streams for the first time, which blocks. Raises ConfigError."""
@@ -101,6 +103,10 @@ class BaseReceiver:
         with self._open_guard.attempt():
             self._streams = ReceiverStreams(aeron, self.books, self._channels, self.requests_sent)
         return self._streams
+
+    def _close_link(self) -> None:
+        self._link.close()
+        del self._link.waiter  # closes the descriptor
 
     def _check_usable(self, *, is_closed: bool) -> None:
         self._check_not_forked()

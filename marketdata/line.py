@@ -1,10 +1,10 @@
 """A receiver's line to one publisher: its streams of public messages, snapshots, requests and responses."""
 
-import math
 import os
 import time
-from contextlib import ExitStack, closing, suppress
+from contextlib import ExitStack, closing
 
+from seriatim._core.marketdata import LineReader
 from seriatim._core.route import response_channel
 from seriatim._transport.response_stream import subscribe_to_responses
 from seriatim.aeron import Aeron, Channel, ExclusivePublication, MessageBatch
@@ -17,7 +17,7 @@ from seriatim.marketdata.settings import (
     SNAPSHOT_STREAM,
     ReceiverChannels,
 )
-from seriatim.schemas import CodecError, MarketPacket, MarketRequest, MarketRequestEnd, MarketRequestKind, decode
+from seriatim.schemas import MarketRequest, MarketRequestEnd, MarketRequestKind
 
 SILENCE_S = 2.0
 """A publisher counts as lost after this much silence. By default it sends at least every tenth of a second."""
@@ -56,14 +56,17 @@ class Line:
                 channel = Channel.parse(channels.requests).with_defaults(term_length_bytes=TERM_BYTES)
                 self._requests = stack.enter_context(closing(aeron.add_exclusive_publication(channel, REQUEST_STREAM)))
             self._stack = stack.pop_all()
-        self._sessions: set[int] = set()
-        """The Aeron session of each of the publisher's runs so far."""
+        response_poller = None if self._requests is None else self._responses._poller_address
+        self.reader = LineReader(self._messages._poller_address, self._snapshots._poller_address, response_poller)
         self._correlation_id = 0
-        self._received_at = -math.inf
-        self.next_number = 0
-        """The number after the last message that the publisher has sent or announced on the receiver's feed."""
+        self._is_open = True
         self.has_refused = False
         """True if the publisher cannot retransmit what was requested last."""
+
+    @property
+    def next_number(self) -> int:
+        """The number after the last message that the publisher has sent or announced on the receiver's feed."""
+        return self.reader.next_number
 
     @property
     def has_request_channel(self) -> bool:
@@ -73,43 +76,35 @@ class Line:
     @property
     def is_live(self) -> bool:
         """True if the publisher has recently sent something on the receiver's feed."""
-        return time.monotonic() - self._received_at <= SILENCE_S
+        return self._is_open and time.monotonic() - self.reader.received_at <= SILENCE_S
 
-    def poll_messages(self, lines: list["Line"]) -> None:
+    def poll_messages(self, lines: list["Line"]) -> bool:
         """Apply public messages. A publisher that is new to this receiver must prove that it continues the same
-        history, unless another of the `lines` shows that the venue has kept running.
+        history, unless another of the `lines` shows that the venue has kept running. Return True if some are left.
         """
         batch, books = self._batch, self._books
         for _ in range(POLLS_MAX):
             if not self._messages.poll_batch(batch):
-                return
+                return False
             sessions, start = batch.session_ids.tolist(), 0
-            for index in sorted(map(sessions.index, set(sessions) - self._sessions)):
+            for index in sorted(map(sessions.index, filter(self.reader.add_session, set(sessions)))):
                 books.take(batch.data, batch.offsets[start:index], batch.lengths[start:index])
                 if not any(line.is_live for line in lines if line is not self):
                     books.native().require_proof()
-                self._sessions.add(sessions[index])
                 start = index
             books.take(batch.data, batch.offsets[start:], batch.lengths[start:])
-            self._update_position()
+            self.reader.note((batch.data, batch.offsets, batch.lengths), books.native().feed, time.monotonic())
+        return True
 
-    def _update_position(self) -> None:
-        batch, feed = self._batch, self._books.native().feed
-        for offset, length in zip(batch.offsets[::-1], batch.lengths[::-1], strict=True):
-            with suppress(CodecError):
-                packet = decode(batch.data[offset : offset + length].data)
-                if isinstance(packet, MarketPacket) and packet.feed == feed:
-                    self.next_number, self._received_at = packet.first_number + packet.count, time.monotonic()
-                    return
-
-    def poll_snapshots(self, *, are_needed: bool) -> None:
-        """Drain the snapshot stream to avoid eviction, and apply the snapshots if `are_needed`."""
+    def poll_snapshots(self, *, are_needed: bool) -> bool:
+        """Drain the snapshots to avoid eviction, and apply them if `are_needed`. Return True if some are left."""
         batch = self._batch
         for _ in range(POLLS_MAX):
             if not self._snapshots.poll_batch(batch):
-                return
+                return False
             if are_needed:
                 self._books.take(batch.data, batch.offsets, batch.lengths, self._cycle_source)
+        return True
 
     def poll_responses(self) -> bool:
         """Apply responses. Return True if there were any."""
@@ -141,7 +136,7 @@ class Line:
 
     def close(self) -> None:
         """Close the line's streams."""
-        self._received_at = -math.inf
+        self._is_open = False
         self._stack.close()
 
     def forget_requests(self) -> None:

@@ -71,6 +71,11 @@ class HistorySubscriber:
         self._batch = MessageBatch()
         self._received = bytearray()
 
+    @property
+    def has_received(self) -> bool:
+        """True if the last poll has found chunks, and so may have left others."""
+        return len(self._batch) > 0
+
     def poll(self) -> bytearray | None:
         """Subscribe to the most advanced publisher if necessary, and return the history once a copy is complete."""
         best = max(self._lines, key=lambda line: (line.is_live, line.next_number))
@@ -107,7 +112,10 @@ class HistoryReceiver(Receiver):
 
     def poll_history(self) -> bytearray | None:
         """Return the history once a copy has arrived. Call it until `end_history`."""
-        return self._link.attempt(lambda _: self._subscriber.poll(), None)
+        history = self._link.attempt(lambda _: self._subscriber.poll(), None)
+        has_more = self._link.attempt(lambda _: self._subscriber.has_received, False)
+        self._link.waiter.arm(0.0 if has_more else self._until_due_s())
+        return history
 
     def end_history(self) -> None:
         """Stop fetching the history."""

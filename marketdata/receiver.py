@@ -6,10 +6,8 @@ import time
 import numpy as np
 
 from seriatim._common.closeable import Closeable
-from seriatim._core.timer import PollTimer
+from seriatim.aeron import AeronError
 from seriatim.marketdata.base_receiver import BaseReceiver
-
-IDLE_S = 2e-4
 
 
 class Receiver(BaseReceiver, Closeable):
@@ -32,8 +30,7 @@ class Receiver(BaseReceiver, Closeable):
     """
 
     def _start(self) -> None:
-        self._is_closed = False
-        self._timer: PollTimer | None = None
+        self._is_closed = self._is_watched = False
         self._connect()
         self._link.do_work()
 
@@ -44,22 +41,34 @@ class Receiver(BaseReceiver, Closeable):
         Raises FeedChanged if another feed has replaced the one that it followed, as after a restore; Disconnected after
         `close`; UsedAfterFork in a forked child.
         """
-        self._check_usable(is_closed=self._is_closed)
-        self._maintain_lines()
-        has_received = self._link.do_work()
-        if self._timer is not None:
-            self._timer.rearm(has_received)
+        link = self._link
+        if self._is_closed or self._pid != os.getpid():
+            self._check_usable(is_closed=True)
+        if time.monotonic() >= link.check_at:
+            self._maintain_lines()
+        if self._is_watched:
+            link.waiter.clear()
+        try:
+            if link.service is not None:
+                link.service.do_work()
+        except AeronError as error:
+            link.disconnect(str(error))
+        finally:
+            if self._is_watched:
+                link.waiter.arm(self._until_due_s())
         return self.books.updates()
 
     def fileno(self) -> int:
-        """Return a descriptor for `select` that is readable when `poll` is due: at once after packets, and within a
-        millisecond otherwise. That poll may return nothing. Unregister it before `close`, which closes it.
+        """Return a descriptor for `select` that is readable when `poll` is due: when packets arrive, and for timers
+        such as the check of the driver. That poll may return nothing. Unregister it before `close`, which closes it.
 
         Raises Disconnected after `close`, UsedAfterFork in a forked child.
         """
         self._check_usable(is_closed=self._is_closed)
-        self._timer = self._timer or PollTimer()
-        return self._timer.fileno()
+        if not self._is_watched:
+            self._is_watched = True
+            self._link.waiter.wake()
+        return self._link.waiter.fileno()
 
     def wait_until_current(self, timeout_s: float = 10.0) -> None:
         """Poll at least once, and until `is_current` is true, discarding the updates. Raises NoAnswer, and the errors
@@ -67,14 +76,13 @@ class Receiver(BaseReceiver, Closeable):
         """
         deadline = time.monotonic() + timeout_s
         while True:
-            updates = self.poll()
+            self.poll()
             if self._has_become_current(deadline, timeout_s):
                 return
-            if not len(updates):
-                time.sleep(IDLE_S)
+            self._link.wait(min(self._until_due_s(), deadline - time.monotonic()))
 
     def close(self) -> None:
         """Close the streams; the books remain readable. In a forked child the parent's streams stay open."""
-        self._is_closed, self._timer = True, None
-        if self._pid == os.getpid():
-            self._link.close()
+        was_closed, self._is_closed = self._is_closed, True
+        if not was_closed and self._pid == os.getpid():
+            self._close_link()

@@ -42,11 +42,15 @@ class GapRecovery:
         self._first_gap_progress = NO_PROGRESS
         self._rotation, self._rotated_at = 0, 0.0
 
-    def poll(self) -> None:
-        """Apply responses and send any requests that are due."""
-        for line in self._lines:
-            if line.poll_responses():
-                self._received_at = time.monotonic()
+    def poll(self) -> bool:
+        """Apply responses and send any requests that are due. Return True if there were responses."""
+        responses = sum(line.poll_responses() for line in self._lines)
+        if responses:
+            self._received_at = time.monotonic()
+        self._send_requests()
+        return responses > 0
+
+    def _send_requests(self) -> None:
         state = self._books.feed_state
         if state.gap is not None:
             self._recover(state.gap)

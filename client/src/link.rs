@@ -5,6 +5,7 @@
 
 mod commands;
 mod events;
+mod idling;
 mod ingress;
 mod logons;
 
@@ -24,12 +25,16 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// The interval of [`Link::do_work`] while nothing is in progress.
 pub const IDLE_INTERVAL_NS: i64 = 10 * MS_NS;
+/// The interval of [`Link::do_work`] that suffices while [`Link::is_quiet`].
+pub const QUIET_INTERVAL_NS: i64 = 100 * MS_NS;
 /// The interval of [`Link::do_work`] during a handshake, a failover, a catch-up or back pressure.
 const BUSY_INTERVAL_NS: i64 = MS_NS;
 /// Time without a [`Link::do_work`] after which the program's calls do the periodic work themselves.
 const OVERDUE_NS: i64 = 5 * IDLE_INTERVAL_NS;
 /// Replaces `OVERDUE_NS` during a failover, so that the program's calls find the new leader before the next `do_work`.
 const FAILOVER_OVERDUE_NS: i64 = BUSY_INTERVAL_NS / 4;
+/// Fragments in one read beyond which the node is sending more than heartbeats.
+const HEARTBEATS_MAX: usize = 2;
 const NOTICES_MAX: usize = 64;
 /// How far ahead sessions are prefetched, in a message or in the ready queue.
 const PREFETCH_SESSIONS: usize = 8;
@@ -82,6 +87,12 @@ pub struct Link<T: Transport> {
     last_tick_ns: i64,
     /// Time at which the program last read the connection.
     last_read_ns: i64,
+    /// True if the last [`Link::do_work`] has asked for the short interval.
+    is_busy: bool,
+    /// True if a command was sent, or events were left for [`Link::do_work`] to read, since the last tick.
+    has_traffic: bool,
+    /// Time of the last tick that found traffic, or a command without a response.
+    last_traffic_ns: i64,
 }
 
 /// The sessions, and the indexes that route frames to them.
@@ -103,6 +114,8 @@ struct Sessions<C> {
     unread_bytes: usize,
     /// Time at which the node denied the proof of a new key. The proof is repeated, because the node may reload later.
     key_denied_ns: Option<i64>,
+    /// Counts how often a session has changed its state or become ready.
+    changes: u64,
 }
 
 impl<C: Connection> Sessions<C> {
@@ -127,6 +140,7 @@ impl<C: Connection> Sessions<C> {
 
     #[inline]
     fn mark_ready(&mut self, slot: Slot) {
+        self.changes += 1;
         if !std::mem::replace(&mut self.get(slot).is_ready, true) {
             self.ready.push_back(slot);
         }
@@ -134,6 +148,7 @@ impl<C: Connection> Sessions<C> {
 
     /// Puts a session into a state in which it is not logged on, and gets no frames.
     fn set_state(&mut self, slot: Slot, state: State) {
+        self.changes += 1;
         let session = self.get(slot);
         let (id, before) = (session.claim.session, std::mem::replace(&mut session.state, state));
         let is_logging_on = session.is_logging_on();
@@ -181,6 +196,7 @@ impl<T: Transport> Link<T> {
                 sole_slot: None,
                 unread_bytes: 0,
                 key_denied_ns: None,
+                changes: 0,
             },
             recorders: Recorders::default(),
             catching_up: BTreeSet::new(),
@@ -196,6 +212,9 @@ impl<T: Transport> Link<T> {
             last_work_ns: 0,
             last_tick_ns: 0,
             last_read_ns: 0,
+            is_busy: false,
+            has_traffic: false,
+            last_traffic_ns: 0,
         }
     }
 
@@ -304,7 +323,7 @@ impl<T: Transport> Link<T> {
         }
         let is_program_idle = now_ns - self.last_read_ns >= BUSY_INTERVAL_NS;
         if is_program_idle {
-            self.read(None, now_ns);
+            self.has_traffic |= self.read(None, now_ns) > HEARTBEATS_MAX;
         }
         self.transport.do_work(now_ns); // after the read, because it may close the streams
         self.maintain_connection(now_ns);
@@ -320,13 +339,13 @@ impl<T: Transport> Link<T> {
         if now_ns - self.last_tick_ns >= IDLE_INTERVAL_NS {
             self.tick(now_ns);
         }
-        let is_busy = !self.flush() && is_program_idle
+        self.is_busy = !self.flush() && is_program_idle
             || self.recorders.fetches > 0
             || self.previous.is_some()
             || self.awaits_new_leader(now_ns)
             || !self.sessions.requests.is_empty()
             || self.connector.as_ref().is_some_and(|connector| connector.expects_response(now_ns));
-        if is_busy { BUSY_INTERVAL_NS } else { IDLE_INTERVAL_NS }
+        if self.is_busy { BUSY_INTERVAL_NS } else { IDLE_INTERVAL_NS }
     }
 
     #[inline]
@@ -479,6 +498,7 @@ impl<T: Transport> Link<T> {
         for slot in 0..self.sessions.all.len() {
             let Some(session) = &mut self.sessions.all[slot] else { continue };
             self.sessions.unread_bytes += session.inbox.len_bytes();
+            self.has_traffic |= session.is_logged_on() && session.pending().is_some();
             if session.is_logged_on()
                 && session.is_caught_up()
                 && let (Some(protocol), Some(peer)) = (&mut session.protocol, &mut self.active)
@@ -488,6 +508,9 @@ impl<T: Transport> Link<T> {
             {
                 self.sessions.mark_ready(slot);
             }
+        }
+        if std::mem::take(&mut self.has_traffic) {
+            self.last_traffic_ns = now_ns;
         }
     }
 

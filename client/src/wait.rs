@@ -1,10 +1,10 @@
 //! The conditions and timeouts of the calls that wait. A blocking client parks between two checks, an asynchronous one
 //! yields to its event loop, and a simulated one lets virtual time pass.
 
-use crate::config::EVENTS_PER_POLL;
+use crate::config::{EVENTS_PER_POLL, MS_NS};
 use crate::error::{Commands, Error, Seconds, Subject};
 use crate::event_queue::Reservation;
-use crate::link::{Link, Slot};
+use crate::link::{IDLE_INTERVAL_NS, Link, Slot};
 use crate::transport::Transport;
 
 /// The condition that ends a wait.
@@ -73,6 +73,16 @@ impl Wait {
     #[inline]
     pub fn remaining_ns(&self, now_ns: i64) -> i64 {
         (self.timeout_ns - (now_ns - self.since_ns)).max(0)
+    }
+
+    /// Returns the time after which the wait must be checked again, even if nothing arrives.
+    #[inline]
+    pub fn recheck_ns(&self, now_ns: i64) -> i64 {
+        match (self.goal, self.remaining_ns(now_ns)) {
+            (Goal::Capacity(_), _) => MS_NS, // another caller's poll frees the window
+            (_, 0) => IDLE_INTERVAL_NS,
+            (_, remaining_ns) => remaining_ns,
+        }
     }
 
     /// Reads what has arrived, and returns true if the wait is over.

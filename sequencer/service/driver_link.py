@@ -44,7 +44,8 @@ class DriverLink(Closeable, Generic[S]):
         self._service_name = who
         self._open_service = open_service
         self._stack = ExitStack()
-        self._checked_at = 0.0
+        self.check_at = 0.0
+        """The time from which `check` probes the driver."""
         self._connected_inode: int | None = None
         self._throttled_log = ThrottledLog(f"seriatim.{who}")
         self.service: S | None = None
@@ -55,7 +56,7 @@ class DriverLink(Closeable, Generic[S]):
     @property
     def until_check_s(self) -> float:
         """The time until `check` would probe the driver."""
-        return self._checked_at + CHECK_INTERVAL_S - time.monotonic()
+        return self.check_at - time.monotonic()
 
     @property
     def is_check_due(self) -> bool:
@@ -65,7 +66,7 @@ class DriverLink(Closeable, Generic[S]):
     def check(self) -> None:
         """If a check is due, probe the driver and connect or disconnect as needed. May block."""
         if self.is_check_due:
-            self._checked_at = time.monotonic()
+            self.check_at = time.monotonic() + CHECK_INTERVAL_S
             self._check_driver()
 
     def do_work(self) -> bool:
@@ -119,7 +120,7 @@ class DriverLink(Closeable, Generic[S]):
 
     def close(self) -> None:
         """Close the service permanently."""
-        self._checked_at = math.inf
+        self.check_at = math.inf
         self.service = None
         self._stack.close()
 

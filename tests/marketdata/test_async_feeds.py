@@ -5,10 +5,12 @@ import os
 import random
 import select
 import threading
+import time
 from collections.abc import AsyncIterator, Callable, Iterator
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import numpy as np
 import pytest
@@ -229,6 +231,24 @@ def test_waiting_for_a_silent_feed_times_out_with_the_reason(venue: PublishingVe
     asyncio.run(main())
 
 
+def test_idle_receivers_are_polled_only_for_heartbeats_and_snapshots(venue: PublishingVenue):
+    async def async_polls() -> int:
+        async with AsyncReceiver(aeron_dir=venue.venue.aeron_dir) as receiver:
+            await receiver.wait_until_current(TIMEOUT_S)
+            with patch.object(receiver.books, "updates", wraps=receiver.books.updates) as polls, suppress(TimeoutError):
+                await asyncio.wait_for(anext(receiver), 0.5)
+            return polls.call_count
+
+    assert asyncio.run(async_polls()) < 50
+    with Receiver(aeron_dir=venue.venue.aeron_dir) as receiver:
+        receiver.wait_until_current(TIMEOUT_S)
+        polls, deadline = 0, time.monotonic() + 0.5
+        while time.monotonic() < deadline:
+            polls += len(select.select([receiver], [], [], TIMEOUT_S)[0])
+            receiver.poll()
+        assert polls < 50
+
+
 def poll_when_readable(feed: Any, is_done: Callable[[], bool]) -> None:
     def step() -> bool:
         assert select.select([feed], [], [], TIMEOUT_S)[0]
@@ -250,6 +270,6 @@ def test_a_select_loop_reads_both_feeds_and_sleeps_while_they_are_idle(venue: Pu
             poll_when_readable(feed, lambda feed=feed: not select.select([feed], [], [], 0)[0])
     for descriptor, feed in zip(descriptors, (receiver, follower), strict=True):
         with suppress(FileNotFoundError):
-            assert "timerfd" not in str(Path(f"/proc/self/fd/{descriptor}").readlink())
+            assert "anon_inode" not in str(Path(f"/proc/self/fd/{descriptor}").readlink())
         with pytest.raises((Disconnected, JournalClosed)):
             feed.fileno()

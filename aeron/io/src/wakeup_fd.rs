@@ -113,13 +113,18 @@ impl WakeupFd {
         }
     }
 
+    /// Shortens a timeout if senders cannot make the descriptor readable.
+    pub fn limit(&self, timeout: Duration) -> Duration {
+        if self.state().must_poll { timeout.min(POLL_MAX) } else { timeout }
+    }
+
     /// Makes the descriptor readable after `timeout`, in place of an earlier one. `Duration::MAX` means never.
     pub fn set_timeout(&self, timeout: Duration) {
         if timeout.is_zero() {
             return self.wake();
         }
+        let timeout = self.limit(timeout);
         let mut state = self.state();
-        let timeout = if state.must_poll { timeout.min(POLL_MAX) } else { timeout };
         let deadline = (timeout < TIMEOUT_MAX).then(|| Instant::now() + timeout);
         let is_set = match (state.deadline, deadline) {
             (Some(old), Some(new)) => old.max(new) - old.min(new) < (timeout / TIMER_PRECISION).min(POLL_MAX),

@@ -1,6 +1,8 @@
 //! A client of the media driver. Its conductor has no thread: it runs in [`AeronClient::do_work`], so that Aeron never
 //! changes a resource while the link uses it.
 
+use aeron_io::conductor;
+use aeron_io::images::{Images, POLL_MAX};
 use aeron_io::parking::FUTEX_WORD_TYPE_ID;
 use aeron_io::sender_parking::SenderWaker;
 use aeron_io::sys::*;
@@ -13,6 +15,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::ptr::{self, null_mut};
 use std::sync::atomic::AtomicI64;
+use std::time::Duration;
 
 /// Silence after which the driver counts as dead.
 const DRIVER_TIMEOUT_MS: u64 = 5_000;
@@ -27,6 +30,8 @@ const NAK_TYPE_IDS: [i32; 2] = [19, 20];
 pub struct AeronClient {
     pub raw: *mut aeron_t,
     pub sender: Option<SenderWaker>,
+    images: Option<RefCell<Images>>,
+    is_woken_by_driver: bool,
     context: *mut aeron_context_t,
     dir: PathBuf,
     cnc_inode: u64,
@@ -55,6 +60,8 @@ impl AeronClient {
         let mut client = Self {
             raw: null_mut(),
             sender: None,
+            images: None,
+            is_woken_by_driver: false,
             context: null_mut(),
             dir: dir.into(),
             cnc_inode,
@@ -89,7 +96,11 @@ impl AeronClient {
         };
         if is_started {
             // SAFETY: the client is open, and each outbox that gets a clone is stored with a reference to `client`.
-            client.sender = unsafe { SenderWaker::open(client.raw) };
+            unsafe {
+                client.sender = SenderWaker::open(client.raw);
+                client.images = Some(Images::new(client.raw).into());
+                client.is_woken_by_driver = conductor::is_woken_by_driver(client.raw);
+            }
             Ok(client)
         } else {
             Err(format!("cannot use the media driver in {}: {}", dir.display(), last_error()))
@@ -137,6 +148,19 @@ impl AeronClient {
     pub fn word(&self) -> Option<&AtomicI64> {
         // SAFETY: the counter stays mapped until the client is dropped.
         unsafe { self.word.get().as_ref() }
+    }
+
+    /// Returns the longest park that the senders allow; see [`Images::park_limit`].
+    pub fn park_limit(&self) -> Duration {
+        self.word().and(self.images.as_ref()).map_or(POLL_MAX, |images| images.borrow_mut().park_limit())
+    }
+
+    /// Returns the tail of the driver's broadcast buffer and the conductor's position, if the driver wakes that futex.
+    pub fn broadcast(&self) -> Option<(*const AtomicI64, i64)> {
+        // SAFETY: the client is allocated, and the caller runs its conductor.
+        let read =
+            || unsafe { (conductor::broadcast_tail(self.raw), conductor::progress(self.raw).broadcast_position) };
+        self.is_woken_by_driver.then(read)
     }
 
     /// Takes the reason for which the receiver of a publication has rejected it.

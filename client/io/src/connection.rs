@@ -305,7 +305,11 @@ impl Connection for AeronConnection {
             resume_unwind(panic);
         }
         streams.received_bytes += poll.bytes as u64;
-        count.max(decrypted) as usize
+        let count = count.max(decrypted) as usize;
+        if count > 0 {
+            self.driver.has_received.set(true);
+        }
+        count
     }
 
     fn traffic(&self) -> Traffic {

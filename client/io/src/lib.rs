@@ -6,4 +6,3 @@ mod checked_lock;
 pub mod connection;
 pub mod shared;
 pub mod transport;
-mod wakeup;

@@ -1,35 +1,25 @@
 //! A link that any thread may use, with a conductor thread that does its periodic work.
 //!
-//! One mutex guards the state machine. No thread holds it while it waits, and the conductor takes it for microseconds a
-//! hundred times per second, so the program's calls rarely contend for it.
+//! One mutex guards the state machine. No thread holds it while it waits, and the conductor takes it for microseconds,
+//! ten to a hundred times per second, so the program's calls rarely contend for it.
+
+mod waiting;
 
 use crate::checked_lock::{self, Entered};
 use crate::transport::{AeronTransport, Channels};
-use crate::wakeup::WakeupFd;
-use aeron_io::parking::{announce_park, wait_for_sender};
-use client::config::{Config, MS_NS};
+use aeron_io::conductor::BroadcastParker;
+use client::config::Config;
 use client::error::Error;
-use client::link::Link;
-use client::transport::Connection;
-use client::wait::{Goal, Wait};
+use client::link::{Link, QUIET_INTERVAL_NS};
 use std::mem::ManuallyDrop;
 use std::ops::{Deref, DerefMut};
-use std::os::fd::RawFd;
-use std::ptr;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, Once, Weak};
 use std::time::{Duration, Instant};
+use waiting::Waiters;
 
 /// The state machine over Aeron.
 pub type AeronLink = Link<AeronTransport>;
-
-/// Time for which a wait yields instead of parking: twice the response time of a parked `relaxed` node on a virtual
-/// machine.
-const BUSY_WAIT_NS: i64 = 200_000;
-/// Initial park time if the server cannot wake this client, or if there are commands to flush. It doubles each time.
-const PARK_MIN_NS: i64 = 50_000;
-/// Maximum park time. It is short because a wake-up can be missed.
-const PARK_MAX_NS: i64 = MS_NS;
 
 /// The number of forks between the first process and this one.
 static FORKS: AtomicU64 = AtomicU64::new(0);
@@ -43,12 +33,16 @@ struct Shared {
     start: Instant,
     /// The value of [`FORKS`] in the process that created the link.
     forks: u64,
+    /// The futex of the threads that wait while another is parked on the word that senders wake.
+    turn: AtomicI64,
 }
 
 struct State {
     link: AeronLink,
     channels: Channels,
-    wakeup: Option<WakeupFd>,
+    waiters: Waiters,
+    /// Set during the conductor's long park, with the time at which that began.
+    parked_conductor: Option<(Arc<BroadcastParker>, i64)>,
     /// Incremented to end the conductor thread.
     generation: u64,
 }
@@ -76,6 +70,18 @@ impl DerefMut for Guard<'_> {
     }
 }
 
+impl Drop for Guard<'_> {
+    /// Wakes the threads that this one has given something to do.
+    #[inline]
+    fn drop(&mut self) {
+        let State { link, waiters, parked_conductor, .. } = &mut *self.0;
+        waiters.wake_if_changed(link);
+        if let Some((conductor, _)) = parked_conductor.take_if(|(_, since_ns)| !link.is_quiet(*since_ns)) {
+            conductor.unpark();
+        }
+    }
+}
+
 impl SharedLink {
     /// Creates a closed link.
     pub fn new(config: Config, channels: Channels) -> Self {
@@ -86,8 +92,9 @@ impl SharedLink {
         // SAFETY: the handler is async-signal-safe.
         REGISTER_FORK_HANDLER.call_once(|| _ = unsafe { libc::pthread_atfork(None, None, Some(count_fork)) });
         let link = Link::new(config, AeronTransport::new(channels.aeron_dir.clone()));
-        let state = ManuallyDrop::new(Mutex::new(State { link, channels, wakeup: None, generation: 0 }));
-        Self(Arc::new(Shared { state, start: Instant::now(), forks: FORKS.load(Ordering::Relaxed) }))
+        let (waiters, parked_conductor, turn) = Default::default();
+        let state = ManuallyDrop::new(Mutex::new(State { link, channels, waiters, parked_conductor, generation: 0 }));
+        Self(Arc::new(Shared { state, start: Instant::now(), forks: FORKS.load(Ordering::Relaxed), turn }))
     }
 
     /// Returns the time on the link's clock.
@@ -138,49 +145,10 @@ impl SharedLink {
     pub fn close(&self) -> Result<(), Error> {
         let mut link = self.lock()?;
         link.close();
+        link.0.wake_all(); // while the futexes are still mapped
         link.transport.close();
-        (link.0.generation, link.0.wakeup) = (link.0.generation + 1, None);
+        link.0.generation += 1;
         Ok(())
-    }
-
-    /// Blocks until the wait is over, and returns true. Returns false if that takes longer than `slice_ns`.
-    #[inline]
-    pub fn wait(&self, wait: &mut Wait, slice_ns: i64) -> Result<bool, Error> {
-        let (start_ns, mut park_ns) = (self.now_ns(), PARK_MIN_NS);
-        loop {
-            let (mut link, now_ns) = (self.lock()?, self.now_ns());
-            if wait.check(&mut link, now_ns)? {
-                return Ok(true);
-            }
-            if now_ns - start_ns >= slice_ns {
-                return Ok(false);
-            }
-            if now_ns - start_ns < BUSY_WAIT_NS && link.is_imminent(wait) {
-                drop(link);
-                std::thread::yield_now(); // the node may have been woken on this core
-                continue;
-            }
-            let word = link.transport.with_futex_word(|word| (announce_park(word), ptr::from_ref(word)));
-            if word.is_some_and(|(was_woken, _)| was_woken) {
-                continue;
-            }
-            let can_be_woken = link.connection().is_some_and(|connection| connection.queued_bytes() == 0);
-            drop(link);
-            let left_ns = Some(wait.remaining_ns(now_ns)).filter(|left_ns| *left_ns > 0).unwrap_or(PARK_MAX_NS);
-            let park = Duration::from_nanos((if can_be_woken { PARK_MAX_NS } else { park_ns }).min(left_ns) as u64);
-            match word {
-                // Another thread may unmap the word meanwhile, which the kernel tolerates.
-                Some((_, word)) => wait_for_sender(word, park),
-                None => std::thread::sleep(park),
-            }
-            park_ns = (2 * park_ns).min(PARK_MAX_NS);
-        }
-    }
-
-    /// Busy-waits for up to `BUSY_WAIT_NS` if a response is imminent. Returns true if the wait is over.
-    pub fn wait_if_imminent(&self, wait: &mut Wait) -> Result<bool, Error> {
-        let is_imminent = self.lock()?.is_imminent(wait);
-        Ok(is_imminent && self.wait(wait, BUSY_WAIT_NS)?)
     }
 
     /// Returns true in a forked child of the process that created the link.
@@ -189,39 +157,12 @@ impl SharedLink {
     }
 }
 
-impl Guard<'_> {
-    /// Returns true if the wait is likely to end within microseconds: it is for the only pending response, and the node
-    /// is `relaxed`.
-    #[inline]
-    fn is_imminent(&self, wait: &Wait) -> bool {
-        let Goal::Response(slot, reservation) = wait.goal else { return false };
-        let session = self.session(slot);
-        let is_relaxed = session.logon().is_ok_and(|logon| logon.relaxed_epoch != 0);
-        is_relaxed && session.is_logged_on() && session.acked_through() == Ok(reservation.number() - 1)
-    }
-
-    /// Returns a descriptor that becomes readable after [`Guard::arm`], when a wait may be over.
-    pub fn fd(&mut self) -> Result<RawFd, Error> {
-        let wakeup = self.0.wakeup.take().map_or_else(WakeupFd::new, Ok)?;
-        Ok(self.0.wakeup.insert(wakeup).fd())
-    }
-
-    /// Makes the descriptor unreadable. Call it before checking the waits.
-    pub fn clear(&mut self) {
-        self.0.wakeup.as_ref().map(WakeupFd::clear);
-    }
-
-    /// Shortens the descriptor's timeout, because something has arrived.
-    pub fn note_activity(&mut self) {
-        self.0.wakeup.as_mut().map(WakeupFd::reset_timeout);
-    }
-
-    /// Makes the descriptor readable when something arrives, and otherwise within milliseconds. Check the waits once
-    /// more afterwards. Returns false if there is no descriptor.
-    pub fn arm(&mut self) -> bool {
-        let State { link, wakeup: Some(wakeup), .. } = &mut *self.0 else { return false };
-        wakeup.arm(link.transport.with_futex_word(ptr::from_ref).unwrap_or(ptr::null()));
-        true
+impl State {
+    fn wake_all(&mut self) {
+        self.waiters.wake(&self.link);
+        if let Some((conductor, _)) = self.parked_conductor.take() {
+            conductor.unpark();
+        }
     }
 }
 
@@ -238,6 +179,7 @@ impl Drop for Shared {
         if !self.is_forked() {
             if let Ok(state) = self.state.get_mut() {
                 state.link.close();
+                state.wake_all();
             }
             // SAFETY: the state is not used again.
             unsafe { ManuallyDrop::drop(&mut self.state) };
@@ -247,11 +189,24 @@ impl Drop for Shared {
 
 /// The conductor thread. It ends when the link is closed or dropped.
 fn run_conductor(shared: &Weak<Shared>, generation: u64) {
-    let do_work = |shared: SharedLink| {
-        let mut link = shared.lock().ok().filter(|link| link.0.generation == generation)?;
-        Some(link.do_work(shared.now_ns()))
+    let parker = Arc::<BroadcastParker>::default();
+    let do_work = |shared: SharedLink, may_park: bool| {
+        let (mut link, now_ns) = (shared.lock().ok().filter(|link| link.0.generation == generation)?, shared.now_ns());
+        let interval_ns = link.do_work(now_ns);
+        // A program that polls is not woken by a new leader's announcement, and relies on this thread to read it.
+        let is_polling = link.is_being_polled(now_ns) && link.0.waiters.is_empty();
+        let broadcast = link.transport.broadcast().filter(|_| may_park && !is_polling && link.is_quiet(now_ns));
+        link.0.parked_conductor = broadcast.map(|_| (Arc::clone(&parker), now_ns));
+        Some((interval_ns, broadcast))
     };
-    while let Some(interval_ns) = shared.upgrade().map(SharedLink).and_then(do_work) {
-        std::thread::sleep(Duration::from_nanos(interval_ns as u64));
+    let mut may_park = true;
+    while let Some((interval_ns, broadcast)) = shared.upgrade().and_then(|link| do_work(SharedLink(link), may_park)) {
+        let (start, quiet) = (Instant::now(), Duration::from_nanos(QUIET_INTERVAL_NS as u64));
+        match broadcast {
+            Some((tail, position)) => parker.park(tail, position, quiet),
+            None => std::thread::sleep(Duration::from_nanos(interval_ns as u64)),
+        }
+        // Broadcasts come in bursts, and each would wake every client of the driver.
+        may_park = broadcast.is_none() || start.elapsed() >= quiet;
     }
 }

@@ -3,13 +3,17 @@
 use crate::aeron_client::AeronClient;
 use crate::connection::AeronConnection;
 use aeron_io::route::response_channel;
+use aeron_io::wakeup_fd::WakeupFd;
 use aeron_tls::settings::Authorities;
 use client::config::MS_NS;
+use client::error::Error;
 use client::transport::{Endpoint, Transport};
 use std::cell::{Cell, RefCell};
+use std::os::fd::RawFd;
 use std::path::PathBuf;
 use std::rc::Rc;
 use std::sync::atomic::AtomicI64;
+use std::time::Duration;
 
 const INGRESS_STREAM: i32 = 101;
 const RECORDER_STREAM: i32 = 102;
@@ -73,6 +77,8 @@ pub(crate) struct Driver {
     pub client: RefCell<Result<Rc<AeronClient>, String>>,
     /// Set by a connection that is still connecting, to request a check that the driver is alive.
     pub needs_liveness_check: Cell<bool>,
+    /// Set by a poll that finds something, and so may have left more.
+    pub has_received: Cell<bool>,
     /// The channel of the relay that carries the fallback. Connections that need one hold a reference to it.
     pub relay: Rc<RefCell<Option<String>>>,
     /// The authorities that are trusted now, if connections over UDP are encrypted.
@@ -91,6 +97,9 @@ pub struct AeronTransport {
     routes: Routes,
     driver: Rc<Driver>,
     last_check_ns: i64,
+    pub(crate) wakeup: Option<WakeupFd>,
+    /// True if `wakeup` listens to the current Aeron client.
+    is_attached: bool,
 }
 
 impl AeronTransport {
@@ -98,8 +107,9 @@ impl AeronTransport {
     pub fn new(aeron_dir: PathBuf) -> Self {
         let (client, needs_liveness_check, relay) = (RefCell::new(Err(String::new())), Cell::default(), Rc::default());
         let routes = Routes { members: Vec::new(), recorders: Vec::new(), authorities: None };
-        let driver = Rc::new(Driver { client, needs_liveness_check, relay, authorities: RefCell::default() });
-        Self { aeron_dir, routes, driver, last_check_ns: 0 }
+        let (has_received, authorities) = Default::default();
+        let driver = Rc::new(Driver { client, needs_liveness_check, has_received, relay, authorities });
+        Self { aeron_dir, routes, driver, last_check_ns: 0, wakeup: None, is_attached: false }
     }
 
     /// Sets the routes of the connections that are opened from now on. The new certificate authorities also apply to
@@ -113,6 +123,7 @@ impl AeronTransport {
     pub fn close(&mut self) {
         *self.driver.client.borrow_mut() = Err(String::new());
         self.set_relay(None);
+        (self.wakeup, self.is_attached) = (None, false);
     }
 
     /// Returns true if a connection over the fallback is open, or waits for [`AeronTransport::set_relay`].
@@ -134,6 +145,47 @@ impl AeronTransport {
     #[inline]
     pub fn with_futex_word<R>(&self, use_word: impl FnOnce(&AtomicI64) -> R) -> Option<R> {
         self.driver.client.borrow().as_ref().ok()?.word().map(use_word)
+    }
+
+    /// Returns a descriptor that a sender makes readable after [`Self::announce`]. [`Self::close`] closes it.
+    pub fn fd(&mut self) -> Result<RawFd, Error> {
+        let wakeup = self.wakeup.take().map_or_else(WakeupFd::new, Ok);
+        let wakeup = wakeup.map_err(|error| Error::System(format!("cannot create a link's descriptor: {error}")))?;
+        Ok(self.wakeup.insert(wakeup).fd())
+    }
+
+    /// Makes the descriptor unreadable.
+    pub fn clear(&mut self) {
+        self.wakeup.as_ref().map(WakeupFd::clear);
+    }
+
+    /// Asks the next sender to make the descriptor readable. Poll once more afterwards.
+    pub fn announce(&mut self) {
+        self.driver.has_received.set(false);
+        if let (Some(wakeup), Ok(client)) = (&self.wakeup, &*self.driver.client.borrow())
+            && let Some(word) = client.word()
+        {
+            if !std::mem::replace(&mut self.is_attached, true) {
+                // SAFETY: the client is allocated.
+                unsafe { wakeup.attach(client.raw) };
+            }
+            wakeup.announce(word);
+        }
+    }
+
+    /// Returns the longest safe park after the last poll: zero if that may have left messages, and at most a
+    /// millisecond if a sender does not wake this client.
+    pub fn park_limit(&mut self) -> Duration {
+        if self.driver.has_received.take() {
+            return Duration::ZERO;
+        }
+        let limit = self.driver.client.borrow().as_ref().map_or(Duration::MAX, |client| client.park_limit());
+        self.wakeup.as_ref().map_or(limit, |wakeup| wakeup.limit(limit))
+    }
+
+    /// See [`AeronClient::broadcast`].
+    pub(crate) fn broadcast(&self) -> Option<(*const AtomicI64, i64)> {
+        self.driver.client.borrow().as_ref().ok()?.broadcast()
     }
 }
 
@@ -167,6 +219,8 @@ impl Transport for AeronTransport {
                 return;
             }
             *self.driver.relay.borrow_mut() = None;
+            self.wakeup.as_ref().map(WakeupFd::detach);
+            self.is_attached = false;
         }
         *client = AeronClient::connect(&self.aeron_dir).map(Rc::new);
     }

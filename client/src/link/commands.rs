@@ -51,6 +51,7 @@ impl<T: Transport> Link<T> {
 
     #[inline]
     fn sender(&mut self, slot: Slot) -> Option<(&mut ClientSession, &mut T::Connection)> {
+        self.has_traffic = true;
         self.sessions.get(slot).protocol.as_mut().zip(self.active.as_mut().map(|peer| &mut peer.connection))
     }
 

@@ -129,7 +129,7 @@ impl<T: Transport> Link<T> {
             return Err(Error::NotConnected);
         }
         self.read_all(now_ns);
-        if self.first_ready().is_some() {
+        if self.has_ready() {
             return Ok(true);
         }
         if self.active.is_none() && now_ns - *self.outage_start_ns.get_or_insert(now_ns) >= self.config.reconnect_ns {
@@ -137,6 +137,12 @@ impl<T: Transport> Link<T> {
             return Err(self.link_outage_error(self.config.reconnect_ns));
         }
         Ok(false)
+    }
+
+    /// Returns true if a session is ready for [`Link::take_ready`].
+    #[inline]
+    pub fn has_ready(&mut self) -> bool {
+        self.first_ready().is_some()
     }
 
     pub(crate) fn read_all(&mut self, now_ns: i64) {

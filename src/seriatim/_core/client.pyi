@@ -111,8 +111,8 @@ class Link:
     def fileno(self) -> int: ...
     def clear(self) -> None:
         """Reset the readiness of `fileno()`."""
-    def arm(self, was_active: bool) -> bool:
-        """Make the descriptor readable when something arrives. Check the requests once more afterwards."""
+    def arm(self, requests: list[Request]) -> bool:
+        """Make the descriptor readable when something arrives or a request times out. Check them once more."""
 
 def encode_order(order: object, key: object, key_life_s: object, next_in: object) -> bytes | None:
     """Encode a `NewOrder` as `Session.command` does. Returns None if the order needs the Python encoder."""

@@ -5,7 +5,7 @@ from typing_extensions import Buffer
 
 from seriatim._core.replica import Replica
 
-__all__ = ["Books", "Market", "find_packets"]
+__all__ = ["Books", "LineReader", "Market", "find_packets", "poll_current"]
 
 _Bounds: TypeAlias = tuple[bytearray, bytearray]
 """The memory of two int64 arrays: the offsets and the lengths of packets."""
@@ -33,6 +33,25 @@ class _Day(TypedDict):
     trades: int
     phase: int
     indication: tuple[int, int, int] | None
+
+@final
+class LineReader:
+    """The pollers of a receiver's line, by address, and the position of its publisher. The pollers must outlive it."""
+
+    def __new__(cls, messages: int, snapshots: int, responses: int | None) -> Self: ...
+    def add_session(self, session_id: int) -> bool:
+        """Let `poll_current` apply this Aeron session's packets. Return True if the session is new."""
+    def note(self, packets: tuple[np.ndarray, np.ndarray, np.ndarray], feed: int | None, now: float) -> None:
+        """Advance the position by the packets of `feed` that the caller has applied itself."""
+    @property
+    def next_number(self) -> int: ...
+    @property
+    def received_at(self) -> float: ...
+
+def poll_current(books: Books, lines: list[LineReader], now: float) -> tuple[int, int] | None:
+    """Apply the lines' public messages, drop their snapshots, and return `books.received`. Return None if the books are
+    not current afterwards, or a stream has anything else, which is left for the caller to poll.
+    """
 
 @final
 class Books:

@@ -115,7 +115,7 @@ class Waiters:
         if self._fd is None:
             self._fd = self._link.fileno()
             loop.add_reader(self._fd, self._check)
-        self._link.arm(True)
+        self._arm()
         if self._step(request):
             return
         self._futures[request] = future = loop.create_future()
@@ -124,17 +124,19 @@ class Waiters:
         finally:
             self._futures.pop(request, None)
 
+    def _arm(self) -> None:
+        self._link.arm([next(iter(requests)) for requests in self._lanes.values()])
+
     def _check(self) -> None:
         self._is_check_scheduled = False
         self._link.clear()
-        was_active = self.wake_finished()
+        self.wake_finished()
         if self._futures:
-            self._link.arm(was_active)
+            self._arm()
             self.wake_finished()
 
-    def wake_finished(self) -> bool:
-        """Wake the tasks whose requests are complete, and return True if there were any."""
-        count = len(self._futures)
+    def wake_finished(self) -> None:
+        """Wake the tasks whose requests are complete."""
         for lane in [lane for lane in self._lanes if lane != SEND]:
             for request in self._lanes[lane]:
                 # One reader may take all events, so the next is checked when it has.
@@ -144,7 +146,6 @@ class Waiters:
             self._wake(request := next(iter(unsent)))
             if request in unsent:
                 break
-        return len(self._futures) < count
 
     def _wake(self, request: core.Request) -> bool:
         """Wake a request's task if it is complete or has failed. Return False if the task still waits."""

@@ -2,11 +2,13 @@
 
 import asyncio
 import gc
+import resource
 import select
 import subprocess
 import sys
 import time
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import numpy as np
@@ -58,7 +60,7 @@ def test_a_loop_that_only_watches_the_descriptor_receives_every_response(venue: 
             drain()
             numbers.append(await asyncio.wait_for(responses.get(), TIMEOUT_S))
             if index % 50 == 0:
-                await asyncio.sleep(0.05)  # lets the waker back off
+                await asyncio.sleep(0.05)  # lets the loop fall asleep
         return numbers
 
     with Link(venue.client_config(), waits=False) as link:
@@ -73,7 +75,31 @@ def test_an_idle_loop_sleeps(venue: SupervisedNode):
             assert not link.ready()
             select.select([link], [], [], 1.0)
             wake_ups += 1
-        assert wake_ups < 300
+        assert wake_ups < 20
+
+
+def test_the_descriptor_still_wakes_after_a_blocking_call(venue: SupervisedNode):
+    with Link(venue.client_config()) as link:
+        (caller, submitter), descriptor = link.sessions(2), link.fileno()
+        assert not link.ready()
+        caller.call(order(1, price=1))
+        submitter.submit(order(1, price=1))
+        wait_for(lambda: select.select([descriptor], [], [], TIMEOUT_S)[0] and submitter in link.ready())
+
+
+def test_threads_that_wait_on_one_link_sleep_until_their_events_arrive(venue: SupervisedNode):
+    def wake_ups_until_event(session: LinkSession) -> int:
+        before = resource.getrusage(resource.RUSAGE_THREAD).ru_nvcsw
+        assert session.wait(TIMEOUT_S)
+        return resource.getrusage(resource.RUSAGE_THREAD).ru_nvcsw - before
+
+    with Link(venue.client_config()) as link, ThreadPoolExecutor() as pool:
+        sessions, start_s = link.sessions(3), time.monotonic()
+        waits = [pool.submit(wake_ups_until_event, session) for session in sessions]
+        time.sleep(0.5)
+        for session, wait in zip(sessions, waits, strict=True):
+            session.submit(order(1, price=1))
+            assert wait.result() < 150 * (time.monotonic() - start_s)
 
 
 @pytest.mark.system

@@ -134,13 +134,11 @@ impl Link {
         let collect_ready = |link: &mut Guard, now_ns| {
             link.clear();
             let mut is_ready = link.poll_ready(now_ns)?;
-            if !is_ready && link.arm() {
+            if !is_ready && link.arm(i64::MAX, now_ns) {
                 is_ready = link.poll_ready(now_ns)?;
             }
-            match is_ready {
-                true => link.note_activity(),
-                false if !self.0.waits() && !link.is_connected() => return Err(disconnected_error()),
-                false => {}
+            if !is_ready && !self.0.waits() && !link.is_connected() {
+                return Err(disconnected_error());
             }
             Ok(std::iter::from_fn(|| link.take_ready()).take(READY_MAX).collect::<Vec<_>>())
         };
@@ -164,9 +162,10 @@ impl Link {
     }
 
     fn fileno(&self) -> PyResult<i32> {
-        self.0.with(|link, _| {
+        self.0.with(|link, now_ns| {
             let fd = if link.is_open() { link.fd() } else { Err(Error::NotConnected) };
-            link.arm();
+            let is_ready = link.has_ready();
+            link.arm(if is_ready { 0 } else { i64::MAX }, now_ns);
             fd
         })
     }
@@ -178,12 +177,10 @@ impl Link {
         })
     }
 
-    fn arm(&self, was_active: bool) -> PyResult<bool> {
-        self.0.with(|link, _| {
-            if was_active {
-                link.note_activity();
-            }
-            Ok(link.arm())
+    fn arm(&self, requests: Vec<PyRef<Request>>) -> PyResult<bool> {
+        self.0.with(|link, now_ns| {
+            let timeouts_ns = requests.iter().filter_map(|request| Some(request.wait?.recheck_ns(now_ns)));
+            Ok(link.arm(timeouts_ns.min().unwrap_or(i64::MAX), now_ns))
         })
     }
 

@@ -21,7 +21,7 @@ use std::cell::Cell;
 use std::sync::Arc;
 
 const ROW_BYTES: usize = size_of::<EventRow>();
-/// Interval at which a blocking call runs Python's signal handlers.
+/// Interval at which a blocking call runs Python's signal handlers, unless it is parked.
 const SIGNAL_INTERVAL_NS: i64 = 10 * MS_NS;
 
 thread_local! {
@@ -46,7 +46,7 @@ pub struct Request {
     handle: Arc<Handle>,
     session: Option<Arc<OwnedSlot>>,
     /// `None` once the wait has ended. A wait for events is kept, because another call may take them first.
-    wait: Option<Wait>,
+    pub(super) wait: Option<Wait>,
     /// True if the last step left nothing to wait for.
     is_over: bool,
     next_step: NextStep,

@@ -1,6 +1,7 @@
 //! `seriatim._core.marketdata`: the publisher's packets and the receiver's books.
 
 mod books;
+mod lines;
 mod market;
 
 pub use books::Books;
@@ -10,6 +11,8 @@ use pyo3::prelude::*;
 pub mod marketdata {
     #[pymodule_export]
     use super::books::Books;
+    #[pymodule_export]
+    use super::lines::{LineReader, poll_current};
     #[pymodule_export]
     use super::market::{Market, find_packets};
 }
