@@ -64,6 +64,11 @@ class Gate:
         lib.seriatim_gate_leave(self.pointer)
 
     @property
+    def address(self) -> int:
+        """The gate's address, for native code that shares it."""
+        return int(ffi.cast("uintptr_t", self.pointer))
+
+    @property
     def closed(self) -> bool:
         """True once calls are refused."""
         if lib.seriatim_gate_enter(self.pointer) < 0:

@@ -1,15 +1,15 @@
 """A publisher's resources on a media driver: its streams, snapshot cycles and request service."""
 
-import time
+import math
 from collections.abc import Callable
 from contextlib import ExitStack
 
 from seriatim._common.log import Log
-from seriatim.aeron import Aeron
+from seriatim.aeron import Aeron, ClosedError
 from seriatim.errors import ServiceTaken
-from seriatim.marketdata.outbox import Outbox
+from seriatim.marketdata.outbox import open_outbox
 from seriatim.marketdata.price_history import HistorySender
-from seriatim.marketdata.replica import MarketReplica, Packets
+from seriatim.marketdata.replica import MarketReplica
 from seriatim.marketdata.request_service import RequestService
 from seriatim.marketdata.requester import PacketHistory
 from seriatim.marketdata.settings import MARKET_STREAM, REQUEST_STREAM, SNAPSHOT_STREAM, PublisherConfig
@@ -35,36 +35,41 @@ class Feed:
     """A publisher's streams, snapshot cycles and request service on one media driver."""
 
     def __init__(
-        self, aeron: Aeron, config: PublisherConfig, cluster_id: bytes, market: MarketReplica, history: PacketHistory
+        self,
+        aeron: Aeron,
+        stack: ExitStack,
+        config: PublisherConfig,
+        cluster_id: bytes,
+        sources: tuple[MarketReplica, PacketHistory],
     ) -> None:
-        self._market = market
-        self._history = history
-        self._outboxes = [Outbox(aeron, channel, MARKET_STREAM) for channel in config.channels]
-        snapshots = [Outbox(aeron, channel, SNAPSHOT_STREAM) for channel in config.channels]
-        self._all_outboxes = self._outboxes + snapshots
+        self._market, self._history = sources
+        self.outboxes = [open_outbox(aeron, stack, channel, MARKET_STREAM) for channel in config.channels]
+        """The streams of public messages, on which the thread that executes the log sends."""
+        snapshots = [open_outbox(aeron, stack, channel, SNAPSHOT_STREAM) for channel in config.channels]
+        self._all_outboxes = self.outboxes + snapshots
         self._snapshot_cycles = [SnapshotCycle(outbox, config.snapshot_interval_s) for outbox in snapshots]
         self._history_senders = [HistorySender(aeron, channel) for channel in config.channels]
         self._requests = RequestService(aeron, config)
-        self._heartbeat_interval_s = config.heartbeat_interval_s
-        self._sent_at = 0.0
         self.is_stalled = True
         """True at first, and while the feed may be behind the venue. Heartbeats and snapshots then stop, so that
         receivers treat their books as stale.
         """
         self._counters = aeron.add_counters(MARKET_COUNTER_TYPE_ID, COUNTERS, cluster_id)
 
-    def send(self, packets: Packets) -> None:
-        """Publish the next packets."""
-        self._sent_at = time.monotonic()
-        for outbox in self._outboxes:
-            outbox.send(packets)
+    def until_due_s(self, backoff_s: float) -> float:
+        """The time until `do_work` has more to send; `backoff_s` under back pressure."""
+        if self._requests.has_unsent or any(sender.has_unsent for sender in self._history_senders):
+            return backoff_s
+        return math.inf if self.is_stalled else min(cycle.until_due_s(backoff_s) for cycle in self._snapshot_cycles)
 
     def do_work(self) -> bool:
-        """Send queued packets, a heartbeat if due, snapshots and responses. Return True if there was any work."""
-        worked = sum(outbox.poll() for outbox in self._all_outboxes) > 0
+        """Send snapshots and responses. Return True if there was any work."""
+        worked = False
+        for outbox in self._all_outboxes:
+            outbox.flush()
+            if outbox.has_failed:
+                raise ClosedError("Aeron has closed a stream of the feed")
         if not self.is_stalled:
-            if time.monotonic() - self._sent_at > self._heartbeat_interval_s:
-                self.send(self._market.heartbeat())
             worked |= sum(cycle.poll(self._market) for cycle in self._snapshot_cycles) > 0
             worked |= sum(sender.poll(self._market) for sender in self._history_senders) > 0
         return self._requests.poll(self._history, self._market) or worked
@@ -99,6 +104,6 @@ class FeedOpener:
         lock_channels(stack, PUBLISHING, config.aeron_dir, config.channels)
         lock_channels(stack, REQUEST_SERVICE, config.aeron_dir, config.requests)
         with self._open_guard.attempt():
-            feed = Feed(aeron, config, self._cluster_id, *self._sources())
+            feed = Feed(aeron, stack, config, self._cluster_id, self._sources())
         log.info("publisher found the media driver", aeron_dir=config.aeron_dir)
         return feed

@@ -4,15 +4,11 @@ Receivers request what was dropped, or take a snapshot. So a subscriber that doe
 channel only briefly: it is untethered, and Aeron evicts it.
 """
 
-import time
-from collections import deque
+from contextlib import ExitStack, closing
 
-from seriatim.aeron import Aeron, Channel, ExclusivePublication, OfferResult
-from seriatim.marketdata.replica import Packets
+from seriatim._core.follower import Outbox
+from seriatim.aeron import Aeron, Channel
 
-QUEUED_BYTES_MAX = 8 << 20
-STALL_TIMEOUT_S = 2.0
-"""The queue is dropped after this long without progress. A driver evicts a stalled subscriber sooner."""
 EVICTION_TIMEOUT_NS = 200_000_000
 """An untethered subscriber that has not read for this long is evicted at the driver's next timer check."""
 RESTING_TIMEOUT_NS = 1_000_000_000
@@ -44,70 +40,7 @@ def is_multicast(channel: Channel) -> bool:
     return (first_octet.isdigit() and 224 <= int(first_octet) <= 239) or host.lower().startswith("ff")
 
 
-class Outbox:
-    """A stream of packets that never waits for a subscriber. Raises Aeron's errors."""
-
-    def __init__(self, aeron: Aeron, uri: str, stream: int) -> None:
-        self._publication: ExclusivePublication = aeron.add_exclusive_publication(publisher_channel(uri), stream)
-        self._queue: deque[Packets] = deque()
-        self._queued_bytes = 0
-        self._progress_at = 0.0
-        self.sent = 0
-        """The number of packets sent."""
-        self.dropped = 0
-        """The number of packets dropped."""
-
-    @property
-    def is_busy(self) -> bool:
-        """True if packets are queued under back pressure."""
-        return bool(self._queue)
-
-    def send(self, packets: Packets) -> None:
-        """Send packets, or queue them under back pressure."""
-        if self._queue:
-            self._enqueue(packets, 0)
-            return
-        sent_count = self._offer(packets)
-        if sent_count < len(packets):
-            self._progress_at = time.monotonic()
-            self._enqueue(packets, sent_count)
-
-    def poll(self) -> bool:
-        """Send queued packets. Return True if any was sent."""
-        worked = False
-        while self._queue:
-            packets = self._queue[0]
-            sent_count = self._offer(packets)
-            worked |= sent_count > 0
-            if sent_count:
-                self._progress_at = time.monotonic()
-            if sent_count < len(packets):
-                self._queue[0] = packets.after(sent_count)
-                break
-            self._queue.popleft()
-            self._queued_bytes -= len(packets.data)
-        if self._queue and time.monotonic() - self._progress_at > STALL_TIMEOUT_S:
-            self._drop_queue()
-        return worked
-
-    def _offer(self, packets: Packets) -> int:
-        """Return the number of packets disposed of: those sent, or all if there is no subscriber."""
-        if not len(packets):
-            return 0
-        offered = self._publication.offer_many(packets.data, packets.lengths, packets.offsets)
-        self.sent += offered.sent
-        if offered.stopped == OfferResult.NOT_CONNECTED:
-            return len(packets)
-        return offered.sent
-
-    def _enqueue(self, packets: Packets, start: int) -> None:
-        if self._queued_bytes + len(packets.data) > QUEUED_BYTES_MAX:
-            self._drop_queue()
-        self._queue.append(packets.copy(start))
-        self._queued_bytes += len(packets.data)
-
-    def _drop_queue(self) -> None:
-        self.dropped += sum(map(len, self._queue))
-        self._queue.clear()
-        self._queued_bytes = 0
-        self._progress_at = time.monotonic()
+def open_outbox(aeron: Aeron, stack: ExitStack, uri: str, stream: int) -> Outbox:
+    """Open a stream of packets that never waits for a subscriber, until `stack` closes. Raises Aeron's errors."""
+    publication = stack.enter_context(closing(aeron.add_exclusive_publication(publisher_channel(uri), stream)))
+    return Outbox(publication._gate.address)

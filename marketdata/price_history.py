@@ -38,6 +38,11 @@ class HistorySender:
         self._history, self._offset = b"", 0
         self._pause_s = self._next_at = 0.0
 
+    @property
+    def has_unsent(self) -> bool:
+        """True while a copy is being sent."""
+        return bool(self._history)
+
     def poll(self, market: MarketReplica) -> bool:
         """Send the next chunks. Return True if any was sent."""
         if not self._publication.is_connected:

@@ -1,10 +1,8 @@
 """The public log: the published packets, by message number. Like the event log, it is derived from the journal.
 
-It uses the event log's writer: one record per block, whose rows are the 64-bit words of its packets, and an index from
-a record's first message number to its position.
+It uses the event log's writer: a record's rows are the 64-bit words of its packets, and an index leads from a
+record's first message number to its position.
 """
-
-import bisect
 
 import numpy as np
 
@@ -12,6 +10,7 @@ from seriatim._aliases import with_member_aliases
 from seriatim.marketdata.replica import Packets, find_packets
 from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.event_log.reader import SEQ_MAX
+from seriatim.recorder.event_log.uncommitted import LogWithUncommitted
 from seriatim.schemas import MarketPacket
 
 HEADER_BYTES = 8 + MarketPacket.BLOCK_LENGTH
@@ -19,13 +18,6 @@ WORD = np.dtype([("packets", "<u8")])
 """Packets start at multiples of 8 bytes."""
 INDEX_SESSION = 0
 """The pseudo-session under which message numbers are indexed. The public log has no real sessions."""
-
-
-def words_of(packets: Packets) -> np.ndarray:
-    """Copy packets into the rows of a record."""
-    words = np.zeros(-(-len(packets.data) // WORD.itemsize), WORD)
-    words.view(np.uint8)[: len(packets.data)] = packets.data
-    return words
 
 
 @with_member_aliases
@@ -57,28 +49,8 @@ class PublicLog(EventLog):
         self._scan_if_changed()
 
 
-class UncommittedPackets:
-    """Packets that have been published but not yet committed to the log."""
-
-    def __init__(self) -> None:
-        self._first_numbers: list[int] = []
-        self._words: list[np.ndarray] = []
-
-    def add(self, packets: Packets, words: np.ndarray) -> None:
-        """Add the packets of the next block, with the rows of its record."""
-        self._first_numbers.append(packets.first_number)
-        self._words.append(words)
-
-    def clear(self) -> None:
-        """Discard all packets, after a commit."""
-        self._first_numbers.clear()
-        self._words.clear()
-
-    def packets(self, from_number: int, to_number: int) -> Packets:
-        """Return packets like `PublicLog.packets`."""
-        index = bisect.bisect_right(self._first_numbers, from_number) - 1
-        data = self._words[index].view(np.uint8) if index >= 0 else np.zeros(0, np.uint8)
-        return _packets_in_range(data, from_number, to_number)
+class ServedPublicLog(LogWithUncommitted, PublicLog):
+    """A publisher's own reader, which includes the packets that are not committed yet."""
 
 
 def _packets_in_range(data: np.ndarray, from_number: int, to_number: int) -> Packets:

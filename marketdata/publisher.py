@@ -13,14 +13,15 @@ snapshot records the new feed durably before the public log changes. A cluster m
 members for the numbers, so that all publishers stay on one feed.
 """
 
+import math
 import time
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from pathlib import Path
 from typing import Any
 
-import numpy as np
-
 from seriatim._aliases import with_member_aliases
+from seriatim._core.follower import MarketOutput, SealedRecord
+from seriatim.aeron import Aeron
 from seriatim.config import check_settings
 from seriatim.errors import PositionGone
 from seriatim.journal import HistoryTruncated
@@ -28,24 +29,22 @@ from seriatim.journal.errors import EventLogDamaged, EventLogMismatch
 from seriatim.journal.format.layout import scan
 from seriatim.journal.format.run import Run
 from seriatim.marketdata.feed import Feed, FeedOpener
-from seriatim.marketdata.public_log import INDEX_SESSION, WORD, PublicLog, UncommittedPackets, words_of
+from seriatim.marketdata.public_log import WORD, PublicLog, ServedPublicLog
 from seriatim.marketdata.replica import MarketReplica, Packets
 from seriatim.marketdata.settings import PublisherConfig, feed_of
+from seriatim.marketdata.sharing import ReplicaSharing
 from seriatim.marketdata.state_transfer import StateTransfer
 from seriatim.recorder.builder.log_builder import LogBuilder, OnProgress, Stopped
-from seriatim.recorder.event_log import TERMS, SegmentEnd
+from seriatim.recorder.event_log import SegmentEnd
 from seriatim.recorder.event_log.layout import segments, write_start
 from seriatim.sequencer.recovery.overrides import OverrideWatcher
 from seriatim.sequencer.recovery.snapshot_store import load_newest_snapshot, replica_for_full_replay, store_snapshot
 from seriatim.sequencer.replica import Replica
-from seriatim.sequencer.service.driver_link import DriverLink
 from seriatim.sequencer.service.lag import Lag
-
-NO_TERMS = np.zeros(0, TERMS)
 
 
 @with_member_aliases
-class Publisher(LogBuilder):
+class Publisher(LogBuilder[Feed]):
     """The publisher of a journal's market data, and the writer of its public log. Messages produced while it is
     catching up go only to the log.
     """
@@ -53,7 +52,6 @@ class Publisher(LogBuilder):
     service_name = "publisher"
     log_name = "public log"
     row = WORD
-    commit_interval_s = 1.0  # a commit delays publication, and uncommitted packets are served from memory
 
     def __init__(
         self, config: PublisherConfig, *, on_progress: OnProgress | None = None, stopped: Stopped | None = None
@@ -61,15 +59,11 @@ class Publisher(LogBuilder):
         check_settings(config, PublisherConfig)
         super().__init__(config, on_progress=on_progress, stopped=stopped)
         self.config = config
-        self._uncommitted = UncommittedPackets()
-        self._is_live = False
+        self._host: LogBuilder[Any] | None = None
+        """A running service in this process, whose replica this publisher shares while it can."""
+        self._is_live, self._heartbeat_due_s = False, math.inf
         self._needs_start_marker = False
         """True if the log is empty, and its first segment will not begin with seq 1."""
-
-    @property
-    def is_serving(self) -> bool:
-        """True while it is attached to a media driver."""
-        return self._is_open and self._link.service is not None
 
     @property
     def next_number(self) -> int:
@@ -78,8 +72,8 @@ class Publisher(LogBuilder):
 
     def packets(self, from_number: int, to_number: int) -> Packets:
         """Return packets published earlier, like `PublicLog.packets`."""
-        uncommitted = self._uncommitted.packets(from_number, to_number)
-        return uncommitted if len(uncommitted) else self._history.packets(from_number, to_number)
+        self._committer.collect()
+        return self._history.packets(from_number, to_number)
 
     @property
     def _snapshot_folder(self) -> Path:
@@ -178,61 +172,74 @@ class Publisher(LogBuilder):
     def _execute(self, run: Run) -> None:
         self._market.apply_with_packets(run.data)  # executes the blocks; their packets are not needed
 
-    def _record(self, run: Run) -> None:
-        """Execute blocks, publish their packets, and append those to the public log.
+    def _take_records(self) -> list[SealedRecord]:
+        return self._output.take_records()
 
-        That log has the event log's format: a record's rows are the packets as 64-bit words, it has no instrument
-        terms, and its first message number is indexed under the pseudo-session `INDEX_SESSION`.
-        """
-        packets = self._market.apply_with_packets(run.data)
-        if self._is_live and len(packets):
-            self._link.attempt(lambda feed: feed.send(packets), None)
-        self._advance_position(run)
-        commands = run.end.next_seq - run.first_seq
-        if not commands:
-            return
-        words = words_of(packets)
-        has_messages = len(packets) > 0
-        self._append(run, words, NO_TERMS, [(INDEX_SESSION, packets.first_number)] if has_messages else [])
-        if has_messages:
-            self._uncommitted.add(packets, words)
-        self.recorded += commands
+    def _record_blocks(self) -> bool:
+        if self._host is not None and self._is_running:
+            is_blocked = self._committer.is_blocked or self._host._committer.is_blocked
+            self._follower = self._sharing.separate() if is_blocked else self._sharing.join(self._host._follower)
+        return not self._sharing.is_joined and super()._record_blocks()
+
+    @property
+    def _reads_journal(self) -> bool:
+        return not self._sharing.is_joined and super()._reads_journal
+
+    def _stop_following(self) -> None:
+        self._sharing.stop()
 
     def _begin_serving(self, cluster_id: bytes) -> None:
         if (logged_number := self._logged_number()) > self.next_number:
             self._begin_feed(self._market, "the snapshots of the last feed are lost", logged_number)
         self._needs_start_marker = self._seq > 0 and not segments(self.config.log)
-        self._history = self._stack.enter_context(PublicLog(self.config.log))
-        opener = FeedOpener(self.config, cluster_id, lambda: (self._market, self))
-        self._link: DriverLink[Feed] = self._stack.enter_context(
-            DriverLink(self.config.aeron_dir, self.service_name, opener)
+        config, committer = self.config, self._committer
+        self._history = self._stack.enter_context(ServedPublicLog(config.log, committer.uncommitted))
+        self._output = MarketOutput(
+            self._market._market, committer.backlog, config.heartbeat_interval_s, spins=config.low_latency
         )
+        self._sharing = ReplicaSharing(self._follower, self._output, self._reader, config.key)
+        self._opener = FeedOpener(config, cluster_id, lambda: (self._market, self))
+
+    def _open_service(self, aeron: Aeron, stack: ExitStack) -> Feed:
+        feed = self._opener(aeron, stack)
+        stack.callback(self._output.set_outboxes, [])
+        self._output.set_outboxes(feed.outboxes)
+        return feed
 
     def _serve(self) -> bool:
         if not self._is_live:
             self._is_live = self._caught_up
             return False
+        was_serving = self.is_serving
+        self._link.check()
+        if self._host is not None and self.is_serving and not was_serving:
+            self._host._wake()  # its thread reports the readiness of both
+        # A full disk does not affect receivers while packets can still be published and buffered in memory.
+        is_stalled = self._is_stale or (self._committer.is_blocked and self._committer.backlog.is_full())
+        self._heartbeat_due_s = self._output.maintain(sends_heartbeats=not is_stalled)
         if self._link.service is not None:
-            # A full disk does not affect receivers while packets can still be published and buffered in memory.
-            self._link.service.is_stalled = self._is_stale or (self._full and self._writer.wants_commit)
+            self._link.service.is_stalled = is_stalled
         return self._link.do_work()
 
-    def _commit(self) -> bool:
-        committed = super()._commit()
-        if committed:
-            self._uncommitted.clear()
+    def _until_due_s(self, backoff_s: float) -> float:
+        due_s = self._link.attempt(lambda feed: feed.until_due_s(backoff_s), math.inf)
+        return due_s if self._follower.is_on_ring else min(due_s, self._heartbeat_due_s)
+
+    def _on_commit(self) -> None:
+        super()._on_commit()
+        if self._sharing.is_joined and not self._follower.is_on_ring:
+            self._follower.wake()  # it may be waiting for this log's backlog
         if self._needs_start_marker and (first_seqs := segments(self.config.log)):
             write_start(self.config.log, first_seqs[0])  # so that a restart does not consider its beginning lost
             self._needs_start_marker = False
         if self._retention is not None:
             self._history.close_removed_segments()
-        return committed
 
     def _publish(self, lag: Lag) -> dict[str, Any]:
         """Update the counters, and return the fields for the status log line."""
         fallback: dict[str, int] = {"number": self.next_number - 1}
         return self._link.attempt(lambda feed: feed.update_counters(lag.seq), fallback)
 
-    def _idle(self, idle_s: float) -> bool:
-        """Never sleep in low-latency mode."""
-        return self.config.low_latency or super()._idle(idle_s)
+    def _idle(self, backoff_s: float) -> bool:
+        """In low-latency mode, the thread that waits for the next block never sleeps."""
+        return (self.config.low_latency and self._reads_journal) or super()._idle(backoff_s)

@@ -89,7 +89,7 @@ class MarketReplica(Replica):
 
     def begin_feed_per_generation(self) -> None:
         """From now on, begin a new feed wherever the log was restored from a backup."""
-        self._market.has_feed_per_generation = True
+        self._market.begin_feed_per_generation()
 
     def price_history(self) -> bytes:
         """Serialize the bars and the bustable trades, for gateways."""

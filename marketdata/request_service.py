@@ -37,6 +37,11 @@ class RequestService:
         """The number of requesters."""
         return len(self._requesters)
 
+    @property
+    def has_unsent(self) -> bool:
+        """True if a response waits for a requester's connection, quota or window."""
+        return not all(requester.is_idle for requester in self._requesters.values())
+
     def poll(self, history: PacketHistory, market: MarketReplica) -> bool:
         """Receive requests and send responses. Return True if there was any work."""
         for subscription in self._subscriptions:

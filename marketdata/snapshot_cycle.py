@@ -3,7 +3,7 @@
 import math
 import time
 
-from seriatim.marketdata.outbox import Outbox
+from seriatim._core.follower import Outbox
 from seriatim.marketdata.replica import MarketReplica
 
 TIME_SLICE_S = 0.001
@@ -21,6 +21,12 @@ class SnapshotCycle:
         self.done = 0
         """The number of completed cycles."""
 
+    def until_due_s(self, backoff_s: float) -> float:
+        """The time until the next cycle; `backoff_s` under back pressure."""
+        if self._index is not None or not self._outbox.flush():
+            return backoff_s
+        return self._started_at + self._interval_s - time.monotonic()
+
     def poll(self, market: MarketReplica) -> bool:
         """Send the next snapshots. Return True if any was sent."""
         now = time.monotonic()
@@ -29,8 +35,9 @@ class SnapshotCycle:
                 return False
             self._started_at, self._index = now, 0
         sent = 0
-        while self._index < market.listed and not self._outbox.is_busy and time.monotonic() < now + TIME_SLICE_S:
-            self._outbox.send(market.snapshot(self._index))
+        while self._index < market.listed and self._outbox.flush() and time.monotonic() < now + TIME_SLICE_S:
+            packets = market.snapshot(self._index)
+            self._outbox.send(packets.data, packets.offsets, packets.lengths)
             self._index += 1
             sent += 1
         if self._index >= market.listed:

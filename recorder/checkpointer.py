@@ -42,7 +42,8 @@ class Checkpointer:
         with EventLog(folder) as event_log:
             self._ledger = replica.ledger or replica.rebuild_ledger(event_log, on_progress)
             needs_checkpoints = replica.state.seq > 0 and not last_segment_has_checkpoints(event_log)
-        self._initial = self.take_all() if needs_checkpoints else []
+        self.initial = self.take_all() if needs_checkpoints else []
+        """The checkpoints to store with the first record."""
         if replica.was_loaded_without_ledger and self._ledger.is_partial():
             log.warning("history is truncated: older orders lack their gateway fields, and positions omit older trades")
 
@@ -51,11 +52,6 @@ class Checkpointer:
         replica, state = self._replica, self._replica.state
         venue = VenueCheckpoint(state.seq, state.time_ns, state.epoch, replica.listings(), replica.encode_ledger())
         return [*session_entries(state.seq, self._ledger.take_checkpoints(of_all=True)), venue.entry()]
-
-    def take_due(self, seq: int) -> list[Entry]:
-        """The checkpoints to store with the record that ends at `seq`."""
-        initial, self._initial = self._initial, []
-        return initial + session_entries(seq, self._ledger.take_checkpoints(of_all=False))
 
     def do_work(self) -> None:
         """If no snapshot contains the ledger yet, request one as soon as the logic version allows it."""

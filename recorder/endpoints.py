@@ -1,6 +1,5 @@
 """The recorder's resources on a media driver: its counters and its replay service."""
 
-from collections.abc import Callable
 from contextlib import ExitStack
 
 from seriatim._common.log import Log
@@ -9,7 +8,7 @@ from seriatim.aeron import Aeron, Counter
 from seriatim.config import FOLLOW_STREAM, RecorderConfig
 from seriatim.errors import ServiceTaken
 from seriatim.metrics.counters import RECORDER
-from seriatim.recorder.ledger import LedgerReplica
+from seriatim.recorder.replay.context import RecorderContext
 from seriatim.recorder.replay.service import ReplayService
 from seriatim.sequencer.service.channel_lock import ChannelUse, lock_channels
 from seriatim.sequencer.service.lag import Lag
@@ -39,6 +38,11 @@ class Endpoints:
     def followers(self) -> int:
         """Number of connected followers."""
         return self._replay.count if self._replay is not None else 0
+
+    @property
+    def has_unsent(self) -> bool:
+        """True if messages wait for a follower's connection, quota or window."""
+        return self._replay is not None and self._replay.has_unsent
 
     def do_work(self) -> bool:
         """Serve followers. Return True if any work was done."""
@@ -70,14 +74,12 @@ class EndpointOpener:
         self,
         config: RecorderConfig,
         cluster_id: bytes,
-        replica: LedgerReplica,
-        may_be_stale: Callable[[], bool],
+        context: RecorderContext,
         certificate: ServerCertificate | None,
     ) -> None:
         self._certificate = certificate
-        self._may_be_stale = may_be_stale
         self._config = config
-        self._replica = replica
+        self._context = context
         self._cluster_id = cluster_id
         self._open_guard = ChannelOpenGuard(f"followers cannot be served on {', '.join(config.serve)}")
 
@@ -94,7 +96,5 @@ class EndpointOpener:
     def _serve(self, aeron: Aeron, stack: ExitStack) -> ReplayService:
         lock_channels(stack, FOLLOWERS, self._config.aeron_dir, self._config.serve)
         with self._open_guard.attempt():
-            service = ReplayService(
-                aeron, self._config, self._cluster_id, self._replica, self._may_be_stale, certificate=self._certificate
-            )
+            service = ReplayService(aeron, self._config, self._cluster_id, self._context, certificate=self._certificate)
             return stack.enter_context(service)

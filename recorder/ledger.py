@@ -7,6 +7,7 @@ from typing import Self
 
 import numpy as np
 
+from seriatim._core.follower import Backlog, EventOutput
 from seriatim._core.ledger import Ledger
 from seriatim.client._named_sessions import FIX_SESSION, GATEWAY_SESSION
 from seriatim.journal import JournalError, JournalReader
@@ -50,14 +51,23 @@ class LedgerReplica(RecordingReplica):
         return super().apply(block) if self.ledger is None else self.record(block).commands
 
     def record(self, block: bytes | memoryview) -> Recorded:
-        if self.ledger is not None and not self._is_attributing:
-            self._recording.attribute(self._native, self.ledger)
-            self._is_attributing = True
+        self._begin_attributing()
         recorded = super().record(block)
         if self.ledger is not None:
             epoch = self._native.state().epoch
             self.ledger.apply(recorded.events.rows, recorded.eventless, recorded.gateway_commands, epoch, self._native)
         return recorded
+
+    def _begin_attributing(self) -> None:
+        if self.ledger is not None and not self._is_attributing:
+            self._recording.attribute(self._native, self.ledger)
+            self._is_attributing = True
+
+    def event_output(self, backlog: Backlog) -> EventOutput:
+        """The output through which a `JournalFollower` records this replica's events and advances its ledger."""
+        assert self.ledger is not None, "a recorder rebuilds a missing ledger before it records"
+        self._begin_attributing()
+        return EventOutput(self._recording, self.ledger, backlog)
 
     def rebuild_ledger(self, log: EventLog, on_progress: Callable[[int], None]) -> Ledger:
         """Build the ledger from an event log that is empty or ends at this replica's position. What precedes the log is

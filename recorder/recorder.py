@@ -5,10 +5,14 @@ journal ──▶ second engine ──▶ records ──▶ event log ──▶ 
                  └── state hash, continuously compared with the node's
 """
 
+import math
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
 from seriatim._aliases import with_member_aliases
+from seriatim._core.follower import EventOutput, SealedRecord
+from seriatim.aeron import Aeron
 from seriatim.auth._tls import read_server_certificate, reload_server_certificate
 from seriatim.config import RecorderConfig, check_settings
 from seriatim.errors import PositionGone, ReplicaDiffers
@@ -16,27 +20,27 @@ from seriatim.journal import HistoryTruncated
 from seriatim.journal.format.run import Run
 from seriatim.recorder.builder.log_builder import LogBuilder, OnProgress, Stopped
 from seriatim.recorder.checkpointer import Checkpointer
-from seriatim.recorder.endpoints import EndpointOpener
+from seriatim.recorder.endpoints import EndpointOpener, Endpoints
 from seriatim.recorder.event_log import SegmentEnd
+from seriatim.recorder.event_log.checkpoints import Entry
 from seriatim.recorder.event_log.layout import segments
 from seriatim.recorder.hash_check import HashChecker
 from seriatim.recorder.ledger import LedgerReplica, newest_snapshot_has_ledger, restore_with_ledger
+from seriatim.recorder.replay.context import RecorderContext
 from seriatim.recorder.truncation.holds import Hold
 from seriatim.recorder.truncation.resend_holds import ResendHolds
-from seriatim.sequencer.service.driver_link import DriverLink
 from seriatim.sequencer.service.lag import Lag
 from seriatim.sequencer.service.reload import check_reload
 
 
 @with_member_aliases
-class Recorder(LogBuilder):
+class Recorder(LogBuilder[Endpoints]):
     """A journal's recorder: a `LogBuilder` whose log holds every event. `do_work` and `run` raise ReplicaDiffers if its
     state diverges from the node's.
     """
 
     service_name = "recorder"
     log_name = "event log"
-    read_pause_s = 0.02
 
     def __init__(
         self, config: RecorderConfig, *, on_progress: OnProgress | None = None, stopped: Stopped | None = None
@@ -45,8 +49,7 @@ class Recorder(LogBuilder):
         super().__init__(config, on_progress=on_progress, stopped=stopped)
         self.config = config
         self._certificate = read_server_certificate(config.tls_certificate, config.tls_key)
-        self.events = 0
-        """Events recorded since the recorder started."""
+        self._output: EventOutput | None = None
 
     def reload(self, config: RecorderConfig) -> None:
         """Replace the keys, users and certificate, and end the followers that have lost access. Call it between two
@@ -59,9 +62,9 @@ class Recorder(LogBuilder):
         self._link.attempt(lambda endpoints: endpoints.set_users(config), None)
 
     @property
-    def is_serving(self) -> bool:
-        """True while it is attached to a media driver."""
-        return self._is_open and self._link.service is not None
+    def events(self) -> int:
+        """Events recorded since the recorder started."""
+        return 0 if self._output is None else self._output.events
 
     @property
     def _snapshot_folder(self) -> Path:
@@ -95,57 +98,55 @@ class Recorder(LogBuilder):
         self._quarantine(0, "out of date", "it ends before the oldest snapshot")
         return super()._restore_within_log()
 
-    def _report_progress(self, seq: int) -> None:
-        if self._on_progress is not None:
-            self._on_progress(seq)
-
     def _execute(self, run: Run) -> None:
         self._recording.apply(run.data)
 
-    def _record(self, run: Run) -> None:
-        recorded = self._recording.record(run.data)
-        self._advance_position(run)
-        if not recorded.commands:
-            return
-        rows, terms = recorded.events.rows, recorded.events.listings
-        self._append(
-            run,
-            rows,
-            terms,
-            recorded.sessions,
-            first_events=recorded.first_events,
-            eventless=recorded.eventless,
-            gateway_commands=recorded.gateway_commands,
-            attribution=recorded.attribution,
-            checkpoints=self._checkpointer.take_due(self._seq),
-        )
-        self.recorded += recorded.commands
-        self.events += len(recorded.events)
+    def _take_records(self) -> list[SealedRecord]:
+        return [] if self._output is None else self._output.take_records()
 
     def _begin_serving(self, cluster_id: bytes) -> None:
         self._checkpointer = Checkpointer(self._recording, self.config.log, self.snapshots, self._report_progress)
-        self._writer.segment_checkpoints = self._checkpointer.take_all
+        self._committer.initial_entries, self._checkpointer.initial = self._checkpointer.initial, []
+        self._writer.segment_checkpoints = self._segment_checkpoints
         self._resend_holds = ResendHolds(self.config.log, self.config.fix_hold_ns)
         self.watch = HashChecker(self.live)  # `live` has the running node's counters
         self.watch.skip_lost_sample(self.config.journal)
-        self._opener = opener = EndpointOpener(
-            self.config, cluster_id, self._recording, lambda: self._is_stale, self._certificate
-        )
-        self._link = self._stack.enter_context(DriverLink(self.config.aeron_dir, self.service_name, opener))
+        self._output = output = self._recording.event_output(self._committer.backlog)
+        self._stack.callback(output.close_ring)
+        try:
+            output.open_ring(self.config.log, self._seq)
+        except OSError as error:
+            self.log.warning("no shared memory: local followers get events only after a commit", error=str(error))
+        self._follower.agent.set_event_output(output)
+        context = RecorderContext(self._recording, self._follower, output, self._committer, lambda: self._is_stale)
+        self._opener = EndpointOpener(self.config, cluster_id, context, self._certificate)
+
+    def _segment_checkpoints(self) -> list[Entry]:
+        """Extend the commit in progress to the replica's position, and return the checkpoints there."""
+        with self._follower.paused():
+            self._committer.append_all()
+            return self._checkpointer.take_all()
+
+    def _open_service(self, aeron: Aeron, stack: ExitStack) -> Endpoints:
+        return self._opener(aeron, stack)
 
     def _serve(self) -> bool:
-        try:
-            self.watch.compare(self._recording, self._seq)
-        except ReplicaDiffers:
-            self.snapshots.withdraw(self.watch.agreed_seq)
-            raise
         return self._link.do_work()
+
+    def _until_due_s(self, backoff_s: float) -> float:
+        return backoff_s if self._link.attempt(lambda endpoints: endpoints.has_unsent, False) else math.inf
 
     def _holds(self) -> list[Hold]:
         resend_holds = self._resend_holds.holds(self._recording.unconfirmed(), self._recording.state.time_ns)
         return [*self._checkpointer.holds(), *resend_holds]
 
     def _housekeeping(self, now: float) -> None:
+        self.live.poll()
+        try:
+            self.watch.compare(self._recording, self._seq)
+        except ReplicaDiffers:
+            self.snapshots.withdraw(self.watch.agreed_seq)
+            raise
         self._checkpointer.do_work()
         super()._housekeeping(now)
 

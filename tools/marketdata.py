@@ -1,5 +1,6 @@
 """`seriatim marketdata`: publish a journal's public market data feed."""
 
+import shlex
 from collections.abc import Callable
 from contextlib import ExitStack
 from pathlib import Path
@@ -9,6 +10,7 @@ import click
 
 from seriatim.auth.keys import read_key
 from seriatim.cluster.config import load_cluster
+from seriatim.config import RecorderConfig
 from seriatim.errors import ConfigError
 from seriatim.journal import Meta
 from seriatim.journal.storage.bounds import journal_end
@@ -20,7 +22,9 @@ from seriatim.tools.options.service import service
 from seriatim.tools.options.shared import FILE, channels_option, driver_option, is_given, key_file_option, option
 from seriatim.tools.output import progress
 from seriatim.venue.runtime.readiness import notify_ready, notifying_when
-from seriatim.venue.runtime.signals import stop_signals
+from seriatim.venue.runtime.signals import on_stop, stop_signals
+
+PROCESS_OPTIONS = "key_file", "once", "with_parent", "parent_pid", "log_file", "as_json"
 
 
 @click.command("marketdata")
@@ -67,18 +71,7 @@ from seriatim.venue.runtime.signals import stop_signals
 @option("--low-latency", is_flag=True, help="Busy-spin when idle: lowest latency, but uses a whole core.")
 @option("--once", is_flag=True, help="Build or repair the public log and exit without publishing.")
 @service("publisher state")
-def command(
-    journal: Path,
-    *,
-    log: Path | None,
-    snapshot_interval: float,
-    key_file: Path | None,
-    requester_mib_per_s: int,
-    segment_mib: int,
-    once: bool,
-    parent_exited: Callable[[], bool],
-    **settings: Any,
-) -> dict[str, Any]:
+def command(*, key_file: Path | None, once: bool, parent_exited: Callable[[], bool], **options: Any) -> dict[str, Any]:
     """Publish the market data feed of the journal in directory JOURNAL.
 
     A replica of the matching engine follows the journal. The feed carries individual orders (L3), price levels (L2),
@@ -98,18 +91,7 @@ def command(
         --channel 'aeron:udp?control=127.0.0.1:9303|control-mode=dynamic' \\
         --requests 'aeron:udp?endpoint=127.0.0.1:9304'
     """
-    journal = journal.resolve()  # the public log is named after the journal, and "." has no name
-    if settings["cluster"] is not None:
-        settings |= member_settings(journal, settings)
-    config = PublisherConfig(
-        journal=journal,
-        log=log or journal.with_name(f"{journal.name}-public"),
-        snapshot_interval_s=snapshot_interval,
-        key=read_key(key_file),
-        requester_bytes_per_s=requester_mib_per_s << 20,
-        segment_bytes=segment_mib << 20,
-        **settings,
-    )
+    config = publisher_config(key=read_key(key_file), **options)
     with stop_signals() as stopped:
         end_seq = journal_end(config.journal)
 
@@ -125,8 +107,49 @@ def command(
                 publisher.truncate_log()
             else:
                 notify_ready()
+                stack.enter_context(on_stop(publisher._wake))
                 publisher.run(poll)
             return {**publisher.state.as_dict(), "messages_public": publisher.next_number - 1}
+
+
+def publisher_config(
+    journal: Path,
+    *,
+    log: Path | None,
+    snapshot_interval: float,
+    requester_mib_per_s: int,
+    segment_mib: int,
+    **settings: Any,
+) -> PublisherConfig:
+    """Convert the command's options. Raises ConfigError and `NotAJournal`."""
+    journal = journal.resolve()  # the public log is named after the journal, and "." has no name
+    if settings["cluster"] is not None:
+        settings |= member_settings(journal, settings)
+    return PublisherConfig(
+        journal=journal,
+        log=log or journal.with_name(f"{journal.name}-public"),
+        snapshot_interval_s=snapshot_interval,
+        requester_bytes_per_s=requester_mib_per_s << 20,
+        segment_bytes=segment_mib << 20,
+        **settings,
+    )
+
+
+def companion_config(text: str, recorder: RecorderConfig) -> PublisherConfig:
+    """Convert the value of `seriatim recorder --marketdata`. Raises `click.UsageError` and as `publisher_config`."""
+    try:
+        arguments = ["--aeron-dir", recorder.aeron_dir, *shlex.split(text), "--", str(recorder.journal)]
+        context = command.make_context("marketdata", arguments)
+    except (ValueError, click.UsageError) as error:
+        message = error.format_message() if isinstance(error, click.UsageError) else str(error)
+        raise click.BadParameter(message, param_hint="--marketdata") from None
+    with context:
+        for parameter in command.params:
+            if parameter.name in PROCESS_OPTIONS and is_given(parameter.name):
+                message = f"{parameter.opts[0]} applies to the whole process; give it to the recorder"
+                raise click.BadParameter(message, param_hint="--marketdata")
+        options = {name: value for name, value in context.params.items() if name not in PROCESS_OPTIONS}
+        return publisher_config(key=recorder.key, **options)
 
 
 def member_settings(journal: Path, settings: dict[str, Any]) -> dict[str, Any]:

@@ -5,6 +5,7 @@ from collections.abc import Callable
 from contextlib import ExitStack
 from dataclasses import replace
 from pathlib import Path
+from threading import Event
 from typing import Any
 
 import click
@@ -15,7 +16,9 @@ from seriatim.config import RecorderConfig
 from seriatim.errors import ConfigError
 from seriatim.journal import Meta
 from seriatim.journal.storage.bounds import journal_end
+from seriatim.marketdata.companion import CompanionPublisher
 from seriatim.recorder import Recorder
+from seriatim.tools.marketdata import companion_config
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
 from seriatim.tools.options.retention import fix_hold_option, retention_options
 from seriatim.tools.options.service import service
@@ -32,7 +35,7 @@ from seriatim.tools.options.shared import (
 from seriatim.tools.output import progress
 from seriatim.venue.runtime.readiness import notify_ready, notifying_when
 from seriatim.venue.runtime.reload import Reloader
-from seriatim.venue.runtime.signals import stop_signals
+from seriatim.venue.runtime.signals import on_stop, stop_signals
 
 
 @click.command("recorder")
@@ -61,6 +64,12 @@ from seriatim.venue.runtime.signals import stop_signals
 )
 @retention_options("event log")
 @fix_hold_option
+@option(
+    "--marketdata",
+    metavar="OPTIONS",
+    help="Also publish the market data, from the same replica. OPTIONS are those of `seriatim marketdata`, as one "
+    "quoted string, which may be empty.",
+)
 @option("--once", is_flag=True, help="Exit after catching up with the journal.")
 @service("recorder state")
 def command(
@@ -71,6 +80,7 @@ def command(
     users_file: Path | None,
     follower_mib_per_s: int,
     segment_mib: int,
+    marketdata: str | None,
     once: bool,
     parent_exited: Callable[[], bool],
     **settings: Any,
@@ -85,6 +95,7 @@ def command(
     Examples:
       seriatim recorder my-journal my-log
       seriatim recorder my-journal my-log --once --json
+      seriatim recorder my-journal my-log --marketdata ''
       seriatim recorder member-2/journal log --cluster cluster.toml \\
           --key-file operator.key --listen-beyond-loopback
       seriatim recorder my-journal my-log --key-file venue.key \\
@@ -100,8 +111,11 @@ def command(
         **settings,
     )
     files = {"key": key_file, "users": users_file, "cluster": cluster_file}
+    if once and marketdata is not None:
+        raise click.UsageError("--once publishes nothing; run `seriatim marketdata --once` for the public log")
+    companion = None if marketdata is None else CompanionPublisher(companion_config(marketdata, config))
     with stop_signals() as stopped:
-        return record(config, once, lambda: stopped.is_set() or parent_exited(), files)
+        return record(config, companion, files, once=once, stopped=stopped, parent_exited=parent_exited)
 
 
 def member_endpoints(file: Path, journal: Path, serve: tuple[str, ...], aeron_dir: str) -> tuple[tuple[str, ...], str]:
@@ -126,9 +140,23 @@ def member_endpoints(file: Path, journal: Path, serve: tuple[str, ...], aeron_di
 
 
 def record(
-    config: RecorderConfig, once: bool, should_stop: Callable[[], bool], files: dict[str, Path | None]
+    config: RecorderConfig,
+    companion: CompanionPublisher | None,
+    files: dict[str, Path | None],
+    *,
+    once: bool,
+    stopped: Event,
+    parent_exited: Callable[[], bool],
 ) -> dict[str, Any]:
-    """Run a recorder until `should_stop()` or, with `once`, until it has caught up. Return its statistics."""
+    """Run a recorder until it is stopped or, with `once`, until it has caught up. Return its statistics."""
+
+    def should_stop() -> bool:
+        if companion is not None:
+            companion.check()
+        return stopped.is_set() or parent_exited()
+
+    def is_serving() -> bool:
+        return recorder.is_serving and (companion is None or companion.publisher.is_serving)
 
     def reload() -> None:
         recorder.reload(replace(config, **read_credentials(files["key"], files["users"])))
@@ -138,8 +166,12 @@ def record(
     with ExitStack() as stack:
         poll = should_stop if once else stack.enter_context(reloader).polling(should_stop)
         with progress("catching up", end_seq) as advance_to:
-            recorder = stack.enter_context(Recorder(config, on_progress=advance_to, stopped=should_stop))
-            poll = notifying_when(lambda: recorder.is_serving, poll)
+            recorder = Recorder(config, on_progress=advance_to, stopped=should_stop)
+            if companion is None:
+                stack.enter_context(recorder)
+            else:
+                stack.enter_context(companion).enter_host(stack, recorder, should_stop)
+            poll = notifying_when(is_serving, poll)
             start_s = time.monotonic()
             recorder.catch_up(poll)
             elapsed_s = time.monotonic() - start_s
@@ -153,5 +185,6 @@ def record(
             recorder.truncate_log()
         else:
             notify_ready()
+            stack.enter_context(on_stop(recorder._wake))
             recorder.run(poll)
     return {**recorder.state.as_dict(), "hashes_agreed": recorder.watch.agreed, "catching_up": catch_up_stats}

@@ -23,6 +23,10 @@ class DirectoryWatch(Closeable):
         if self._fd >= 0 and libc.inotify_add_watch(self._fd, os.fsencode(folder), IN_MODIFY | IN_MOVED_TO) >= 0:
             self._poll.register(self._fd, select.POLLIN)
 
+    def fileno(self) -> int:
+        """A descriptor that is readable when `wait` would return True; -1 without inotify."""
+        return self._fd
+
     def wait(self, timeout_s: float) -> bool:
         """Wait for a write since the last call; return False on timeout. If no new data is visible yet, retry soon:
         LMDB publishes a commit to readers just after writing it.

@@ -1,21 +1,23 @@
 """Base class of the services that follow a journal and write a derived log: it recovers the log, catches up and tails.
 
 It is off the order path: it reads only committed blocks, may lag, and its whole output can be rebuilt from the journal.
-It runs on one thread.
+The caller's thread recovers, serves requests and supervises. Other threads execute blocks, commit and write snapshots.
 """
 
+import select
 import time
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterable
-from contextlib import ExitStack, closing, suppress
-from dataclasses import dataclass
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, closing, contextmanager, suppress
 from pathlib import Path
-from typing import Any, ClassVar, Protocol, Self
+from typing import Any, ClassVar, Generic, Protocol, Self
 
 import numpy as np
 
 from seriatim._aliases import with_member_aliases
 from seriatim._common.log import Log
+from seriatim._core.follower import SealedRecord
+from seriatim.aeron import Aeron
 from seriatim.engine import EVENT
 from seriatim.errors import PositionGone, RecorderFailed
 from seriatim.journal import HistoryTruncated, JournalFull, JournalReader
@@ -27,48 +29,36 @@ from seriatim.journal.storage.claims import reader_claim
 from seriatim.journal.storage.lock import is_end_known, is_locked
 from seriatim.journal.storage.sync_marker import is_in_sync
 from seriatim.journal.system.inotify import DirectoryWatch
+from seriatim.recorder.builder.committer import FULL_RETRY_S, Committer
 from seriatim.recorder.builder.divergence import first_lost_record
+from seriatim.recorder.builder.journal_follower import JournalFollower
 from seriatim.recorder.builder.live_node import LiveNode
 from seriatim.recorder.builder.snapshot_schedule import SnapshotSchedule
-from seriatim.recorder.event_log import EventLogWriter, Examination, SegmentEnd, encode_record, examine
+from seriatim.recorder.event_log import EventLogWriter, Examination, SegmentEnd, examine
 from seriatim.recorder.event_log.layout import read_start, segments
 from seriatim.recorder.truncation.holds import Hold
 from seriatim.recorder.truncation.log_retention import LogRetention, LogSettings
 from seriatim.sequencer.replica import Replica, State
+from seriatim.sequencer.service.driver_link import DriverLink, S
 from seriatim.sequencer.service.lag import Lag
 
-COMMIT_INTERVAL_S = 0.05
+COMMIT_INTERVAL_S = 1.0
 """Records are committed when enough are pending, or after this interval. Each commit competes with the journal for the
-disk.
+disk, and live data is served from memory.
 """
-CATCHING_UP_INTERVAL_S = 1.0
-"""Commit interval while catching up, when no reader is waiting for the latest record."""
-CYCLE_S = 0.02
-"""Maximum time per duty cycle spent reading blocks."""
 HOUSEKEEPING_INTERVAL_S = 0.1
 STATUS_INTERVAL_S = 10.0
-FULL_RETRY_S = 0.5
 RECOVERY_TIMEOUT_S = 20.0
 """Time to wait for a node to recover after a crash. Without its recovery, part of the log might be rebuilt
 needlessly.
 """
 IDLE_MIN_S, IDLE_MAX_S = 0.001, 0.05
-"""Range of the idle backoff, which bounds the latency of queries. A new journal block ends the wait at once."""
+"""Range of the backoff while something is awaited that wakes nobody, such as the end of back pressure."""
+PARK_S = 0.25
+"""The longest wait otherwise. Requests end it."""
 
 OnProgress = Callable[[int], None]
 Stopped = Callable[[], bool]
-
-
-@dataclass(frozen=True, slots=True)
-class RecordPosition:
-    """The position of a record in a derived log: its last block, and the commands that it covers."""
-
-    index: int
-    first_seq: int
-    next_seq: int
-    time_ns: int
-    state_hash: int
-    epoch: int
 
 
 class BuilderConfig(LogSettings, Protocol):
@@ -83,7 +73,7 @@ class BuilderConfig(LogSettings, Protocol):
 
 
 @with_member_aliases
-class LogBuilder(ABC):
+class LogBuilder(ABC, Generic[S]):
     """Follows a journal and writes a log derived from it. A context manager: entering recovers the log, `run` continues
     it, and leaving closes it.
 
@@ -103,9 +93,9 @@ class LogBuilder(ABC):
     row: ClassVar[np.dtype] = EVENT
     """The dtype of the records' rows."""
     commit_interval_s: ClassVar[float] = COMMIT_INTERVAL_S
-    """Commit interval once the service has caught up."""
+    """The longest time between two commits."""
     read_pause_s: ClassVar[float] = 0.0
-    """Pause after reading, so that blocks accumulate: reading ten at once costs little more than reading one."""
+    """Pause after reading a journal whose writer has no ring, so that blocks accumulate."""
 
     def __init__(
         self, config: BuilderConfig, *, on_progress: OnProgress | None = None, stopped: Stopped | None = None
@@ -113,19 +103,15 @@ class LogBuilder(ABC):
         self._settings = config
         self._stopped = stopped
         self.log = Log(f"seriatim.{self.service_name}")
-        self.recorded = 0
-        """Commands recorded since the service started."""
         self._is_stale = False
         """True if the journal may lag the cluster: its member is down, behind or without a leader."""
         self._on_progress = on_progress
         self._stack = ExitStack()
         self._retention: LogRetention | None = None
-        self._caught_up = False
-        self._committed_at = self._housekeeping_at = self._progress_reported_at = self._status_logged_at = 0.0
-        self._is_open = self._full = False
+        self._housekeeping_at = self._progress_reported_at = self._status_logged_at = 0.0
+        self._is_open = self._is_running = False
         self._end_seq = 0
-        self._appended_index = self._committed_index = 0
-        """Indices of the last block that was recorded, and of the last one whose record is durable."""
+        self._start_seq: int | None = None
 
     def start(self) -> None:
         """Recover the log: check it, replay the blocks that it covers, and set aside what is damaged or diverges from
@@ -159,7 +145,6 @@ class LogBuilder(ABC):
             self._end_seq = journal_end(config.journal)
             while not self._restore_and_replay():
                 self._replica.close()
-            self._appended_index = self._committed_index = self._replica.state.index
             snapshot_seq = self._snapshot_seq
             self._examination = self._stack.enter_context(
                 Examination(config.log, snapshot_seq + 1, row_bytes=self.row.itemsize)
@@ -175,12 +160,21 @@ class LogBuilder(ABC):
                 retention = LogRetention(config, self.log_name, (cluster_id, self.row), self._holds, self.log)
                 self._retention = self._stack.enter_context(retention)
             self._check_member()
+            self._begin_following()
             self._begin_serving(cluster_id)
         except BaseException:
             self._stack.close()
             raise
         self._is_open = True
         self.log.info(f"{self.service_name} started", journal=str(config.journal), log=str(config.log), seq=self._seq)
+
+    def _begin_following(self) -> None:
+        link = DriverLink(self._settings.aeron_dir, self.service_name, self._open_service)
+        self._start_seq, self._link = self._seq, link
+        self._follower = JournalFollower(self._reader, self._replica, link.waiter.wake)
+        committer = Committer(self._writer, self._take_records, link.waiter, index=self._follower.index, log=self.log)
+        self._committer = self._stack.enter_context(committer)
+        self._stack.enter_context(link)
 
     @property
     @abstractmethod
@@ -198,12 +192,20 @@ class LogBuilder(ABC):
         """Execute blocks that the log already covers."""
 
     @abstractmethod
-    def _record(self, run: Run) -> None:
-        """Execute blocks and append their record."""
+    def _take_records(self) -> list[SealedRecord]:
+        """The records since the last call, up to the replica's position."""
+
+    @abstractmethod
+    def _open_service(self, aeron: Aeron, stack: ExitStack) -> S:
+        """Open the service's endpoints on a media driver."""
+
+    @abstractmethod
+    def _until_due_s(self, backoff_s: float) -> float:
+        """The time until `_serve` has work for which nothing wakes it; `backoff_s` if that is unknown."""
 
     @abstractmethod
     def _begin_serving(self, cluster_id: bytes) -> None:
-        """Open the service's endpoints, once the log is recovered."""
+        """Give the follower this service's output, once the log is recovered."""
 
     @abstractmethod
     def _serve(self) -> bool:
@@ -223,10 +225,29 @@ class LogBuilder(ABC):
         return self._replica.state
 
     @property
+    def recorded(self) -> int:
+        """Commands recorded since the service started."""
+        return 0 if self._start_seq is None else self._seq - self._start_seq
+
+    @property
+    def is_serving(self) -> bool:
+        """True while it is attached to a media driver."""
+        return self._is_open and self._link.service is not None
+
+    @property
+    def _seq(self) -> int:
+        return self._replica.release().state().seq
+
+    @property
+    def _caught_up(self) -> bool:
+        return self._follower.is_caught_up
+
+    @property
     def lag(self) -> Lag:
         """The lag behind the end of the journal."""
-        behind_seq = 0 if self._caught_up else max(0, max(self.live.persisted_seq or 0, self._end_seq) - self._seq)
-        return Lag(self._seq, behind_seq, max(0, time.time_ns() - self._time_ns) if behind_seq else 0)
+        state = self._replica.release().state()
+        behind_seq = 0 if self._caught_up else max(0, max(self.live.persisted_seq or 0, self._end_seq) - state.seq)
+        return Lag(state.seq, behind_seq, max(0, time.time_ns() - state.time_ns) if behind_seq else 0)
 
     def _restore_and_replay(self) -> bool:
         """Restore a replica and replay up to the end of the log. Return False if that must be repeated, because part of
@@ -247,13 +268,15 @@ class LogBuilder(ABC):
         return True
 
     def _replay_through(self, index: int) -> None:
-        while (run := self._next_run(index)) is not None:
-            self._execute(run)
-            self._advance_position(run)
+        with self._explaining_truncation():
+            while (run := self._reader.run(index)) is not None:
+                self._execute(run)
+                self._report_progress(run.end.next_seq - 1)
 
-    def _next_run(self, last_index: int | None = None) -> Run | None:
+    @contextmanager
+    def _explaining_truncation(self) -> Iterator[None]:
         try:
-            return self._reader.run(last_index)
+            yield
         except HistoryTruncated as error:
             if not self._is_member_journal:
                 raise
@@ -313,7 +336,7 @@ class LogBuilder(ABC):
                 self._restore_or_raise(last_index, first_seqs) if first_seqs else self._restore_for_new_log()
             )
             state = self._replica.state
-            self._seq, self._time_ns, self._snapshot_seq = state.seq, state.time_ns, state.seq
+            self._snapshot_seq = state.seq
             ends = examine(folder, from_seq=state.seq, row_bytes=self.row.itemsize)
             if ends and ends[-1].problem:
                 damaged = ends.pop()
@@ -403,22 +426,52 @@ class LogBuilder(ABC):
 
     def run(self, stopped: Callable[[], bool]) -> None:
         """Record and serve until `stopped()` returns True."""
-        idle_s = IDLE_MIN_S
-        while not stopped():
-            idle_s = IDLE_MIN_S if self.do_work() or self._idle(idle_s) else min(2 * idle_s, IDLE_MAX_S)
+        self._check_open()
+        backoff_s, self._is_running = IDLE_MIN_S, True
+        try:
+            while not stopped():
+                backoff_s = IDLE_MIN_S if self.do_work() or self._idle(backoff_s) else min(2 * backoff_s, IDLE_MAX_S)
+        finally:
+            self._is_running = False
+            self._stop_following()
 
-    def _idle(self, idle_s: float) -> bool:
-        """Wait for work for up to `idle_s`. Return True if some may have arrived."""
-        return self._journal_watch.wait(idle_s)
+    def _stop_following(self) -> None:
+        self._follower.leave_ring()
+
+    def _wake(self) -> None:
+        """Make `run` check its stop condition now. Any thread may call this."""
+        if self._is_open:
+            self._link.waiter.wake()
+
+    @property
+    def _reads_journal(self) -> bool:
+        """True if this thread must read the next blocks from the journal."""
+        return not (self._follower.is_on_ring or self._follower.agent.is_full())
+
+    def _idle(self, backoff_s: float) -> bool:
+        """Wait for work. Return True if the journal was written to, although its new block may not be visible yet."""
+        timeout_s = min(HOUSEKEEPING_INTERVAL_S if self._is_stale else PARK_S, self._until_due_s(backoff_s))
+        waiter, timeout_s = self._link.waiter, min(timeout_s, self.commit_interval_s)
+        if not self._reads_journal:
+            waiter.wait(max(min(timeout_s, self._link.until_check_s), IDLE_MIN_S))
+            return False
+        waiter.arm(min(timeout_s, backoff_s))
+        descriptors = select.poll()
+        for descriptor in filter(lambda fd: fd >= 0, (waiter.fileno(), self._journal_watch.fileno())):
+            descriptors.register(descriptor, select.POLLIN)
+        descriptors.poll()
+        waiter.clear()
+        return self._journal_watch.wait(0)
 
     def catch_up(self, stopped: Callable[[], bool] = lambda: False) -> None:
         """Record until the end of the journal is reached and committed."""
-        started_at, recorded_before = time.monotonic(), self.recorded
-        self._caught_up = False  # the journal may have grown since the last duty cycle
-        while not (self._caught_up and self._commit()):
+        started_at, recorded_before, is_done = time.monotonic(), self.recorded, False
+        while not is_done:
             if stopped():
                 return
-            self.do_work()
+            if not self.do_work() and not self._caught_up:
+                self._link.waiter.wait(IDLE_MAX_S)  # for a commit
+            is_done = self._caught_up and self._try_to_commit()
         self._on_progress = None
         elapsed_s, recorded = time.monotonic() - started_at, self.recorded - recorded_before
         self.log.info(
@@ -428,10 +481,13 @@ class LogBuilder(ABC):
             commands_per_second=round(recorded / elapsed_s),
         )
 
-    def do_work(self) -> bool:
-        """Run one duty cycle of recording and serving. Return True if any work was done."""
+    def _check_open(self) -> None:
         if not self._is_open:
             raise RecorderFailed(f"the {self.service_name} is not open; call start(), or use it in a `with` block")
+
+    def do_work(self) -> bool:
+        """Run one duty cycle of recording and serving. Return True if any work was done."""
+        self._check_open()
         try:
             return self._duty_cycle()
         except EventLogDamaged:
@@ -448,94 +504,57 @@ class LogBuilder(ABC):
             ) from error
 
     def _duty_cycle(self) -> bool:
-        recorded = self._record_blocks()
-        now = time.monotonic()
-        interval_s = self.commit_interval_s if self._caught_up else CATCHING_UP_INTERVAL_S
-        if self._writer.wants_commit or now - self._committed_at >= interval_s:
-            self._commit()
-        self.live.poll()
+        committer = self._committer
+        if committer.poll():
+            self._on_commit()
+        with self._explaining_truncation():
+            recorded = self._record_blocks()
         served = self._serve()
-        if now - self._housekeeping_at >= HOUSEKEEPING_INTERVAL_S:
+        if (now := time.monotonic()) - self._housekeeping_at >= HOUSEKEEPING_INTERVAL_S:
             self._housekeeping_at = now
             self._housekeeping(now)
-        if recorded and self._caught_up and self.read_pause_s and not served:  # no client is waiting
+        if not (committer.is_committing or committer.is_disk_full) and self.snapshots.is_due(self._seq):
+            committer.collect()
+            with self._follower.paused():
+                self.snapshots.take(self._replica, after=committer.begin())  # so it is never ahead of the log
+        elif committer.is_due(self.commit_interval_s):
+            committer.begin()
+        if recorded and self.read_pause_s and self._caught_up and self._reads_journal and not served:
             time.sleep(self.read_pause_s)
         return recorded or served
 
     def _record_blocks(self) -> bool:
-        deadline = time.monotonic() + CYCLE_S
-        worked = False
-        while time.monotonic() < deadline and not self._writer.wants_commit:
-            run = self._next_run()
-            self._caught_up = run is None
-            if run is None:
-                break
-            self._record(run)
-            worked = True
-            if self._reader.has_read_all:
-                self._caught_up = True
-                break
-        return worked
+        return self._follower.do_work(uses_ring=self._is_running)
 
-    def _append(
-        self,
-        run: Run,
-        rows: np.ndarray,
-        terms: np.ndarray,
-        sessions: Iterable[tuple[int, int]],
-        *,
-        first_events: Iterable[tuple[int, int]] = (),
-        eventless: Iterable[tuple[int, int, int]] = (),
-        gateway_commands: bytes = b"",
-        attribution: bytes = b"",
-        checkpoints: Iterable[tuple[bytes, bytes]] = (),
-    ) -> None:
-        """Append the record of the blocks just executed. See `EventLogWriter.append` for the index entries."""
-        state, end = self.state, run.end
-        position = RecordPosition(end.index, run.first_seq, end.next_seq, end.time_ns, state.state_hash, state.epoch)
-        record = encode_record(position, rows, terms)
-        self._writer.append(
-            run.first_seq,
-            record,
-            sessions,
-            first_events,
-            eventless,
-            kept=gateway_commands,
-            attribution=attribution,
-            checkpoints=checkpoints,
-        )
-        self._appended_index = end.index
-
-    def _advance_position(self, run: Run) -> None:
-        """Track the position after executed blocks, and report progress."""
-        self._seq, self._time_ns = run.end.next_seq - 1, run.end.time_ns
-        now = time.monotonic()
-        if self._on_progress and now - self._progress_reported_at > HOUSEKEEPING_INTERVAL_S:
+    def _report_progress(self, seq: int) -> None:
+        if self._on_progress and (now := time.monotonic()) - self._progress_reported_at > HOUSEKEEPING_INTERVAL_S:
             self._progress_reported_at = now
-            self._on_progress(self._seq)
+            self._on_progress(seq)
 
-    def _commit(self) -> bool:
-        """Commit the pending records. Return False if the disk is full; they then stay pending."""
+    def _try_to_commit(self) -> bool:
+        """Commit all records, and wait for it. Return False after a pause if the disk is full."""
         try:
-            self._writer.commit()
-            if self._full:
-                self.log.info(f"{self.log_name} space available")
-            self._full = False
-        except JournalFull as full:
-            if not self._full:
-                self.log.error(f"{self.log_name} full, {self.service_name} waiting for space", error=str(full))
-            self._full = True
+            self._committer.commit()
+        except JournalFull:
             time.sleep(FULL_RETRY_S)
-        self._committed_at = time.monotonic()
-        if not self._full:
-            self._committed_index = self._appended_index
-        return not self._full
+            return False
+        self._on_commit()
+        return True
+
+    def _on_commit(self) -> None:
+        self._writer.check_location()
+        self._advance_claim()
 
     def _housekeeping(self, now: float) -> None:
-        self._writer.check_location()
+        if not self._committer.is_committing:
+            self._writer.check_location()
+        self._settings.journal.stat()  # the ring does not show that it was moved
+        if self._is_member_journal or not self._caught_up:
+            self.live.poll()
         if (damaged := self._examination.poll()) is not None:
             if self._retention is not None:
                 self._retention.close()
+            self._committer.finish()
             self._set_aside_damaged(damaged.first_seq, damaged.problem or "")
             raise EventLogDamaged(
                 f"the {self.log_name} in {self._settings.log} was damaged: restart the {self.service_name}, "
@@ -545,11 +564,10 @@ class LogBuilder(ABC):
         self._advance_claim()
         if self._retention is not None:
             self._retention.do_work()
-        if self.snapshots.is_due(self._seq) and self._commit():  # so no snapshot is ever ahead of the log
-            self.snapshots.take(self._replica)
         if not self._caught_up and not self.live.persisted_seq:
             self._end_seq = journal_end(self._settings.journal)
         lag = self.lag
+        self._report_progress(lag.seq)
         fields = self._publish(lag)
         if now - self._status_logged_at >= STATUS_INTERVAL_S:
             self._status_logged_at = now
@@ -572,7 +590,7 @@ class LogBuilder(ABC):
 
     def _needed_from(self) -> int:
         """Index of the last block that a restart does not need."""
-        return self._committed_index
+        return self._committer.committed_index
 
     def close(self) -> None:
         """Close without committing pending records."""
@@ -585,9 +603,8 @@ class LogBuilder(ABC):
 
     def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
         try:
-            if kind is None:
-                self._writer.commit()
-                self._committed_index = self._appended_index
-                self._advance_claim()
+            if kind is None and self._is_open:
+                self._committer.commit()
+                self._on_commit()
         finally:
             self.close()

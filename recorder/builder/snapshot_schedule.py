@@ -10,6 +10,7 @@ from pathlib import Path
 
 from seriatim._common.closeable import Closeable
 from seriatim.errors import SnapshotRefused
+from seriatim.journal import JournalError
 from seriatim.journal.storage.claims import WarningLogger
 from seriatim.sequencer.recovery.snapshot_store import history_interval, store_snapshot
 from seriatim.sequencer.replica import Replica
@@ -54,15 +55,19 @@ class SnapshotSchedule(Closeable):
         """Make the next snapshot due at once, unless snapshots are disabled."""
         self._is_requested = True
 
-    def take(self, replica: Replica) -> None:
-        """Serialise the replica, and write it in the background."""
+    def take(self, replica: Replica, after: Future[None] | None = None) -> None:
+        """Serialise the replica, and write it in the background once the commit `after` has succeeded."""
         self._started_at, state = time.monotonic(), replica.state
         self._last_seq, self._is_requested = state.seq, False
         data = replica.save(self._cluster_id)
         self._pause_end_seq = state.seq + history_interval(len(data))
-        self._pending_write = self._executor.submit(
-            store_snapshot, self._folder, data, state, self._cluster_id, type(replica)
-        )
+
+        def store() -> Path:
+            if after is not None:
+                after.result()
+            return store_snapshot(self._folder, data, state, self._cluster_id, type(replica))
+
+        self._pending_write = self._executor.submit(store)
 
     def _finish(self) -> None:
         """Wait for the snapshot in progress and record its result."""
@@ -70,7 +75,7 @@ class SnapshotSchedule(Closeable):
             return
         try:
             self.taken[self._last_seq] = self._pending_write.result()
-        except (SnapshotRefused, OSError) as error:
+        except (SnapshotRefused, JournalError, OSError) as error:
             self._log.warning("snapshot failed; a restart replays from the previous one", error=str(error))
         self._pending_write = None
         now = time.monotonic()

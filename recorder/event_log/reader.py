@@ -74,8 +74,7 @@ class EventLog(Closeable):
         self.folder = Path(folder)
         check_readable(self.folder, self.row)
         self._open_segments: OrderedDict[int, tuple[int, Environment]] = OrderedDict()
-        self._first_seqs: list[int] = []
-        """The first seq of each segment, ascending. It also identifies the segment."""
+        self._file_seqs: list[int] = []
         self._last_reads: OrderedDict[int, tuple[int, int]] = OrderedDict()
         """The first event number and the segment of each session's last read."""
         self._folder_mtime_ns = -1
@@ -84,6 +83,11 @@ class EventLog(Closeable):
         self._idle_polls = 0
         self._closed = False
         self._scan()
+
+    @property
+    def _first_seqs(self) -> list[int]:
+        """The first seq of each segment, ascending. It also identifies the segment."""
+        return self._file_seqs
 
     @property
     def first_seq(self) -> int:
@@ -418,10 +422,10 @@ class EventLog(Closeable):
         """List the directory, which must exist, and close the segments that a rebuild has replaced."""
         self._check_open()
         try:
-            previous = self._folder_mtime_ns, self._first_seqs
+            previous = self._folder_mtime_ns, self._file_seqs
             self._folder_mtime_ns = os.stat(self.folder).st_mtime_ns
-            self._first_seqs = segments(self.folder)
-            self.changes += previous != (self._folder_mtime_ns, self._first_seqs)
+            self._file_seqs = segments(self.folder)
+            self.changes += previous != (self._folder_mtime_ns, self._file_seqs)
         except FileNotFoundError:
             raise EventLogDamaged(
                 f"the log's directory {self.folder} is missing; restore it, or restart the {self.service_name}"

@@ -7,6 +7,7 @@ with a complete record and the recorder can resume there.
 import errno
 import os
 from collections.abc import Callable, Iterable
+from operator import itemgetter
 from pathlib import Path
 
 import lmdb
@@ -86,14 +87,17 @@ class EventLogWriter(Closeable):
         self.folder = Path(folder)
         check_utf8_path(self.folder)
         self._segment_bytes = segment_bytes
+        self._batch_bytes = min(BATCH_BYTES, segment_bytes // SPACE_FACTOR)
         self._service = who
         self._log_name = what
         self._environment: Environment | None = None
         self._open_file: tuple[Path, tuple[int, int]] | None = None
-        self._pending: list[tuple[int, bytes, list[tuple[bytes, bytes]]]] = []
+        self._pending: list[tuple[int, list[tuple[bytes, bytes]]]] = []
         self.pending_bytes = 0
         self.segment_checkpoints: Callable[[], list[tuple[bytes, bytes]]] = list
-        """Returns the entries that every segment gets with its first commit, as of the last record appended."""
+        """Returns the entries that every segment gets with its first commit, as of the last record appended. It may
+        append records first.
+        """
         self._checkpoints: list[tuple[bytes, bytes]] = []
         """The entries of `segment_checkpoints` that await the next commit."""
         try:
@@ -129,7 +133,7 @@ class EventLogWriter(Closeable):
     @property
     def wants_commit(self) -> bool:
         """True if enough records are pending for a commit to be due."""
-        return self.pending_bytes >= min(BATCH_BYTES, self._segment_bytes // SPACE_FACTOR)
+        return self.pending_bytes >= self._batch_bytes
 
     def append(
         self,
@@ -152,19 +156,12 @@ class EventLogWriter(Closeable):
         - `attribution`: the events' users, session names and client order ids
         - `checkpoints`: the keys and values of checkpoints as of this record or the previous one
         """
-        location = SEQ.pack(first_seq)
-        index = [(session_key(*pair), location) for pair in sessions]
-        index += [(event_key(*pair), location) for pair in told]
-        index += [(eventless_key(seq), COMMAND.pack(*command)) for seq, *command in answered]
-        if kept:
-            index.append((commands_key(first_seq), seal(kept)))
-        if attribution:
-            index.append((attribution_key(first_seq), seal(attribution)))
-        for key, value in checkpoints:
-            index.append((key, value))
-            self.pending_bytes += len(value)
-        self._pending.append((first_seq, record, index))
-        self.pending_bytes += len(record) + len(kept) + len(attribution)
+        entries = record_entries(first_seq, record, sessions, told, answered, commands=kept, attribution=attribution)
+        self._append_entries(first_seq, [*entries, *checkpoints])
+
+    def _append_entries(self, first_seq: int, entries: list[tuple[bytes, bytes]]) -> None:
+        self._pending.append((first_seq, entries))
+        self.pending_bytes += sum(map(len, map(itemgetter(1), entries)))
 
     def commit(self) -> None:
         """Write the pending records in one transaction.
@@ -220,9 +217,8 @@ class EventLogWriter(Closeable):
     def _write(self) -> None:
         assert self._environment is not None
         with self._environment.writing(self._needed_bytes) as transaction, transaction.cursor() as cursor:
-            for first_seq, record, index in self._pending:
-                cursor.put(record_key(first_seq), record)
-                cursor.putmulti(index)
+            for _, entries in self._pending:
+                cursor.putmulti(entries)
             cursor.putmulti(self._checkpoints)
 
     def enter(self) -> None:
@@ -262,6 +258,29 @@ class EventLogWriter(Closeable):
         """Close without writing pending records: `commit` first."""
         self._close_segment()
         self._lock.close()
+
+
+def record_entries(
+    first_seq: int,
+    record: bytes,
+    sessions: Iterable[tuple[int, int]],
+    first_events: Iterable[tuple[int, int]],
+    eventless: Iterable[tuple[int, int, int]],
+    *,
+    commands: bytes,
+    attribution: bytes,
+) -> list[tuple[bytes, bytes]]:
+    """The keys and values of a record and its indexes. See `EventLogWriter.append`."""
+    location = SEQ.pack(first_seq)
+    entries = [(record_key(first_seq), record)]
+    entries += [(session_key(session, number), location) for session, number in sessions]
+    entries += [(event_key(session, event), location) for session, event in first_events]
+    entries += [(eventless_key(seq), COMMAND.pack(*command)) for seq, *command in eventless]
+    if commands:
+        entries.append((commands_key(first_seq), seal(commands)))
+    if attribution:
+        entries.append((attribution_key(first_seq), seal(attribution)))
+    return entries
 
 
 def _extend_sparse(path: Path, _start: int, end: int) -> None:

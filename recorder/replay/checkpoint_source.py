@@ -1,12 +1,13 @@
 """Responds to a query for a session's checkpoint, from the ledger or the event log."""
 
+import math
 from collections.abc import Callable
 
 from seriatim.engine import EVENT
 from seriatim.journal.format.block import crc32c
 from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.event_log.checkpoints import StoredCheckpoint, session_checkpoint
-from seriatim.recorder.ledger import LedgerReplica
+from seriatim.recorder.replay.context import RecorderContext
 from seriatim.recorder.replay.session_source import SessionResponse
 from seriatim.schemas import CheckpointRequest, SessionCheckpoint
 
@@ -15,12 +16,10 @@ class CheckpointSource(SessionResponse):
     """A session's newest checkpoint at or before the requested event or, if that was truncated, its oldest one."""
 
     def __init__(
-        self, log: EventLog, replica: LedgerReplica, request: CheckpointRequest, is_allowed: Callable[[], bool | None]
+        self, log: EventLog, context: RecorderContext, request: CheckpointRequest, is_allowed: Callable[[], bool | None]
     ) -> None:
         super().__init__(request.session, is_allowed)
-        self._log, self._replica, self._event = log, replica, request.last_event
-        self._awaited_seq = 0
-        """Once the log has passed this seq, stop waiting for a stored checkpoint and use the ledger's."""
+        self._log, self._context, self._event = log, context, request.last_event
         self._is_sent = False
 
     @property
@@ -28,9 +27,9 @@ class CheckpointSource(SessionResponse):
         return self._is_sent
 
     def _read(self, rows_max: int) -> list[bytes]:
-        if self._is_sent or (checkpoint := self._find()) is None:
+        if self._is_sent:
             return []
-        self._is_sent = True
+        checkpoint, self._is_sent = self._find(), True
         data, chunk_bytes = checkpoint.data, rows_max * EVENT.itemsize
         messages = []
         for start in range(0, max(len(data), 1), chunk_bytes):
@@ -44,15 +43,18 @@ class CheckpointSource(SessionResponse):
             messages.append(header.encode() + chunk)
         return messages
 
-    def _find(self) -> StoredCheckpoint | None:
-        """The checkpoint to send; None while the log has yet to commit records that may hold it."""
-        ledger = self._replica.ledger
+    def _find(self) -> StoredCheckpoint:
+        if (newest := self._from_ledger(self._event)) is not None:
+            return newest
+        self._context.committer.collect()
+        checkpoint = session_checkpoint(self._log, self._session, self._event) or self._from_ledger(math.inf)
+        assert checkpoint is not None
+        return checkpoint
+
+    def _from_ledger(self, event_max: float) -> StoredCheckpoint | None:
+        """The session's current checkpoint, unless that is after `event_max`."""
+        ledger = self._context.replica.ledger
         assert ledger is not None, "a recorder rebuilds a missing ledger before it serves"
-        last_event = ledger.last_event(self._session)
-        if last_event > self._event:
-            if (stored := session_checkpoint(self._log, self._session, self._event)) is not None:
-                return stored
-            self._awaited_seq = self._awaited_seq or self._replica.state.seq
-            if self._log.next_seq <= self._awaited_seq:
-                return None
-        return StoredCheckpoint(last_event, ledger.checkpoint(self._session))
+        with self._context.follower.paused():
+            last_event = ledger.last_event(self._session)
+            return StoredCheckpoint(last_event, ledger.checkpoint(self._session)) if last_event <= event_max else None

@@ -7,7 +7,7 @@ from functools import partial
 
 import numpy as np
 
-from seriatim.recorder.ledger import LedgerReplica
+from seriatim.recorder.replay.context import RecorderContext
 from seriatim.recorder.replay.response import chunk_messages
 from seriatim.recorder.replay.session_source import SessionResponse
 from seriatim.recorder.venue_state import VENUE_ORDER
@@ -17,9 +17,9 @@ from seriatim.schemas import OrdersRequest, SessionOrders
 class OrdersSource(SessionResponse):
     """A session's live orders, as soon as the replica has caught up with the client's last event."""
 
-    def __init__(self, replica: LedgerReplica, request: OrdersRequest, is_allowed: Callable[[], bool | None]) -> None:
+    def __init__(self, context: RecorderContext, request: OrdersRequest, is_allowed: Callable[[], bool | None]) -> None:
         super().__init__(request.session, is_allowed)
-        self._replica = replica
+        self._replica, self._follower = context.replica, context.follower
         self._client_event, self._epoch = request.last_event, request.epoch
         self._is_sent = False
 
@@ -31,9 +31,13 @@ class OrdersSource(SessionResponse):
         if self._is_sent or self._is_behind_client():
             return []
         self._is_sent = True
-        orders, last_event = self._replica.orders(self._session)
-        if orders["filled"].any():
-            self._set_average_prices(orders)
+        ledger = self._replica.ledger
+        assert ledger is not None, "a recorder rebuilds a missing ledger before it serves"
+        with self._follower.paused():
+            orders, last_event = self._replica.orders(self._session)
+            known = ledger.orders_of(self._session) if orders["filled"].any() else None
+        if known is not None:
+            self._set_average_prices(orders, np.frombuffer(known, VENUE_ORDER))
         return chunk_messages(orders, rows_max, partial(SessionOrders, last_event=last_event, session=self._session))
 
     def _is_behind_client(self) -> bool:
@@ -41,11 +45,9 @@ class OrdersSource(SessionResponse):
         has_epoch_ended = 0 < self._epoch < self._replica.state.epoch
         return self._replica.last_event(self._session) < self._client_event and not has_epoch_ended
 
-    def _set_average_prices(self, orders: np.ndarray) -> None:
+    @staticmethod
+    def _set_average_prices(orders: np.ndarray, known: np.ndarray) -> None:
         """Set each order's average price; NaN if it has fills and predates the ledger, which may have missed some."""
-        ledger = self._replica.ledger
-        assert ledger is not None, "a recorder rebuilds a missing ledger before it serves"
-        known = np.frombuffer(ledger.orders_of(self._session), VENUE_ORDER)
         states = known["state"][known["seq"] > 0]
         values = states["value_high"] * 2.0**64 + states["value_low"]
         prices = np.divide(values, states["filled"], out=np.zeros(len(states)), where=states["filled"] > 0)

@@ -14,6 +14,8 @@ class Response(ABC):
 
     next_seq = 0
     """Always 0: a response has no position in the log."""
+    awaited_session = 0
+    """If not 0, the response has more to send only after this session's next event."""
 
     @property
     @abstractmethod

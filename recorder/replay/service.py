@@ -1,7 +1,8 @@
 """The replay service: streams commands and events to local and remote followers over Aeron.
 
 A follower sends `Connect`, and replies to the `Challenge` with a `FollowRequest`. It then gets its own publication and
-reads at its own pace, so a slow follower never affects another.
+reads at its own pace, so a slow follower never affects another. Once it has caught up, the thread that executes the log
+sends to it.
 
 Without a key, anyone who can reach the driver may follow. That is acceptable only for a venue without users, and only
 the log shows whether it has any. A service without a key therefore sends only blocks that its replica has already
@@ -16,7 +17,6 @@ the FIX sessions that the user may log on to. A disabled user is refused.
 import contextlib
 import os
 import time
-from collections.abc import Callable
 from functools import partial
 
 from seriatim._common.closeable import Closeable
@@ -33,10 +33,10 @@ from seriatim.client._named_sessions import GATEWAYS_TRAILER
 from seriatim.config import FOLLOW_STREAM, IPC, RecorderConfig
 from seriatim.journal import JournalError
 from seriatim.journal.storage.bounds import journal_end
-from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.event_log.attribution import MARK
-from seriatim.recorder.ledger import LedgerReplica
+from seriatim.recorder.event_log.uncommitted import LogWithUncommitted
 from seriatim.recorder.replay.checkpoint_source import CheckpointSource
+from seriatim.recorder.replay.context import RecorderContext
 from seriatim.recorder.replay.orders_source import OrdersSource
 from seriatim.recorder.replay.response import Response
 from seriatim.recorder.replay.session import ReplaySession
@@ -76,8 +76,8 @@ RESPONSES_MAX_S = 0.25
 """Maximum time per duty cycle for query responses. Up to this limit, their budget equals the time that the rest of the
 cycle took. With fixed time slices a busy recorder would starve the responses, and so delay logons.
 """
-END_REFRESH_CYCLES = 64
-"""The end of the journal is refreshed once per this many duty cycles, and for each request."""
+END_REFRESH_S = 1.0
+"""While the recorder lags, the end of the journal is refreshed at this interval, and for each request."""
 
 
 class ReplayService(Closeable):
@@ -90,14 +90,12 @@ class ReplayService(Closeable):
         aeron: Aeron,
         config: RecorderConfig,
         cluster_id: bytes,
-        replica: LedgerReplica,
-        may_be_stale: Callable[[], bool],
+        context: RecorderContext,
         *,
         certificate: tls.ServerCertificate | None,
     ) -> None:
         self._certificate = certificate
-        self._replica = replica
-        self._may_be_stale = may_be_stale
+        self._context, self._replica, self._may_be_stale = context, context.replica, context.may_be_stale
         self._session_count = 0
         self._refuses_all = False
         """True if all followers are refused, because the venue has users and the recorder has no key."""
@@ -105,19 +103,23 @@ class ReplayService(Closeable):
         self._config = config
         self._cluster_id = cluster_id
         self._throttled_log = ThrottledLog("seriatim.recorder")
-        self._event_log = EventLog(config.log)
+        self._event_log = LogWithUncommitted(config.log, context.committer.uncommitted)
         self._subscriptions = [aeron.add_subscription(channel, FOLLOW_STREAM) for channel in config.serve]
         self._requests: list[tuple[int, bytes, bool]] = []
         self._followers: dict[int, ReplaySession] = {}
         self.set_users(config)
-        self._cycles = 0
         self._served_at = time.monotonic()
-        self._end_seq = 0
+        self._end_seq, self._end_refresh_at = 0, 0.0
 
     @property
     def count(self) -> int:
         """Number of connected followers."""
         return len(self._followers)
+
+    @property
+    def has_unsent(self) -> bool:
+        """True if messages wait for a follower's connection, quota or window."""
+        return any(follower.has_unsent for follower in self._followers.values())
 
     def set_users(self, config: RecorderConfig) -> None:
         """Accept the keys in `config`, and end the sessions that have lost their key or the role `observe`."""
@@ -144,40 +146,63 @@ class ReplayService(Closeable):
         requests, self._requests = self._requests, []
         if not requests and not self._followers:
             return False
-        last_index = None if self._config.key else self._last_keyless_index()
+        if requests:
+            self._end_unauthorised()
         for session_id, data, is_ipc in requests:
             self._on_received(session_id, data, is_ipc=is_ipc)
-        if requests or self._cycles % END_REFRESH_CYCLES == 0:
-            with contextlib.suppress(JournalError, OSError):  # a follower that reaches the damage gets the error
-                self._end_seq = journal_end(self._config.journal)
-        self._cycles += 1
-        self._end_disabled_users()
-        is_stale, followers = self._may_be_stale(), self._followers.values()
-        responses = sum(follower.is_responding for follower in followers)
-        share_s = min(time.monotonic() - self._served_at, RESPONSES_MAX_S) / max(responses, 1)
-        sent = [each.do_work(self._end_seq, last_index, is_stale=is_stale, response_s=share_s) for each in followers]
-        self._served_at = time.monotonic()
+        self._refresh_end(is_requested=bool(requests))
+        sent = self._send()
         self._remove_ended()
-        return bool(requests) or any(sent)
+        return bool(requests) or sent
 
-    def _end_disabled_users(self) -> None:
-        """End the sessions of users who were disabled after they authenticated."""
-        for follower in self._followers.values():
+    def _refresh_end(self, *, is_requested: bool) -> None:
+        if self._context.follower.is_caught_up:
+            self._end_seq = max(self._end_seq, self._replica.release().state().seq)
+        elif is_requested or time.monotonic() >= self._end_refresh_at:
+            self._read_journal_end()
+
+    def _read_journal_end(self) -> None:
+        self._end_refresh_at = time.monotonic() + END_REFRESH_S
+        with contextlib.suppress(JournalError, OSError):  # a follower that reaches the damage gets the error
+            self._end_seq = journal_end(self._config.journal)
+
+    def _send(self) -> bool:
+        """Serve each session, and ask to be woken when the log has more for those that wait."""
+        context, replica, sessions = self._context, self._replica.release(), self._followers.values()
+        for session in sessions:
+            session.check_live(is_stalled=context.committer.is_blocked and context.committer.backlog.is_full())
+        state, readers = replica.state(), [each for each in sessions if each.is_following and not each.is_live]
+        seen = [(key, replica.last_event(key) if key else state.seq) for key in (each.awaited for each in readers)]
+        if readers:
+            context.committer.collect()
+        self._end_unauthorised()
+        last_index, is_stale = None if self._config.key else state.index, self._may_be_stale()
+        responses = sum(each.is_responding for each in readers)
+        share_s = min(time.monotonic() - self._served_at, RESPONSES_MAX_S) / max(responses, 1)
+        sent = [each.do_work(self._end_seq, last_index, is_stale=is_stale, response_s=share_s) for each in sessions]
+        self._served_at = time.monotonic()
+        for session in readers:
+            if context.follower.is_caught_up:
+                session.go_live(context, has_key=bool(self._config.key))
+        if readers:
+            context.output.wake_after(replica, [at for at, each in zip(seen, readers, strict=True) if each.is_waiting])
+        return any(sent)
+
+    def _end_unauthorised(self, only: ReplaySession | None = None) -> None:
+        """End the sessions of disabled users. Without a key, end all once the venue has users."""
+        for follower in self._followers.values() if only is None else [only]:
             if follower.user and not follower.is_ending and self._replica.is_disabled(follower.user):
                 log.warning("follower disconnected: its user is disabled", user=follower.user)
                 follower.end(FollowEnd.NOT_ALLOWED)
-
-    def _last_keyless_index(self) -> int:
-        """The last block that a service without a key may send. Ends all sessions once the venue has users."""
-        state = self._replica.state
-        if not self._refuses_all and state.sessions != self._session_count:  # each new user has a new session
-            self._session_count = state.sessions
+        if self._config.key or self._refuses_all:
+            return
+        if (session_count := self._replica.release().state().sessions) != self._session_count:
+            self._session_count = session_count  # each new user has a new session
             self._refuses_all = self._replica.has_users
             if self._refuses_all:
                 log.warning("followers are not served: the venue has users, and this recorder has no key (--key-file)")
                 for follower in self._followers.values():
                     follower.end(FollowEnd.DENIED)
-        return state.index
 
     def _enqueue(self, is_ipc: bool, data: memoryview, header: Header) -> None:
         self._requests.append((header.session_id, bytes(data), is_ipc))
@@ -247,9 +272,9 @@ class ReplayService(Closeable):
             return TableSource(self._config.journal, self._replica, read, NamedSessions, self._may_be_stale)
         is_allowed = partial(self._replica.may_log_on, name, request.session, is_gateway=is_gateway)
         if isinstance(request, OrdersRequest):
-            return OrdersSource(self._replica, request, is_allowed)
+            return OrdersSource(self._context, request, is_allowed)
         if isinstance(request, CheckpointRequest):
-            return CheckpointSource(self._event_log, self._replica, request, is_allowed)
+            return CheckpointSource(self._event_log, self._context, request, is_allowed)
         return SessionSource(self._event_log, self._replica, request, is_allowed)
 
     def _open(self, session_id: int, uri: str, stream_id: int, tunnel: tls.Tunnel | None) -> None:
@@ -269,7 +294,9 @@ class ReplayService(Closeable):
                 self._reject(session_id, NO_SPACE)
             return
         end = None if tunnel is None else TunnelEnd(tunnel, publication)
-        self._followers[session_id] = ReplaySession(publication, end, self._config.follower_bytes_per_s)
+        self._followers[session_id] = ReplaySession(
+            publication, end, self._config.follower_bytes_per_s, self._end_unauthorised
+        )
 
     def _on_connect(self, session_id: int, connect: Connect) -> None:
         if session_id not in self._followers:
@@ -317,6 +344,8 @@ class ReplayService(Closeable):
         if (request.cluster or NO_CLUSTER) not in (NO_CLUSTER, self._cluster_id):
             follower.end(FollowEnd.OTHER_JOURNAL)
         else:
+            self._read_journal_end()
+            self._context.committer.collect()
             follower.begin(request, self._config.journal, self._event_log, self._cluster_id, attributed=attributed)
 
     def _has_slot_for(self, user: str) -> bool:

@@ -2,11 +2,13 @@
 
 import time
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 from pathlib import Path
+from typing import NamedTuple
 
 from seriatim._common.log import Log
+from seriatim._core.follower import LiveStream
 from seriatim._transport.tunnel import TunnelEnd
 from seriatim.aeron import AeronError, ExclusivePublication, OfferResult
 from seriatim.engine import EVENT
@@ -16,8 +18,10 @@ from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.event_log.position import LogPosition, check_history
 from seriatim.recorder.follow.journal_history import JournalHistory
 from seriatim.recorder.follow.sources import JournalSource, LogSource, ServedSource
+from seriatim.recorder.replay.context import RecorderContext
 from seriatim.recorder.replay.response import Response
 from seriatim.schemas import FollowContent, FollowEnd, FollowEnded, FollowPosition, FollowRequest
+from seriatim.sequencer.replica import native_name
 from seriatim.sequencer.service.quota import SendQuota
 
 log = Log("seriatim.recorder")
@@ -40,10 +44,28 @@ PIECE_ROWS = 256 * 1024 // EVENT.itemsize
 READ_ERRORS = (SeriatimError, OSError)
 
 
-class ReplaySession:
-    """Sends to one follower without ever blocking. `ended` is True when the session can be closed."""
+class Subscription(NamedTuple):
+    """What a `LiveStream` sends, and on whose behalf."""
 
-    def __init__(self, publication: ExclusivePublication, tunnel: TunnelEnd | None, bytes_per_s: int) -> None:
+    user: bytes
+    has_key: bool
+    wants_events: bool
+    wants_attribution: bool
+
+
+class ReplaySession:
+    """Sends to one follower without ever blocking. `ended` is True when the session can be closed. `authorise`
+    ends the session if it has lost access; it is called after each read, because the replica advances meanwhile.
+    """
+
+    def __init__(
+        self,
+        publication: ExclusivePublication,
+        tunnel: TunnelEnd | None,
+        bytes_per_s: int,
+        authorise: "Callable[[ReplaySession], None]",
+    ) -> None:
+        self._authorise = authorise
         self.publication, self.tunnel = publication, tunnel
         self.correlation_id = 0
         self.nonce = b""
@@ -63,11 +85,38 @@ class ReplaySession:
         self._read_seq = 0  # last seq read; the requested start may lie beyond the end of the log
         self._ending = False
         self._last_index: int | None = None
+        self._live: LiveStream | None = None
+        """Sends in place of `_source` while the follower has caught up."""
+        self._packets: deque[bytes] = deque()
+        """Packets that the live stream has left unsent."""
+        self._is_at_end = False
 
     @property
     def is_following(self) -> bool:
         """True if the follower has authenticated and has an active request."""
-        return self._source is not None
+        return self._source is not None or self.is_live
+
+    @property
+    def is_live(self) -> bool:
+        """True while the thread that executes the log sends to the follower."""
+        return self._live is not None
+
+    @property
+    def has_unsent(self) -> bool:
+        """True if there may be more to send, without the log having grown."""
+        is_shaking_hands = self.tunnel is not None and not self.nonce
+        is_reading = self._source is not None and not self._is_at_end
+        return bool(self._queue or self._packets) or is_shaking_hands or is_reading
+
+    @property
+    def is_waiting(self) -> bool:
+        """True if all that could be read has been sent, and the request needs more."""
+        return self._source is not None and not (self._ending or self.has_unsent)
+
+    @property
+    def awaited(self) -> int:
+        """The session whose next event the request waits for; 0 if any command may matter."""
+        return self._source.awaited_session if isinstance(self._source, Response) else 0
 
     @property
     def is_responding(self) -> bool:
@@ -77,11 +126,15 @@ class ReplaySession:
     @property
     def next_seq(self) -> int:
         """The follower's position."""
-        return self._source.next_seq if self._source is not None else 0
+        source = self._live or self._source
+        return source.next_seq if source is not None else 0
 
     def send(self, message: bytes) -> None:
         """Queue a message."""
-        self._queue.append(message)
+        if self._live is not None:
+            self._live.send(message)
+        else:
+            self._queue.append(message)
 
     def begin(
         self, request: FollowRequest, journal: Path, event_log: EventLog, cluster_id: bytes, *, attributed: bool = False
@@ -91,14 +144,61 @@ class ReplaySession:
         is_within_command = request.time is not None and request.from_index > 0
         last_seq = request.from_seq if is_within_command else max(request.from_seq - 1, 0)
         after = LogPosition("", last_seq, request.epoch, request.time) if request.epoch else None
+        self._journal, self._event_log, self._is_attributed = journal, event_log, attributed
+        self._wants_events = request.content is FollowContent.EVENTS
+        self._open_source(request.from_seq, request.from_index, after)
+
+    def _open_source(self, seq: int, index: int = 0, after: LogPosition | None = None) -> None:
         try:
-            if request.content is FollowContent.EVENTS:
-                _check_in_journal(journal, after)
-                self._source = LogSource(event_log, request.from_seq, request.from_index, after, attributed=attributed)
+            if self._wants_events:
+                _check_in_journal(self._journal, after)
+                self._source = LogSource(self._event_log, seq, index, after, attributed=self._is_attributed)
             else:
-                self._source = JournalSource(journal, request.from_seq, after)
+                self._source = JournalSource(self._journal, seq, after)
         except READ_ERRORS as error:
             self._end_with(error)
+
+    def go_live(self, context: RecorderContext, *, has_key: bool) -> None:
+        """If the follower has caught up, hand it to the thread that executes the log. It must have received something,
+        which shows that its start position is on the log's history.
+        """
+        source = self._source
+        if source is None or self.is_responding or self.ended or not (self.is_waiting and self._read_seq > 0):
+            return
+        subscription = Subscription(native_name(self.user), has_key, self._wants_events, self._is_attributed)
+        with context.follower.paused():
+            state, deadline = context.replica.release().state(), time.monotonic() + TIME_SLICE_S
+            context.committer.collect()
+            self._last_index = state.index
+            while source.next_seq <= state.seq and self._read(deadline) and not self._is_at_end:
+                pass
+            if source.next_seq <= state.seq or self._ending:
+                return
+            tunnel = None if self.tunnel is None else self.tunnel.native
+            live = LiveStream(self.publication._gate.address, tunnel, subscription, source.next_seq)
+            live.set_quota(self._quota.available_bytes)
+            while self._queue:
+                live.send(self._queue.popleft())
+            context.output.add_stream(live)
+        self._live, self._source = live, None
+        source.close()
+
+    def check_live(self, *, is_stalled: bool) -> None:
+        """Renew the live stream's quota. Return to reading if it has detached, or if execution `is_stalled`."""
+        if (live := self._live) is None:
+            return
+        self._quota.spend(live.take_sent_bytes())
+        self._quota.refill(time.monotonic())
+        live.set_quota(self._quota.available_bytes)
+        if is_stalled or not live.is_attached:
+            self._detach()
+            self._open_source(live.next_seq)
+
+    def _detach(self) -> None:
+        if self._live is not None:
+            packets, self._live = self._live.detach(), None
+            self.ended |= packets is None
+            self._packets.extend(packets or ())
 
     def respond(self, response: Response, user: str, cluster_id: bytes) -> None:
         """Send the response to a query. Another query may follow it."""
@@ -112,6 +212,7 @@ class ReplaySession:
 
     def end(self, reason: FollowEnd, seq: int = 0) -> None:
         """End the session after sending the queued messages and the reason."""
+        self._detach()
         self.send(FollowEnded(correlation_id=self.correlation_id, seq=seq, reason=reason).encode())
         self._ending = True
 
@@ -122,7 +223,9 @@ class ReplaySession:
         of the journal. While the journal `is_stale`, a peer that waits for more gets no heartbeat, so that it fails
         over. A response may take `response_s`, if that is more than the time slice.
         """
-        self._last_index = last_index
+        if self.ended:
+            return False
+        self._last_index, self._is_at_end = last_index, False
         now = time.monotonic()
         self._quota.refill(now)
         try:
@@ -140,12 +243,13 @@ class ReplaySession:
         return sent > 0
 
     def _send_position(self, now: float, end_seq: int) -> None:
-        if self._source is None or self._queue or now - self._position_sent_at < POSITION_INTERVAL_S:
+        if not self.is_following or self._queue or now - self._position_sent_at < POSITION_INTERVAL_S:
             return
         self._position_sent_at = now
+        next_seq = self.next_seq
         position = FollowPosition(
-            next_seq=self._source.next_seq,
-            end_seq=max(end_seq, self._read_seq),
+            next_seq=next_seq,
+            end_seq=max(end_seq, next_seq - 1 if self.is_live else self._read_seq),
             time=time.time_ns(),
             cluster=self._cluster_id,
         )
@@ -153,6 +257,10 @@ class ReplaySession:
 
     def _offer_queued(self, deadline: float) -> Iterator[int]:
         """Offer queued messages, and yield the length of each one sent."""
+        while self._packets:
+            if self.publication.offer(self._packets[0]) < 0:
+                return
+            yield len(self._packets.popleft())
         sent = 0
         is_response = self.is_responding  # exempt from the quota: it is finite, and a client is waiting
         while sent < CYCLE_BYTES and (self._queue or self._read(deadline)):
@@ -175,8 +283,11 @@ class ReplaySession:
         if self._source is None or self._ending or time.monotonic() > deadline:
             return False
         try:
-            if messages := self._source.messages(PIECE_ROWS, self._last_index):
-                self._queue.extend(messages)
+            messages = self._source.messages(PIECE_ROWS, self._last_index)
+            self._is_at_end = not messages
+            if messages:
+                self._authorise(self)
+                self._queue.extend(() if self._ending else messages)
                 self._read_seq = self._source.next_seq - 1
             elif isinstance(self._source, Response) and self._source.is_complete:
                 self._complete()
@@ -205,14 +316,15 @@ class ReplaySession:
                 self.end(FollowEnd.FAILED)
 
     def _check_liveness(self, now: float, sent: int) -> None:
-        if sent or not self._queue:
+        is_queued = bool(self._queue or self._packets)
+        if sent or not is_queued:
             self._quota.progress_at = now
         self._idle_s += min(now - self._checked_at, CYCLE_COUNTED_S_MAX)
         self._checked_at = now
-        request_timed_out = not self.is_following and self._idle_s > CONNECT_TIMEOUT_S
-        if (self._ending and not self._queue) or request_timed_out or self._has_disconnected():
+        request_timed_out = not (self.is_following or self._packets) and self._idle_s > CONNECT_TIMEOUT_S
+        if (self._ending and not is_queued) or request_timed_out or self._has_disconnected():
             self.ended = True
-        elif self._queue and self._quota.is_stalled(now):
+        elif is_queued and self._quota.is_stalled(now):
             self.ended = self.is_evicted = True
 
     def _has_disconnected(self) -> bool:
@@ -221,6 +333,7 @@ class ReplaySession:
 
     def close(self) -> None:
         """Close the publication. Messages already sent can still be read."""
+        self._detach()
         if self._source is not None:
             self._source.close()
         self.publication.close()

@@ -62,6 +62,8 @@ class SessionSource(SessionResponse):
         """The client's epoch, until its last event is verified against the log; then 0."""
         self._next_event, self._to_event = request.from_event, request.to_event
         self._with_commands = request.commands is Boolean.TRUE
+        self._known_event = self._known_seq = 0
+        """The session had at least this many events after this seq."""
 
     @property
     def is_complete(self) -> bool:
@@ -75,20 +77,28 @@ class SessionSource(SessionResponse):
         batch_bytes = min(READ_BATCH_BYTES, (self._to_event - self._next_event) * BYTES_PER_EVENT)
         batch = self._read_batch(self._next_event, batch_bytes)
         if batch is None:
+            self.awaited_session = 0 if self._next_event <= self._known_event else self._session
             return []
         requested = batch.between(self._next_event, self._to_event)
         self._next_event = requested.next_event
         return [self._message(piece) for piece in requested.pieces(rows_max, COMMAND_BYTES_MAX)]
 
     def _read_batch(self, event: int, batch_bytes: int = READ_BATCH_BYTES) -> SessionEventBatch | None:
-        try:
-            batch = self._log.session_events(self._session, event, batch_bytes)
-        except HistoryTruncated as error:
-            raise PositionGone(str(error), error.first_index) from error
-        last = self._replica.last_event(self._session)
-        if batch is None and event <= last and self._log.next_seq > self._replica.state.seq:
+        if (batch := self._find(event, batch_bytes)) is not None:
+            return batch
+        if event > self._known_event:
+            self._known_event, self._known_seq = self._replica.last_event(self._session), self._replica.state.seq
+        if event > (last := self._known_event) or self._log.next_seq <= self._known_seq:
+            return None
+        if (batch := self._find(event, batch_bytes)) is None:  # the log may have grown since the first search
             raise PositionGone(f"the log has none of the {last} events of session {self._session}", last + 1)
         return batch
+
+    def _find(self, event: int, batch_bytes: int) -> SessionEventBatch | None:
+        try:
+            return self._log.session_events(self._session, event, batch_bytes)
+        except HistoryTruncated as error:
+            raise PositionGone(str(error), error.first_index) from error
 
     def _matches_client(self) -> bool:
         """True if the log has the same events as the client; False while that is still unknown. A crash can roll back

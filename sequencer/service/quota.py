@@ -1,5 +1,6 @@
 """The send quota of one reader of a service: a token bucket, with slow consumer detection."""
 
+import sys
 import time
 
 BURST_S = 0.25
@@ -21,6 +22,11 @@ class SendQuota:
     def is_spent(self) -> bool:
         """True if nothing more may be sent now."""
         return self._available_bytes <= 0
+
+    @property
+    def available_bytes(self) -> int:
+        """The bytes that may be sent now."""
+        return max(0, min(int(self._available_bytes), sys.maxsize))
 
     def refill(self, now: float) -> None:
         """Add the quota for the elapsed time."""

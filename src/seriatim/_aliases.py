@@ -61,7 +61,7 @@ MEMBERS = {
         "who": "service_name",
     },
     "seriatim.recorder.event_log.writer.EventLogWriter": {"check_place": "check_location"},
-    "seriatim.recorder.recorder.Recorder": {"rest_s": "read_pause_s", "what": "log_name", "who": "service_name"},
+    "seriatim.recorder.recorder.Recorder": {"what": "log_name", "who": "service_name"},
 }
 """By class: former member name to current name. Each of these classes is decorated `with_member_aliases`."""
 

@@ -17,8 +17,7 @@ from journal_chain import LARGE, fill, indices, wal_writer
 from seriatim.engine import EVENT
 from seriatim.journal import JournalFailed, JournalFull, verify
 from seriatim.journal.storage.segment import Segment
-from seriatim.recorder.builder.log_builder import RecordPosition
-from seriatim.recorder.event_log import NO_EVENTS, EventLog, EventLogWriter, encode_record
+from seriatim.recorder.event_log import NO_EVENTS, EventLog, EventLogWriter, Record, encode_record
 from tests.waiting import TIMEOUT_S
 
 UNAVAILABLE = 77
@@ -127,7 +126,9 @@ def event_log() -> None:
         for seq in (1, 2, 3):
             rows = np.zeros(500, EVENT)
             rows["seq"] = seq
-            writer.append(seq, encode_record(RecordPosition(seq, seq, seq + 1, 0, 0, 1), rows, NO_EVENTS.terms), [])
+            writer.append(
+                seq, encode_record(Record(seq, seq, seq + 1, 0, 0, 1, 0, NO_EVENTS), rows, NO_EVENTS.terms), []
+            )
             if seq == 2:
                 EventLogWriter._write = fail_once
             writer.commit()

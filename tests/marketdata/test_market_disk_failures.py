@@ -1,5 +1,6 @@
 """Publishers whose disk is full, or whose log is removed."""
 
+import shutil
 import time
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -10,7 +11,6 @@ import pytest
 from seriatim.journal import EventLogDamaged, JournalFull
 from seriatim.marketdata import Publisher, PublisherConfig, Receiver
 from seriatim.marketdata.line import SILENCE_S
-from seriatim.recorder.builder import log_builder
 from seriatim.recorder.event_log import EventLogWriter
 from tests.recorder.recorder_help import make_journal
 from tests.waiting import wait_for
@@ -27,7 +27,9 @@ def journal(tmp_path_factory: pytest.TempPathFactory) -> Path:
 @contextmanager
 def publisher_and_receiver(journal: Path, log: Path, aeron_dir: str) -> Iterator[tuple[Publisher, Receiver]]:
     """Run a publisher and an up-to-date receiver in this thread."""
-    config = PublisherConfig(journal=journal, log=log, aeron_dir=aeron_dir, snapshot_interval_s=0.1)
+    config = PublisherConfig(
+        journal=journal, log=log, aeron_dir=aeron_dir, snapshot_interval_s=0.1, segment_bytes=256 << 10
+    )
     with Publisher(config) as publisher, Receiver(aeron_dir=aeron_dir) as receiver:
         publisher.catch_up()
         wait_for(lambda: [publisher.do_work(), receiver.poll(), receiver.is_current][-1])
@@ -43,24 +45,22 @@ def fail_with_full_disk(_writer: EventLogWriter) -> None:
 def test_books_are_not_current_while_a_full_disk_stops_publication(
     journal: Path, tmp_path: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
 ):
-    with publisher_and_receiver(journal, tmp_path / "public", aeron_dir) as (publisher, receiver):
+    growing = Path(shutil.copytree(journal, tmp_path / "journal"))
+    with publisher_and_receiver(growing, tmp_path / "public", aeron_dir) as (publisher, receiver):
 
         def is_current() -> bool:
             publisher.do_work()
             receiver.poll()
             return receiver.is_current
 
-        monkeypatch.setattr(log_builder, "FULL_RETRY_S", 0.01)
         with monkeypatch.context() as disk:
             disk.setattr(EventLogWriter, "commit", fail_with_full_disk)
+            make_journal(growing, 100)
             silent_at = time.monotonic() + SILENCE_S + 0.5
             wait_for(lambda: is_current() and time.monotonic() > silent_at)  # publication continues from memory
-            disk.setattr(EventLogWriter, "wants_commit", True)  # As if the buffer in memory were full too.
-            is_current()  # reads the last heartbeat
+            make_journal(growing, 5_000)  # more than the buffer in memory holds
             silent_at = time.monotonic() + SILENCE_S + 0.5
-            while time.monotonic() < silent_at:
-                is_current()
-            assert not is_current()
+            wait_for(lambda: not is_current() and time.monotonic() > silent_at)
         wait_for(is_current)
 
 

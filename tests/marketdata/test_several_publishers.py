@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Any
 from unittest.mock import patch
 
+import numpy as np
 import pytest
 
 from seriatim.cluster.admin.init import init_cluster
@@ -26,8 +27,8 @@ from seriatim.marketdata import (
     streams,
 )
 from seriatim.marketdata.price_history import HistoryReceiver
-from seriatim.marketdata.public_log import UncommittedPackets
 from seriatim.marketdata.recovery import GIVE_UP_S
+from seriatim.marketdata.replica import find_packets
 from seriatim.marketdata.settings import feed_of
 from seriatim.schemas import Side
 from seriatim.venue.supervisor.helpers import free_port
@@ -101,7 +102,7 @@ def test_a_gap_is_filled_by_the_other_publisher_if_one_fails(
     books, channels, good = early_books(journal), channels_of(publishers), publishers[1 - failing]
     first_missing = books.feed_state.next_number
     if fault == "refuses":
-        publishers[failing].packets = UncommittedPackets().packets  # as if its log began later
+        publishers[failing].packets = lambda *numbers: find_packets(np.zeros(0, np.uint8), *numbers)  # a truncated log
     else:
         channels[failing] = PublisherChannels(channels[failing].channel, f"aeron:udp?endpoint=127.0.0.1:{free_port()}")
     with Receiver(publishers=channels, books=books, aeron_dir=aeron_dir) as receiver:

@@ -13,8 +13,7 @@ from seriatim.engine import EVENT, Accepted
 from seriatim.engine.events import InstrumentDefined
 from seriatim.journal import EventLogDamaged, EventLogMismatch, HistoryTruncated, JournalFull, JournalLocked
 from seriatim.journal.format.layout import segment_path
-from seriatim.recorder.builder.log_builder import RecordPosition
-from seriatim.recorder.event_log import EventLog, EventLogWriter, encode_record
+from seriatim.recorder.event_log import NO_EVENTS, EventLog, EventLogWriter, Record, encode_record
 from seriatim.recorder.event_log.layout import segments
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import SMALL_SEGMENTS, flow, instrument, replayed, send_all
@@ -150,14 +149,14 @@ def test_a_record_larger_than_a_segment_fits_and_is_visible_on_commit(tmp_path: 
     with writer, EventLog(tmp_path / "log") as reader:
         assert reader.at(1) is None
         assert reader.next_seq == 1
-        writer.append(1, encode_record(RecordPosition(1, 1, 2, 5, 9, 1), rows, np.zeros(0)), [(7, 3)])
+        writer.append(1, encode_record(Record(1, 1, 2, 5, 9, 1, 0, NO_EVENTS), rows, np.zeros(0)), [(7, 3)])
         assert reader.at(1) is None  # not committed
         writer.commit()
         assert len(reader.of_command(7, 3)) == 20_000
         assert reader.next_seq == 2
         small = rows[:1].copy()
         small["seq"], small["number"] = 2, 4
-        writer.append(2, encode_record(RecordPosition(2, 2, 3, 6, 9, 1), small, np.zeros(0)), [(7, 4)])
+        writer.append(2, encode_record(Record(2, 2, 3, 6, 9, 1, 0, NO_EVENTS), small, np.zeros(0)), [(7, 4)])
         writer.commit()
         assert reader.of_command(7, 4).rows["seq"].tolist() == [2]
 
@@ -179,7 +178,7 @@ def test_a_full_disk_keeps_records_pending(tmp_path: Path, records: int):
     with EventLogWriter(tmp_path / "log", cluster_id=b"a" * 16) as writer:
         for seq in range(1, records + 1):
             writer.commit()
-            writer.append(seq, encode_record(RecordPosition(seq, seq, seq + 1, 5, 9, 1), rows, np.zeros(0)), [])
+            writer.append(seq, encode_record(Record(seq, seq, seq + 1, 5, 9, 1, 0, NO_EVENTS), rows, np.zeros(0)), [])
         limit_bytes = (2 * records - 1) * rows.nbytes // 2
         resource.setrlimit(resource.RLIMIT_FSIZE, (limit_bytes, limits[1]))
         try:

@@ -39,8 +39,9 @@ def test_a_follower_leaves_a_recorder_whose_log_has_stalled(
     def record_the_first_blocks(recorder: Recorder) -> bool:
         if recorder.config is healthy:
             return record_blocks(recorder)
-        while recorder.state.seq < 1_000 and (run := recorder._reader.run(recorder.state.index + 1)):
-            recorder._record(run)
+        while recorder.state.seq < 1_000:
+            recorder._follower.read_journal(recorder.state.index + 1)
+        recorder._follower.is_caught_up = False
         return False
 
     monkeypatch.setattr(Recorder, "_record_blocks", record_the_first_blocks)

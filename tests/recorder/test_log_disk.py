@@ -18,7 +18,7 @@ from seriatim.engine import EVENT
 from seriatim.journal import JournalFull
 from seriatim.recorder.event_log import EventLog, EventLogWriter, encode_record
 from seriatim.journal.format.layout import lock_path, segment_path
-from seriatim.recorder.builder.log_builder import RecordPosition
+from seriatim.recorder.event_log import NO_EVENTS, Record
 
 disk, outside = Path(sys.argv[1]), Path(sys.argv[2])
 log, filler = disk / "log", disk / "filler"
@@ -35,7 +35,7 @@ def free_space(size_bytes):
 def append(writer, seq, rows):
     array = np.zeros(rows, EVENT)
     array["seq"] = seq
-    writer.append(seq, encode_record(RecordPosition(seq, seq, seq + 1, 5, 9, 1), array, np.zeros(0)), [])
+    writer.append(seq, encode_record(Record(seq, seq, seq + 1, 5, 9, 1, 0, NO_EVENTS), array, np.zeros(0)), [])
 """
 
 WRITER = """

@@ -212,7 +212,7 @@ def test_a_slow_consumer_blocks_no_other_follower_and_resumes_later(tmp_path: Pa
 def test_a_session_without_a_request_times_out_but_not_because_the_service_was_held_up(monkeypatch: pytest.MonkeyPatch):
     clock = SimpleNamespace(now_s=0.0, monotonic=lambda: clock.now_s)
     monkeypatch.setattr("seriatim.recorder.replay.session.time", clock)
-    session = ReplaySession(Mock(ExclusivePublication), None, 1 << 20)
+    session = ReplaySession(Mock(ExclusivePublication), None, 1 << 20, lambda _: None)
 
     def has_ended_after(cycles: int, cycle_s: float) -> bool:
         for _ in range(cycles):

@@ -90,8 +90,13 @@ impl<T, const IS_WRITABLE: bool> Drop for Buffer<'_, T, IS_WRITABLE> {
 
 /// Copies rows into a `bytearray`, for `numpy.frombuffer`.
 pub fn row_bytes<'py, T: Plain>(py: Python<'py>, rows: &[T]) -> Bound<'py, PyByteArray> {
+    PyByteArray::new(py, slice_bytes(rows))
+}
+
+/// Returns the bytes of rows.
+pub fn slice_bytes<T: Plain>(rows: &[T]) -> &[u8] {
     // SAFETY: `T` has no padding, so all these bytes are initialised.
-    PyByteArray::new(py, unsafe { std::slice::from_raw_parts(rows.as_ptr().cast(), size_of_val(rows)) })
+    unsafe { std::slice::from_raw_parts(rows.as_ptr().cast(), size_of_val(rows)) }
 }
 
 /// Allocates a `bytearray` without clearing it, for a caller that exposes only the bytes that it has written.

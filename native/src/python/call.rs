@@ -69,6 +69,11 @@ impl<T> ForkAwareMutex<T> {
         }
         Ok(&self.mutex)
     }
+
+    /// Locks the value without the check for a fork, for a caller that cannot run in a forked child.
+    pub fn lock(&self) -> MutexGuard<'_, T> {
+        lock(&self.mutex)
+    }
 }
 
 /// A value that is not `Send` by itself, and that one thread at a time uses. Each `unsafe impl Send` for it

@@ -18,7 +18,7 @@ use sequencer::replica::snapshot::ClusterId;
 use sequencer::session::users::UserName;
 use sequencer_io::secret::secret;
 use std::collections::BTreeMap;
-use std::sync::Mutex;
+use std::sync::{Mutex, MutexGuard};
 
 /// A ledger that also tracks FIX session state.
 pub type FixLedger = Ledger<SessionState>;
@@ -63,6 +63,10 @@ impl LedgerHandle {
 
     pub fn mutex(&self, py: Python<'_>) -> PyResult<&Mutex<FixLedger>> {
         self.0.get(py)
+    }
+
+    pub fn lock(&self) -> MutexGuard<'_, FixLedger> {
+        self.0.lock()
     }
 
     /// Runs `call` without the GIL.

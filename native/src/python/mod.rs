@@ -14,6 +14,7 @@ mod dump;
 mod engine;
 pub mod error;
 mod fix;
+mod follower;
 mod formats;
 mod http_market;
 mod http_orders;
@@ -58,6 +59,8 @@ mod seriatim_core {
     use super::engine::engine;
     #[pymodule_export]
     use super::fix::fix;
+    #[pymodule_export]
+    use super::follower::follower;
     #[pymodule_export]
     use super::formats::formats;
     #[pymodule_export]

@@ -14,7 +14,7 @@ use pyo3::types::PyTuple;
 use sequencer::event_log::session_commands::commands_of_events;
 use sequencer::event_log::session_events::IndirectResponse;
 use std::ffi::c_int;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, MutexGuard};
 
 /// The memory of rows that Python no longer uses. The mutex is locked only while the GIL is held.
 type Spare = Arc<Mutex<Vec<EventRow>>>;
@@ -47,6 +47,12 @@ impl Drop for EventRows {
 pub struct RecordingHandle {
     recording: ForkAwareMutex<Recording>,
     spare: Spare,
+}
+
+impl RecordingHandle {
+    pub fn lock(&self) -> MutexGuard<'_, Recording> {
+        self.recording.lock()
+    }
 }
 
 #[pymethods]

@@ -15,6 +15,7 @@ use sequencer::session::names::SessionName;
 use sequencer::session::tenants::ClientTag;
 use sequencer::session::users::{ALL_ROLES, OPERATOR, User, UserName};
 use sequencer_io::error::{Code, Error};
+use std::sync::MutexGuard;
 
 /// A `NAMED_SESSION` row.
 #[derive(Clone, Copy)]
@@ -53,6 +54,10 @@ impl ReplicaHandle {
         detached(py, || call(lock(replica).as_deref_mut().ok_or_else(closed)?))
     }
 
+    pub fn lock(&self) -> MutexGuard<'_, Option<Box<Replica>>> {
+        self.0.lock()
+    }
+
     /// Moves the replica out.
     pub fn take(&self, py: Python<'_>) -> PyResult<Box<Replica>> {
         let replica = self.0.get(py)?;
@@ -68,11 +73,16 @@ impl ReplicaHandle {
     }
 }
 
-fn closed() -> Error {
+pub fn closed() -> Error {
     Error::new(Code::Closed, "this replica is closed, or belongs to a node; create a new one")
 }
 
-fn last_event(replica: &Replica, session: u32) -> u64 {
+/// Returns true if a session belongs to a user other than the operator.
+pub fn has_users(replica: &Replica) -> bool {
+    replica.sessions().iter().any(|(_, session)| session.owner != OPERATOR)
+}
+
+pub fn last_event(replica: &Replica, session: u32) -> u64 {
     replica.sessions().get(session).map_or(0, |session| session.event_count)
 }
 
@@ -114,7 +124,7 @@ impl ReplicaHandle {
     }
 
     fn has_users(&self, py: Python<'_>) -> PyResult<bool> {
-        self.read(py, |replica| replica.sessions().iter().any(|(_, session)| session.owner != OPERATOR))
+        self.read(py, has_users)
     }
 
     fn may_log_on(

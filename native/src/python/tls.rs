@@ -5,6 +5,7 @@ use pyo3::prelude::*;
 #[pymodule(submodule)]
 pub mod tls {
     use crate::python::buffer::Buffer;
+    use crate::python::call::lock;
     use aeron_tls::settings::{self, Authorities};
     use aeron_tls::tunnel;
     use cluster_io::peers::certificates::{generate_venue_authority, issue_server};
@@ -12,6 +13,7 @@ pub mod tls {
     use pyo3::prelude::*;
     use pyo3::types::PyBytes;
     use std::ffi::CStr;
+    use std::sync::Mutex;
 
     #[pymodule_export]
     const REQUIRED: &CStr = tunnel::REQUIRED;
@@ -39,46 +41,47 @@ pub mod tls {
         }
     }
 
-    #[pyclass(module = "seriatim._core.tls")]
-    struct Tunnel(tunnel::Tunnel);
+    #[pyclass(frozen, module = "seriatim._core.tls")]
+    pub struct Tunnel(pub Mutex<tunnel::Tunnel>);
 
     #[pymethods]
     impl Tunnel {
         #[staticmethod]
         fn connect(ca_pem: &[u8], channel: &str, stream_id: i32) -> PyResult<Self> {
             let authorities = Authorities::new(ca_pem).map_err(invalid)?;
-            tunnel::Tunnel::connect(&authorities, channel, stream_id).map(Self).map_err(invalid)
+            tunnel::Tunnel::connect(&authorities, channel, stream_id).map(Mutex::new).map(Self).map_err(invalid)
         }
 
         #[staticmethod]
         fn accept(certificate: &ServerCertificate, hello: &[u8]) -> PyResult<Self> {
-            tunnel::Tunnel::accept(&certificate.0, hello).map(Self).map_err(invalid)
+            tunnel::Tunnel::accept(&certificate.0, hello).map(Mutex::new).map(Self).map_err(invalid)
         }
 
         fn response_stream(&self) -> (String, i32) {
-            let (channel, stream_id) = self.0.response_stream();
+            let tunnel = lock(&self.0);
+            let (channel, stream_id) = tunnel.response_stream();
             (String::from_utf8_lossy(channel).into(), stream_id)
         }
 
-        fn offer(&mut self, message: Buffer<'_, u8>, packet_bytes_max: usize) -> bool {
-            self.0.offer(&message, packet_bytes_max)
+        fn offer(&self, message: Buffer<'_, u8>, packet_bytes_max: usize) -> bool {
+            lock(&self.0).offer(&message, packet_bytes_max)
         }
 
-        fn packet<'py>(&mut self, py: Python<'py>, bytes_max: usize) -> Option<Bound<'py, PyBytes>> {
-            self.0.packet(bytes_max).map(|packet| PyBytes::new(py, packet))
+        fn packet<'py>(&self, py: Python<'py>, bytes_max: usize) -> Option<Bound<'py, PyBytes>> {
+            lock(&self.0).packet(bytes_max).map(|packet| PyBytes::new(py, packet))
         }
 
-        fn sent(&mut self) {
-            self.0.sent();
+        fn sent(&self) {
+            lock(&self.0).sent();
         }
 
-        fn receive<'py>(&mut self, py: Python<'py>, packet: Buffer<'_, u8>) -> PyResult<Vec<Bound<'py, PyBytes>>> {
+        fn receive<'py>(&self, py: Python<'py>, packet: Buffer<'_, u8>) -> PyResult<Vec<Bound<'py, PyBytes>>> {
             let mut messages = Vec::new();
             let mut take = |message: &[u8]| {
                 messages.push(PyBytes::new(py, message));
                 true
             };
-            self.0.receive(&packet, &mut take).map_err(invalid)?;
+            lock(&self.0).receive(&packet, &mut take).map_err(invalid)?;
             Ok(messages)
         }
     }

@@ -22,15 +22,15 @@ const HASHES_KEPT: usize = 1 << 20;
 /// A session's progress in the current blocks.
 #[derive(Clone, Copy, Default)]
 struct Seen {
-    /// The last call of `record` that had a command of the session.
+    /// The last record that had a command of the session.
     command: u64,
-    /// The last call of `record` that had an event of the session.
+    /// The last record that had an event of the session.
     event: u64,
     /// The number of the session's events in the current frame.
     count: u64,
 }
 
-/// The output of one call of `record`.
+/// The content of one record.
 #[derive(Default)]
 pub struct Recorded {
     /// The events, ordered by seq and index.
@@ -52,10 +52,11 @@ pub struct Recorded {
 /// A replica's events as rows, and the sessions that they were delivered to.
 #[derive(Default)]
 pub struct Recording {
-    output: Recorded,
+    /// The record that is being filled.
+    pub output: Recorded,
     pub attributor: Option<Attributor>,
     seen: SeenSessions,
-    calls: u64,
+    records: u64,
     /// The sessions with events in the current frame.
     recipients: Vec<u32>,
     hashes: Box<[u64]>,
@@ -76,18 +77,30 @@ impl Recording {
         blocks: &[u8],
         events: Vec<EventRow>,
     ) -> Result<(i32, Recorded), Error> {
-        self.output = Recorded { events, ..Recorded::default() };
-        self.calls += 1;
+        self.begin_record(events);
         let mut commands = 0;
         for block in split(blocks) {
             commands += apply_block(replica, block, |frame, replica| self.frame(frame, replica))?;
         }
-        self.output.attribution = self.attributor.as_mut().map(|it| it.take(replica)).unwrap_or_default();
+        self.output.attribution = self.attribution(replica);
         Ok((commands, std::mem::take(&mut self.output)))
     }
 
+    /// Starts the next record, reusing the memory of `events`.
+    pub fn begin_record(&mut self, mut events: Vec<EventRow>) {
+        events.clear();
+        self.output = Recorded { events, ..Recorded::default() };
+        self.records += 1;
+    }
+
+    /// Returns the attribution of the events since the last call.
+    pub fn attribution(&mut self, replica: &Replica) -> Vec<u8> {
+        self.attributor.as_mut().map(|it| it.take(replica)).unwrap_or_default()
+    }
+
+    /// Adds the frame that the replica has just executed.
     #[inline]
-    fn frame(&mut self, frame: &SequencedFrame, replica: &Replica) {
+    pub fn frame(&mut self, frame: &SequencedFrame, replica: &Replica) {
         let (session, number) = (frame.command.session, frame.command.number);
         self.hashes[frame.seq as usize % HASHES_KEPT] = replica.state_hash();
         self.last_seq = frame.seq;
@@ -116,10 +129,10 @@ impl Recording {
 
     #[inline]
     fn note_first(&mut self, session: u32, number: u64) {
-        let calls = self.calls;
+        let records = self.records;
         let seen = self.seen.of(session);
-        if seen.command != calls {
-            seen.command = calls;
+        if seen.command != records {
+            seen.command = records;
             self.output.sessions.push((session, number));
         }
     }
@@ -137,10 +150,10 @@ impl Recording {
         for session in self.recipients.drain(..) {
             let seen = self.seen.of(session);
             let count = std::mem::take(&mut seen.count);
-            if seen.event != self.calls
+            if seen.event != self.records
                 && let Some(known) = replica.sessions().get(session)
             {
-                seen.event = self.calls;
+                seen.event = self.records;
                 self.output.first_events.push((session, known.event_count + 1 - count));
             }
         }

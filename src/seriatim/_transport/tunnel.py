@@ -14,7 +14,7 @@ class TunnelEnd:
     """Encrypts outbound messages for a publication, and decrypts inbound packets."""
 
     def __init__(self, tunnel: Tunnel, publication: ExclusivePublication) -> None:
-        self._tunnel, self._publication = tunnel, publication
+        self.native, self._publication = tunnel, publication
         self._packet_bytes_max = min(PACKET_BYTES_MAX, publication.max_message_length)
         self._partly_sent: bytes | None = None
 
@@ -23,7 +23,7 @@ class TunnelEnd:
         if message != self._partly_sent:
             if (result := self.flush()) < 0:
                 return result
-            if not self._tunnel.offer(message, self._packet_bytes_max):
+            if not self.native.offer(message, self._packet_bytes_max):
                 raise TunnelBroken("the TLS connection has ended")
         result = self.flush()
         self._partly_sent = message if result < 0 else None
@@ -31,15 +31,15 @@ class TunnelEnd:
 
     def flush(self) -> int:
         """Send the waiting packets, such as the handshake's. The result is negative if some remain."""
-        while (packet := self._tunnel.packet(self._packet_bytes_max)) is not None:
+        while (packet := self.native.packet(self._packet_bytes_max)) is not None:
             if (result := self._publication.offer(packet)) < 0:
                 return result
-            self._tunnel.sent()
+            self.native.sent()
         return 1
 
     def decrypt(self, packet: bytes | memoryview) -> list[bytes]:
         """Return the messages that a packet completes. Raises TunnelBroken."""
         try:
-            return self._tunnel.receive(packet)
+            return self.native.receive(packet)
         except ValueError as error:
             raise TunnelBroken(str(error)) from None

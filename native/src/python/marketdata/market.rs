@@ -1,18 +1,20 @@
 //! The publisher's side: a replica's events in, packets out.
 
 use crate::python::buffer::{Buffer, row_bytes};
-use crate::python::call::detached;
+use crate::python::call::{ForkAwareMutex, detached, lock};
 use crate::python::replica::ReplicaHandle;
 use crate::sequencer::replica::{apply_block, loaded_replica};
 use marketdata::packet::{HEADER_BYTES, Packet, PacketBounds, PacketBuffer};
 use marketdata::snapshot::SNAPSHOT_HEADER_BYTES;
 use marketdata::{Builder, HistorySnapshot, InconsistentEvent, Indication, Packetizer, snapshot};
 use pyo3::prelude::*;
-use pyo3::types::{PyByteArray, PyBytes};
+use pyo3::types::PyByteArray;
 use sequencer::log::block::split;
+use sequencer::log::frame::SequencedFrame;
 use sequencer::replica::snapshot::ClusterId;
 use sequencer::replica::{Position, Replica};
 use sequencer_io::error::{Code, Error};
+use std::sync::MutexGuard;
 
 /// The memory of two `int64` arrays: the offsets and the lengths of packets.
 type Bounds<'py> = (Bound<'py, PyByteArray>, Bound<'py, PyByteArray>);
@@ -20,27 +22,26 @@ type Bounds<'py> = (Bound<'py, PyByteArray>, Bound<'py, PyByteArray>);
 type Packets<'py> = (Bound<'py, PyByteArray>, Bounds<'py>);
 
 /// The public books of a log, and the numbering of their messages.
-#[pyclass(module = "seriatim._core.marketdata")]
 pub struct Market {
     builder: Builder,
-    packets: Packetizer,
-    snapshot_packets: PacketBuffer,
+    pub packets: Packetizer,
     /// If true, each generation of the log begins a new feed.
-    #[pyo3(set, get)]
     has_feed_per_generation: bool,
 }
 
 impl Market {
-    fn of(builder: Builder, packets: Packetizer) -> Self {
-        let snapshot_packets = PacketBuffer::new(SNAPSHOT_HEADER_BYTES);
-        Self { builder, packets, snapshot_packets, has_feed_per_generation: false }
-    }
-
-    fn apply_block(&mut self, replica: &mut Replica, block: &[u8]) -> Result<(), Error> {
+    /// Executes a block, and adds its packets. `on_frame` sees each frame and the replica right after it.
+    pub fn apply_block(
+        &mut self,
+        replica: &mut Replica,
+        block: &[u8],
+        mut on_frame: impl FnMut(&SequencedFrame, &Replica),
+    ) -> Result<(), Error> {
         let (builder, packets) = (&mut self.builder, &mut self.packets);
         let mut inconsistent: Option<InconsistentEvent> = None;
         let mut generation = replica.generation();
         apply_block(replica, block, |frame, replica| {
+            on_frame(frame, replica);
             if std::mem::replace(&mut generation, replica.generation()) != generation && self.has_feed_per_generation {
                 packets.begin_feed(frame.time_ns);
             }
@@ -64,8 +65,27 @@ impl Market {
     }
 }
 
+#[pyclass(frozen, name = "Market", module = "seriatim._core.marketdata")]
+pub struct MarketHandle(ForkAwareMutex<Market>);
+
+impl MarketHandle {
+    fn of(builder: Builder, packets: Packetizer) -> Self {
+        Self(ForkAwareMutex::new(Market { builder, packets, has_feed_per_generation: false }))
+    }
+
+    pub fn lock(&self) -> MutexGuard<'_, Market> {
+        self.0.lock()
+    }
+
+    /// Runs `call` without the GIL.
+    fn call<T: Send>(&self, py: Python<'_>, call: impl FnOnce(&mut Market) -> T + Send) -> PyResult<T> {
+        let market = self.0.get(py)?;
+        detached(py, || Ok(call(&mut lock(market))))
+    }
+}
+
 #[pymethods]
-impl Market {
+impl MarketHandle {
     #[new]
     fn new(feed: u64) -> Self {
         Self::of(Builder::default(), Packetizer::new(feed))
@@ -103,56 +123,67 @@ impl Market {
         })
     }
 
-    fn begin_feed(&mut self, time_ns: i64) {
-        self.packets.begin_feed(time_ns);
+    fn begin_feed(&self, py: Python<'_>, time_ns: i64) -> PyResult<()> {
+        self.call(py, |market| market.packets.begin_feed(time_ns))
     }
 
-    fn history<'py>(&self, py: Python<'py>) -> Bound<'py, PyBytes> {
-        PyBytes::new(py, &py.detach(|| HistorySnapshot::save(self.builder.history(), &self.packets)))
+    fn begin_feed_per_generation(&self, py: Python<'_>) -> PyResult<()> {
+        self.call(py, |market| market.has_feed_per_generation = true)
+    }
+
+    fn history(&self, py: Python<'_>) -> PyResult<Vec<u8>> {
+        self.call(py, |market| HistorySnapshot::save(market.builder.history(), &market.packets))
     }
 
     fn save(&self, py: Python<'_>, replica: &ReplicaHandle, cluster_id: ClusterId) -> PyResult<Vec<u8>> {
-        replica.call(py, |replica| Ok(marketdata::save(&self.builder, &self.packets, &replica.save(&cluster_id))))
+        let market = self.0.get(py)?;
+        replica.call(py, |replica| {
+            let market = lock(market);
+            Ok(marketdata::save(&market.builder, &market.packets, &replica.save(&cluster_id)))
+        })
     }
 
-    fn apply<'py>(
-        &mut self,
-        py: Python<'py>,
-        replica: &ReplicaHandle,
-        blocks: Buffer<'_, u8>,
-    ) -> PyResult<Packets<'py>> {
-        let blocks = &*blocks;
-        self.packets.clear();
-        replica.call(py, |replica| split(blocks).try_for_each(|block| self.apply_block(replica, block)))?;
-        let buffer = self.packets.close();
+    fn apply<'py>(&self, py: Python<'py>, replica: &ReplicaHandle, blocks: Buffer<'_, u8>) -> PyResult<Packets<'py>> {
+        let (market, blocks) = (self.0.get(py)?, &*blocks);
+        replica.call(py, |replica| {
+            let mut market = lock(market);
+            market.packets.clear();
+            split(blocks).try_for_each(|block| market.apply_block(replica, block, |_, _| {}))
+        })?;
+        let mut market = lock(market);
+        let buffer = market.packets.close();
         Ok(packets(py, buffer.bytes(), buffer.bounds()))
     }
 
-    fn heartbeat<'py>(&self, py: Python<'py>) -> Packets<'py> {
+    fn heartbeat<'py>(&self, py: Python<'py>) -> PyResult<Packets<'py>> {
         let mut packet = [0; HEADER_BYTES];
-        self.packets.heartbeat(&mut packet);
-        packets(py, &packet, &[PacketBounds { offset: 0, length: HEADER_BYTES, count: 0 }])
+        self.call(py, |market| market.packets.heartbeat(&mut packet))?;
+        Ok(packets(py, &packet, &[PacketBounds { offset: 0, length: HEADER_BYTES, count: 0 }]))
     }
 
-    fn snapshot<'py>(&mut self, py: Python<'py>, index: usize) -> Packets<'py> {
-        let (book, position) = (self.builder.book(), self.builder.position());
-        let Some(listing) = book.listings().get(index) else { return packets(py, &[], &[]) };
-        py.detach(|| snapshot(book, &self.packets, &position, listing.instrument, &mut self.snapshot_packets));
-        packets(py, self.snapshot_packets.bytes(), self.snapshot_packets.bounds())
+    fn snapshot<'py>(&self, py: Python<'py>, index: usize) -> PyResult<Packets<'py>> {
+        let mut buffer = PacketBuffer::new(SNAPSHOT_HEADER_BYTES);
+        self.call(py, |market| {
+            let (book, position) = (market.builder.book(), market.builder.position());
+            if let Some(listing) = book.listings().get(index) {
+                snapshot(book, &market.packets, &position, listing.instrument, &mut buffer);
+            }
+        })?;
+        Ok(packets(py, buffer.bytes(), buffer.bounds()))
     }
 
     #[getter]
-    fn next_number(&self) -> u64 {
-        self.packets.next_number()
+    fn next_number(&self, py: Python<'_>) -> PyResult<u64> {
+        self.call(py, |market| market.packets.next_number())
     }
 
     #[getter]
-    fn listed(&self) -> usize {
-        self.builder.book().listings().len()
+    fn listed(&self, py: Python<'_>) -> PyResult<usize> {
+        self.call(py, |market| market.builder.book().listings().len())
     }
 
-    fn index_of(&self, instrument: u32) -> Option<usize> {
-        self.builder.book().listings().iter().position(|listing| listing.instrument == instrument)
+    fn index_of(&self, py: Python<'_>, instrument: u32) -> PyResult<Option<usize>> {
+        self.call(py, |market| market.builder.book().listings().iter().position(|it| it.instrument == instrument))
     }
 }
 

@@ -5,6 +5,7 @@ mod lines;
 mod market;
 
 pub use books::Books;
+pub use market::{Market, MarketHandle};
 use pyo3::prelude::*;
 
 #[pymodule(submodule)]
@@ -14,5 +15,5 @@ pub mod marketdata {
     #[pymodule_export]
     use super::lines::{LineReader, poll_current};
     #[pymodule_export]
-    use super::market::{Market, find_packets};
+    use super::market::{MarketHandle, find_packets};
 }

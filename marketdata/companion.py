@@ -1,0 +1,77 @@
+"""Runs a publisher in a recorder's process, on the recorder's replica."""
+
+import time
+from collections.abc import Callable
+from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import ExitStack
+from typing import Any, Self
+
+from seriatim.errors import RecorderFailed
+from seriatim.journal import JournalFull
+from seriatim.marketdata.publisher import Publisher
+from seriatim.marketdata.settings import PublisherConfig
+from seriatim.recorder.builder.committer import FULL_RETRY_S
+from seriatim.recorder.builder.log_builder import LogBuilder
+
+
+class CompanionPublisher:
+    """A publisher on a thread of its own, so that neither service waits for the other's recovery, requests or disk.
+    Entering starts it. Leaving stops it, and raises its error.
+    """
+
+    def __init__(self, config: PublisherConfig) -> None:
+        self._is_stopping = False
+        self.publisher = Publisher(config, stopped=lambda: self._is_stopping)
+        self._executor = ThreadPoolExecutor(1, "publisher")
+        self._running: Future[None] | None = None
+
+    def check(self) -> None:
+        """Raise the publisher's error, if it has failed."""
+        if self._running is not None and self._running.done():
+            self._running.result()
+
+    def enter_host(self, stack: ExitStack, host: LogBuilder[Any], stopped: Callable[[], bool]) -> None:
+        """Enter the service whose replica the publisher is to share."""
+        _enter_when_space(stack, host, stopped)
+        self.publisher._host = host
+
+    def _run(self) -> None:
+        with ExitStack() as stack:
+            try:
+                _enter_when_space(stack, self.publisher, lambda: self._is_stopping)
+            except RecorderFailed:
+                if self._is_stopping:
+                    return  # it was waiting for its member, or for another publisher's state
+                raise
+            self.publisher.catch_up(lambda: self._is_stopping)
+            self.publisher.run(lambda: self._is_stopping)
+
+    def __enter__(self) -> Self:
+        self._running = self._executor.submit(self._run)
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        self._is_stopping = True
+        self.publisher._wake()
+        self._executor.shutdown()
+        if kind is None:
+            self.check()
+
+
+def _enter_when_space(stack: ExitStack, builder: LogBuilder[Any], stopped: Callable[[], bool]) -> None:
+    """Enter a service, waiting while its disk is full: an exit would also stop the other service in this process."""
+    is_logged = False
+    while True:
+        try:
+            stack.enter_context(builder)
+        except JournalFull as error:
+            if stopped():
+                raise
+            if not is_logged:
+                builder.log.error(
+                    f"{builder.log_name} full, {builder.service_name} waiting for space", error=str(error)
+                )
+            is_logged = True
+            time.sleep(FULL_RETRY_S)
+        else:
+            return

@@ -1,0 +1,184 @@
+//! The recorder's output: events go to the live streams, the event log's ring, the ledger and the log's next record.
+
+use super::live_stream::{ExecutedRun, LiveStream};
+use super::records::{Backlog, RecordQueue, SealedRecord, Span};
+use crate::python::buffer::slice_bytes;
+use crate::python::call::{detached, lock};
+use crate::python::ledger::{FixLedger, LedgerHandle};
+use crate::python::recording::RecordingHandle;
+use crate::python::replica::{ReplicaHandle, last_event};
+use crate::sequencer::recording::Recording;
+use engine::rows::EventRow;
+use journal_io::broadcast::Transmitter;
+use pyo3::prelude::*;
+use recorder::ledger::Record;
+use sequencer::replica::Replica;
+use std::mem::take;
+use std::path::PathBuf;
+use std::sync::{Mutex, MutexGuard};
+
+/// Size of the ring through which local readers get the events that are not committed yet.
+const RING_BYTES: usize = 8 << 20;
+
+#[pyclass(frozen, module = "seriatim._core.follower")]
+pub struct EventOutput {
+    ledger: Py<LedgerHandle>,
+    recording: Py<RecordingHandle>,
+    backlog: Py<Backlog>,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    records: RecordQueue,
+    ring: Option<Transmitter>,
+    streams: Vec<Py<LiveStream>>,
+    /// Python is woken once one of these sessions has passed its event number, or session 0 its seq.
+    awaited: Vec<(u32, u64)>,
+    events: usize,
+    message: Vec<u8>,
+}
+
+impl State {
+    fn wake_if_reached(&mut self, replica: &Replica, backlog: &Backlog) {
+        let position = |session| if session == 0 { replica.position().seq } else { last_event(replica, session) };
+        if self.awaited.iter().any(|&(session, seen)| position(session) > seen) {
+            self.awaited.clear();
+            backlog.wakeup.wake();
+        }
+    }
+}
+
+pub struct LockedOutput<'a>(&'a EventOutput, MutexGuard<'a, State>);
+
+impl LockedOutput<'_> {
+    /// Prepares for blocks of this epoch.
+    pub fn begin_run(&mut self, epoch: Option<u32>) -> EventRun<'_> {
+        let (ledger, recording) = (self.0.ledger.get().lock(), self.0.recording.get().lock());
+        let mut run = EventRun { state: &mut self.1, backlog: self.0.backlog(), ledger, recording, starts: [0; 4] };
+        if run.state.records.ends_before(epoch) {
+            run.seal();
+        }
+        let open = &run.recording.output;
+        run.starts = [open.events.len(), open.terms.len(), open.eventless.len(), open.gateway_commands.len()];
+        run
+    }
+}
+
+/// The output while blocks are executed.
+pub struct EventRun<'a> {
+    state: &'a mut State,
+    backlog: &'a Backlog,
+    ledger: MutexGuard<'a, FixLedger>,
+    pub recording: MutexGuard<'a, Recording>,
+    /// Where this run's events, terms, eventless commands and gateway commands begin in the open record.
+    starts: [usize; 4],
+}
+
+impl EventRun<'_> {
+    /// Delivers the events of the blocks just executed.
+    pub fn end(mut self, span: Option<Span>, replica: &Replica, blocks: &[u8]) {
+        let Some(span) = span else { return };
+        let (attribution, [events, terms, eventless, commands]) = (self.recording.attribution(replica), self.starts);
+        let (open, state) = (&mut self.recording.output, &mut *self.state);
+        let (rows, terms) = (&open.events[events..], &open.terms[terms..]);
+        span.encode(slice_bytes(rows), size_of::<EventRow>(), 0, terms, &mut state.message);
+        if let Some(ring) = &mut state.ring {
+            let length = (state.message.len() as u64).to_le_bytes();
+            ring.transmit(span.next_seq - 1, &[&length, &state.message, &attribution]);
+            ring.wake();
+        }
+        let run = ExecutedRun { span, blocks, rows, terms, record: &state.message, attribution: &attribution };
+        let stream_count = state.streams.len();
+        state.streams.retain(|stream| stream.get().deliver(&run, replica));
+        if state.streams.len() < stream_count {
+            self.backlog.wakeup.wake();
+        }
+        let (eventless, commands) = (&open.eventless[eventless..], &open.gateway_commands[commands..]);
+        self.ledger.apply(Record { rows, eventless, commands, epoch: span.epoch }, Some(replica));
+        open.attribution.extend_from_slice(&attribution);
+        state.events += rows.len();
+        state.wake_if_reached(replica, self.backlog);
+        if state.records.extend(span, size_of_val(open.events.as_slice())) {
+            self.seal();
+        }
+    }
+
+    /// Discards the open record, after a block has failed.
+    pub fn abandon(self) {
+        self.state.records.open = None;
+    }
+
+    fn seal(&mut self) {
+        let Some(span) = self.state.records.open.take() else { return };
+        let open = take(&mut self.recording.output);
+        let mut record = SealedRecord {
+            sessions: open.sessions,
+            first_events: open.first_events,
+            eventless: open.eventless,
+            gateway_commands: open.gateway_commands,
+            attribution: open.attribution,
+            checkpoints: self.ledger.take_checkpoints(false),
+            ..SealedRecord::default()
+        };
+        span.encode(slice_bytes(&open.events), size_of::<EventRow>(), 0, &open.terms, &mut record.data);
+        self.recording.begin_record(open.events);
+        self.state.records.push(span, record, self.backlog);
+    }
+}
+
+impl EventOutput {
+    pub fn lock(&self) -> LockedOutput<'_> {
+        LockedOutput(self, lock(&self.state))
+    }
+
+    pub fn backlog(&self) -> &Backlog {
+        self.backlog.get()
+    }
+}
+
+#[pymethods]
+impl EventOutput {
+    #[new]
+    fn new(recording: Py<RecordingHandle>, ledger: Py<LedgerHandle>, backlog: Py<Backlog>) -> Self {
+        recording.get().lock().begin_record(Vec::new());
+        Self { ledger, recording, backlog, state: Mutex::default() }
+    }
+
+    fn open_ring(&self, py: Python<'_>, folder: PathBuf, last_seq: u64) -> PyResult<()> {
+        let ring = Transmitter::create(&folder, RING_BYTES, last_seq)?;
+        py.detach(|| lock(&self.state).ring = Some(ring));
+        Ok(())
+    }
+
+    fn take_records(&self, py: Python<'_>) -> PyResult<Vec<SealedRecord>> {
+        detached(py, || {
+            let mut output = self.lock();
+            output.begin_run(None).seal();
+            Ok(take(&mut output.1.records.sealed))
+        })
+    }
+
+    fn add_stream(&self, py: Python<'_>, stream: Py<LiveStream>) {
+        py.detach(|| lock(&self.state).streams.push(stream));
+    }
+
+    fn wake_after(&self, py: Python<'_>, replica: &ReplicaHandle, awaited: Vec<(u32, u64)>) {
+        py.detach(|| {
+            let mut state = lock(&self.state);
+            state.awaited = awaited;
+            if let Some(replica) = replica.lock().as_deref() {
+                state.wake_if_reached(replica, self.backlog());
+            }
+        });
+    }
+
+    #[getter]
+    fn events(&self, py: Python<'_>) -> usize {
+        py.detach(|| lock(&self.state).events)
+    }
+
+    fn close_ring(&self, py: Python<'_>) {
+        py.detach(|| lock(&self.state).ring = None);
+    }
+}

@@ -1,0 +1,184 @@
+//! The stream of a remote follower that has caught up. It gets each run of blocks, or its events, as soon as that is
+//! executed. Back pressure, a spent quota or a loss of access detach it, and Python continues from its position.
+
+use super::outbox::Outbox;
+use super::records::Span;
+use crate::engine::instruments::InstrumentRow;
+use crate::python::buffer::slice_bytes;
+use crate::python::call::lock;
+use crate::python::replica::has_users;
+use crate::python::tls::tls::Tunnel;
+use engine::rows::EventRow;
+use pyo3::prelude::*;
+use sequencer::log::block::{SealedBlock, split};
+use sequencer::replica::Replica;
+use sequencer::session::users::{OPERATOR, UserName};
+use std::sync::Mutex;
+
+/// The most rows or attribution in one message, and the largest encrypted packet.
+const PIECE_BYTES: usize = 256 << 10;
+const PIECE_ROWS: usize = PIECE_BYTES / size_of::<EventRow>();
+/// The prefix of an attribution message; see `recorder/event_log/attribution.py`.
+const ATTRIBUTION_MARK: &[u8] = b"attribut";
+
+/// Blocks that have just been executed, and their events.
+pub struct ExecutedRun<'a> {
+    pub span: Span,
+    pub blocks: &'a [u8],
+    pub rows: &'a [EventRow],
+    pub terms: &'a [InstrumentRow],
+    /// All rows and terms, as one record.
+    pub record: &'a [u8],
+    pub attribution: &'a [u8],
+}
+
+/// A follower's request; `Subscription` in `recorder/replay/session.py`.
+#[derive(FromPyObject)]
+struct Subscription {
+    user: UserName,
+    has_key: bool,
+    wants_events: bool,
+    wants_attribution: bool,
+}
+
+struct Stream {
+    outbox: Outbox,
+    tunnel: Option<Py<Tunnel>>,
+    subscription: Subscription,
+    next_seq: u64,
+    is_attached: bool,
+    /// The bytes sent, and the most that may be sent, since the last call of `take_sent_bytes`.
+    sent_bytes: usize,
+    quota_bytes: usize,
+    /// The number of sessions when the venue was last seen to have no users. Each new user has a new session.
+    checked_sessions: u32,
+    message: Vec<u8>,
+}
+
+impl Stream {
+    fn may_send(&mut self, replica: &Replica) -> bool {
+        let (Subscription { user, has_key, .. }, sessions) = (&self.subscription, replica.sessions().count());
+        if !has_key && std::mem::replace(&mut self.checked_sessions, sessions) != sessions && has_users(replica) {
+            return false;
+        }
+        self.sent_bytes < self.quota_bytes && (*user == OPERATOR || !replica.engine().user_status(user).is_disabled())
+    }
+
+    fn send_run(&mut self, run: &ExecutedRun) {
+        if !self.subscription.wants_events {
+            let from_seq = self.next_seq;
+            let is_new = |block: SealedBlock| block.first_seq + u64::from(block.count) > from_seq;
+            let blocks = split(run.blocks).skip_while(|block| !SealedBlock::read(block).is_ok_and(is_new));
+            return blocks.for_each(|block| self.write(block));
+        }
+        let mut message = std::mem::take(&mut self.message);
+        if self.subscription.wants_attribution && !run.attribution.is_empty() {
+            let crc = crc32c::crc32c(run.attribution).to_le_bytes();
+            for (index, piece) in run.attribution.chunks(PIECE_BYTES).enumerate() {
+                ATTRIBUTION_MARK.clone_into(&mut message);
+                message.extend_from_slice(if index == 0 { &crc } else { &[] });
+                message.extend_from_slice(piece);
+                self.write(&message);
+            }
+        }
+        if run.rows.len() <= PIECE_ROWS {
+            self.write(run.record);
+        } else {
+            let mut rows_left = run.rows.len();
+            for rows in run.rows.chunks(PIECE_ROWS) {
+                rows_left -= rows.len();
+                run.span.encode(slice_bytes(rows), size_of::<EventRow>(), rows_left, run.terms, &mut message);
+                self.write(&message);
+            }
+        }
+        self.message = message;
+    }
+
+    fn write(&mut self, message: &[u8]) {
+        if self.outbox.refusal != 0 {
+            return; // a later message would hide the gap
+        }
+        self.sent_bytes += message.len();
+        let Some(tunnel) = &self.tunnel else { return self.outbox.send(message) };
+        let mut tunnel = lock(&tunnel.get().0);
+        tunnel.offer(message, PIECE_BYTES); // no packet is pending, and Python ends a session whose tunnel breaks
+        while let Some(packet) = tunnel.packet(PIECE_BYTES) {
+            self.outbox.send(packet);
+            tunnel.sent();
+        }
+    }
+
+    fn flush(&mut self) {
+        self.is_attached &= self.outbox.flush() && self.outbox.refusal == 0;
+    }
+}
+
+#[pyclass(frozen, module = "seriatim._core.follower")]
+pub struct LiveStream(Mutex<Stream>);
+
+impl LiveStream {
+    /// Sends a run. Returns false once the stream is detached.
+    pub fn deliver(&self, run: &ExecutedRun, replica: &Replica) -> bool {
+        let stream = &mut *lock(&self.0);
+        stream.is_attached = stream.is_attached && run.span.first_seq <= stream.next_seq && stream.may_send(replica);
+        if stream.is_attached && run.span.next_seq > stream.next_seq {
+            stream.send_run(run);
+            stream.next_seq = run.span.next_seq;
+            stream.flush();
+        }
+        stream.is_attached
+    }
+}
+
+#[pymethods]
+impl LiveStream {
+    #[new]
+    fn new(
+        gate_address: usize,
+        tunnel: Option<Py<Tunnel>>,
+        subscription: Subscription,
+        next_seq: u64,
+    ) -> PyResult<Self> {
+        Ok(Self(Mutex::new(Stream {
+            outbox: Outbox::new(gate_address)?,
+            tunnel,
+            subscription,
+            next_seq,
+            is_attached: true,
+            sent_bytes: 0,
+            quota_bytes: 0,
+            checked_sessions: 0,
+            message: Vec::new(),
+        })))
+    }
+
+    #[getter]
+    fn next_seq(&self) -> u64 {
+        lock(&self.0).next_seq
+    }
+
+    #[getter]
+    fn is_attached(&self) -> bool {
+        lock(&self.0).is_attached
+    }
+
+    fn send(&self, message: &[u8]) {
+        let mut stream = lock(&self.0);
+        stream.write(message);
+        stream.flush();
+    }
+
+    fn take_sent_bytes(&self) -> usize {
+        std::mem::take(&mut lock(&self.0).sent_bytes)
+    }
+
+    fn set_quota(&self, quota_bytes: usize) {
+        lock(&self.0).quota_bytes = quota_bytes;
+    }
+
+    fn detach(&self) -> Option<Vec<Vec<u8>>> {
+        let mut stream = lock(&self.0);
+        stream.is_attached = false;
+        (stream.outbox.refusal == 0).then(|| stream.outbox.take_queue())
+    }
+}

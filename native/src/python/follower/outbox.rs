@@ -1,0 +1,137 @@
+//! A publication with a queue, so that its sender never waits for a subscriber.
+
+use crate::aeron::NativePublication;
+use crate::python::buffer::Buffer;
+use crate::python::call::lock;
+use aeron_io::sys::{
+    AERON_PUBLICATION_ADMIN_ACTION, AERON_PUBLICATION_BACK_PRESSURED, AERON_PUBLICATION_NOT_CONNECTED,
+};
+use pyo3::exceptions::PyValueError;
+use pyo3::prelude::*;
+use std::collections::VecDeque;
+use std::sync::Mutex;
+use std::time::{Duration, Instant};
+
+/// Market data that is queued beyond this size is dropped. Receivers request it again, or take a snapshot.
+const QUEUED_BYTES_MAX: usize = 8 << 20;
+/// It is also dropped after this long without progress. A driver evicts a stalled subscriber sooner.
+const STALL_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Sends messages, and queues them under back pressure. Without a subscriber it discards them.
+pub struct Outbox {
+    publication: NativePublication,
+    queue: VecDeque<Vec<u8>>,
+    queued_bytes: usize,
+    progress_at: Instant,
+    sent: usize,
+    /// The value of `sent` when the subscribers were last woken.
+    woken_for: usize,
+    dropped: usize,
+    /// Aeron's code for the last message that was discarded; 0 if there was none.
+    pub refusal: i64,
+}
+
+impl Outbox {
+    /// Takes over the sending on a publication of `seriatim.aeron`, given the address of its gate.
+    pub fn new(gate_address: usize) -> PyResult<Self> {
+        // SAFETY: the Python caller holds the publication, and so its gate, during this call.
+        let publication = unsafe { NativePublication::new(gate_address) };
+        let publication = publication.ok_or_else(|| PyValueError::new_err("expected a publication"))?;
+        let (queue, progress_at) = (VecDeque::new(), Instant::now());
+        Ok(Self { publication, queue, queued_bytes: 0, progress_at, sent: 0, woken_for: 0, dropped: 0, refusal: 0 })
+    }
+
+    /// Sends or queues a message. Call [`Outbox::flush`] after the last one.
+    pub fn send(&mut self, message: &[u8]) {
+        if self.queue.is_empty() {
+            if self.offer(message) {
+                return;
+            }
+            self.progress_at = Instant::now();
+        }
+        self.queued_bytes += message.len();
+        self.queue.push_back(message.to_vec());
+    }
+
+    /// Sends queued messages, and wakes the subscribers. Returns true if none remains.
+    pub fn flush(&mut self) -> bool {
+        while let Some(message) = self.queue.pop_front() {
+            if !self.offer(&message) {
+                self.queue.push_front(message);
+                break;
+            }
+            (self.queued_bytes, self.progress_at) = (self.queued_bytes - message.len(), Instant::now());
+        }
+        if std::mem::replace(&mut self.woken_for, self.sent) != self.sent {
+            self.publication.wake();
+        }
+        self.queue.is_empty()
+    }
+
+    /// Removes and returns the queued messages.
+    pub fn take_queue(&mut self) -> Vec<Vec<u8>> {
+        self.queued_bytes = 0;
+        std::mem::take(&mut self.queue).into()
+    }
+
+    /// Returns false under back pressure.
+    fn offer(&mut self, message: &[u8]) -> bool {
+        match self.publication.offer(message) {
+            AERON_PUBLICATION_BACK_PRESSURED | AERON_PUBLICATION_ADMIN_ACTION => return false,
+            0.. => self.sent += 1,
+            code => self.refusal = code,
+        }
+        true
+    }
+}
+
+/// An outbox for market data, which drops its queue if that grows too large or too old.
+#[pyclass(frozen, name = "Outbox", module = "seriatim._core.follower")]
+pub struct OutboxHandle(Mutex<Outbox>);
+
+impl OutboxHandle {
+    pub fn send_all<'a>(&self, packets: impl Iterator<Item = &'a [u8]>) {
+        let mut outbox = lock(&self.0);
+        if !outbox.flush() && outbox.queued_bytes > QUEUED_BYTES_MAX {
+            outbox.dropped += outbox.take_queue().len();
+        }
+        packets.for_each(|packet| outbox.send(packet));
+        outbox.flush();
+    }
+}
+
+#[pymethods]
+impl OutboxHandle {
+    #[new]
+    fn new(gate_address: usize) -> PyResult<Self> {
+        Ok(Self(Mutex::new(Outbox::new(gate_address)?)))
+    }
+
+    fn send(&self, py: Python<'_>, data: Buffer<'_, u8>, offsets: Buffer<'_, u64>, lengths: Buffer<'_, u64>) {
+        let (data, bounds) = (&*data, offsets.iter().zip(lengths.iter()));
+        py.detach(|| self.send_all(bounds.map(|(&offset, &length)| &data[offset as usize..][..length as usize])));
+    }
+
+    pub fn flush(&self) -> bool {
+        let mut outbox = lock(&self.0);
+        if !outbox.flush() && outbox.progress_at.elapsed() > STALL_TIMEOUT {
+            outbox.dropped += outbox.take_queue().len();
+        }
+        outbox.queue.is_empty()
+    }
+
+    #[getter]
+    fn sent(&self) -> usize {
+        lock(&self.0).sent
+    }
+
+    #[getter]
+    fn dropped(&self) -> usize {
+        lock(&self.0).dropped
+    }
+
+    #[getter]
+    fn has_failed(&self) -> bool {
+        lock(&self.0).refusal < AERON_PUBLICATION_NOT_CONNECTED
+    }
+}

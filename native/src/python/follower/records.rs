@@ -1,0 +1,136 @@
+//! The records of a derived log, from their execution until Python takes them. See
+//! `docs/internals/event-log-format.md`.
+
+use crate::engine::instruments::InstrumentRow;
+use crate::python::buffer::slice_bytes;
+use crate::python::waiter::Waiter;
+use aeron_io::wakeup_fd::WakeupFd;
+use messages::{event_record_codec, message_header_codec};
+use pyo3::prelude::*;
+use sequencer::replica::Replica;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+const HEADER_BYTES: usize = message_header_codec::ENCODED_LENGTH + event_record_codec::SBE_BLOCK_LENGTH as usize;
+const CRC_OFFSET: usize = HEADER_BYTES - size_of::<u32>();
+/// A record is sealed once it covers this many bytes of blocks, or has this many bytes of rows. Smaller records need
+/// more index entries, and larger ones slow down the search for one session's events.
+const RECORD_BLOCK_BYTES: usize = 48 << 10;
+const RECORD_ROW_BYTES: usize = 256 << 10;
+
+/// Consecutive blocks of one epoch, with at least one command.
+#[derive(Clone, Copy)]
+pub struct Span {
+    pub index: u64,
+    pub first_seq: u64,
+    pub next_seq: u64,
+    pub epoch: u32,
+    time_ns: i64,
+    state_hash: u64,
+    block_bytes: usize,
+}
+
+impl Span {
+    /// Returns the span from `first_seq` to the replica's position, unless it has no command.
+    pub fn of(replica: &Replica, first_seq: u64, block_bytes: usize) -> Option<Self> {
+        let (position, index, state_hash) = (replica.position(), replica.log_position().index, replica.state_hash());
+        let (next_seq, epoch, time_ns) = (position.seq + 1, position.epoch, position.time_ns);
+        (next_seq > first_seq).then_some(Self { index, first_seq, next_seq, epoch, time_ns, state_hash, block_bytes })
+    }
+
+    /// Writes a record, or a piece of one that `rows_left` rows follow, to `out`.
+    pub fn encode(&self, rows: &[u8], row_bytes: usize, rows_left: usize, terms: &[InstrumentRow], out: &mut Vec<u8>) {
+        out.clear();
+        out.reserve(HEADER_BYTES + rows.len() + size_of_val(terms));
+        out.resize(HEADER_BYTES, 0);
+        engine::message!(event_record_codec::EventRecordEncoder, out, |header| {
+            header.index(self.index).first_seq(self.first_seq).next_seq(self.next_seq).time(self.time_ns);
+            header.state_hash(self.state_hash).epoch(self.epoch).rows((rows.len() / row_bytes) as u32);
+            header.rows_left(rows_left as u32).row_bytes(row_bytes as u32).terms(terms.len() as u32)
+        });
+        out.extend_from_slice(rows);
+        out.extend_from_slice(slice_bytes(terms));
+        let crc = crc32c::crc32c_append(crc32c::crc32c(&out[..CRC_OFFSET]), &out[HEADER_BYTES..]);
+        out[CRC_OFFSET..HEADER_BYTES].copy_from_slice(&crc.to_le_bytes());
+    }
+}
+
+/// A complete record, with the content of its index entries.
+#[derive(Default)]
+#[pyclass(frozen, get_all, module = "seriatim._core.follower")]
+pub struct SealedRecord {
+    pub index: u64,
+    pub first_seq: u64,
+    pub next_seq: u64,
+    pub size_bytes: usize,
+    pub data: Vec<u8>,
+    pub sessions: Vec<(u32, u64)>,
+    pub first_events: Vec<(u32, u64)>,
+    pub eventless: Vec<(u64, u32, u64)>,
+    pub gateway_commands: Vec<u8>,
+    pub attribution: Vec<u8>,
+    pub checkpoints: Vec<(u32, u64, Vec<u8>)>,
+}
+
+/// The size of a log's sealed records that are not on disk yet.
+#[pyclass(frozen, module = "seriatim._core.follower")]
+pub struct Backlog {
+    bytes: AtomicUsize,
+    due_bytes: usize,
+    bytes_max: usize,
+    pub wakeup: Arc<WakeupFd>,
+}
+
+#[pymethods]
+impl Backlog {
+    #[new]
+    fn new(due_bytes: usize, bytes_max: usize, waiter: &Waiter) -> Self {
+        Self { bytes: AtomicUsize::new(0), due_bytes, bytes_max, wakeup: waiter.wakeup() }
+    }
+
+    fn is_due(&self) -> bool {
+        self.bytes.load(Ordering::SeqCst) >= self.due_bytes
+    }
+
+    pub fn is_full(&self) -> bool {
+        self.bytes.load(Ordering::SeqCst) >= self.bytes_max
+    }
+
+    fn release(&self, size_bytes: usize) {
+        self.bytes.fetch_sub(size_bytes, Ordering::SeqCst);
+    }
+}
+
+/// The span of the record that is being filled, and the sealed records before it.
+#[derive(Default)]
+pub struct RecordQueue {
+    pub open: Option<Span>,
+    pub sealed: Vec<SealedRecord>,
+}
+
+impl RecordQueue {
+    /// Returns true if the open record must be sealed before commands of this epoch are executed.
+    pub fn ends_before(&self, epoch: Option<u32>) -> bool {
+        self.open.zip(epoch).is_some_and(|(open, epoch)| open.epoch != epoch)
+    }
+
+    /// Extends the open record, which then has `row_bytes` of rows. Returns true if it should be sealed.
+    pub fn extend(&mut self, mut span: Span, row_bytes: usize) -> bool {
+        if let Some(open) = self.open {
+            (span.first_seq, span.block_bytes) = (open.first_seq, open.block_bytes + span.block_bytes);
+        }
+        self.open = Some(span);
+        span.block_bytes >= RECORD_BLOCK_BYTES || row_bytes >= RECORD_ROW_BYTES
+    }
+
+    /// Queues the record of a span, and wakes Python if that makes a commit due.
+    pub fn push(&mut self, Span { index, first_seq, next_seq, .. }: Span, record: SealedRecord, backlog: &Backlog) {
+        let checkpoints = record.checkpoints.iter().map(|(.., data)| data);
+        let parts = [&record.data, &record.gateway_commands, &record.attribution].into_iter().chain(checkpoints);
+        let size_bytes = parts.map(Vec::len).sum();
+        self.sealed.push(SealedRecord { index, first_seq, next_seq, size_bytes, ..record });
+        if backlog.bytes.fetch_add(size_bytes, Ordering::SeqCst) < backlog.due_bytes && backlog.is_due() {
+            backlog.wakeup.wake();
+        }
+    }
+}
