@@ -1,5 +1,6 @@
 //! Raft, connected to the write-ahead log and the peers. It orders blocks, and does not look inside them.
 
+mod commit_notice;
 mod log;
 mod membership;
 mod participants;
@@ -14,6 +15,7 @@ use crate::config::{ClusterConfig, ELECTION_TICKS, HEARTBEAT_TICKS, MemberId};
 use crate::error::MemberError;
 use crate::ports::{Now, Peers, Storage};
 use crate::wire::{Rejection, Status};
+use commit_notice::CommitNotice;
 use journal::membership::{MemberSet, Membership};
 use journal::record::HardState;
 use journal::recovery::Recovered;
@@ -30,8 +32,6 @@ const UNCOMMITTED_BLOCKS_MAX: u64 = 2;
 const UNACKNOWLEDGED_BLOCKS_MAX: usize = 256;
 /// Ticks without a write after which the commit index is written on its own.
 const COMMIT_RECORD_TICKS: i64 = 2;
-/// Time for which a leader waits for a block that would carry a new commit index, before it sends the index on its own.
-const COMMIT_NOTICE_NS: i64 = 500_000;
 /// Ticks by which each voter campaigns later than the one with the next lower id, so that their votes do not split.
 const RANK_DELAY_TICKS: usize = 2;
 /// Ticks by which a member with an unhealthy disk delays its campaign, so that a healthy member can win first. It must
@@ -82,15 +82,14 @@ pub struct Consensus {
     participants: MemberSet,
     /// The commit index at the last ticks, oldest first.
     recent_commits: [u64; HEARTBEAT_TICKS],
-    /// The commit index that this leader's last broadcast carried.
-    broadcast_commit: u64,
-    /// Steady time at which a newer commit index is broadcast.
-    commit_notice_ns: Option<i64>,
+    commit_notice: CommitNotice,
     /// Ticks for which this leader has committed nothing, although a peer could.
     stuck_ticks: usize,
     started_ns: i64,
     now: Now,
-    next_tick_ns: i64,
+    pub(crate) next_tick_ns: i64,
+    /// The term in which this member started, until it has seen a leader or an election.
+    start_term: Option<u64>,
     /// Ticks for which this member has put off its campaign.
     delayed_ticks: usize,
     suspicion: Option<Suspicion>,
@@ -135,12 +134,12 @@ impl Consensus {
             membership,
             participants: wal.state.participants,
             recent_commits: [u64::MAX; HEARTBEAT_TICKS],
-            broadcast_commit: 0,
-            commit_notice_ns: None,
+            commit_notice: CommitNotice::default(),
             stuck_ticks: 0,
             started_ns: now.steady_ns,
             now,
             next_tick_ns: now.steady_ns + config.tick_ns(),
+            start_term: Some(wal.state.term.max(last.term)),
             delayed_ticks: 0,
             suspicion: None,
             leader_contact_ns: now.steady_ns,
@@ -327,15 +326,14 @@ impl Consensus {
         Ok(work + self.handle_ready(peers, storage)?)
     }
 
-    /// Broadcasts a commit index that no block has carried in time. Raft would do so at each commit, which doubles the
-    /// messages, and those compete with the clients' responses.
-    fn broadcast_commit_if_due(&mut self) {
-        if self.role() != MemberRole::Leader || self.commit() <= self.broadcast_commit {
-            self.commit_notice_ns = None;
-        } else if self.now.steady_ns >= *self.commit_notice_ns.get_or_insert(self.now.steady_ns + COMMIT_NOTICE_NS) {
-            self.raft.raft.bcast_append();
-            (self.broadcast_commit, self.commit_notice_ns) = (self.commit(), None);
-        }
+    /// Returns the steady time of the next work, assuming no message and no progress of the disk. Timeouts of a tick or
+    /// longer are left to the ticks.
+    pub(crate) fn due_ns(&self) -> i64 {
+        let ready_ns = self.raft.has_ready().then_some(self.now.steady_ns);
+        [ready_ns, self.commit_notice.due_ns, self.suspicion_due_ns()]
+            .into_iter()
+            .flatten()
+            .fold(self.next_tick_ns, i64::min)
     }
 
     /// Ticks once however much time has passed, so that a pause of this process does not start an election.
@@ -346,6 +344,7 @@ impl Consensus {
         self.recent_commits.rotate_left(1);
         self.recent_commits[HEARTBEAT_TICKS - 1] = self.commit();
         self.repeat_pre_votes();
+        self.campaign_at_start();
         let is_leader = self.role() == MemberRole::Leader;
         // Abort a transfer if the successor has become unhealthy too, as happens when all disks stall.
         if self.raft.raft.lead_transferee.is_some_and(|successor| self.healthy_peers().all(|id| id != successor)) {
@@ -362,6 +361,20 @@ impl Consensus {
             self.delayed_ticks += 1;
         } else {
             self.raft.raft.become_follower(self.term(), 0); // it forgets a silent leader, as a candidate does
+        }
+    }
+
+    /// Lets the first voter of a starting cluster campaign as soon as a majority reports that it has no leader either.
+    fn campaign_at_start(&mut self) {
+        self.start_term = self.start_term.filter(|term| *term == self.term() && self.leader() == 0);
+        let voters = self.membership.voters;
+        let is_leaderless = |id: &MemberId| self.recent_status(*id).is_some_and(|status| status.leader == 0);
+        if self.start_term.is_some()
+            && voters.iter().next() == Some(self.config.id)
+            && 1 + voters.iter().filter(is_leaderless).count() >= self.membership.majority()
+            && self.may_campaign()
+        {
+            self.ask_for_pre_votes();
         }
     }
 
@@ -383,7 +396,7 @@ impl Consensus {
     pub(crate) fn propose(&mut self, stored: &[u8], peers: &mut impl Peers, storage: &mut impl Storage) {
         self.offered.push(stored.into());
         self.raft.propose(Vec::new(), Vec::new()).expect("`can_propose` was checked");
-        (self.broadcast_commit, self.commit_notice_ns) = (self.commit(), None);
+        self.carry_commit();
         self.handle_ready(peers, storage).expect("the sequencer's block continues the log");
     }
 

@@ -125,7 +125,7 @@ impl<A: ResponseStreams> Member<A> {
         if now.steady_ns >= self.next_report_ns
             || self.consensus.durable_membership().version != self.reported_membership
         {
-            self.exchange_reports(now, io.peers)?;
+            self.exchange_reports(io.peers)?;
             self.promote_learner();
         }
         self.consensus.compact(self.executed().index);
@@ -167,6 +167,13 @@ impl<A: ResponseStreams> Member<A> {
             work += 1;
         }
         Ok(work)
+    }
+
+    /// Returns the time from `now` until the next work, assuming no input from clients, peers or the disk.
+    pub fn until_due_ns(&self, now: Now) -> i64 {
+        let steady_ns = self.consensus.due_ns().min(self.next_report_ns).min(self.announcements.due_ns);
+        let node_ns = self.node().map_or(i64::MAX, |node| node.due_ns().saturating_sub(self.consensus.time_ns(now)));
+        node_ns.min(steady_ns - now.steady_ns)
     }
 
     /// Begins a graceful stop: a leader finishes the commands that it has accepted, and hands over.

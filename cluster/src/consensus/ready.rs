@@ -95,6 +95,9 @@ impl Consensus {
         self.counts.unsent += u64::from(!is_sent);
         match message.msg_type {
             MessageType::MsgAppend if !is_sent => self.raft.report_unreachable(message.to),
+            MessageType::MsgAppendResponse if is_sent && !message.reject => {
+                self.commit_notice.acknowledged = (message.term, message.index);
+            }
             // The follower catches up on its own. Raft probes it at the snapshot's index after each heartbeat.
             MessageType::MsgSnapshot => self.raft.report_snapshot(message.to, SnapshotStatus::Finish),
             _ => {}

@@ -102,6 +102,7 @@ impl Consensus {
             }
             MessageType::MsgRequestPreVote if self.outranks(&message) => return Ok(()),
             MessageType::MsgTimeoutNow if !self.is_eligible() => return Ok(()),
+            MessageType::MsgAppend if self.take_commit_notice(&message) => return Ok(()),
             MessageType::MsgAppend if !block.is_empty() => {
                 // If a stopping member kept accepting blocks, its disk would never be idle under load.
                 if !self.is_stopping && !self.has_backlog() {

@@ -29,6 +29,12 @@ impl Consensus {
         }
     }
 
+    /// Returns the steady time at which continued silence confirms a suspicion.
+    pub(super) fn suspicion_due_ns(&self) -> Option<i64> {
+        let suspicion = self.suspicion.filter(|suspicion| suspicion.leader == self.leader())?;
+        Some(self.leader_contact_ns + suspicion.silence_ns)
+    }
+
     /// Forgets a suspected leader that is silent, and asks for pre-votes.
     #[inline]
     pub(super) fn check_suspicion(&mut self) {
@@ -70,7 +76,7 @@ impl Consensus {
         }
     }
 
-    fn ask_for_pre_votes(&mut self) {
+    pub(super) fn ask_for_pre_votes(&mut self) {
         self.raft.campaign().expect("Raft accepts its own request");
     }
 }

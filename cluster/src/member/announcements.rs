@@ -16,7 +16,7 @@ const INTERVAL_MIN_NS: i64 = 10_000_000;
 pub(super) struct Announcements {
     term_and_leader: (u64, u64),
     interval_ns: i64,
-    due_ns: i64,
+    pub due_ns: i64,
 }
 
 impl<A: ResponseStreams> Member<A> {

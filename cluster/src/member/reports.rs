@@ -3,7 +3,7 @@
 use super::Member;
 use crate::config::HEARTBEAT_TICKS;
 use crate::error::MemberError;
-use crate::ports::{Lane, Now, Peers};
+use crate::ports::{Lane, Peers};
 use crate::wire::{self, Status};
 use sequencer::node::responses::ResponseStreams;
 
@@ -30,9 +30,10 @@ impl<A: ResponseStreams> Member<A> {
     }
 
     /// Sends this member's status to its peers, and compares theirs with it.
-    pub(super) fn exchange_reports(&mut self, now: Now, peers: &mut impl Peers) -> Result<(), MemberError> {
+    pub(super) fn exchange_reports(&mut self, peers: &mut impl Peers) -> Result<(), MemberError> {
         let config = self.consensus.config();
-        self.next_report_ns = now.steady_ns + HEARTBEAT_TICKS as i64 * config.tick_ns();
+        // At a tick, for which an idle member wakes anyway.
+        self.next_report_ns = self.consensus.next_tick_ns + (HEARTBEAT_TICKS as i64 - 1) * config.tick_ns();
         self.reported_membership = self.consensus.durable_membership().version;
         let message = wire::encode_status(&config.cluster, &self.status());
         for report in self.consensus.reports() {
