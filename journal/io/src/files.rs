@@ -6,6 +6,7 @@ use journal::ring::{Location, Record, Ring};
 use sequencer::log::end::LogEnd;
 use std::fs::{self, File};
 use std::io;
+use std::os::fd::AsRawFd;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
@@ -18,6 +19,14 @@ pub struct WalFiles {
     pub(crate) index: IndexFile,
 }
 
+/// Advises the page cache about a whole file. Read-ahead would cache the log in large folios, and flushing one page of
+/// such a folio takes half as much processor time again.
+#[allow(unsafe_code)]
+fn advise(file: &File, advice: i32) {
+    // SAFETY: the call takes no pointer, and changes no data.
+    unsafe { libc::posix_fadvise(file.as_raw_fd(), 0, 0, advice) };
+}
+
 impl WalFiles {
     /// Opens the files for writing. The caller holds the journal's writer lock.
     pub fn open(folder: &Path) -> io::Result<Self> {
@@ -26,6 +35,7 @@ impl WalFiles {
 
     pub(crate) fn open_as(folder: &Path, is_writable: bool) -> io::Result<Self> {
         let log = File::options().read(true).write(is_writable).open(folder.join(NAME))?;
+        advise(&log, libc::POSIX_FADV_RANDOM);
         Ok(Self { log, index: IndexFile::open(folder, is_writable)? })
     }
 
@@ -45,6 +55,7 @@ impl WalFiles {
     pub fn read_all(&self) -> io::Result<Vec<u8>> {
         let mut bytes = vec![0; self.log.metadata()?.len() as usize];
         self.log.read_exact_at(&mut bytes, 0)?;
+        advise(&self.log, libc::POSIX_FADV_DONTNEED);
         Ok(bytes)
     }
 
