@@ -1,8 +1,8 @@
 """A member of a cluster: recovers its journal, takes part in Raft, and copies what it has missed when it falls behind.
 
 main thread          starts and stops everything, and otherwise sleeps
-supervisor thread    checkpoints, reports and takes an operator's requests five times a second; between two runs it
-                     catches up
+supervisor thread    reports and takes an operator's requests five times a second, and checkpoints; between two runs
+                     it catches up
 agent thread         native: Raft, and as the leader also the node's duty cycle
 disk thread          native: writes the write-ahead log
 """
@@ -66,7 +66,7 @@ class ClusterMember(NodeLifecycle):
         self._stack = ExitStack()
         self._full_log = ThrottledLog("seriatim.node")
         self._run: MemberRun | None = None
-        self._reload_lock = threading.Lock()
+        self._reload_lock = threading.RLock()  # a signal handler may stop the member during a reload
         self._active_run: MemberRun | None = None
         self._reloaded_credentials: MemberCredentials | None = None
         self._state: State | None = None
@@ -108,6 +108,9 @@ class ClusterMember(NodeLifecycle):
             if (supervisor := self._supervisor) is None:
                 raise NodeFailed("this member is not running; start it first")
             self._stopping.set()
+            with self._reload_lock:
+                if self._active_run is not None:
+                    self._active_run.stop()
             self._ended.wait()  # before Python 3.13, an interrupted `join` marks a running thread as ended
             supervisor.join()
             self._supervisor = None

@@ -2,6 +2,7 @@
 
 import hashlib
 import threading
+import time
 from collections.abc import Callable
 from contextlib import ExitStack
 from typing import Any
@@ -30,8 +31,10 @@ from seriatim.sequencer.replica import Replica, State, read_state
 
 log = Log("seriatim.node")
 
-CHECKPOINT_INTERVAL_S = 0.2
-"""Time between checkpoints. The write-ahead log and its index hold several intervals' worth of blocks."""
+REPORT_INTERVAL_MS = 200
+"""Time between status reports. The write-ahead log and its index hold several intervals' worth of blocks."""
+CHECKPOINT_INTERVAL_S, CHECKPOINT_BLOCKS, CHECKPOINT_PERCENT = 2.0, 512, 4
+"""A checkpoint's flushes delay orders, so it waits for this time, or for this much of the write-ahead log."""
 SETTLE_TIMEOUTS = 4
 """Election timeouts to wait after a pause before trusting the in-sync status. Peer reports expire after three."""
 RETAINED_BYTES = 64 << 20
@@ -56,6 +59,8 @@ class MemberRun(Closeable):
         on_replay: Callable[[int, int], None] | None = None,
     ) -> None:
         self._is_full = self._is_moved = False
+        self._has_standbys = bool(cluster.standbys)
+        self._checkpointed_at = 0.0
         self._settle_s = SETTLE_TIMEOUTS * cluster.election_timeout_ns / 1e9
         self._addresses = _addresses(cluster)
         own = cluster.member(member_id)
@@ -73,7 +78,8 @@ class MemberRun(Closeable):
             self._reports = MemberReports(self._resources.aeron, cluster.cluster_id, member_id)
             self._native = _create(self._resources, config, cluster, member_id, writer=self._writer, replica=replica)
             stack.callback(self.release_replica)
-            self._detector = stack.enter_context(FailureDetector(cluster, member_id, self._native.suspect))
+            detector = FailureDetector(cluster, member_id, self._native.suspect, self._native.leader)
+            self._detector = stack.enter_context(detector)
             self._stack = stack.pop_all()
 
     def run(self, stopping: threading.Event, set_status: Callable[[dict[str, Any]], None]) -> int:
@@ -83,10 +89,12 @@ class MemberRun(Closeable):
         agent, marker = _AgentThread(self._native.run), SyncMarker(self._writer.folder, self._settle_s)
         try:
             while agent.is_alive():
-                if stopping.wait(CHECKPOINT_INTERVAL_S):
+                self._native.await_event(REPORT_INTERVAL_MS)
+                if stopping.is_set():
                     self._native.stop()
-                    agent.join(CHECKPOINT_INTERVAL_S)
-                self._checkpoint()
+                    agent.join(REPORT_INTERVAL_MS / 1e3)
+                if self._is_checkpoint_due():
+                    self._checkpoint()
                 log_notices(self._native.take_notices())
                 self.status = self._reports.publish(self._native)
                 set_status(self.status)
@@ -107,12 +115,17 @@ class MemberRun(Closeable):
         self._checkpoint()
         return agent.result
 
+    def stop(self) -> None:
+        """Wake the thread in `run`, after its `stopping` has been set."""
+        self._native.stop()
+
     def set_cluster(self, cluster: ClusterConfig) -> None:
         """Update the peer addresses from `cluster`."""
         if (addresses := _addresses(cluster)) != self._addresses:
             self._addresses = addresses
             self._native.set_members(addresses)
         self._detector.set_peers(cluster)
+        self._has_standbys = bool(cluster.standbys)
 
     def reload(self, config: NodeConfig, credentials: MemberCredentials, timeout_ms: int) -> None:
         """Replace users and certificates, and wait up to the timeout for the agent. Another thread may be in `run`."""
@@ -137,7 +150,16 @@ class MemberRun(Closeable):
         replica = self._native.close()
         return Replica.adopt(replica) if replica else None
 
+    def _is_checkpoint_due(self) -> bool:
+        # A standby copies only segments, so a checkpoint's delay adds to what the loss of the site would cost.
+        if self._has_standbys or self._is_full or time.monotonic() - self._checkpointed_at >= CHECKPOINT_INTERVAL_S:
+            return True
+        progress = self._native.progress()
+        blocks = progress["own"]["commit"] - self._writer.position.index
+        return blocks >= CHECKPOINT_BLOCKS or progress["wal_used_percent"] >= CHECKPOINT_PERCENT
+
     def _checkpoint(self) -> None:
+        self._checkpointed_at = time.monotonic()
         try:
             self._native.checkpointed(self._writer.checkpoint())
         except JournalFull as full:

@@ -36,6 +36,7 @@ from seriatim.sequencer.node.lifecycle import NodeLifecycle
 from seriatim.sequencer.node.notices import log_notices
 from seriatim.sequencer.node.resources import NodeResources, check_driver, native_users, start_embedded_driver
 from seriatim.sequencer.node.retention import start_retention
+from seriatim.sequencer.node.watchdog import CHECK_INTERVAL_S
 from seriatim.sequencer.recovery.generation import open_generation_if_backup
 from seriatim.sequencer.recovery.overrides import check_overrides_reached
 from seriatim.sequencer.recovery.replay import ReplayStatistics, remaining_blocks, replay
@@ -45,8 +46,8 @@ from seriatim.sequencer.service.reload import APPLY_TIMEOUT_MS, check_reassignme
 
 log = Log("seriatim.node")
 
-POLL_MS = 500
-WATCH_INTERVAL_S = 0.1
+CHECKPOINT_WAIT_MS = 60_000
+"""Timeout of the checkpoint thread's wait, which a filling write-ahead log or the agent's end interrupts."""
 FULL_RETRY_S = 0.5
 SWITCH_INTERVAL_S = 1e-4
 
@@ -238,17 +239,21 @@ class Node(NodeLifecycle):
                 self._wait_for_space(index, data, full)
 
     def _watch(self) -> None:
-        while not self._ended.wait(WATCH_INTERVAL_S):
+        self._watchdog.check_now()
+        while not self._ended.wait(CHECK_INTERVAL_S):
             log_notices(self._native.take_notices())
-            self._watchdog.do_work()
+            self._watchdog.check_now()
         log_notices(self._native.take_notices())
         self._watchdog.check_now()  # so that `stop` can report a moved journal
 
     def _checkpoint_blocks(self) -> None:
-        while not self._ended.is_set():
-            if (appender := self._writer.appender) is None:  # started on a full disk; it may be created later
-                self._ended.wait(POLL_MS / 1e3)
-            elif appender.await_checkpoint_request(POLL_MS):
+        while True:
+            appender = self._writer.appender  # first: an agent that ends after the next check wakes this appender
+            if self._ended.is_set():
+                return
+            if appender is None:  # started on a full disk; it may be created later
+                self._ended.wait(FULL_RETRY_S)
+            elif appender.await_checkpoint_request(CHECKPOINT_WAIT_MS):
                 # The journal thread reports these if they last until the write-ahead log is full.
                 with suppress(JournalFull, JournalMoved):
                     self._writer.checkpoint()

@@ -1,7 +1,7 @@
 //! A backoff idle strategy: spin, then yield, then park for exponentially longer.
 
 use crate::parking::Parker;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 /// Idle cycles that spin, a few microseconds in all. Kept low because the sender may be waiting for this core.
 const SPINS: u32 = 50;
@@ -11,6 +11,8 @@ const PARK_MIN: Duration = Duration::from_micros(2);
 /// The shortest park if every sender wakes this loop. Shorter ones gain nothing then, and the timer of such a park
 /// costs more time than the park lasts, especially on a virtual machine.
 const WOKEN_PARK_MIN: Duration = Duration::from_micros(50);
+/// A loop that was parked for longer than this does not spin after its next work: messages are too far apart.
+const SPARSE_PARK: Duration = Duration::from_micros(200);
 /// Work count in one duty cycle that indicates a backlog rather than a single awaited message.
 pub const BACKLOG_WORK: usize = 256;
 /// Number of parks after a backlog, even in a hot loop. A yielding loop looks busy to the scheduler, which then
@@ -29,6 +31,8 @@ pub struct IdleStrategy {
     /// The value of `idle_cycles` after work.
     first_idle_cycle: u32,
     park: Duration,
+    /// True if a long [`IdleStrategy::park_once`] has preceded the next work.
+    is_sparse: bool,
     /// Parks left from the last backlog.
     backlog_parks: u32,
     parker: Parker,
@@ -45,6 +49,7 @@ impl IdleStrategy {
             idle_cycles: 0,
             first_idle_cycle: 0,
             park: PARK_MIN,
+            is_sparse: false,
             backlog_parks: 0,
             parker,
         }
@@ -67,7 +72,7 @@ impl IdleStrategy {
     pub fn after(&mut self, work: usize) {
         if work > 0 {
             self.parker.set_running();
-            self.idle_cycles = self.first_idle_cycle;
+            self.idle_cycles = if std::mem::take(&mut self.is_sparse) { SPINS + YIELDS } else { self.first_idle_cycle };
             self.park = PARK_MIN;
             if work >= BACKLOG_WORK {
                 self.backlog_parks = BACKLOG_PARKS;
@@ -75,6 +80,20 @@ impl IdleStrategy {
         } else {
             self.idle_up_to(self.park_max);
         }
+    }
+
+    /// Returns true if the spins, the yields and the short parks after a backlog are over.
+    #[inline]
+    pub fn is_parking(&self) -> bool {
+        !self.hot && self.backlog_parks == 0 && self.idle_cycles >= SPINS + YIELDS - 1
+    }
+
+    /// Parks without a backoff, in a loop that is woken for all of its input. See [`Parker::park`].
+    pub fn park_once(&mut self, timeout: Duration) {
+        let start = Instant::now();
+        self.parker.park(timeout);
+        self.is_sparse |= start.elapsed() > SPARSE_PARK;
+        self.park = PARK_MIN;
     }
 
     /// Idles once, for at most `timeout`.

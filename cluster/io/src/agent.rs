@@ -7,7 +7,6 @@ use crate::error::{member_error, wal_error};
 use crate::peers::AeronPeers;
 use crate::reporter::Reporter;
 use aeron_io::driver_parking::DriverWaker;
-use aeron_io::idle::IdleStrategy;
 use aeron_io::sender_parking::SenderWaker;
 use cluster::error::MemberError;
 use cluster::member::Io;
@@ -18,12 +17,15 @@ use sequencer::log::stored::BlockCodec;
 use sequencer_io::clock::{steady_ns, wall_ns};
 use sequencer_io::error::{Code, Error, panic_text};
 use sequencer_io::node::counters::Counters;
+use sequencer_io::node::idle::AgentIdle;
 use sequencer_io::node::ingress::Ingress;
 use sequencer_io::node::notices::WarningThrottle;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-/// Interval of the housekeeping: counters, log events and new connections.
+/// Interval of a busy agent's housekeeping: counters, log events and new connections. It also precedes each park.
 const HOUSEKEEPING_INTERVAL_NS: i64 = 1_000_000;
+/// The longest park, whatever the election timeout. The connections to the peers would take a longer one for a pause.
+const PARK_MAX_NS: i64 = 50_000_000;
 /// Time that a stopped member keeps running, so that its driver sends its last responses and its vote for its
 /// successor.
 const LINGER_NS: i64 = 50_000_000;
@@ -45,7 +47,7 @@ pub struct Agent {
     peers: AeronPeers,
     reporter: Reporter,
     warnings: WarningThrottle,
-    idle: IdleStrategy,
+    idle: AgentIdle,
     driver: DriverWaker,
     /// Wakes the driver for the messages to peers.
     sender: Option<SenderWaker>,
@@ -80,7 +82,7 @@ impl Agent {
         ingress: Ingress,
         peers: AeronPeers,
         counters: Counters,
-        idle: IdleStrategy,
+        idle: AgentIdle,
         sender: Option<SenderWaker>,
         broadcast: Option<Transmitter>,
     ) -> Self {
@@ -129,20 +131,29 @@ impl Agent {
         loop {
             let now = now();
             self.reporter.statistics.end_cycle(self.member.consensus.time_ns(now));
+            let stamped = self.stamped();
             let mut io = Io { ingress: &mut self.ingress, peers: &mut self.peers, storage: &mut *disk };
             let mut work = match self.member.duty_cycle(now, &mut io, &mut self.reporter) {
                 Ok(work) => work,
                 Err(MemberError::Behind { index, .. }) => return Ok(ExitReason::Behind(index)),
                 Err(error) => return Err(member_error(error, self.member.replica())),
             };
+            // The end of a lost connection is stamped after the cycle's write, so another cycle must follow.
+            work = work.max(usize::from(self.stamped() != stamped));
             if let Some(node) = self.member.node_mut().filter(|node| node.denied.is_some()) {
                 self.warnings
                     .denied(node, &mut self.ingress, now.steady_ns)
                     .inspect(|notice| control.notices.push(*notice));
             }
-            if now.steady_ns >= housekeeping_ns {
+            let mut is_back_pressured = self.send_offers();
+            self.transmit_published();
+            self.driver.after(work);
+            disk.write_index();
+            let may_park = work == 0 && self.idle.strategy.is_parking();
+            if may_park || now.steady_ns >= housekeeping_ns {
                 housekeeping_ns = now.steady_ns + HOUSEKEEPING_INTERVAL_NS;
                 work += self.housekeeping(now, control)?;
+                is_back_pressured |= self.send_offers();
                 if self.member.has_stopped(now) {
                     end_ns = end_ns.min(now.steady_ns + LINGER_NS);
                 }
@@ -150,13 +161,31 @@ impl Agent {
                     return Ok(ExitReason::Stopped);
                 }
             }
-            if let Some(sender) = self.sender.as_ref().filter(|_| work > 0) {
-                sender.wake();
+            if may_park && work == 0 {
+                self.park(now, is_back_pressured || control.is_stopping());
+                housekeeping_ns = steady_ns() + HOUSEKEEPING_INTERVAL_NS;
+            } else {
+                self.idle.strategy.after(work);
             }
-            self.transmit_published();
-            self.driver.after(work);
-            self.idle.after(work);
         }
+    }
+
+    /// Has the driver send the new messages to peers. Returns true if others wait for the end of back pressure.
+    fn send_offers(&mut self) -> bool {
+        let offers = self.peers.take_offers();
+        if let Some(sender) = self.sender.as_ref().filter(|_| offers.has_sent) {
+            sender.wake();
+        }
+        offers.is_back_pressured
+    }
+
+    fn stamped(&self) -> Option<u64> {
+        self.member.node().map(|node| node.sequencer.positions().stamped)
+    }
+
+    fn park(&mut self, now: Now, must_poll: bool) {
+        let must_poll = must_poll || self.member.connections().is_some_and(|connections| connections.must_poll());
+        self.idle.park(self.member.until_due_ns(now).min(PARK_MAX_NS), must_poll);
     }
 
     /// Passes the newly published blocks to the journal's followers. They read a backlog from the files, because it
@@ -191,14 +220,16 @@ impl Agent {
 
     fn read_inbox(&mut self, control: &Control) -> Result<usize, Error> {
         control.credentials.poll(|credentials| self.peers.set_credentials(credentials));
+        let mut work = 0;
         control.users.poll(|(list, settings_digest)| {
             let names = list.users.names();
             if let Some(revoked) = self.member.connections().map(|connections| connections.replace_users(list.users)) {
                 self.member.replace_users(names, list.assigned, revoked.predicate());
                 self.member.consensus.set_settings_digest(settings_digest);
+                work += 1;
             }
         });
-        let Ok(mut inbox) = control.inbox.try_lock() else { return Ok(0) };
+        let Ok(mut inbox) = control.inbox.try_lock() else { return Ok(work) };
         if let Some(endpoints) = inbox.endpoints.take() {
             self.peers.set_endpoints(&endpoints)?;
             let own = self.member.consensus.config().id;
@@ -206,8 +237,8 @@ impl Agent {
             self.member.consensus.set_peers(&peers);
         }
         inbox.suspects.drain(..).for_each(|(member, silence_ns)| self.member.consensus.suspect(member, silence_ns));
-        let Some((request, result)) = inbox.request.take() else { return Ok(0) };
+        let Some((request, result)) = inbox.request.take() else { return Ok(work) };
         result.try_send(self.member.request(request)).ok(); // the supervisor may have given up
-        Ok(1)
+        Ok(work + 1)
     }
 }

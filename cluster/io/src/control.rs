@@ -13,13 +13,13 @@ use sequencer_io::node::users::UserList;
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, SyncSender};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 /// Limit on log events that the supervisor has not read yet. Further ones are dropped.
 const EVENTS_MAX: usize = 1024;
 
-/// Time that a supervisor waits for the agent to take a request. A running agent checks every millisecond.
+/// Time that a supervisor waits for the agent to take a request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Work for the agent's next housekeeping.
@@ -91,6 +91,7 @@ pub struct Control {
     pub(crate) progress: Mutex<Progress>,
     pub(crate) inbox: Mutex<Inbox>,
     events: Mutex<VecDeque<LogEvent>>,
+    event_logged: Condvar,
     is_stopping: AtomicBool,
 }
 
@@ -99,14 +100,23 @@ impl Control {
     pub fn new(agent: Unparker, checkpointed: u64) -> Self {
         let (disk, notices, progress, inbox, events, is_stopping): (DiskState, _, _, _, _, _) = Default::default();
         disk.checkpointed.store(checkpointed, Ordering::Relaxed);
-        let (users, credentials) = Default::default();
-        Self { disk, notices, users, credentials, agent, progress, inbox, events, is_stopping }
+        let (users, credentials, event_logged) = Default::default();
+        Self { disk, notices, users, credentials, agent, progress, inbox, events, event_logged, is_stopping }
     }
 
     /// Asks the agent to hand over and end.
     pub fn stop(&self) {
         self.is_stopping.store(true, Ordering::Relaxed);
         self.agent.unpark_local();
+        let _events = self.events.lock(); // a supervisor has either not checked yet, or is waiting
+        self.event_logged.notify_all();
+    }
+
+    /// Reports that the blocks through `index` are durable in segments, for which a full log may be waiting.
+    pub fn checkpointed(&self, index: u64) {
+        if self.disk.checkpointed.swap(index, Ordering::Release) != index {
+            self.agent.unpark_local();
+        }
     }
 
     /// Gives the agent new addresses of the members.
@@ -145,6 +155,12 @@ impl Control {
         self.progress.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Waits until there is an event, or the member is asked to stop.
+    pub fn await_event(&self, timeout: Duration) {
+        let events = self.events.lock().unwrap_or_else(PoisonError::into_inner);
+        drop(self.event_logged.wait_timeout_while(events, timeout, |events| events.is_empty() && !self.is_stopping()));
+    }
+
     /// Takes the oldest event.
     pub fn take_event(&self) -> Option<LogEvent> {
         self.events.lock().unwrap_or_else(PoisonError::into_inner).pop_front()
@@ -156,5 +172,6 @@ impl Control {
         if events.len() < EVENTS_MAX {
             events.push_back(event);
         }
+        self.event_logged.notify_all();
     }
 }

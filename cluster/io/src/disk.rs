@@ -35,6 +35,8 @@ pub struct Disk<'a> {
     state: &'a DiskState,
     requests: SyncSender<Request>,
     written: Receiver<Record>,
+    /// The blocks that were published in this duty cycle.
+    published: Vec<Location>,
 }
 
 /// The disk thread's side.
@@ -48,15 +50,28 @@ pub struct DiskThread<'a> {
 pub fn connect(state: &DiskState) -> (Disk<'_>, DiskThread<'_>) {
     let (request_sender, request_receiver) = sync_channel(PUBLISHED_BLOCKS_MAX as usize + 1);
     let (record_sender, record_receiver) = sync_channel(1);
+    let published = Vec::with_capacity(PUBLISHED_BLOCKS_MAX as usize);
     (
-        Disk { state, requests: request_sender, written: record_receiver },
+        Disk { state, requests: request_sender, written: record_receiver, published },
         DiskThread { state, requests: request_receiver, written: record_sender },
     )
+}
+
+impl Disk<'_> {
+    /// Has the published blocks entered in the index file. Call it after a duty cycle, so that the disk thread does not
+    /// take a core while responses wait.
+    #[inline]
+    pub fn write_index(&mut self) {
+        for location in self.published.drain(..) {
+            let _ = self.requests.send(Request::Publish(location));
+        }
+    }
 }
 
 // A send fails only if the disk thread has failed, which the agent learns from the thread's result.
 impl Storage for Disk<'_> {
     fn write(&mut self, record: Record) {
+        self.write_index(); // or they would wait for the flush
         let _ = self.requests.send(Request::Write(record));
     }
 
@@ -66,7 +81,7 @@ impl Storage for Disk<'_> {
     }
 
     fn publish(&mut self, location: Location) {
-        let _ = self.requests.send(Request::Publish(location));
+        self.published.push(location);
     }
 
     #[inline]
@@ -82,6 +97,7 @@ impl Storage for Disk<'_> {
 
 impl Drop for Disk<'_> {
     fn drop(&mut self) {
+        self.write_index();
         self.state.has_agent_ended.store(true, Ordering::Relaxed);
     }
 }

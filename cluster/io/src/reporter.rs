@@ -51,9 +51,10 @@ impl Reporter {
 
     /// Publishes counters and progress, and logs changes.
     pub fn report(&mut self, member: &mut Member, peers: &mut AeronPeers, control: &Control, steady_ns: i64) {
+        let progress = control.progress.try_lock(); // first, so that a supervisor woken by an event sees its effect
         self.log_changes(member, peers, control, steady_ns);
         self.publish_counters(member, steady_ns);
-        let Ok(mut progress) = control.progress.try_lock() else { return };
+        let Ok(mut progress) = progress else { return };
         let consensus = &member.consensus;
         (progress.status, progress.is_serving, progress.counts) = (member.status(), self.is_serving, consensus.counts);
         progress.is_membership_committed = consensus.is_membership_committed();

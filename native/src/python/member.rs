@@ -171,7 +171,7 @@ impl MemberHandle {
     }
 
     fn checkpointed(&self, py: Python<'_>, index: u64) -> PyResult<()> {
-        self.0.get(py).map(|member| member.control.disk.checkpointed.store(index, Ordering::Release))
+        self.0.get(py).map(|member| member.control.checkpointed(index))
     }
 
     fn set_blocked(&self, py: Python<'_>, is_blocked: bool) -> PyResult<()> {
@@ -241,6 +241,17 @@ impl MemberHandle {
         })
     }
 
+    fn leader(&self, py: Python<'_>) -> PyResult<MemberId> {
+        self.0.get(py).map(|member| member.control.progress().status.leader)
+    }
+
+    fn await_event(&self, py: Python<'_>, timeout_ms: u64) -> PyResult<()> {
+        self.call(py, |member| {
+            member.control.await_event(Duration::from_millis(timeout_ms));
+            Ok(())
+        })
+    }
+
     fn take_events(&self, py: Python<'_>) -> PyResult<Vec<EventFields>> {
         self.call(py, |member| {
             let events = std::iter::from_fn(|| member.control.take_event());
@@ -281,7 +292,7 @@ fn build(node_config: &NodeConfig, config: MemberConfig, mut replica: Replica) -
     // SAFETY: Python keeps the Aeron client open until the member is closed.
     let peers = unsafe { AeronPeers::new(node_config.client as _, peers_config)? };
 
-    let NodeParts { sequencer, assigned, users, connections, ingress, counters, mut idle, unparker, park_max } =
+    let NodeParts { sequencer, assigned, users, connections, ingress, counters, mut idle, unparker } =
         node_config.parts(&mut replica)?;
     let cluster_config = ClusterConfig {
         cluster,
@@ -296,8 +307,7 @@ fn build(node_config: &NodeConfig, config: MemberConfig, mut replica: Replica) -
     let epoch_config = EpochConfig { sequencer, assigned, users, listed_users_only: node_config.listed_users_only };
     let sender = connections.sender.clone();
     let member = cluster_io::Member::new(cluster_config, epoch_config, stored, replica, connections, now());
-    idle.park_up_to(park_max, true); // woken by the disk thread, and by the driver when a peer's message arrives
-    idle.park_at_once();
+    idle.strategy.park_at_once();
     let broadcast = node_config.broadcast(checkpointed.index);
     let agent = Exclusive::new(Agent::new(member, ingress, peers, counters, idle, sender, broadcast));
     Ok(Member { control: Control::new(unparker, checkpointed.index), files, core, agent })

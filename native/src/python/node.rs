@@ -131,24 +131,15 @@ fn build(config: &NodeConfig, term: u64, mut replica: Replica) -> Result<Node, E
     if !matches!(durability, Durability::Relaxed | Durability::Fsync) {
         return Err(Error::new(Code::InvalidArgument, "a single node's durability must be relaxed or fsync"));
     }
-    let NodeParts {
-        sequencer: sequencer_config,
-        assigned,
-        users,
-        connections,
-        ingress,
-        counters,
-        idle,
-        unparker,
-        park_max,
-    } = config.parts(&mut replica)?;
+    let NodeParts { sequencer: sequencer_config, assigned, users, connections, ingress, counters, idle, unparker } =
+        config.parts(&mut replica)?;
     let handoff = JournalHandoff::new(config.hot, unparker, config.broadcast(replica.log_position().index));
     let clock = Clock::start(replica.position().time_ns);
     let mut sequencer = Sequencer::in_term(sequencer_config, replica, clock.now_ns(), term);
     assigned.iter().for_each(|assigned| sequencer.assign(assigned));
     sequencer.list_users(users, config.listed_users_only);
     let node = sequencer::node::Node::new(sequencer, Egress::new(connections, durability));
-    let agent = Agent::new(node, ingress, counters, idle, park_max, clock);
+    let agent = Agent::new(node, ingress, counters, idle, clock);
     Ok(Node { handoff, agent: Exclusive::new(agent) })
 }
 

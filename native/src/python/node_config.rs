@@ -3,6 +3,7 @@
 use super::engine::class::flag;
 use super::tls::tls::ServerCertificate;
 use aeron_io::idle::IdleStrategy;
+use aeron_io::images::Images;
 use aeron_io::parking::{Parker, Unparker};
 use aeron_io::sender_parking::SenderWaker;
 use engine::Engine;
@@ -20,6 +21,7 @@ use sequencer_io::error::{Code, Error};
 use sequencer_io::node::connections::Connections;
 use sequencer_io::node::counters::Counters;
 use sequencer_io::node::encryption::TlsAcceptor;
+use sequencer_io::node::idle::AgentIdle;
 use sequencer_io::node::ingress::Ingress;
 use sequencer_io::node::users::{Credentials, UserList, Users};
 use std::path::PathBuf;
@@ -81,9 +83,8 @@ pub struct NodeParts {
     pub connections: Connections,
     pub ingress: Ingress,
     pub counters: Counters,
-    pub idle: IdleStrategy,
+    pub idle: AgentIdle,
     pub unparker: Unparker,
-    pub park_max: Duration,
 }
 
 impl NodeConfig {
@@ -97,6 +98,8 @@ impl NodeConfig {
         let users = self.known_users();
         let (parker, park_max) = (Parker::new(self.asleep as _), Duration::from_nanos(self.park_max_ns));
         let tls = TlsAcceptor::new(self.certificate.as_ref().map(|shared| shared.get().0.clone()), self.requires_tls);
+        // SAFETY: Python keeps the client open while the node lives.
+        let images = unsafe { Images::new(self.client as _) };
         Ok(NodeParts {
             sequencer: SequencerConfig { durability, tick_interval_ns, session_expiry_ns, logic_version },
             assigned,
@@ -114,8 +117,7 @@ impl NodeConfig {
             ingress: Ingress::new(self.subscriptions.iter().map(|&address| address as _).collect(), tls),
             counters: Counters::new(self.counters.iter().map(|&address| address as _).collect()),
             unparker: parker.unparker(),
-            idle: IdleStrategy::new(self.hot, park_max, parker),
-            park_max,
+            idle: AgentIdle::new(IdleStrategy::new(self.hot, park_max, parker), images, park_max),
         })
     }
 

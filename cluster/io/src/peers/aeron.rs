@@ -2,8 +2,9 @@
 
 use super::mesh::{LANES, Mesh, Source};
 use super::notices::Topic;
-use super::publication::{Publication, channel, stream_id};
+use super::publication::{Offers, Publication, channel, stream_id};
 use super::{Credentials, PeersConfig};
+use aeron_io::conductor::wake_conductor;
 use aeron_io::sys::{
     aeron_async_add_subscription, aeron_async_add_subscription_poll, aeron_errcode, aeron_header_context,
     aeron_header_t, aeron_image_constants, aeron_image_constants_t, aeron_subscription_close, aeron_subscription_poll,
@@ -34,9 +35,9 @@ pub struct AeronPeers {
     client: *mut aeron_t,
     id: MemberId,
     mesh: Mesh,
-    publications: Vec<Publication>,
-    /// The control lane comes first.
+    /// The control lane comes first. They are dropped before the publications, which wake the conductor.
     subscriptions: Vec<Subscription>,
+    publications: Vec<Publication>,
 }
 
 impl AeronPeers {
@@ -87,6 +88,15 @@ impl AeronPeers {
         self.mesh.maintain(steady_ns, &mut self.publications)
     }
 
+    /// Returns the results of the offers since the last call.
+    pub(crate) fn take_offers(&mut self) -> Offers {
+        let taken = self.publications.iter_mut().map(|publication| std::mem::take(&mut publication.offers));
+        taken.fold(Offers::default(), |all, one| Offers {
+            has_sent: all.has_sent || one.has_sent,
+            is_back_pressured: all.is_back_pressured || one.is_back_pressured,
+        })
+    }
+
     /// Returns the next log line. Each kind of problem is reported at most once in ten seconds.
     pub fn take_notice(&mut self) -> Option<String> {
         self.mesh.take_notice()
@@ -133,6 +143,8 @@ impl Subscription {
             let mut code = unsafe {
                 aeron_async_add_subscription(&raw mut adding, client, uri.as_ptr(), stream, None, null, None, null)
             };
+            // SAFETY: the client is allocated.
+            unsafe { wake_conductor(client) };
             while code == 0 {
                 std::thread::sleep(Duration::from_millis(1));
                 // SAFETY: `adding` is valid until a poll returns other than 0.

@@ -2,8 +2,9 @@
 
 use super::connection::Transport;
 use super::envelope::ENVELOPE_BYTES;
+use aeron_io::conductor::wake_conductor;
 use aeron_io::sys::{
-    AERON_PUBLICATION_ADMIN_ACTION, aeron_async_add_exclusive_publication,
+    AERON_PUBLICATION_ADMIN_ACTION, AERON_PUBLICATION_BACK_PRESSURED, aeron_async_add_exclusive_publication,
     aeron_async_add_exclusive_publication_cancel, aeron_async_add_exclusive_publication_poll,
     aeron_async_add_exclusive_publication_t, aeron_exclusive_publication_close, aeron_exclusive_publication_constants,
     aeron_exclusive_publication_offerv, aeron_exclusive_publication_t, aeron_iovec_t, aeron_publication_constants_t,
@@ -33,6 +34,15 @@ pub fn channel(endpoint: &str, parameters: &str) -> Result<CString, Error> {
     uri.filter(|_| !endpoint.contains('|')).ok_or_else(invalid)
 }
 
+/// The results of recent offers.
+#[derive(Clone, Copy, Default)]
+pub struct Offers {
+    /// The driver must be woken.
+    pub has_sent: bool,
+    /// The offer must be retried soon, because the end of back pressure wakes nobody.
+    pub is_back_pressured: bool,
+}
+
 enum State {
     Absent { retry_ns: i64 },
     Adding(*mut aeron_async_add_exclusive_publication_t),
@@ -48,6 +58,7 @@ pub struct Publication {
     lane: Lane,
     channel: CString,
     state: State,
+    pub offers: Offers,
 }
 
 impl Publication {
@@ -58,7 +69,8 @@ impl Publication {
     pub unsafe fn new(client: *mut aeron_t, to: MemberId, endpoint: &str, lane: Lane) -> Result<Self, Error> {
         // Aeron's term buffers can be small, because a message is cut into frames and the rest waits in its connection.
         let channel = channel(endpoint, if lane == Lane::Control { "term-length=64k" } else { "term-length=512k" })?;
-        Ok(Self { client, to, endpoint: endpoint.into(), lane, channel, state: State::Absent { retry_ns: i64::MIN } })
+        let (state, offers) = (State::Absent { retry_ns: i64::MIN }, Offers::default());
+        Ok(Self { client, to, endpoint: endpoint.into(), lane, channel, state, offers })
     }
 
     /// Takes the next step in adding the publication. After an error it starts again later.
@@ -68,6 +80,8 @@ impl Publication {
                 let (mut adding, uri, stream) = (ptr::null_mut(), self.channel.as_ptr(), stream_id(self.lane));
                 // SAFETY: the client is allocated, as `new` requires, and Aeron copies the URI.
                 let code = unsafe { aeron_async_add_exclusive_publication(&raw mut adding, self.client, uri, stream) };
+                // SAFETY: the client is allocated.
+                unsafe { wake_conductor(self.client) };
                 self.state = State::Adding(adding);
                 code
             }
@@ -104,6 +118,8 @@ impl Publication {
             State::Adding(adding) => unsafe { aeron_async_add_exclusive_publication_cancel(self.client, adding) },
             State::Open { raw, .. } => unsafe { aeron_exclusive_publication_close(raw, None, ptr::null_mut()) },
         };
+        // SAFETY: the client is allocated.
+        unsafe { wake_conductor(self.client) };
     }
 
     /// Sends one unfragmented message, so that the receiver needs no reassembly state for unauthenticated streams.
@@ -116,8 +132,14 @@ impl Publication {
             // SAFETY: the publication is open in this state, and Aeron only reads the parts, during the call.
             match unsafe { aeron_exclusive_publication_offerv(raw, parts.as_mut_ptr(), 2, None, ptr::null_mut()) } {
                 AERON_PUBLICATION_ADMIN_ACTION => {}
-                0.. => return tls.len(),
-                _ => return 0,
+                0.. => {
+                    self.offers.has_sent = true;
+                    return tls.len();
+                }
+                code => {
+                    self.offers.is_back_pressured |= code == AERON_PUBLICATION_BACK_PRESSURED;
+                    return 0;
+                }
             }
         }
     }

@@ -3,23 +3,20 @@
 use super::Node;
 use super::counters::Counters;
 use super::handoff::{CommitTracker, JournalHandoff};
+use super::idle::AgentIdle;
 use super::ingress::Ingress;
 use super::notices::WarningThrottle;
 use super::statistics::CommandStatistics;
 use crate::clock::Clock;
 use crate::error::Error;
 use aeron_io::driver_parking::DriverWaker;
-use aeron_io::idle::IdleStrategy;
 use sequencer::node::responses::FlushState;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::time::Duration;
 
-/// Interval of the housekeeping: counters and new connections.
+/// Interval of a busy agent's housekeeping: counters and new connections. It also precedes each park.
 const HOUSEKEEPING_INTERVAL_NS: i64 = 1_000_000;
-/// Interval at which the per-reason and latency counters are published.
+/// Interval at which the per-reason and latency counters are published. No park outlasts it.
 const DETAILS_INTERVAL_NS: i64 = 100_000_000;
-/// The longest park while every client can wake the node. Only a new client has to wait this long.
-const WOKEN_PARK_MAX: Duration = Duration::from_millis(10);
 /// Time that a stopping node gives clients to read its last messages.
 const LINGER_NS: i64 = 1_000_000_000;
 
@@ -31,10 +28,8 @@ pub struct Agent {
     counters: Counters,
     commits: CommitTracker,
     statistics: CommandStatistics,
-    idle: IdleStrategy,
+    idle: AgentIdle,
     driver: DriverWaker,
-    /// The longest park while some client cannot wake the node.
-    park_max: Duration,
     clock: Clock,
     /// Offset of the wall clock from the log's time.
     wall_ahead_ns: i64,
@@ -45,16 +40,8 @@ pub struct Agent {
 
 impl Agent {
     /// Creates an agent, ready to run.
-    pub fn new(
-        node: Node,
-        ingress: Ingress,
-        counters: Counters,
-        idle: IdleStrategy,
-        park_max: Duration,
-        clock: Clock,
-    ) -> Self {
+    pub fn new(node: Node, ingress: Ingress, counters: Counters, idle: AgentIdle, clock: Clock) -> Self {
         Self {
-            park_max,
             driver: DriverWaker::new(),
             node,
             ingress,
@@ -92,7 +79,7 @@ impl Agent {
             if self.node.persist_remaining(&mut handoff.journal(&mut self.commits, now_ns)) {
                 return;
             }
-            self.idle.after(0);
+            self.idle.strategy.after(0);
         }
     }
 
@@ -102,11 +89,27 @@ impl Agent {
             self.driver.after(work);
             let (index, block) = self.node.sequencer.upcoming_block();
             let has_packed = work == 0 && handoff.packs() && self.commits.open_block.step(index, block);
-            if !has_packed {
-                self.idle.after(work);
+            if has_packed {
+                continue;
+            }
+            if work == 0 && self.idle.strategy.is_parking() {
+                self.park(handoff)?;
+            } else {
+                self.idle.strategy.after(work);
             }
         }
         self.drain(handoff)
+    }
+
+    fn park(&mut self, handoff: &JournalHandoff) -> Result<(), Error> {
+        let now_ns = self.clock.now_ns();
+        if self.housekeeping(now_ns, handoff)? == 0 {
+            let until_due_ns = self.node.due_ns().min(self.details_ns).saturating_sub(now_ns);
+            self.idle.park(until_due_ns, self.node.egress.connections.must_poll());
+            self.clock.follow_wall(); // before the next stamp, so that a whole park's slew does not fall behind it
+            self.housekeeping_ns = self.clock.now_ns() + HOUSEKEEPING_INTERVAL_NS;
+        }
+        Ok(())
     }
 
     /// Commits and executes everything that is stamped, and delivers its events.
@@ -118,7 +121,7 @@ impl Agent {
             if self.node.is_finished() && (self.node.flush() == FlushState::Sent || self.clock.now_ns() > deadline_ns) {
                 return Ok(());
             }
-            self.idle.after(work);
+            self.idle.strategy.after(work);
         }
         Ok(())
     }
@@ -128,7 +131,10 @@ impl Agent {
         let now_ns = self.clock.now_ns();
         self.statistics.end_cycle(now_ns);
         let mut journal = handoff.journal(&mut self.commits, now_ns);
+        let stamped = self.node.sequencer.positions().stamped;
         let mut work = self.node.duty_cycle(now_ns, &mut self.ingress, &mut journal, &mut self.statistics)?;
+        // The end of a lost connection is stamped after the cycle's write, so another cycle must follow.
+        work = work.max(usize::from(self.node.sequencer.positions().stamped != stamped));
         if self.node.denied.is_some() {
             self.warnings
                 .denied(&mut self.node, &mut self.ingress, now_ns)
@@ -142,11 +148,12 @@ impl Agent {
     }
 
     fn housekeeping(&mut self, now_ns: i64, handoff: &JournalHandoff) -> Result<usize, Error> {
-        let completed = self.node.egress.connections.maintain(&mut self.ingress, now_ns)?;
+        let mut work = self.node.egress.connections.maintain(&mut self.ingress, now_ns)?;
         handoff.users.poll(|list| {
             let names = list.users.names();
             let revoked = self.node.egress.connections.replace_users(list.users);
             self.node.sequencer.replace_users(&names, &list.assigned, revoked.predicate());
+            work += 1;
         });
         self.wall_ahead_ns = self.clock.follow_wall();
         self.publish(handoff);
@@ -155,14 +162,7 @@ impl Agent {
             self.counters.publish_details(&self.node, &self.commits, &self.statistics);
         }
         self.warnings.sessions_low(&self.node).inspect(|notice| handoff.notices.push(*notice));
-        let senders_wake = self.node.egress.connections.all_clients_wake();
-        self.idle.park_up_to(if senders_wake { self.woken_park_max(now_ns) } else { self.park_max }, senders_wake);
-        Ok(completed)
-    }
-
-    fn woken_park_max(&self, now_ns: i64) -> Duration {
-        let until_due_ns = u64::try_from(self.node.due_ns().saturating_sub(now_ns)).unwrap_or_default();
-        Duration::from_nanos(until_due_ns).min(WOKEN_PARK_MAX).max(self.park_max)
+        Ok(work)
     }
 
     fn publish(&mut self, handoff: &JournalHandoff) {

@@ -7,6 +7,7 @@ use super::response_stream::{Publication, StreamRequest, start_async_add};
 use super::users::{Credentials, Revocations, Users};
 use crate::error::{Code, Error};
 use crate::outbox::{Outbox, SharedTunnel};
+use aeron_io::conductor::wake_conductor;
 use aeron_io::sender_parking::SenderWaker;
 use aeron_io::sys::{
     aeron_async_add_exclusive_publication_cancel, aeron_async_add_exclusive_publication_poll,
@@ -135,13 +136,26 @@ impl Connections {
         if unsafe { aeron_is_closed(self.client) } {
             return Err(Error::new(Code::Aeron, CUT_OFF));
         }
+        let mut has_rejected = !ingress.tls.failed.is_empty();
         for (image, reason) in std::mem::take(&mut ingress.tls.failed) {
             self.tls_failures += 1;
             ingress.reject(image, reason);
         }
         ingress.tls.accepted.drain(..).for_each(|(image, tunnel)| self.on_hello(image, tunnel));
-        self.unreachable(now_ns).for_each(|(image, reason)| ingress.reject(image, reason));
+        for (image, reason) in self.unreachable(now_ns) {
+            ingress.reject(image, reason);
+            has_rejected = true;
+        }
+        if has_rejected {
+            self.wake_conductor();
+        }
         Ok(self.complete_publications())
+    }
+
+    /// Wakes the Aeron client's conductor, which passes requests on to the driver.
+    fn wake_conductor(&self) {
+        // SAFETY: the owner keeps the client allocated while the node lives.
+        unsafe { wake_conductor(self.client) };
     }
 
     /// Replaces the users that may log on, and returns the logons that must end.
@@ -156,14 +170,14 @@ impl Connections {
         self.slots.iter().flatten().count()
     }
 
-    /// Returns true if every client wakes the node when it sends. Waking is mutual, so the outboxes show this.
-    /// Returns false while bytes are queued, because nothing wakes the node when back pressure ends.
-    pub fn all_clients_wake(&self) -> bool {
-        let wakes = |connection: &Connection| match &connection.state {
-            State::Open { outbox, .. } => outbox.wakes_receiver() && outbox.queued_bytes() == 0,
-            _ => false,
-        };
-        self.slots.iter().flatten().all(wakes)
+    /// Returns true while a stream is being opened or has unsent bytes: nothing wakes the node when it connects, or when
+    /// back pressure ends.
+    pub fn must_poll(&self) -> bool {
+        self.slots.iter().flatten().any(|connection| match &connection.state {
+            State::Unconnected => connection.rejection.is_some(),
+            State::Adding { .. } | State::Handshaking { .. } => true,
+            State::Open { outbox, .. } => outbox.queued_bytes() > 0,
+        })
     }
 
     /// Requests the response publication of a new tunnel.
@@ -212,6 +226,7 @@ impl Connections {
             return false;
         }
         connection.state = State::Adding { async_add, request, next: None };
+        self.wake_conductor();
         true
     }
 
@@ -382,6 +397,7 @@ impl ResponseStreams for Connections {
         if let Some(connection) = self.get_mut(connection) {
             connection.state = State::Unconnected;
         }
+        self.wake_conductor();
     }
 
     fn remove(&mut self, connection: ConnectionId) {
@@ -390,6 +406,8 @@ impl ResponseStreams for Connections {
             // SAFETY: the client is open, and `async_add` is never polled again.
             unsafe { aeron_async_add_exclusive_publication_cancel(self.client, async_add) };
         }
+        drop(removed);
+        self.wake_conductor();
     }
 }
 

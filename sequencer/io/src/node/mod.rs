@@ -6,6 +6,7 @@ pub mod connections;
 pub mod counters;
 pub mod encryption;
 pub mod handoff;
+pub mod idle;
 pub mod ingress;
 pub mod notices;
 mod packed;
