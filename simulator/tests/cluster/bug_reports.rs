@@ -137,7 +137,7 @@ fn etcd_5230_torn_writes_never_keep_a_member_from_starting() {
 fn nats_7564_a_power_cut_of_all_members_loses_nothing_acknowledged() {
     let mut scenario = Scenario::new(3);
     for _ in 0..5 {
-        scenario.until(1, |scenario| (0..3).all(|member| scenario.cluster().disk(member).is_writing()));
+        scenario.until(FAILOVER, |scenario| (0..3).all(|member| scenario.cluster().disk(member).is_writing()));
         scenario.inject(Fault::PowerCut, 0, 1);
         scenario.expect_progress();
     }

@@ -82,7 +82,7 @@ fn hashicorp_487_a_transfer_under_load_takes_one_term() {
 /// abandoned the transfer. Here that also causes an election, but all logons survive.
 #[test]
 fn raft_rs_369_a_successor_may_wake_after_its_transfer_was_abandoned() {
-    let mut scenario = Scenario::new(3);
+    let mut scenario = Scenario::with(3, 1, |_| {});
     let ([leader, successor], logons) = (scenario.roles(), scenario.count(Count::Logons));
     scenario.request(leader, Request::Transfer(id(successor)));
     scenario.until(1, |scenario| scenario.count(Count::Transfers) == 1);

@@ -205,7 +205,7 @@ fn a_voter_is_not_removed_just_after_another_has_crashed() {
 /// A leader with a full disk refuses every logon, so no client could resume its logon in time.
 #[test]
 fn inherited_logons_wait_while_the_new_leaders_disk_is_full() {
-    let mut scenario = Scenario::with(3, 0, |profile| profile.tick_interval_ns = 1_000_000_000);
+    let mut scenario = Scenario::with(3, 1, |profile| profile.tick_interval_ns = 1_000_000_000);
     let ([leader], logons) = (scenario.roles(), scenario.count(Count::Logons));
     let outage = scenario.resume_logon_timeouts() + FAILOVER;
     (0..3).for_each(|member| scenario.inject(Fault::FullDisk, member, FOR_EVER));
@@ -307,7 +307,7 @@ fn bit_rot_in_the_newest_record_of_an_idle_member_loses_nothing() {
 /// so the leader sends one snapshot after another, and learns of a follower's copied blocks only from its response.
 #[test]
 fn a_member_that_has_copied_segments_rejoins_while_the_load_continues() {
-    let mut scenario = Scenario::with(3, 0, |profile| (profile.retained_bytes, profile.commands_one_in) = (200_000, 1));
+    let mut scenario = Scenario::with(3, 3, |profile| (profile.retained_bytes, profile.commands_one_in) = (200_000, 1));
     let [leader, follower] = scenario.roles();
     scenario.inject(Fault::Partition, follower, FOR_EVER);
     let next = scenario.consensus(follower).end().index + 20;
