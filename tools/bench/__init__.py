@@ -21,6 +21,7 @@ from seriatim.tools.bench import (
     recovery,
     snapshot,
     subscribers,
+    venue,
 )
 from seriatim.tools.bench.options import PREFIX, core_option, folder_option
 from seriatim.tools.options.param_types import Number
@@ -54,6 +55,7 @@ def command(
     Examples:
       seriatim bench
       seriatim bench --peers
+      seriatim bench venue --nodes 3
       seriatim bench path --durability relaxed
       seriatim bench engine --json
       seriatim bench journal commit .
@@ -88,5 +90,6 @@ for benchmark in (
     recovery,
     snapshot,
     subscribers,
+    venue,
 ):
     command.add_command(benchmark.command)

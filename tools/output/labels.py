@@ -299,6 +299,30 @@ LABELS = {
     "logons_per_second": Label("sessions logged on", "per s"),
     "client_bytes_per_session": Label("client memory per session", "", size),
     "node_bytes_per_session": Label("node memory per session", "", size),
+    # a whole venue
+    "instruments": Label("instruments"),
+    "fixed_per_second": Label("fixed rate, for latencies", "orders/s"),
+    "sustained_s": Label("a rate must be sustained for", "s"),
+    **{
+        f"{system}.{name}": Label(f"{system}: {text}", unit)
+        for system in ("venue", "bare")
+        for name, text, unit in (
+            ("mix_percent", "mix, {}", "%"),
+            ("rejects", "rejects", ""),
+            ("behind_at_fixed_rate", "behind at the fixed rate", ""),
+            ("round_trip_us", "round trip, {}", "µs"),
+            ("market_data_after_ack_us", "ack to market data, {}", "µs"),
+            ("follower_after_ack_us", "ack to follower, {}", "µs"),
+            ("cpu_us_per_order", "CPU, {}", "µs/order"),
+            ("sustained_per_second", "sustained rate", "orders/s"),
+            ("limited_by", "limited by", ""),
+            ("sustained_cpu_us_per_order", "sustained CPU, {}", "µs/order"),
+            ("sustained_client_cpu_us_per_order", "clients' CPU, {}", "µs/order"),
+        )
+    },
+    "round_trip_over_flush": Label("venue's round trip / a flush, p50"),
+    "round_trip_over_bare": Label("venue / bare: round trip, p50"),
+    "sustained_over_bare": Label("venue / bare: sustained rate"),
     # the engine alone
     "operations": Label("operations"),
     "operations_per_second": Label("speed", "operations/s"),

@@ -3,7 +3,7 @@ from typing import Any, Self, TypedDict, final, type_check_only
 
 from numpy.typing import NDArray
 
-__all__ = ["Link", "Request", "Session", "encode_order", "load_link", "load_session"]
+__all__ = ["Link", "PacedLoad", "Request", "Session", "encode_order", "load_link", "load_session"]
 
 @type_check_only
 class Logon(TypedDict):
@@ -138,3 +138,28 @@ def load_link(
     latencies_ns: NDArray[Any],
 ) -> tuple[int, int, int]:
     """Like `load_session`, on several sessions of one link, which share `latencies_ns` equally."""
+
+@final
+class PacedLoad:
+    """One open-loop load on the sessions of a link. Other threads may watch and stop it."""
+
+    def __new__(cls) -> Self: ...
+    @property
+    def acked(self) -> int: ...
+    def stop(self) -> None:
+        """End the sending. `run` still waits for the commands in flight."""
+    def run(
+        self,
+        sessions: Sequence[Session],
+        rows: NDArray[Any],
+        id_stride: int,
+        first: int,
+        count: int,
+        rate: int,
+        start_ns: int,
+        seqs: NDArray[Any],
+        acked_ns: NDArray[Any],
+    ) -> tuple[int, int, list[int]]:
+        """Send `count` commands of the cyclic flow from position `first`, and sample as many as the arrays hold. Times
+        are those of `time.monotonic_ns`. Returns the commands sent, the last seq, and the event counts by kind.
+        """

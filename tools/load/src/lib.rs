@@ -1,7 +1,8 @@
-//! Load generators for the benchmarks: one Aeron [`session`], many sessions on a [`link`], a [`fix_client`], and
-//! [`websocket`] subscribers.
+//! Load generators for the benchmarks: one Aeron [`session`], many sessions on a [`link`], the same [`paced`] at a
+//! fixed rate, a [`fix_client`], and [`websocket`] subscribers.
 
 pub mod fix_client;
 pub mod link;
+pub mod paced;
 pub mod session;
 pub mod websocket;

@@ -3,12 +3,16 @@
 use super::session::Session;
 use super::{nanoseconds, raise};
 use crate::python::buffer::{Buffer, BufferMut};
+use ::client::link::Slot;
+use client_io::shared::SharedLink;
 use engine::rows::CommandRow;
+use load::paced::{Progress, Samples, Schedule};
 use load::session::{Load, LoadResult, Pacing};
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use std::num::NonZeroU32;
 use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
 
 /// Commands acknowledged, fills, and nanoseconds elapsed.
@@ -56,12 +60,74 @@ pub(super) fn load_link(
     seconds: f64,
     mut latencies_ns: BufferMut<u32>,
 ) -> PyResult<Totals> {
+    let (link, slots) = shared_link(&sessions)?;
+    let (load, latencies_ns) = (checked_load(&rows, id_stride, window, seconds)?, &mut *latencies_ns);
+    py.detach(|| load::link::run(&link, &slots, &load, latencies_ns)).map(totals).map_err(raise)
+}
+
+fn shared_link(sessions: &[PyRef<Session>]) -> PyResult<(SharedLink, Vec<Slot>)> {
     let handle = sessions.first().map(|first| &first.0.handle);
     let handle = handle.filter(|handle| sessions.iter().all(|session| Arc::ptr_eq(handle, &session.0.handle)));
     let link = &handle
         .ok_or_else(|| PyValueError::new_err("a load needs at least one session, and all must share a link"))?
         .link;
     let slots: Vec<_> = sessions.iter().map(|session| session.0.slot).collect();
-    let (load, latencies_ns) = (checked_load(&rows, id_stride, window, seconds)?, &mut *latencies_ns);
-    py.detach(|| load::link::run(link, &slots, &load, latencies_ns)).map(totals).map_err(raise)
+    Ok((link.clone(), slots))
+}
+
+/// One open-loop load, which other threads may watch and stop.
+#[pyclass(frozen, module = "seriatim._core.client")]
+pub struct PacedLoad(Progress);
+
+#[pymethods]
+impl PacedLoad {
+    #[new]
+    fn new() -> Self {
+        Self(Progress::default())
+    }
+
+    #[getter]
+    fn acked(&self) -> u64 {
+        self.0.acked.load(Relaxed)
+    }
+
+    fn stop(&self) {
+        self.0.is_stopped.store(true, Relaxed);
+    }
+
+    #[expect(clippy::too_many_arguments, reason = "mirrors the Python signature")]
+    fn run(
+        &self,
+        py: Python,
+        sessions: Vec<PyRef<Session>>,
+        rows: Buffer<CommandRow>,
+        id_stride: u64,
+        first: u64,
+        count: u64,
+        rate: NonZeroU32,
+        start_ns: i64,
+        mut seqs: BufferMut<u64>,
+        mut acked_ns: BufferMut<u64>,
+    ) -> PyResult<(u64, u64, Vec<u64>)> {
+        let (link, slots) = shared_link(&sessions)?;
+        if rows.is_empty() || rows.iter().any(|row| row.session as usize >= slots.len()) {
+            return Err(PyValueError::new_err("a load needs commands, and each must name a session by its index"));
+        }
+        let schedule = Schedule { rows: &rows, id_stride, first, count, rate, start_ns };
+        let samples = Samples { seqs: &mut seqs, acked_ns: &mut acked_ns };
+        // With the default slack every command would be sent 50 µs late.
+        // SAFETY: the call takes no pointer, and affects only this thread's timers.
+        unsafe { libc::prctl(libc::PR_SET_TIMERSLACK, 1_usize) };
+        py.detach(|| load::paced::run(&link, &slots, &schedule, samples, &self.0, monotonic_ns))
+            .map(|totals| (totals.sent, totals.last_seq, totals.events))
+            .map_err(raise)
+    }
+}
+
+/// The clock of Python's `time.monotonic_ns`, which all processes share.
+fn monotonic_ns() -> i64 {
+    let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
+    // SAFETY: `time` is valid for writes.
+    unsafe { libc::clock_gettime(libc::CLOCK_MONOTONIC, &raw mut time) };
+    time.tv_sec * 1_000_000_000 + time.tv_nsec
 }

@@ -21,7 +21,7 @@ pub mod client {
     #[pymodule_export]
     use super::link::Link;
     #[pymodule_export]
-    use super::load::{load_link, load_session};
+    use super::load::{PacedLoad, load_link, load_session};
     #[pymodule_export]
     use super::order::encode_order;
     #[pymodule_export]
