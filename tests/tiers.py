@@ -18,6 +18,11 @@ TIERS = "quick", "system", "soak"
 MODULE_MARK = re.compile(r"^pytestmark = \[?\s*pytest\.mark\.(?:system|soak)\b", re.MULTILINE)
 
 
+def short_and_long(name: str, short: int, long: int) -> pytest.MarkDecorator:
+    """Run a test with a small size in the tier `quick`, and with its full size in the tier `system`."""
+    return pytest.mark.parametrize(name, [short, pytest.param(long, marks=pytest.mark.system)])
+
+
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--tier", choices=TIERS, help="Run only the tests of this tier.")
     parser.addoption("--minutes", type=float, help="Repeat the tests in random order, and start none after this time.")
@@ -46,7 +51,7 @@ def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool 
     source = collection_path.read_text()
     if tier == "quick":
         return bool(MODULE_MARK.search(source) and "mark.smoke" not in source) or None
-    return f"mark.{tier}" not in source or None
+    return not (f"mark.{tier}" in source or (tier == "system" and "@short_and_long" in source)) or None
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:

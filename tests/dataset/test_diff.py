@@ -39,6 +39,7 @@ from tests.dataset.timed_journals import ELM, OAK, SECOND, Entry, scripted, writ
 from tests.golden.reference_replica import ReferenceReplica
 from tests.golden.test_golden import KEY, NAMES, unpacked
 from tests.recorder.recorder_help import record_once
+from tests.tiers import short_and_long
 
 ENTRIES = timed.random_entries(3, 300)
 CANCEL_BY_ID, REPLACE_BY_ID, BUST = 110, 111, 65  # template ids
@@ -108,7 +109,8 @@ def trade_counts(trades: Iterable[DifferingTrade]) -> Counter[tuple]:
     return Counter((it.seq, it.symbol, it.price, it.quantity, *parties(it), it.is_bust) for it in trades)
 
 
-def test_a_journal_with_omitted_commands_matches_the_reference_engine(folder: Path):
+@short_and_long("rounds", 1, 3)
+def test_a_journal_with_omitted_commands_matches_the_reference_engine(folder: Path, rounds: int):
     journal, before, rng, changes = (
         open_journal(folder),
         trades_in(timed.reference_events(ENTRIES)),
@@ -116,7 +118,7 @@ def test_a_journal_with_omitted_commands_matches_the_reference_engine(folder: Pa
         0,
     )
     candidates = [seq for seq, entry in enumerate(ENTRIES, 1) if entry.session and seq > 7]
-    for omitted in [rng.sample(candidates, count) for count in (1, 1, 2, 3) * 3]:
+    for omitted in [rng.sample(candidates, count) for count in (1, 1, 2, 3) * rounds]:
         other = journal
         for seq in omitted:
             other = other.without(seq)
@@ -127,7 +129,7 @@ def test_a_journal_with_omitted_commands_matches_the_reference_engine(folder: Pa
         assert (diff.first.kind, diff.first.seq) == ("events", min(omitted))
         assert (trade_counts(diff.gone), trade_counts(diff.new)) == (before - after, after - before)
         changes += len(diff.gone)
-    assert changes > 10
+    assert changes > 5 * (rounds - 1)
 
 
 def test_commands_that_name_shifted_ids_reach_the_same_orders_and_trades(tmp_path: Path):

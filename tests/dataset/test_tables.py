@@ -87,6 +87,11 @@ def venues(tmp_path_factory: pytest.TempPathFactory) -> list[Path]:
     return [write_random_venue(tmp_path_factory.mktemp("random") / "journal", seed) for seed in SEEDS]
 
 
+def test_a_random_venue_matches_the_reference_engine(venues: list[Path]):
+    assert assert_matches_the_reference(venues[0]).order_events
+
+
+@pytest.mark.system
 def test_random_venues_match_the_reference_engine(venues: list[Path]):
     events = [row for venue in venues for row in assert_matches_the_reference(venue).order_events]
     listed = MANUAL.read_text().partition("| `kind` | Meaning |")[2].partition("\n\n")[0]

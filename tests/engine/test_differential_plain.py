@@ -21,6 +21,7 @@ from seriatim.engine import (
 )
 from seriatim.engine.reference import ReferenceEngine
 from tests.engine.orders import book
+from tests.tiers import short_and_long
 
 pytestmark = pytest.mark.slow
 
@@ -188,11 +189,12 @@ def random_flow(
     return flow
 
 
-def test_a_long_session_gives_the_same_events_and_hash():
+@short_and_long("count", 3_000, 15_000)
+def test_a_long_session_gives_the_same_events_and_hash(count: int):
     native, reference = engine_pair()
-    for index, (session, command) in enumerate(random_flow(seed=1, count=15_000)):
+    for index, (session, command) in enumerate(random_flow(seed=1, count=count)):
         assert native.apply(session, command) == reference.apply(session, command)
-        if index % 3_000 == 0:
+        if index % (count // 5) == 0:
             native, reference = swap_snapshots(native, reference)
     assert_same_state(native, reference)
     swap_snapshots(native, reference)

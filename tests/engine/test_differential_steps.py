@@ -15,6 +15,7 @@ from seriatim.engine.reference import ReferenceEngine
 from tests.engine.differential import DifferentialChecker, first_difference, shrink
 from tests.engine.random_steps import ADMIN_RATIOS, Step, perform, source, step
 from tests.engine.soak import SeededChooser, parse_steps
+from tests.tiers import short_and_long
 
 
 class HypothesisChooser:
@@ -36,19 +37,26 @@ SESSIONS = st.sampled_from(ADMIN_RATIOS).flatmap(
 """Random trading sessions: lists of steps."""
 
 
-@settings(max_examples=150, deadline=None, suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large])
-@given(SESSIONS, st.sampled_from([1 << 22, 1 << 22, 6]), st.sampled_from([LOGIC_VERSION, LOGIC_VERSION, 3]))
-def test_the_engines_agree_on_any_steps(steps, orders_max, logic_version):
-    assert first_difference(steps, orders_max=orders_max, logic_version=logic_version) is None
+@short_and_long("examples", 40, 150)
+def test_the_engines_agree_on_any_steps(examples: int):
+    @settings(
+        max_examples=examples, deadline=None, suppress_health_check=[HealthCheck.too_slow, HealthCheck.data_too_large]
+    )
+    @given(SESSIONS, st.sampled_from([1 << 22, 1 << 22, 6]), st.sampled_from([LOGIC_VERSION, LOGIC_VERSION, 3]))
+    def check(steps, orders_max, logic_version):
+        assert first_difference(steps, orders_max=orders_max, logic_version=logic_version) is None
+
+    check()
 
 
-def test_the_engines_agree_on_long_sessions():
+@short_and_long("steps", 300, 1_000)
+def test_the_engines_agree_on_long_sessions(steps: int):
     for seed in range(4):
         chooser, checker = (
             SeededChooser(random.Random(seed)),
             DifferentialChecker(logic_version=LOGIC_VERSION - seed % 2),
         )
-        for index in range(1_000):
+        for index in range(steps):
             assert checker.step(step(chooser, ADMIN_RATIOS[seed % 3])) is None, (seed, index)
 
 

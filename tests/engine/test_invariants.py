@@ -22,6 +22,7 @@ from tests.engine.engines import ENGINES
 from tests.engine.harness import EngineHarness
 from tests.engine.random_steps import ADMIN_RATIOS, perform, step
 from tests.engine.soak import SeededChooser
+from tests.tiers import short_and_long
 
 
 class Ledger:
@@ -67,12 +68,13 @@ class Ledger:
 
 @pytest.mark.parametrize("kind", ENGINES, ids=lambda kind: kind.__name__)
 @pytest.mark.parametrize("seed", range(6))
-def test_no_lot_is_lost_and_no_book_stays_crossed(kind, seed):
+@short_and_long("steps", 300, 1_000)
+def test_no_lot_is_lost_and_no_book_stays_crossed(kind, seed, steps: int):
     chooser, ledger, engine, now_ns = SeededChooser(random.Random(seed)), Ledger(), kind(), 0
     harness = EngineHarness(engine)
     harness.define(1)
     harness.define(2)
-    for _ in range(1_000):
+    for _ in range(steps):
         drawn = step(chooser, ADMIN_RATIOS[seed % len(ADMIN_RATIOS)])
         now_ns += drawn.after_ns
         for event in perform(engine, drawn, now_ns):

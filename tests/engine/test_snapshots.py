@@ -14,6 +14,7 @@ from tests.engine.engines import ENGINES, AnyEngine
 from tests.engine.harness import DAY, ME, OTHER, EngineHarness
 from tests.engine.random_steps import ADMIN_RATIOS, step, step_with_users
 from tests.engine.soak import SeededChooser
+from tests.tiers import short_and_long
 
 pytestmark = pytest.mark.slow
 
@@ -25,9 +26,10 @@ def kind(request: pytest.FixtureRequest) -> type[AnyEngine]:
 
 
 @pytest.mark.parametrize("admin_ratio", ADMIN_RATIOS)
-def test_engines_that_repeatedly_exchange_snapshots_agree(admin_ratio):
+@short_and_long("steps", 150, 600)
+def test_engines_that_repeatedly_exchange_snapshots_agree(admin_ratio, steps: int):
     chooser, checker = SeededChooser(random.Random(admin_ratio)), DifferentialChecker(save_every=7)
-    for index in range(600):
+    for index in range(steps):
         assert checker.step(step(chooser, admin_ratio)) is None, index
 
 

@@ -25,6 +25,7 @@ from seriatim.journal.storage.meta_pages import used_bytes
 from seriatim.journal.storage.segment import Segment
 from seriatim.journal.writer import SEGMENT_BYTES_MIN
 from tests.journal.journal_chain import crash_copy, fill, indices, open_writer, read_all, write_blocks
+from tests.tiers import short_and_long
 
 META_BYTES = 2 * os.sysconf("SC_PAGE_SIZE")
 
@@ -157,13 +158,17 @@ def batches(draw: st.DrawFn) -> list[bytes]:
     return list(map(with_noise, chosen))
 
 
-@settings(max_examples=60, deadline=None)
-@given(st.lists(batches(), min_size=1, max_size=4))
-def test_any_block_is_read_as_it_was_written_and_stored_as_documented(written: list[list[bytes]]):
-    with tempfile.TemporaryDirectory() as name:
-        blocks = write_packed(Path(name), written)
-        assert read_all(Path(name)) == blocks
-        assert list(map(decode_as_documented, values(Path(name)))) == blocks
+@short_and_long("examples", 15, 60)
+def test_any_block_is_read_as_it_was_written_and_stored_as_documented(examples: int):
+    @settings(max_examples=examples, deadline=None)
+    @given(st.lists(batches(), min_size=1, max_size=4))
+    def check(written: list[list[bytes]]):
+        with tempfile.TemporaryDirectory() as name:
+            blocks = write_packed(Path(name), written)
+            assert read_all(Path(name)) == blocks
+            assert list(map(decode_as_documented, values(Path(name)))) == blocks
+
+    check()
 
 
 EDGES = [0, 127, 0, 128, 0, 2**31, 0, 2**31 - 1, 0, 2**32 - 1, 0, 63, 0, 64, 0, 2**63, 0, 2**64 - 1]

@@ -8,13 +8,15 @@ from seriatim.schemas import TradingPhase
 from tests.engine.random_steps import ADMIN_RATIOS, Assign, Epoch, Opened, perform, step
 from tests.engine.soak import SeededChooser
 from tests.marketdata.public_venue import PublicVenue
+from tests.tiers import short_and_long
 
 STEPS = 600
 
 
-def test_the_public_books_match_the_engines_after_every_frame():
+@short_and_long("seeds", 3, 6)
+def test_the_public_books_match_the_engines_after_every_frame(seeds: int):
     phases: set[TradingPhase] = set()
-    for seed in range(6):
+    for seed in range(seeds):
         venue = run_random_steps(seed, ADMIN_RATIOS[seed % len(ADMIN_RATIOS)])
         assert venue.market.state.outcome_hash == venue.engine.outcome_hash
         phases |= venue.phases

@@ -19,11 +19,9 @@ from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.system
 
-KILLS = 6
 
-
-@pytest.mark.smoke
-def test_the_log_matches_the_journal_however_often_the_recorder_is_killed(tmp_path: Path, aeron_dir: str):
+@pytest.mark.parametrize("kills", [pytest.param(2, marks=pytest.mark.smoke), 6])
+def test_the_log_matches_the_journal_however_often_the_recorder_is_killed(tmp_path: Path, aeron_dir: str, kills: int):
     journal, log = tmp_path / "journal", tmp_path / "log"
     rng = random.Random(8)
     with (
@@ -32,7 +30,7 @@ def test_the_log_matches_the_journal_however_often_the_recorder_is_killed(tmp_pa
     ):
         client.call(instrument())
         with WatchedRecorder(journal, log, aeron_dir) as recorder:
-            for iteration in range(KILLS):
+            for iteration in range(kills):
                 send_all(client, flow(iteration, 10_000, first_id=1 + 10_000 * iteration))
                 recorder.wait_for("recorder started")
                 time.sleep(rng.uniform(0, 0.2))  # picks a random moment; it does not wait for a condition

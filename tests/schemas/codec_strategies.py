@@ -1,6 +1,7 @@
 """Hypothesis strategies for messages of any schema, made from the types of their fields."""
 
 from enum import IntEnum, IntFlag
+from functools import cache
 from typing import Any
 
 from hypothesis import strategies as st
@@ -17,6 +18,7 @@ def any_message(schema: Schema) -> st.SearchStrategy[Message]:
     return st.sampled_from(sorted(schema.templates)).flatmap(lambda template: blocks(schema.templates[template]))
 
 
+@cache
 def blocks(block: type[Block]) -> st.SearchStrategy[Any]:
     """Return a strategy for instances of a message, group entry or composite class."""
     values: dict[str, st.SearchStrategy[Any]] = {field.name: _field(field) for field in block._fields}

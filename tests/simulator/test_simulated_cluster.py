@@ -27,7 +27,9 @@ def trade_through_a_failover(venue: SimulatedVenue) -> None:
         assert sorted(client.poll().of_kind(EventKind.FILLED)["cl_ord_id"]) == list(range(1, 21))
 
 
-@pytest.mark.parametrize(("nodes", "clients"), [(3, 0), (3, 2), (5, 0)])
+@pytest.mark.parametrize(
+    ("nodes", "clients"), [(3, 2), *(pytest.param(n, 0, marks=pytest.mark.system) for n in (3, 5))]
+)
 def test_every_order_is_filled_once_under_the_default_faults(nodes: int, clients: int):
     injected: set[str] = set()
     for seed in range(15):

@@ -23,6 +23,15 @@ SINGLE_NODE_ONLY = {"clocks_back", "orders_lost", "events_taken_back", "streams_
 RARE_IN_A_CLUSTER = {"closed", "mass_cancels_in_pieces"}
 
 
+@pytest.mark.parametrize("options", ["", "--nodes 3", "--real-clients", "--real-clients --nodes 3"])
+def test_the_first_seeds_violate_no_invariant(options: str):
+    result = CliRunner().invoke(cli, ["sim", "--seeds", "20", "--json", *options.split()])
+    report = json.loads(result.stdout)
+    assert (result.exit_code, report["failed"]) == (0, [])
+    assert all(report["exercised"][name] for name in ("executed", "crashes", "cuts"))
+
+
+@pytest.mark.system
 def test_no_seed_violates_an_invariant_and_everything_is_exercised():
     result = CliRunner().invoke(cli, ["sim", "--seeds", str(SEEDS), "--json"])
     report = json.loads(result.stdout)
@@ -35,7 +44,8 @@ def test_no_seed_gives_another_run_the_second_time():
     assert first["trace"] == second["trace"]
 
 
-@pytest.mark.parametrize("nodes", [3, pytest.param(5, marks=pytest.mark.system)])
+@pytest.mark.system
+@pytest.mark.parametrize("nodes", [3, 5])
 def test_no_seed_violates_an_invariant_of_a_cluster_and_everything_is_exercised(nodes: int):
     result = CliRunner().invoke(cli, ["sim", "--nodes", str(nodes), "--seeds", str(SEEDS), "--json"])
     report = json.loads(result.stdout)
@@ -44,6 +54,7 @@ def test_no_seed_violates_an_invariant_of_a_cluster_and_everything_is_exercised(
     assert {name for name, count in report["exercised"].items() if count == 0} - RARE_IN_A_CLUSTER == SINGLE_NODE_ONLY
 
 
+@pytest.mark.system
 @pytest.mark.parametrize(
     ("options", "seeds", "changes"),
     [

@@ -3,6 +3,7 @@
 import ast
 import gc
 import subprocess
+from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
 
@@ -38,3 +39,11 @@ def syntax_tree(name: str) -> ast.Module:
     tree = ast.parse(text(name))
     gc.freeze()  # the cached trees would add a second to each full collection of this process
     return tree
+
+
+def statements(node: ast.AST) -> Iterator[ast.AST]:
+    """Like `ast.walk`, but without expressions, which are most of a tree."""
+    yield node
+    for block in ("body", "orelse", "finalbody", "handlers", "cases"):
+        for child in getattr(node, block, ()):
+            yield from statements(child)

@@ -4,7 +4,7 @@ import ast
 from collections.abc import Iterator
 
 import pytest
-from repository import text, written
+from repository import statements, text, written
 
 BASE = {"_aliases", "_build", "_common", "_core", "_native"}
 """Every part may import these."""
@@ -50,7 +50,7 @@ def part(path: str) -> str:
 
 def imported(path: str) -> Iterator[str]:
     """Every module that a file imports, including inside functions, by absolute name."""
-    for node in ast.walk(ast.parse(text(path))):
+    for node in statements(ast.parse(text(path))):
         if isinstance(node, ast.Import):
             yield from (alias.name for alias in node.names)
         elif isinstance(node, ast.ImportFrom):

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 import click
-from repository import LOCKS, ROOT, syntax_tree, text, tracked, written
+from repository import LOCKS, ROOT, statements, syntax_tree, text, tracked, written
 
 from seriatim.schemas import TEMPLATES, generate
 from seriatim.tools.main import COMMANDS
@@ -27,7 +27,7 @@ REGISTRY_SETTINGS = re.compile(
 """Matches settings that select a package registry. That choice belongs to whoever builds the project."""
 WITHOUT_SUBJECT = "Of ", "See the module"
 """Openings that leave a comment meaningless in an editor's tooltip."""
-MACHINE_PATHS = re.compile(r"(?<![\w.}$-])/(home|root|Users|work|opt|mnt|srv)/\w")
+MACHINE_PATHS = re.compile(r"/(?<![\w.}$-]/)(home|root|Users|work|opt|mnt|srv)/\w")
 THIS_FILE = "tests/tidy/test_tidy.py"
 
 
@@ -39,7 +39,7 @@ def texts() -> list[str]:
 
 def functions(path: str) -> list[tuple[str, int]]:
     """Return the name and line count of each function in a Python file, excluding decorators."""
-    nodes = [node for node in ast.walk(syntax_tree(path)) if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef)]
+    nodes = [node for node in statements(syntax_tree(path)) if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef)]
     return [(node.name, (node.end_lineno or node.lineno) - node.lineno + 1) for node in nodes]
 
 
@@ -125,7 +125,7 @@ def leaves(command: click.Command) -> list[click.Command]:
 
 def docstrings(tree: ast.AST) -> Iterator[str]:
     """The docstring of each class, function, field and constant of a module."""
-    for node in ast.walk(tree):
+    for node in statements(tree):
         if isinstance(node, ast.ClassDef | ast.FunctionDef | ast.AsyncFunctionDef):
             yield ast.get_docstring(node) or ""
         if isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant) and isinstance(node.value.value, str):

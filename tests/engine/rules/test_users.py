@@ -173,7 +173,7 @@ def test_version_6_has_neither_statuses_nor_tenants(new_harness):
     assert not harness.engine.set_listed("desk", listed=True)
 
 
-@pytest.mark.parametrize("seed", range(12))
+@pytest.mark.parametrize("seed", [*range(4), *(pytest.param(n, marks=pytest.mark.system) for n in range(4, 12))])
 def test_both_engines_agree_on_random_sessions_with_statuses_and_tenants(seed):
     chooser, checker = (
         SeededChooser(random.Random(seed)),

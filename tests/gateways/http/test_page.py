@@ -104,9 +104,9 @@ def test_the_operator_sees_the_members_and_a_change_of_leader(tmp_path: Path, br
         assert rows() == {}
 
 
-@pytest.mark.smoke
+@pytest.mark.parametrize("restarts", [pytest.param(0, marks=pytest.mark.smoke), 2])
 @pytest.mark.timeout(300)
-def test_the_page_trades_with_a_fix_client_and_survives_a_node_restart(tmp_path: Path, browser: Browser):
+def test_the_page_trades_with_a_fix_client_and_survives_a_node_restart(tmp_path: Path, browser: Browser, restarts: int):
     ports = free_ports(4)
     with up(tmp_path / "venue", Path(f"/dev/shm/seriatim-page-{os.getpid()}"), ports) as (process, settings):
         log_in(browser, ports[0], settings["key"])
@@ -129,7 +129,7 @@ def test_the_page_trades_with_a_fix_client_and_survives_a_node_restart(tmp_path:
         browser.until(f"!{ORDER_ROWS_TEXT}")
         browser.run("location.hash = '#/venue'")
         browser.until("document.querySelector('#venue .tables').innerText.includes('live orders')")
-        for _ in range(2):
+        for _ in range(restarts):
             freeze(process)  # the supervisor would restart the node before the page notices
             os.kill(children(process.pid)["node"], signal.SIGKILL)
             browser.until("document.querySelector('#state').innerText.startsWith('The venue is unreachable')")
