@@ -152,7 +152,7 @@ class NodeConfig:
         session_expiry_ns: Time without a logon after which a session expires, unless it has a name, a live order, a
             position or a kill switch; 0 for never.
         park_max_ns: Maximum park time of an idle node if a client's messages cannot wake it, as with a
-            spinning or third-party media driver. Otherwise it parks for up to 10 ms.
+            third-party client or media driver. Otherwise it parks until its next deadline, for up to 100 ms.
         room_orders: Number of live orders (64 bytes each) to allocate at start. Beyond it memory grows by 2 MiB at a
             time, which delays one command by a quarter of a millisecond.
         backlog_bytes: Unread events that the node buffers per client. Any excess goes to a shared pool of 16 times this

@@ -93,11 +93,6 @@ impl PublicationWaker {
         }
     }
 
-    /// Returns true if a reader is known that can be woken.
-    pub fn wakes_reader(&self) -> bool {
-        self.is_udp && self.driver.is_some() || !self.words.is_empty()
-    }
-
     #[cold]
     fn find_subscribers(&mut self) {
         let counters = &self.counters;

@@ -81,11 +81,6 @@ impl Outbox {
         }
     }
 
-    /// Returns true if a send wakes the receiver or the driver. Waking is mutual, so they also wake this process.
-    pub fn wakes_receiver(&self) -> bool {
-        self.waker.wakes_reader()
-    }
-
     /// Also wakes receivers that subscribe after the first send, as a restarted server does.
     pub fn expect_new_receivers(&mut self) {
         self.waker.expects_new_subscribers = true;
