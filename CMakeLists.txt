@@ -33,10 +33,8 @@ set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 enable_language(CXX)
 add_subdirectory(${AERON_SOURCE} aeron EXCLUDE_FROM_ALL SYSTEM)
 # Our additions to the driver use Aeron's internal structs, so they are compiled with its definitions.
-target_sources(aeron_driver_static PRIVATE ${CMAKE_SOURCE_DIR}/aeron/io/c/clock_steps.c
-    ${CMAKE_SOURCE_DIR}/aeron/io/c/client_conductor.c
-    ${CMAKE_SOURCE_DIR}/aeron/io/c/driver_idle.c ${CMAKE_SOURCE_DIR}/aeron/io/c/resource_thread.c
-    ${CMAKE_SOURCE_DIR}/aeron/io/c/term_cleaning.c ${CMAKE_SOURCE_DIR}/aeron/io/c/udp_offload.c)
+file(GLOB ADDITIONS CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/aeron/io/c/*.c)
+target_sources(aeron_driver_static PRIVATE ${ADDITIONS})
 # See term_cleaning.c. A fortified memset is inline, and would keep its own body under the new name.
 set_source_files_properties(${AERON_SOURCE}/aeron-driver/src/main/c/aeron_ipc_publication.c
     TARGET_DIRECTORY aeron_driver_static

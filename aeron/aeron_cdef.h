@@ -40,7 +40,6 @@ int aeron_driver_context_close(aeron_driver_context_t *context);
 int aeron_driver_init(aeron_driver_t **driver, aeron_driver_context_t *context);
 int aeron_driver_start(aeron_driver_t *driver, bool manual_main_loop);
 int aeron_driver_main_do_work(aeron_driver_t *driver);
-int aeron_driver_close(aeron_driver_t *driver);
 int aeron_driver_context_set_dir(aeron_driver_context_t *context, const char *value);
 int aeron_driver_context_set_dir_warn_if_exists(aeron_driver_context_t *context, bool value);
 int aeron_driver_context_set_dir_delete_on_start(aeron_driver_context_t *context, bool value);

@@ -107,6 +107,7 @@ class Aeron:
             try:
                 # Survive steps of the wall clock; see io/c/clock_steps.c.
                 check(lib.seriatim_client_survive_clock_steps(client[0]), "starting the client")
+                check(lib.seriatim_client_wake_driver(client[0]), "starting the client")
                 if settings["idle_strategy"] is None and not self._invoker:
                     lib.seriatim_client_install_parking(client[0])
                 check(lib.aeron_start(client[0]), "starting the client")

@@ -29,7 +29,7 @@ from seriatim.aeron.logs import CncFile, ErrorRecord, LossRecord
 
 _AGENTS = ("conductor", "sender", "receiver", "sharednetwork", "shared")
 DEFAULT_IDLE = "backoff:10,20,1000,2000000"
-"""The default idle strategy: spins, yields, then parks from 1 µs to 2 ms. Low latency when busy, low load when idle."""
+"""The default idle strategy. Except in shared mode, it spins, yields, and then parks from 1 µs to 2 ms."""
 _PATH_BYTES_MAX = 300  # Aeron builds file names below the directory in buffers of 384 bytes
 
 
@@ -51,10 +51,9 @@ class MediaDriver:
 
     Without `dir` it creates a private directory in shared memory, which is removed at close. Idle strategies are
     ``noop``, ``spin``, ``yield``, ``sleeping``, ``backoff``, ``backoff:spins,yields,min_ns,max_ns`` and
-    ``sleeping:ns``. The default strategy parks for up to 2 ms, and takes under 2 % of a core when idle. Plain
-    ``backoff`` parks for up to 1 ms. While a shared-mode driver has no socket, ``backoff`` neither spins nor
-    yields: it parks for 0.1 ms at first, and for up to 2 ms (8 ms if a node runs in the same process). With sockets
-    it ends a park when a datagram arrives. `idle` applies to all agents, and the other `*_idle` arguments to one each.
+    ``sleeping:ns``. In shared mode, the default strategy and plain ``backoff`` park until the driver is woken or has a
+    timer due, and threads of this process send their own datagrams. In the other modes they park for up to 2 ms and
+    1 ms. `idle` applies to all agents, and the other `*_idle` arguments to one each.
     `settings` are those of :class:`DriverSettings`.
 
     Raises :class:`DriverActiveError` if a driver runs in `dir`, :class:`ConfigurationError` for an invalid setting,
@@ -117,12 +116,13 @@ class MediaDriver:
                     check(lib.seriatim_driver_add_resource_thread(driver[0]), f"media driver in {self._dir}")
                 # Survive steps of the wall clock; see io/c/clock_steps.c.
                 check(lib.seriatim_driver_survive_clock_steps(driver[0]), f"media driver in {self._dir}")
-                if mode is ThreadingMode.SHARED and strategies["shared"] == ("backoff", None):
-                    check(lib.seriatim_driver_install_parking(driver[0]), f"media driver in {self._dir}")
+                if mode is ThreadingMode.SHARED:
+                    parks = strategies["shared"] in map(idle_arguments, ("backoff", DEFAULT_IDLE))
+                    check(lib.seriatim_driver_install_parking(driver[0], parks), f"media driver in {self._dir}")
                 self._lock = DriverLock(self._dir)
                 check(lib.aeron_driver_start(driver[0], self._invoker), f"media driver in {self._dir}")
             except BaseException:
-                lib.aeron_driver_close(driver[0])
+                lib.seriatim_driver_close(driver[0])
                 raise
         except BaseException:
             lib.aeron_driver_context_close(context[0])
@@ -239,6 +239,7 @@ def _configure(
         check(getattr(lib, f"{prefix}{agent}_idle_strategy")(context, name.encode()), agent)
     setters = {name: getattr(lib, prefix + suffix) for name, suffix in AERON_NAMES.items()}
     setters["udp_offload"] = lib.seriatim_driver_context_set_udp_offload
+    setters["touch_large_terms"] = lib.seriatim_driver_context_set_touch_large_terms
     for name, value in settings.items():
         if value is None:
             continue

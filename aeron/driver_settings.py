@@ -14,6 +14,8 @@ class DriverSettings(TypedDict, total=False):
     """Term buffer of an IPC stream (64 MiB)."""
     sparse_terms: bool
     """Allocate log buffer memory only when it is written (True)."""
+    touch_large_terms: bool
+    """If False, terms above 1 MiB that are not sparse are reserved but not pre-touched (True). A Seriatim extension."""
     mtu_bytes: int
     """Longest UDP frame (1,408)."""
     ipc_mtu_bytes: int

@@ -39,6 +39,9 @@ def test_every_native_function_is_declared_once():
     ]
     defined_in_c = {
         "seriatim_driver_context_set_udp_offload",
+        "seriatim_driver_context_set_touch_large_terms",
+        "seriatim_driver_close",
+        "seriatim_client_wake_driver",
         "seriatim_driver_add_resource_thread",
         "seriatim_driver_install_parking",
         "seriatim_driver_survive_clock_steps",

@@ -156,7 +156,9 @@ def measure(seconds: float = 10.0) -> dict[str, Any]:
         "ipc": Channel.ipc(term_length_bytes=_IPC_TERM_BYTES),
         "udp": Channel.udp("127.0.0.1:24325", term_length_bytes=_UDP_TERM_BYTES, mtu_bytes=8192),
     }
-    with MediaDriver(receiver_window_bytes=1 << 21, socket_rcvbuf_bytes=1 << 21) as driver, Aeron(driver) as aeron:
+    # The native loops call Aeron directly and wake nobody, so the driver uses Aeron's own idle strategy.
+    driver = MediaDriver(idle="backoff:10,20,1000,1000000", receiver_window_bytes=1 << 21, socket_rcvbuf_bytes=1 << 21)
+    with driver, Aeron(driver) as aeron:
         for media, channel in channels.items():
             stream = open_stream(aeron, channel, 1001)
             _warm_up(stream)

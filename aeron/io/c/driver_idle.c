@@ -1,135 +1,147 @@
-/* Replaces the idle strategy of a shared-mode driver with those of ../src/driver_parking.rs and sender_parking.rs, and
- * makes the driver wake the parked subscribers of the images that it has received data for.
+/* The thread of a shared-mode driver. It parks until a datagram arrives, a client wakes it (../src/sender_parking.rs)
+ * or its next deadline (driver_deadlines.c). Meanwhile other threads may run its duty cycles (driver_invoker.c).
  */
 
 #define _GNU_SOURCE /* as Aeron's own files do: its headers need `struct mmsghdr` */
 
+#include <errno.h>
 #include <fcntl.h>
-#include <stdatomic.h>
+#include <sched.h>
 #include <stdio.h>
-#include <sys/epoll.h>
-#include <sys/stat.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "aeron_alloc.h"
-#include "aeron_driver.h"
-#include "aeron_publication_image.h"
-#include "../../../native/include/seriatim/aeron.h"
+#include "driver_agent.h"
 
-/* As in ../src/sender_parking.rs. */
-#define COUNTER_TYPE_ID 5306
-#define FIFO_NAME "sender-wakeup"
-#define COUNTER_LABEL "sender parked"
-#define EVENTS_MAX 64
+/* The counters that clients look for; see ../src. */
+#define PARKED_TYPE_ID 5306
+#define PARKED_LONG_TYPE_ID 5307
+#define WAKES_CLIENTS_TYPE_ID 5310
+/* Duty cycles between two looks at the sockets. */
+#define CYCLES_MAX 4
 
-typedef struct
+/* Runs duty cycles, the first of which reads the `ready` sockets. Returns true if work remains. Needs the lock. */
+bool seriatim_agent_run(driver_agent_t *agent, ready_t *ready)
 {
-    aeron_driver_t *driver;
-    void *agent;
-    aeron_agent_do_work_func_t do_work;
-    aeron_agent_on_close_func_t on_close;
-    uint32_t idle_cycles;
-    seriatim_sender_parker_t parker;
-}
-parking_driver_t;
-
-/* An absent peer leaves an error pending on a connected socket, which would end every park at once. Aeron reads only
- * the sockets that have data, and ignores that error when it sends. */
-static void clear_socket_errors(aeron_udp_transport_poller_t *poller)
-{
-    struct epoll_event events[EVENTS_MAX];
-    int count = epoll_wait(poller->fd, events, EVENTS_MAX, 0);
-    for (int i = 0; i < count; i++)
+    aeron_driver_context_t *context = agent->driver->context;
+    aeron_duty_cycle_tracker_t *trackers[] = {
+        context->conductor_duty_cycle_tracker, context->sender_duty_cycle_tracker, context->receiver_duty_cycle_tracker
+    };
+    int64_t now_ns = aeron_nano_clock();
+    for (size_t i = 0; i < sizeof(trackers) / sizeof(*trackers); i++)
     {
-        aeron_udp_channel_transport_t *transport = events[i].data.ptr;
-        int error;
-        socklen_t length = sizeof(error);
-        getsockopt(transport->recv_fd, SOL_SOCKET, SO_ERROR, &error, &length);
+        trackers[i]->update(trackers[i]->state, now_ns); /* a park is not a stalled duty cycle */
     }
-}
-
-static void driver_idle(void *state, int work_count)
-{
-    parking_driver_t *parking = state;
-    aeron_driver_conductor_t *conductor = &parking->driver->conductor;
-    bool has_sockets = aeron_driver_conductor_num_send_channel_endpoints(conductor) > 0 ||
-        aeron_driver_conductor_num_receive_channel_endpoints(conductor) > 0;
-    seriatim_sender_parker_t *parker = &parking->parker;
-    if (parker->is_control_ready && 0 == work_count)
+    if (NULL != ready && ready->has_control)
     {
-        clear_socket_errors(&parking->driver->sender.poller);
+        agent->driver->sender.control_poll_timeout_ns = 0;
     }
-    parker->is_control_ready = false;
-    parking->idle_cycles = work_count > 0 ? 0 : seriatim_driver_idle(has_sockets ? parker : NULL, parking->idle_cycles);
-}
-
-static aeron_counter_value_descriptor_t *counter_value(aeron_driver_conductor_t *conductor, int32_t id)
-{
-    return (aeron_counter_value_descriptor_t *)conductor->counters_manager.values + id;
-}
-
-static void unpark_client(aeron_driver_conductor_t *conductor, aeron_client_t *client)
-{
-    aeron_counter_metadata_descriptor_t *metadata = (void *)conductor->counters_manager.metadata;
-    for (size_t i = 0; i < client->counter_links.length; i++)
+    seriatim_running_agent = agent;
+    agent->ready = ready;
+    for (int i = 0; i < CYCLES_MAX; i++)
     {
-        int32_t id = client->counter_links.array[i].counter_id;
-        if (SERIATIM_FUTEX_WORD_TYPE_ID == metadata[id].type_id)
+        int work_count = seriatim_agent_duty_cycle(agent);
+        agent->ready = NULL;
+        if (work_count <= 0)
         {
-            seriatim_unpark((int64_t *)&counter_value(conductor, id)->counter_value);
-            return;
+            return false;
         }
     }
+    return true;
 }
 
-static void unpark_subscribers(aeron_driver_conductor_t *conductor, aeron_publication_image_t *image)
+void seriatim_agent_wake(driver_agent_t *agent)
 {
-    aeron_subscribable_t *subscribers = &image->conductor_fields.subscribable;
-    for (size_t i = 0; i < subscribers->length; i++)
+    ssize_t written = write(agent->fifo_fd, "", 1);
+    (void)written; /* a full FIFO wakes the driver too */
+}
+
+static int thread_do_work(void *state)
+{
+    driver_agent_t *agent = state;
+    pthread_mutex_lock(&agent->lock);
+    __atomic_store_n(agent->parked, RUNNING, __ATOMIC_RELAXED);
+    int64_t now_ns = aeron_nano_clock();
+    seriatim_agent_coalesce_timers(agent, now_ns);
+    bool is_busy = seriatim_agent_run(agent, &agent->thread_ready);
+    if (!is_busy)
     {
-        aeron_counter_value_descriptor_t *position = counter_value(conductor, subscribers->array[i].counter_id);
-        bool has_unread = position->counter_value < *image->rcv_hwm_position.value_addr;
-        for (size_t j = 0; has_unread && j < conductor->clients.length; j++)
+        __atomic_store_n(agent->parked, PARKED, __ATOMIC_RELAXED);
+        atomic_thread_fence(memory_order_seq_cst);
+        is_busy = seriatim_agent_run(agent, NULL); /* an earlier publisher could not see the announcement */
+    }
+    park_t park = is_busy ? (park_t){ 0 } : seriatim_agent_plan_park(agent, now_ns);
+    agent->parked_until_ns = park.until_ns;
+    agent->yields = park.yields;
+    agent->accepts_invoker = park.accepts_invoker;
+    __atomic_store_n(agent->parked_long, park.until_ns - now_ns > MS_NS ? PARKED : RUNNING, __ATOMIC_RELAXED);
+    pthread_mutex_unlock(&agent->lock);
+    return is_busy;
+}
+
+static void thread_idle(void *state, int work_count)
+{
+    driver_agent_t *agent = state;
+    if (agent->yields)
+    {
+        sched_yield();
+    }
+    seriatim_epoll_wait(agent->thread_epoll_fd, agent->parked_until_ns - aeron_nano_clock(), &agent->thread_ready);
+    if (agent->thread_ready.is_woken)
+    {
+        char bytes[4096];
+        ssize_t count = read(agent->fifo_fd, bytes, sizeof(bytes));
+        (void)count; /* any bytes that remain end the next park */
+    }
+}
+
+void seriatim_agent_release(driver_agent_t *agent)
+{
+    if (0 != --agent->references)
+    {
+        return;
+    }
+    int fds[] = { agent->fifo_fd, agent->thread_epoll_fd, agent->invoker_epoll_fd, agent->invoker_fd };
+    for (size_t i = 0; i < sizeof(fds) / sizeof(*fds); i++)
+    {
+        if (fds[i] >= 0)
         {
-            if (conductor->clients.array[j].client_id == position->owner_id)
-            {
-                unpark_client(conductor, &conductor->clients.array[j]);
-            }
+            close(fds[i]);
         }
     }
+    aeron_free(agent);
 }
 
-static int driver_do_work(void *state)
+static void agent_on_close(void *state)
 {
-    parking_driver_t *parking = state;
-    aeron_driver_conductor_t *conductor = &parking->driver->conductor;
-    int64_t *received_bytes = parking->driver->receiver.total_bytes_received_counter;
-    int64_t received_before = *received_bytes;
-    int64_t timer_deadline_ns = conductor->timeout_check_deadline_ns;
-    int work_count = parking->do_work(parking->agent);
-    /* Aeron counts each check of its timeouts as work, which would keep an idle driver in its short parks. */
-    work_count -= conductor->timeout_check_deadline_ns != timer_deadline_ns;
-    if (*received_bytes == received_before)
-    {
-        return work_count;
-    }
-    atomic_thread_fence(memory_order_seq_cst); /* a subscriber that parks now sees the data, or is seen parked */
-    for (size_t i = 0; i < conductor->publication_images.length; i++)
-    {
-        unpark_subscribers(conductor, conductor->publication_images.array[i].image);
-    }
-    return work_count;
+    driver_agent_t *agent = state;
+    seriatim_agent_unregister(agent);
+    pthread_mutex_lock(&agent->lock);
+    seriatim_running_agent = agent;
+    agent->on_close(agent->wrapped);
+    agent->driver->context->udp_channel_transport_bindings = agent->wrapped_bindings;
+    agent->driver = NULL;
+    agent->accepts_invoker = false;
+    seriatim_client_fifos_free(agent->client_fifos);
+    pthread_mutex_unlock(&agent->lock);
+    seriatim_agent_release(agent);
 }
 
-static void driver_on_close(void *state)
+int seriatim_driver_close(aeron_driver_t *driver)
 {
-    parking_driver_t *parking = state;
-    parking->on_close(parking->agent);
-    if (parking->parker.fifo_fd >= 0)
+    aeron_agent_runner_t *runner = &driver->runners[AERON_AGENT_RUNNER_SHARED];
+    if (thread_do_work == runner->do_work)
     {
-        close(parking->parker.fifo_fd);
+        AERON_SET_RELEASE(runner->running, false);
+        seriatim_agent_wake(runner->agent_state);
     }
-    aeron_free(parking);
+    if (AERON_THREADING_MODE_SHARED == driver->context->threading_mode)
+    {
+        AERON_SET_RELEASE(driver->runners[AERON_AGENT_RUNNER_NATIVE_RESOURCE_AGENT].running, false);
+        seriatim_resource_thread_wake(driver);
+    }
+    return aeron_driver_close(driver);
 }
 
 /* Creates the FIFO with the permissions of Aeron's own files. Returns -1 if the file system has no FIFOs. */
@@ -140,31 +152,55 @@ static int create_fifo(const char *aeron_dir)
     return mkfifo(path, 0666) < 0 ? -1 : open(path, O_RDWR | O_NONBLOCK | O_CLOEXEC);
 }
 
-int seriatim_driver_install_parking(aeron_driver_t *driver)
+static int64_t *add_counter(aeron_driver_t *driver, int32_t type_id, const char *label)
 {
-    parking_driver_t *parking;
     aeron_counters_manager_t *counters = &driver->conductor.counters_manager;
-    int32_t counter_id =
-        aeron_counters_manager_allocate(counters, COUNTER_TYPE_ID, NULL, 0, COUNTER_LABEL, sizeof(COUNTER_LABEL) - 1);
-    if (counter_id < 0 || aeron_alloc((void **)&parking, sizeof(*parking)) < 0)
+    int32_t id = aeron_counters_manager_allocate(counters, type_id, NULL, 0, label, strlen(label));
+    return id < 0 ? NULL : aeron_counters_manager_addr(counters, id);
+}
+
+int seriatim_driver_install_parking(aeron_driver_t *driver, bool parks)
+{
+    driver_agent_t *agent;
+    int64_t *parked = add_counter(driver, PARKED_TYPE_ID, "sender parked");
+    int64_t *parked_long = add_counter(driver, PARKED_LONG_TYPE_ID, "conductor parked");
+    if (NULL == parked || NULL == parked_long || NULL == add_counter(driver, WAKES_CLIENTS_TYPE_ID, "wakes clients") ||
+        aeron_alloc((void **)&agent, sizeof(*agent)) < 0)
     {
         return SERIATIM_AERON;
     }
     aeron_agent_runner_t *runner = &driver->runners[AERON_AGENT_RUNNER_SHARED];
-    parking->driver = driver;
-    parking->parker = (seriatim_sender_parker_t){
-        .counter = aeron_counters_manager_addr(counters, counter_id),
-        .data_fd = driver->receiver.poller.fd,
-        .control_fd = driver->sender.poller.fd,
+    *agent = (driver_agent_t){
+        .wrapped = runner->agent_state,
+        .do_work = runner->do_work,
+        .on_close = runner->on_close,
+        .wrapped_bindings = driver->context->udp_channel_transport_bindings,
+        .parked = parked,
+        .parked_long = parked_long,
         .fifo_fd = create_fifo(driver->context->aeron_dir),
+        .thread_epoll_fd = -1,
+        .invoker_epoll_fd = -1,
+        .driver = driver,
+        .client_fifos = seriatim_client_fifos_new(driver->context->aeron_dir),
+        .invoker_fd = -1,
+        .references = 1,
     };
-    parking->agent = runner->agent_state;
-    parking->do_work = runner->do_work;
-    parking->on_close = runner->on_close;
-    runner->idle_strategy = driver_idle;
-    runner->idle_strategy_state = parking;
-    runner->agent_state = parking;
-    runner->do_work = driver_do_work;
-    runner->on_close = driver_on_close;
+    pthread_mutex_init(&agent->lock, NULL);
+    runner->agent_state = agent;
+    runner->do_work = seriatim_agent_duty_cycle;
+    runner->on_close = agent_on_close;
+    if (!parks)
+    {
+        return 0;
+    }
+    if (seriatim_agent_watch_sockets(agent) < 0)
+    {
+        AERON_SET_ERR(errno, "%s", "cannot create the driver's epoll descriptors");
+        return SERIATIM_AERON;
+    }
+    runner->do_work = thread_do_work;
+    runner->idle_strategy = thread_idle;
+    runner->idle_strategy_state = agent;
+    seriatim_agent_register(agent);
     return 0;
 }

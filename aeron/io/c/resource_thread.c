@@ -10,25 +10,35 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "aeron_driver.h"
-#include "../../../native/include/seriatim/aeron.h"
+#include "driver_agent.h"
 
-/* The park timeout. A command wakes the agent, so this delays only the resolver's timers and the driver's close. */
-static const struct timespec PARK = { .tv_nsec = 20 * 1000 * 1000 };
+/* The park timeout if the name resolver has duty cycles of its own, which the default one has not. */
+static const struct timespec RESOLVER_PARK = { .tv_nsec = 20 * MS_NS };
 
-/* The agent parks on the low half of its command queue's tail position. */
-static void futex_on_tail(aeron_spsc_rb_t *commands, int operation, uint32_t value)
+/* Returns the agent's futex word, 1 after a wake-up. It is a field of its command queue that Aeron does not use. */
+static volatile int64_t *futex_word(aeron_driver_t *driver)
 {
     _Static_assert(__BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__, "the low half must come first");
-    syscall(SYS_futex, &commands->descriptor->tail_position, operation, value, &PARK, NULL, 0);
+    return &driver->context->native_resource_agent_command_queue.descriptor->consumer_heartbeat;
+}
+
+void seriatim_resource_thread_wake(aeron_driver_t *driver)
+{
+    __atomic_exchange_n(futex_word(driver), 1, __ATOMIC_SEQ_CST);
+    syscall(SYS_futex, futex_word(driver), FUTEX_WAKE_PRIVATE, 1, NULL, NULL, 0);
 }
 
 static void resource_agent_idle(void *state, int work_count)
 {
-    aeron_spsc_rb_t *commands = state;
-    if (0 == work_count)
+    aeron_driver_t *driver = state;
+    aeron_driver_context_t *context = driver->context;
+    /* A read that only skips the padding at the queue's end counts as no work. */
+    if (0 == work_count && 0 == aeron_spsc_rb_size(&context->native_resource_agent_command_queue))
     {
-        futex_on_tail(commands, FUTEX_WAIT_PRIVATE, (uint32_t)commands->descriptor->head_position);
+        bool is_default = NULL == context->resolver_interface &&
+            aeron_default_name_resolver_supplier == context->name_resolver_supplier_func;
+        syscall(SYS_futex, futex_word(driver), FUTEX_WAIT_PRIVATE, 0, is_default ? NULL : &RESOLVER_PARK, NULL, 0);
+        __atomic_exchange_n(futex_word(driver), 0, __ATOMIC_SEQ_CST);
     }
 }
 
@@ -55,7 +65,7 @@ static int shared_do_work(void *state)
     work_count += aeron_driver_conductor_do_work(conductor);
     if (commands->descriptor->tail_position != tail)
     {
-        futex_on_tail(commands, FUTEX_WAKE_PRIVATE, 1);
+        seriatim_resource_thread_wake(driver);
     }
     else if (unfinished > 0 && aeron_spsc_rb_size(commands) > 0)
     {
@@ -70,8 +80,7 @@ int seriatim_driver_add_resource_thread(aeron_driver_t *driver)
     if (aeron_agent_init(
         &driver->runners[AERON_AGENT_RUNNER_NATIVE_RESOURCE_AGENT], AERON_DRIVER_AGENT_ROLE_NAME_NATIVE_RESOURCE_AGENT,
         &driver->native_resource_agent, aeron_driver_native_resource_agent_on_start, &driver->native_resource_agent,
-        aeron_driver_native_resource_agent_do_work, NULL,
-        resource_agent_idle, &driver->context->native_resource_agent_command_queue) < 0)
+        aeron_driver_native_resource_agent_do_work, NULL, resource_agent_idle, driver) < 0)
     {
         return SERIATIM_AERON;
     }

@@ -14,7 +14,7 @@
 #include "media/aeron_udp_channel_transport.h"
 #include "media/aeron_udp_transport_poller.h"
 #include "util/aeron_error.h"
-#include "../../../native/include/seriatim/aeron.h"
+#include "driver_agent.h"
 
 /* From <linux/udp.h>; older C libraries lack them. */
 #define SEGMENT_OPTION 103
@@ -36,6 +36,11 @@ control_t;
 static enum offload offload_of(const aeron_udp_channel_transport_t *transport)
 {
     return (enum offload)(uintptr_t)transport->bindings_clientd;
+}
+
+bool seriatim_udp_offloads_receive(const aeron_udp_channel_transport_t *transport)
+{
+    return OFFLOAD_RECEIVE == offload_of(transport);
 }
 
 static void set_offload(aeron_udp_channel_transport_t *transport, enum offload offload)

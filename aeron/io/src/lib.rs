@@ -3,9 +3,9 @@
 
 pub mod conductor;
 mod counters;
-pub mod driver_parking;
 pub mod idle;
 pub mod images;
+pub mod invoker;
 pub mod parking;
 pub mod publication_waker;
 pub mod route;

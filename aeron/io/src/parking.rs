@@ -4,8 +4,10 @@
 //! [`crate::images`] limits the parks of a thread whose senders do not wake it.
 
 use crate::counters::Counters;
+use crate::invoker::SocketParker;
 use crate::sys::aeron_t;
 use std::ptr;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering, fence};
 use std::time::Duration;
 
@@ -28,6 +30,7 @@ pub struct Parker {
     /// The word of a thread without a counter, which only its own process can wake.
     _private_word: Option<Box<AtomicI64>>,
     state: i64,
+    sockets: Option<Arc<SocketParker>>,
 }
 
 impl Parker {
@@ -35,18 +38,25 @@ impl Parker {
     pub fn new(counter: *const AtomicI64) -> Self {
         let private_word = counter.is_null().then(Box::<AtomicI64>::default);
         let word = private_word.as_deref().map_or(counter, ptr::from_ref);
-        Self { word, _private_word: private_word, state: RUNNING }
+        Self { word, _private_word: private_word, state: RUNNING, sockets: None }
+    }
+
+    /// Makes the thread receive for its embedded driver while it is parked. Call it before [`Parker::unparker`].
+    #[must_use]
+    pub fn with_sockets(self, sockets: Option<Arc<SocketParker>>) -> Self {
+        Self { sockets, ..self }
     }
 
     /// Returns a handle that wakes this thread. It must not outlive the futex word.
     pub fn unparker(&self) -> Unparker {
-        Unparker(self.word)
+        Unparker(self.word, self.sockets.clone())
     }
 
     /// Parks for `timeout` or until woken. The first call only announces the park and returns: the caller must poll
     /// once more, because an earlier sender could not see the announcement.
     pub fn park(&mut self, timeout: Duration) {
-        self.park_as(PARKED, timeout);
+        let receives = self.sockets.as_deref().is_some_and(SocketParker::is_available);
+        self.park_as(if receives { PARKED_ON_FIFO } else { PARKED }, timeout);
     }
 
     /// Like [`Parker::park`], but other processes do not wake the thread.
@@ -67,6 +77,8 @@ impl Parker {
         if self.state != parked || self.word().load(Ordering::Relaxed) != parked {
             self.state = parked;
             self.word().swap(parked, Ordering::SeqCst);
+        } else if let Some(sockets) = self.sockets.as_ref().filter(|_| parked == PARKED_ON_FIFO) {
+            sockets.park(timeout);
         } else {
             futex_wait(self.word, parked, timeout);
         }
@@ -79,8 +91,8 @@ impl Parker {
 }
 
 /// The waking side of a futex word.
-#[derive(Clone, Copy)]
-pub struct Unparker(*const AtomicI64);
+#[derive(Clone)]
+pub struct Unparker(*const AtomicI64, Option<Arc<SocketParker>>);
 
 // SAFETY: every constructor of an `Unparker` requires that the atomic outlives the unparker.
 unsafe impl Send for Unparker {}
@@ -93,21 +105,21 @@ impl Unparker {
     /// # Safety
     /// `word` outlives the result.
     pub unsafe fn new(word: *const AtomicI64) -> Self {
-        Self(word)
+        Self(word, None)
     }
 
     /// Wakes the thread after a send.
     #[inline]
-    pub fn unpark(self) {
+    pub fn unpark(&self) {
         fence(Ordering::SeqCst); // a thread that parks now sees the message, or is seen parked
         // SAFETY: the word outlives the unparker.
-        if unsafe { &*self.0 }.load(Ordering::Relaxed) == PARKED {
-            self.wake(PARKED);
+        if let state @ (PARKED | PARKED_ON_FIFO) = unsafe { &*self.0 }.load(Ordering::Relaxed) {
+            self.wake(state);
         }
     }
 
     /// Wakes the thread from within its own process, whichever way it parked.
-    pub fn unpark_local(self) {
+    pub fn unpark_local(&self) {
         fence(Ordering::SeqCst);
         // SAFETY: the word outlives the unparker.
         let state = unsafe { &*self.0 }.load(Ordering::Relaxed);
@@ -117,11 +129,14 @@ impl Unparker {
     }
 
     #[cold]
-    fn wake(self, parked: i64) {
+    fn wake(&self, parked: i64) {
         // SAFETY: the word outlives the unparker.
         let word = unsafe { &*self.0 };
         if word.compare_exchange(parked, RUNNING, Ordering::SeqCst, Ordering::Relaxed).is_ok() {
-            futex_wake(self.0, 1);
+            match &self.1 {
+                Some(sockets) if parked == PARKED_ON_FIFO => sockets.unpark(),
+                _ => futex_wake(self.0, 1),
+            }
         }
     }
 }
@@ -175,7 +190,7 @@ mod tests {
     const TIMEOUT: Duration = Duration::from_secs(20);
 
     /// Parks a thread, waits for its announcement, and returns how long it stayed parked after `wake`.
-    fn time_to_wake(park: fn(&mut Parker, Duration), wake: impl FnOnce(Unparker)) -> Duration {
+    fn time_to_wake(park: fn(&mut Parker, Duration), wake: impl FnOnce(&Unparker)) -> Duration {
         let word = AtomicI64::new(RUNNING);
         std::thread::scope(|scope| {
             let sleeper = scope.spawn(|| {
@@ -188,7 +203,7 @@ mod tests {
                 std::hint::spin_loop();
             }
             let start = Instant::now();
-            wake(Unparker(&raw const word));
+            wake(&Unparker(&raw const word, None));
             sleeper.join().expect("the parked thread does not panic") - start
         })
     }
@@ -224,7 +239,7 @@ mod tests {
     fn a_counter_that_reuses_the_slot_of_a_futex_word_is_not_modified() {
         for value in [RUNNING, 1, -1, i64::MAX, PARKED + 1] {
             let counter = AtomicI64::new(value);
-            Unparker(&raw const counter).unpark();
+            Unparker(&raw const counter, None).unpark();
             assert_eq!(counter.into_inner(), value);
         }
     }

@@ -89,7 +89,7 @@ impl PublicationWaker {
     #[inline]
     pub fn wake_for_limit(&self) {
         if let Some(driver) = &self.driver {
-            driver.wake();
+            driver.wake_for_limit();
         }
     }
 

@@ -113,6 +113,7 @@ unsafe extern "C" {
     pub fn aeron_context_set_error_handler(context: *mut aeron_context_t, handler: unsafe extern "C" fn(*mut c_void, c_int, *const c_char), clientd: *mut c_void) -> c_int;
     pub fn aeron_context_set_publication_error_frame_handler(context: *mut aeron_context_t, handler: unsafe extern "C" fn(*mut c_void, *mut aeron_publication_error_values_t), clientd: *mut c_void) -> c_int;
     pub fn aeron_init(client: *mut *mut aeron_t, context: *mut aeron_context_t) -> c_int;
+    pub fn seriatim_client_wake_driver(client: *mut aeron_t) -> c_int;
     pub fn seriatim_client_survive_clock_steps(client: *mut aeron_t) -> c_int;
     pub fn aeron_start(client: *mut aeron_t) -> c_int;
     pub fn aeron_main_do_work(client: *mut aeron_t) -> c_int;
@@ -122,7 +123,7 @@ unsafe extern "C" {
     pub fn aeron_context(client: *mut aeron_t) -> *mut aeron_context_t;
     pub fn aeron_context_get_dir(context: *mut aeron_context_t) -> *const c_char;
     pub fn aeron_context_close(context: *mut aeron_context_t) -> c_int;
-    pub fn aeron_driver_close(driver: *mut aeron_driver_t) -> c_int;
+    pub fn seriatim_driver_close(driver: *mut aeron_driver_t) -> c_int;
     pub fn aeron_driver_context_close(context: *mut aeron_driver_context_t) -> c_int;
 
     pub fn aeron_publication_offer(publication: *mut aeron_publication_t, buffer: *const u8, length: usize, supplier: aeron_reserved_value_supplier_t, clientd: *mut c_void) -> i64;

@@ -98,7 +98,7 @@ fn path(dir: &Path, counter_id: i32) -> PathBuf {
 }
 
 /// Opens both ends, so that a write never raises SIGPIPE, and a read never finds the end of the file.
-fn open(path: &Path) -> io::Result<File> {
+pub(crate) fn open(path: &Path) -> io::Result<File> {
     let fifo = File::options().read(true).write(true).custom_flags(libc::O_NONBLOCK | libc::O_NOFOLLOW).open(path)?;
     if fifo.metadata()?.file_type().is_fifo() { Ok(fifo) } else { Err(io::ErrorKind::InvalidData.into()) }
 }

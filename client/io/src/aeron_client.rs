@@ -3,10 +3,11 @@
 
 use aeron_io::conductor;
 use aeron_io::images::{Images, POLL_MAX};
+use aeron_io::invoker::SocketParker;
 use aeron_io::parking::FUTEX_WORD_TYPE_ID;
 use aeron_io::sender_parking::SenderWaker;
 use aeron_io::sys::*;
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::ffi::{CStr, CString, c_char, c_int, c_void};
 use std::fs::File;
 use std::os::fd::AsRawFd;
@@ -14,6 +15,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::ptr::{self, null_mut};
+use std::sync::Arc;
 use std::sync::atomic::AtomicI64;
 use std::time::Duration;
 
@@ -30,6 +32,7 @@ const NAK_TYPE_IDS: [i32; 2] = [19, 20];
 pub struct AeronClient {
     pub raw: *mut aeron_t,
     pub sender: Option<SenderWaker>,
+    sockets: OnceCell<Option<Arc<SocketParker>>>,
     images: Option<RefCell<Images>>,
     is_woken_by_driver: bool,
     context: *mut aeron_context_t,
@@ -60,6 +63,7 @@ impl AeronClient {
         let mut client = Self {
             raw: null_mut(),
             sender: None,
+            sockets: OnceCell::new(),
             images: None,
             is_woken_by_driver: false,
             context: null_mut(),
@@ -83,6 +87,7 @@ impl AeronClient {
                 && aeron_context_set_publication_error_frame_handler(client.context, on_rejection, rejections) >= 0
                 && aeron_init(&raw mut client.raw, client.context) >= 0
                 && seriatim_client_survive_clock_steps(client.raw) >= 0
+                && seriatim_client_wake_driver(client.raw) >= 0
                 && aeron_start(client.raw) >= 0
                 && aeron_async_add_counter(
                     client.adding_word.as_ptr(),
@@ -148,6 +153,14 @@ impl AeronClient {
     pub fn word(&self) -> Option<&AtomicI64> {
         // SAFETY: the counter stays mapped until the client is dropped.
         unsafe { self.word.get().as_ref() }
+    }
+
+    /// Returns the parker of an embedded driver, if the next park should receive for it.
+    pub fn sockets(&self) -> Option<Arc<SocketParker>> {
+        self.word()?;
+        // SAFETY: the client is allocated.
+        let sockets = self.sockets.get_or_init(|| unsafe { SocketParker::open(self.raw) });
+        sockets.as_ref().filter(|sockets| sockets.is_available()).cloned()
     }
 
     /// Returns the longest park that the senders allow; see [`Images::park_limit`].

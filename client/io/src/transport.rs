@@ -2,6 +2,7 @@
 
 use crate::aeron_client::AeronClient;
 use crate::connection::AeronConnection;
+use aeron_io::invoker::SocketParker;
 use aeron_io::route::response_channel;
 use aeron_io::wakeup_fd::WakeupFd;
 use aeron_tls::settings::Authorities;
@@ -12,6 +13,7 @@ use std::cell::{Cell, RefCell};
 use std::os::fd::RawFd;
 use std::path::PathBuf;
 use std::rc::Rc;
+use std::sync::Arc;
 use std::sync::atomic::AtomicI64;
 use std::time::Duration;
 
@@ -181,6 +183,11 @@ impl AeronTransport {
         }
         let limit = self.driver.client.borrow().as_ref().map_or(Duration::MAX, |client| client.park_limit());
         self.wakeup.as_ref().map_or(limit, |wakeup| wakeup.limit(limit))
+    }
+
+    /// See [`AeronClient::sockets`]. `None` if there is a descriptor, which reads the same FIFO.
+    pub(crate) fn sockets(&self) -> Option<Arc<SocketParker>> {
+        self.driver.client.borrow().as_ref().ok().filter(|_| self.wakeup.is_none())?.sockets()
     }
 
     /// See [`AeronClient::broadcast`].

@@ -6,7 +6,6 @@ use crate::disk::{self, Disk};
 use crate::error::{member_error, wal_error};
 use crate::peers::AeronPeers;
 use crate::reporter::Reporter;
-use aeron_io::driver_parking::DriverWaker;
 use aeron_io::sender_parking::SenderWaker;
 use cluster::error::MemberError;
 use cluster::member::Io;
@@ -48,7 +47,6 @@ pub struct Agent {
     reporter: Reporter,
     warnings: WarningThrottle,
     idle: AgentIdle,
-    driver: DriverWaker,
     /// Wakes the driver for the messages to peers.
     sender: Option<SenderWaker>,
     /// The ring of committed blocks.
@@ -86,16 +84,16 @@ impl Agent {
         sender: Option<SenderWaker>,
         broadcast: Option<Transmitter>,
     ) -> Self {
-        let (reporter, driver) = (Reporter::new(counters), DriverWaker::new());
+        let reporter = Reporter::new(counters);
         let (warnings, codec) = Default::default();
-        Self { member, ingress, peers, reporter, warnings, idle, driver, sender, broadcast, codec }
+        Self { member, ingress, peers, reporter, warnings, idle, sender, broadcast, codec }
     }
 
     /// Runs the member in this thread, and its disk I/O in another, until the member has stopped, fallen behind or
     /// failed. Only this thread is pinned to `core`.
     pub fn run(&mut self, files: &WalFiles, control: &Control, core: Option<usize>) -> Result<ExitReason, Error> {
         let (mut disk, disk_thread) = disk::connect(&control.disk);
-        let agent = control.agent;
+        let agent = &control.agent;
         std::thread::scope(|scope| {
             let builder = std::thread::Builder::new().name("seriatim-wal".into());
             let thread = builder.spawn_scoped(scope, move || disk_thread.run(files, agent)).map_err(wal_error)?;
@@ -147,7 +145,6 @@ impl Agent {
             }
             let mut is_back_pressured = self.send_offers();
             self.transmit_published();
-            self.driver.after(work);
             disk.write_index();
             let may_park = work == 0 && self.idle.strategy.is_parking();
             if may_park || now.steady_ns >= housekeeping_ns {

@@ -105,7 +105,7 @@ impl Drop for Disk<'_> {
 impl DiskThread<'_> {
     /// Serves requests until the agent has ended. Any error other than a full disk is final: after a failed flush the
     /// page cache no longer shows what is on the disk.
-    pub fn run(self, files: &WalFiles, agent: Unparker) -> io::Result<()> {
+    pub fn run(self, files: &WalFiles, agent: &Unparker) -> io::Result<()> {
         let mut locations = Vec::with_capacity(PUBLISHED_BLOCKS_MAX as usize);
         while let Ok(first) = self.requests.recv() {
             let mut record = None;

@@ -33,22 +33,23 @@ void seriatim_wake_conductor(seriatim_gate_t *gate);
 
 /* Makes a driver use the kernel's UDP offloads (aeron/io/c/udp_offload.c). */
 int seriatim_driver_context_set_udp_offload(aeron_driver_context_t *context, bool is_on);
+/* See aeron/io/c/log_buffers.c. */
+int seriatim_driver_context_set_touch_large_terms(aeron_driver_context_t *context, bool is_on);
 /* Call right after `aeron_driver_init`, in shared threading mode (aeron/io/c/resource_thread.c). */
 int seriatim_driver_add_resource_thread(aeron_driver_t *driver);
 /* Call between Aeron's `_init` and `_start`. Makes the driver or client survive wall clock steps and suspends. */
 int seriatim_driver_survive_clock_steps(aeron_driver_t *driver);
 int seriatim_client_survive_clock_steps(aeron_t *client);
-/* Call between `_init` and `_start`. Makes a shared-mode driver park when idle, using the next two functions. */
-int seriatim_driver_install_parking(aeron_driver_t *driver);
-/* `SenderParker` in aeron/io/src/sender_parking.rs. */
-typedef struct {
-    int64_t *counter;
-    int data_fd, control_fd, fifo_fd;
-    uint32_t woken_parks;
-    bool is_control_ready;
-} seriatim_sender_parker_t;
-uint32_t seriatim_driver_idle(seriatim_sender_parker_t *parker, uint32_t idle_cycles);
-void seriatim_unpark(int64_t *word);
+/* Call next. Makes the client wake its driver for commands, and promises that it does so for offers too. */
+int seriatim_client_wake_driver(aeron_t *client);
+/* Call just before `_start`. Makes a shared-mode driver wake its clients and, if it `parks`, park when it is idle. */
+int seriatim_driver_install_parking(aeron_driver_t *driver, bool parks);
+/* Replaces `aeron_driver_close`, which does not wake parked threads. */
+int seriatim_driver_close(aeron_driver_t *driver);
+/* For aeron/io/c/driver_wakeups.c. */
+void *seriatim_client_fifos_new(const char *dir);
+void seriatim_client_fifos_free(void *fifos);
+void seriatim_unpark(void *fifos, int64_t *word, int32_t counter_id);
 /* Type of the counters on which threads park (aeron/io/src/parking.rs). */
 #define SERIATIM_FUTEX_WORD_TYPE_ID 5304
 

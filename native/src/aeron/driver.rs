@@ -1,22 +1,29 @@
-//! The functions that `aeron/io/c/driver_idle.c` calls.
+//! The functions with which `aeron/io/c/driver_wakeups.c` wakes a driver's clients.
 
-use aeron_io::driver_parking::idle_driver;
-use aeron_io::parking::Unparker;
-use aeron_io::sender_parking::SenderParker;
+use aeron_io::wakeup_fifo::WakeupFifos;
+use std::ffi::{CStr, OsStr, c_char};
+use std::os::unix::ffi::OsStrExt;
+use std::path::Path;
 use std::sync::atomic::AtomicI64;
 
-/// Idles a driver, and returns its new number of idle cycles. `parker` is null if the driver has no sockets.
+/// Creates a driver's ends of its clients' FIFOs.
+///
+/// # Safety
+/// `dir` is NUL-terminated.
 #[unsafe(no_mangle)]
-pub extern "C" fn seriatim_driver_idle(parker: Option<&mut SenderParker>, idle_cycles: u32) -> u32 {
-    parker.map_or_else(|| idle_driver(idle_cycles), |parker| parker.idle(idle_cycles))
+pub unsafe extern "C" fn seriatim_client_fifos_new(dir: *const c_char) -> Box<WakeupFifos> {
+    // SAFETY: `dir` is NUL-terminated.
+    Box::new(WakeupFifos::new(Path::new(OsStr::from_bytes(unsafe { CStr::from_ptr(dir) }.to_bytes()))))
+}
+
+/// Closes the FIFOs.
+#[unsafe(no_mangle)]
+pub extern "C" fn seriatim_client_fifos_free(fifos: Box<WakeupFifos>) {
+    drop(fifos);
 }
 
 /// Wakes the thread that is parked on a futex word.
-///
-/// # Safety
-/// `word` is valid during the call.
 #[unsafe(no_mangle)]
-pub unsafe extern "C" fn seriatim_unpark(word: *const AtomicI64) {
-    // SAFETY: the word outlives the unparker, which is used only here.
-    unsafe { Unparker::new(word) }.unpark();
+pub extern "C" fn seriatim_unpark(fifos: &mut WakeupFifos, word: &AtomicI64, counter_id: i32) {
+    fifos.unpark(word, counter_id);
 }

@@ -43,7 +43,7 @@ impl Resource {
         to_code(unsafe {
             match self {
                 Self::Driver(driver, context) => {
-                    let result = aeron_driver_close(driver);
+                    let result = seriatim_driver_close(driver);
                     aeron_driver_context_close(context);
                     result
                 }

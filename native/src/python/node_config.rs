@@ -4,6 +4,7 @@ use super::engine::class::flag;
 use super::tls::tls::ServerCertificate;
 use aeron_io::idle::IdleStrategy;
 use aeron_io::images::Images;
+use aeron_io::invoker::SocketParker;
 use aeron_io::parking::{Parker, Unparker};
 use aeron_io::sender_parking::SenderWaker;
 use engine::Engine;
@@ -97,6 +98,8 @@ impl NodeConfig {
         let assigned = check_assigned(&self.assigned, logic_version)?;
         let users = self.known_users();
         let (parker, park_max) = (Parker::new(self.asleep as _), Duration::from_nanos(self.park_max_ns));
+        // SAFETY: Python keeps the client open while the node lives.
+        let parker = parker.with_sockets(unsafe { SocketParker::open(self.client as _) });
         let tls = TlsAcceptor::new(self.certificate.as_ref().map(|shared| shared.get().0.clone()), self.requires_tls);
         // SAFETY: Python keeps the client open while the node lives.
         let images = unsafe { Images::new(self.client as _) };

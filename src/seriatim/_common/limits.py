@@ -86,6 +86,7 @@ DRIVER_SETTINGS: dict[str, Any] = {
     "ipc_mtu_bytes": IPC_MTU_BYTES,
     "counters_buffer_bytes": COUNTERS_BYTES,
     "sparse_terms": False,
+    "touch_large_terms": False,
     "udp_offload": True,
     "client_liveness_timeout_ns": CLIENT_LIVENESS_NS,
     "image_liveness_timeout_ns": IMAGE_LIVENESS_NS,

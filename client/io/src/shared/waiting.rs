@@ -4,6 +4,7 @@
 //! park, so one waiter at a time uses the word, and wakes the others when it is woken.
 
 use super::{AeronLink, Guard, SharedLink, State};
+use aeron_io::invoker::SocketParker;
 use aeron_io::parking::{Unparker, announce_park, futex_wait, futex_wake, wait_for_sender};
 use aeron_io::wakeup_fd::WakeupFd;
 use client::config::MS_NS;
@@ -11,6 +12,7 @@ use client::error::Error;
 use client::wait::{Goal, Wait};
 use std::os::fd::RawFd;
 use std::ptr;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -27,6 +29,8 @@ const PARK_MAX_NS: i64 = 100 * MS_NS;
 pub(super) struct Waiters {
     /// True while a thread parks on the futex word.
     is_word_taken: bool,
+    /// Set while that thread parks on the sockets of an embedded driver instead.
+    sockets: Option<Arc<SocketParker>>,
     /// True if other threads wait for that one.
     has_queue: bool,
     /// True if an event loop relies on the descriptor.
@@ -50,7 +54,9 @@ impl Waiters {
     }
 
     pub fn wake(&mut self, link: &AeronLink) {
-        if self.is_word_taken {
+        if let Some(sockets) = &self.sockets {
+            sockets.unpark();
+        } else if self.is_word_taken {
             // SAFETY: the word outlives the unparker, which is used only here.
             link.transport.with_futex_word(|word| unsafe { Unparker::new(word) }.unpark_local());
         }
@@ -104,21 +110,28 @@ impl SharedLink {
             }
             return Ok((self.lock()?, park));
         }
+        let sockets = link.transport.sockets();
         let word = link.transport.with_futex_word(|word| {
-            announce_park(word);
+            if sockets.is_some() {
+                SocketParker::announce(word);
+            } else {
+                announce_park(word);
+            }
             ptr::from_ref(word)
         });
         let park = link.0.before_park(timeout_ns, now_ns);
         link.0.waiters.is_word_taken = true;
+        link.0.waiters.sockets.clone_from(&sockets);
         drop(link);
-        match word {
+        match (sockets, word) {
             _ if park.is_zero() => {}
-            Some(word) => wait_for_sender(word, park), // it may be unmapped meanwhile, which the kernel tolerates
-            None => std::thread::sleep(park),
+            (Some(sockets), _) => sockets.park(park),
+            (_, Some(word)) => wait_for_sender(word, park), // it may be unmapped meanwhile, which the kernel tolerates
+            _ => std::thread::sleep(park),
         }
         let mut guard = self.lock()?;
         let State { link, waiters, .. } = &mut *guard.0;
-        waiters.is_word_taken = false;
+        (waiters.is_word_taken, waiters.sockets) = (false, None);
         waiters.wake(link);
         if std::mem::take(&mut waiters.has_queue) {
             turn.fetch_add(1, Ordering::Relaxed);

@@ -136,9 +136,11 @@ impl Connection {
         self.sent_ns = now_ns;
     }
 
-    /// Queues an empty message if nothing else has been sent for a while.
+    /// Queues an empty message if nothing else has been sent in this interval. All connections share the intervals, so
+    /// that their keepalives wake a peer once.
     pub fn keep_alive(&mut self, now_ns: i64) {
-        if self.is_authenticated() && now_ns - self.sent_ns >= KEEPALIVE_NS && !self.stream.tls.wants_write() {
+        let is_due = now_ns.div_euclid(KEEPALIVE_NS) > self.sent_ns.div_euclid(KEEPALIVE_NS);
+        if self.is_authenticated() && is_due && !self.stream.tls.wants_write() {
             self.queue(&[], &[], now_ns);
         }
     }

@@ -9,7 +9,6 @@ use super::notices::WarningThrottle;
 use super::statistics::CommandStatistics;
 use crate::clock::Clock;
 use crate::error::Error;
-use aeron_io::driver_parking::DriverWaker;
 use sequencer::node::responses::FlushState;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
@@ -29,7 +28,6 @@ pub struct Agent {
     commits: CommitTracker,
     statistics: CommandStatistics,
     idle: AgentIdle,
-    driver: DriverWaker,
     clock: Clock,
     /// Offset of the wall clock from the log's time.
     wall_ahead_ns: i64,
@@ -42,7 +40,6 @@ impl Agent {
     /// Creates an agent, ready to run.
     pub fn new(node: Node, ingress: Ingress, counters: Counters, idle: AgentIdle, clock: Clock) -> Self {
         Self {
-            driver: DriverWaker::new(),
             node,
             ingress,
             counters,
@@ -86,7 +83,6 @@ impl Agent {
     fn run_until_stopped(&mut self, handoff: &JournalHandoff) -> Result<(), Error> {
         while !handoff.is_stopping() {
             let work = self.duty_cycle(handoff)?;
-            self.driver.after(work);
             let (index, block) = self.node.sequencer.upcoming_block();
             let has_packed = work == 0 && handoff.packs() && self.commits.open_block.step(index, block);
             if has_packed {
