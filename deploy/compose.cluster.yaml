@@ -7,6 +7,7 @@ x-process: &process
   image: seriatim
   network_mode: host # every address is on the host's loopback, which needs no TLS
   pid: host # LMDB tells the readers of a journal apart by their process ids
+  ipc: host # a member hands its blocks to its recorder in System V shared memory
   volumes: ["cluster:/var/lib/seriatim", *memory]
   restart: unless-stopped
   stop_grace_period: 1m
@@ -25,10 +26,9 @@ services:
     command: node --cluster cluster.toml --member 1 --key-file operator.key ${RETENTION_OPTIONS:-}
   recorder-1:
     <<: *process
-    command: recorder member-1/journal member-1/log --cluster cluster.toml --key-file operator.key ${RETENTION_OPTIONS:-}
-  marketdata-1:
-    <<: *process
-    command: marketdata member-1/journal --cluster cluster.toml --key-file operator.key ${RETENTION_OPTIONS:-}
+    command: >-
+      recorder member-1/journal member-1/log --cluster cluster.toml --key-file operator.key ${RETENTION_OPTIONS:-}
+      --marketdata='--cluster cluster.toml ${RETENTION_OPTIONS:-}'
   metrics-1:
     <<: *process
     command: metrics --aeron-dir compose-1 --listen 127.0.0.1:9461
@@ -38,10 +38,9 @@ services:
     command: node --cluster cluster.toml --member 2 --key-file operator.key ${RETENTION_OPTIONS:-}
   recorder-2:
     <<: *process
-    command: recorder member-2/journal member-2/log --cluster cluster.toml --key-file operator.key ${RETENTION_OPTIONS:-}
-  marketdata-2:
-    <<: *process
-    command: marketdata member-2/journal --cluster cluster.toml --key-file operator.key ${RETENTION_OPTIONS:-}
+    command: >-
+      recorder member-2/journal member-2/log --cluster cluster.toml --key-file operator.key ${RETENTION_OPTIONS:-}
+      --marketdata='--cluster cluster.toml ${RETENTION_OPTIONS:-}'
   metrics-2:
     <<: *process
     command: metrics --aeron-dir compose-2 --listen 127.0.0.1:9462
@@ -51,10 +50,9 @@ services:
     command: node --cluster cluster.toml --member 3 --key-file operator.key ${RETENTION_OPTIONS:-}
   recorder-3:
     <<: *process
-    command: recorder member-3/journal member-3/log --cluster cluster.toml --key-file operator.key ${RETENTION_OPTIONS:-}
-  marketdata-3:
-    <<: *process
-    command: marketdata member-3/journal --cluster cluster.toml --key-file operator.key ${RETENTION_OPTIONS:-}
+    command: >-
+      recorder member-3/journal member-3/log --cluster cluster.toml --key-file operator.key ${RETENTION_OPTIONS:-}
+      --marketdata='--cluster cluster.toml ${RETENTION_OPTIONS:-}'
   metrics-3:
     <<: *process
     command: metrics --aeron-dir compose-3 --listen 127.0.0.1:9463

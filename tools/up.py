@@ -32,7 +32,7 @@ from seriatim.tools.output.tables import console, print_line
 from seriatim.venue.components import warn
 from seriatim.venue.file import VENUE_FILE, VenueFile, read_venue_file
 from seriatim.venue.local_cluster import LeaderActivity, open_cluster
-from seriatim.venue.plan import add_options, plan_components
+from seriatim.venue.plan import Addresses, add_options, plan_components
 from seriatim.venue.running import RunningVenue
 from seriatim.venue.runtime.readiness import notify_serving, notifying
 from seriatim.venue.runtime.reload import Reloader
@@ -78,7 +78,7 @@ def command(
     venue.toml, that describes the whole venue. Otherwise a new venue lists the instrument OAK, and the gateways read
     http.toml and fix.toml in DIRECTORY. An option overrides a file, with a warning. SIGHUP reloads all settings.
 
-    A cluster has a recorder and a publisher beside each member. A process that exits is restarted.
+    Each node has a recorder, which also publishes market data. A process that exits is restarted.
     With --archive, each journal and log has its own subdirectory of DIR.
 
     \b
@@ -94,23 +94,32 @@ def command(
             "DIRECTORY, --aeron-dir, --http, --http-market-data, --fix and --fix-market-data"
         )
     set_up_logs(as_json)
+    is_new = not any((directory / name).exists() for name in ("journal", CLUSTER_FILE))
+    running = compose(directory, aeron_dir, (http, http_market_data), (fix, fix_market_data), users_file, **options)
+    if secret := read_secret(directory):
+        check_key_listed(running.files.paths["http"], secret, aeron_dir)
+    with forked_ahead(running.supervised):
+        run(running, secret, is_new=is_new, as_json=as_json)
+
+
+def compose(
+    directory: Path, aeron_dir: str, http: Addresses, fix: Addresses, users_file: Path | None = None, **options: Any
+) -> RunningVenue:
+    """Create a venue's files and plan its processes. `options` are `nodes` and the fields of `RetentionPolicy`. Raises
+    ConfigError.
+    """
+    options = dict.fromkeys(("nodes", "keep_bytes", "keep_ns", "archive")) | options
     venue = read_venue_file(directory, command_named)
     nodes, retention = top_level_settings(directory, venue, options)
     directory.mkdir(parents=True, exist_ok=True)
-    is_new = not any((directory / name).exists() for name in ("journal", CLUSTER_FILE))
     cluster = open_cluster(directory, nodes, retention)
     create_keys(directory, venue, users_file)
     files = settings_files(directory, venue, users_file, aeron_dir)
     files.write()
-    if secret := read_secret(directory):
-        check_key_listed(files.paths["http"], secret, aeron_dir)
-    addresses = (http, http_market_data), (fix, fix_market_data)
     supervised = SupervisedVenue(directory, aeron_dir)
-    components = plan_components(supervised, *addresses, cluster, retention=retention, files=files)
+    components = plan_components(supervised, http, fix, cluster, retention=retention, files=files)
     add_options(components, venue, files, is_cluster=cluster is not None)
-    running = RunningVenue(supervised, users_file, venue, files, components, command_named)
-    with forked_ahead(supervised):
-        run(running, secret, is_new=is_new, as_json=as_json)
+    return RunningVenue(supervised, users_file, venue, files, components, command_named)
 
 
 def top_level_settings(
@@ -146,7 +155,7 @@ def run(running: RunningVenue, secret: str | None, *, is_new: bool, as_json: boo
         if stopped.is_set():
             return
         if as_json:
-            click.echo(json.dumps({"key": secret, **{component.name: component.location for component in components}}))
+            click.echo(json.dumps({"key": secret, **running.locations}))
         else:
             print_locations(running, secret)
         notify_serving()
@@ -182,8 +191,8 @@ def start(running: RunningVenue, stopped: Event, *, is_new: bool, as_json: bool)
 
 def print_locations(running: RunningVenue, secret: str | None) -> None:
     """Print how to reach the running venue."""
-    for component in running.components:
-        print_line(f"{component.name}: {component.location}")
+    for name, location in running.locations.items():
+        print_line(f"{name}: {location}")
     page = next(component.page for component in running.components if component.page)
     print_line(f"Trading page: {page}" + (f", API key {secret}" if secret else ""))
     if cluster := running.supervised.cluster:

@@ -25,6 +25,8 @@ class Component:
     restarts: int = 0
     exit_reason: str = ""
     """Reason for its last exit."""
+    public_log: str = ""
+    """The publisher's directory, for a recorder that also runs the publisher."""
 
     def __post_init__(self) -> None:
         self.supervised.on_log = self._show_expiry
@@ -55,6 +57,12 @@ class Component:
             return self.configured
         scheme = "wss" if self.page.startswith("https:") else "ws"
         return f"{self.page}, market data {scheme}://{self.supervised.ready_fields['market_data']}"
+
+    @property
+    def services(self) -> dict[str, str]:
+        """The location of each service that the process runs, by name."""
+        publisher = {self.name.replace("recorder", "market data"): self.public_log} if self.public_log else {}
+        return {self.name: self.location, **publisher}
 
     def poll(self) -> bool:
         """Restart the process after a delay if it has exited. Return True if it has exited for a new reason."""

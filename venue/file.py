@@ -18,7 +18,7 @@ PROCESSES = "node", "recorder", "marketdata"
 EMBEDDED = "user", "http", "fix", "grpc"
 """Tables that hold the content of another settings file."""
 SUPPLIED = {"aeron-dir", "cluster", "member", "key-file", "user", "users", "external-driver", "once", "log"}
-SUPPLIED |= {"json", "log-file", "with-parent", "parent-pid"}
+SUPPLIED |= {"json", "log-file", "with-parent", "parent-pid", "marketdata"}
 """Options that `seriatim up` sets for its processes, and that the file therefore cannot set."""
 
 CommandLookup = Callable[[str], click.Command]

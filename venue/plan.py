@@ -17,6 +17,7 @@ from seriatim.venue.local_cluster import check_gateway_venue
 from seriatim.venue.settings_files import SettingsFiles, plain_files, venue_table
 from seriatim.venue.supervisor.cluster import SupervisedCluster
 from seriatim.venue.supervisor.retention import retention_arguments
+from seriatim.venue.supervisor.services import run_publisher_in, runs_publisher
 from seriatim.venue.supervisor.venue import SupervisedVenue
 
 Addresses = tuple[str | None, str | None]
@@ -79,30 +80,33 @@ def plan_components(
     http_arguments = http_options(files.paths["http"], http, aeron_dir)
     fix_arguments, fix_location = fix_options(files.paths["fix"], fix, aeron_dir)
     key = ("--key-file", str(files.paths["key"])) if "key" in files.paths else ()
-    publisher = *key, *retention_arguments(retention, "public")
+    publisher = retention_arguments(retention, "public")
     locations = {"driver": aeron_dir, "http": "", "fix": fix_location}
     venue.add_driver()
     if cluster:
         venue.add_cluster(cluster)
-        venue.add_recorders()
+        recorders = venue.add_recorders(marketdata=())
         journal = cluster.members[0].journal
-        if not venue.add_publishers():  # the cluster file names none
-            venue.add_publisher(journal, *publisher)
+        if not any(map(runs_publisher, recorders)):  # the cluster file names none
+            venue.add_publisher(journal, *key, *publisher)
         for member in cluster.members:
             paths = {"member": member.journal, "recorder": member.event_log, "market data": member.public_log}
             locations |= {f"{kind} {member.id}": str(path) for kind, path in paths.items()}
     else:
         journal = venue.journal
         venue.add_node(*key, *retention_arguments(retention, "journal"))
-        venue.add_recorders(*key, *retention_arguments(retention, "log"))
-        venue.add_publishers(*publisher)
+        venue.add_recorders(*key, *retention_arguments(retention, "log"), marketdata=publisher)
     locations |= {"node": str(journal), "recorder": str(venue.log), "market data": f"{journal}-public"}
     venue.add_gateway("http", *http_arguments, host=None)
     venue.add_gateway("fix", *fix_arguments, host=None)
     if "grpc" in files.paths:
         venue.add_gateway("grpc", "--config", str(files.paths["grpc"]), host=None)
         locations["grpc"] = files.configs["grpc"].listen
-    return [Component(name, process, locations[name]) for name, process in venue.processes.items()]
+    components = [Component(name, process, locations[name]) for name, process in venue.processes.items()]
+    for component in components:
+        if runs_publisher(component.supervised):
+            component.public_log = locations[component.name.replace("recorder", "market data")]
+    return components
 
 
 def _check_gateways(directory: Path, files: SettingsFiles, aeron_dir: str, cluster: SupervisedCluster | None) -> None:
@@ -121,14 +125,17 @@ def _check_gateways(directory: Path, files: SettingsFiles, aeron_dir: str, clust
 
 def add_options(components: list[Component], venue: VenueFile, files: SettingsFiles, *, is_cluster: bool) -> None:
     """Add the users, and the venue file's options, to the command lines. Raises ConfigError."""
-    for process in (component.supervised for component in components):
-        options = venue.options.get(process.subcommand, ())
+    for table, options in venue.options.items():
         for key in (option[2:].partition("=")[0] for option in options):
             if is_cluster and key in PER_MEMBER:
                 raise ConfigError(
                     f"{VENUE_FILE}: the members of a cluster cannot share {key}; remove it from "
-                    f"[{process.subcommand}]. Their channels are in {CLUSTER_FILE}"
+                    f"[{table}]. Their channels are in {CLUSTER_FILE}"
                 )
+    for process in (component.supervised for component in components):
+        if runs_publisher(process):
+            run_publisher_in(process, venue.options.get("marketdata", ()))
+        options = venue.options.get(process.subcommand, ())
         process.command += [option for option in options if option != f"--ingress={IPC}"]  # a node has it already
         if "users" in files.paths and process.subcommand in ("node", "recorder"):
             process.command += ["--users", str(files.paths["users"])]

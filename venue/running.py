@@ -44,6 +44,11 @@ class RunningVenue:
     _pending_reload: list[Component] = field(default_factory=list)
     """Components that were starting during a reload, and may have read the previous files."""
 
+    @property
+    def locations(self) -> dict[str, str]:
+        """The directory or addresses of each service, by name."""
+        return {name: location for each in self.components for name, location in each.services.items()}
+
     def plan(self, listing: Listing, previous: Listing | None, stopped: Event) -> list[Step]:
         """Return the commands for a change of instruments and calendars. Raises ConfigError or a client's error."""
         if listing in (previous, Listing()):

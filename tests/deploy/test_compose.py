@@ -97,9 +97,7 @@ def test_the_compose_cluster_keeps_trading_after_the_leader_is_killed(tmp_path: 
     }
     define = commands.pop("instrument")
     containers = {
-        name: SupervisedProcess(
-            arguments, environment=environment, runs_alone=arguments[0] in ("recorder", "marketdata")
-        )
+        name: SupervisedProcess(arguments, environment=environment, runs_alone=arguments[0] == "recorder")
         for name, arguments in commands.items()
     }
     with ExitStack() as stack:
@@ -120,7 +118,7 @@ def test_the_compose_cluster_keeps_trading_after_the_leader_is_killed(tmp_path: 
         wait_for(lambda: http(8080, "/orders", key, buy))
         with FixClient(HOST, 9878, sender="DESK", target="SERIATIM", timeout_s=TIMEOUT_S) as desk:
             leader = wait_for(lambda: (http(8080, "/cluster", key) or {}).get("leader"))
-            for name in ("member", "recorder", "marketdata"):
+            for name in ("member", "recorder"):
                 containers[f"{name}-{leader}"].kill()
             desk.send("D", fix_order("1", 2, 1, "50.25"))
             assert [desk.receive(TIMEOUT_S)[39] for _ in range(2)] == ["0", "2"]

@@ -379,5 +379,5 @@ def test_up_passes_the_policy_to_each_writer(tmp_path: Path):
     venue = SupervisedVenue(tmp_path, str(tmp_path / "driver"))
     components = plan_components(venue, (None, None), (None, None), retention=policy)
     commands = {component.name: " ".join(component.supervised.command) for component in components}
-    for name, archive in (("node", "journal"), ("recorder", "log"), ("market data", "public")):
-        assert f"--segment-mib=64 --keep=0.5 --keep-days=0.5 --archive=old/{archive} " in commands[name]
+    for name, archive in (("node", "journal"), ("recorder", "log"), ("recorder", "public")):
+        assert f"--segment-mib=64 --keep=0.5 --keep-days=0.5 --archive=old/{archive} " in f"{commands[name]} "

@@ -59,6 +59,14 @@ def test_the_processes_of_a_stage_start_together_after_earlier_stages_and_stop_b
     assert events[11:] == ["driver stopped"]
 
 
+def test_start_reports_a_spawned_process_that_has_failed_meanwhile(venue: SupervisedVenue):
+    recorder = add(venue, "recorder", "never")
+    venue.spawn(Stage.FOLLOWERS)
+    recorder.kill()
+    with pytest.raises(NodeFailed, match="recorder"):
+        venue.start()
+
+
 def test_a_killed_process_is_reported_and_is_the_only_one_restarted(venue: SupervisedVenue):
     add(venue, "driver")
     recorder, spawned = add(venue, "recorder"), []

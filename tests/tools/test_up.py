@@ -63,6 +63,11 @@ def children(pid: int) -> dict[str, int]:
     return {line[line.index("seriatim") + 1]: int(child) for child, line in command_lines.items() if "seriatim" in line}
 
 
+def stack_address(pid: int | str) -> str:
+    """The start of a process's stack, which a fork keeps and `exec` moves."""
+    return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[25]
+
+
 @pytest.mark.smoke
 def test_a_venue_trades_survives_a_node_crash_and_leaves_nothing_running(tmp_path: Path):
     folder, aeron_dir, ports = tmp_path / "venue", Path(f"/dev/shm/seriatim-up-{os.getpid()}"), free_ports(4)
@@ -84,8 +89,10 @@ def test_a_venue_trades_survives_a_node_crash_and_leaves_nothing_running(tmp_pat
         assert "A second venue needs its own DIRECTORY" in refused.stderr.replace("\n", " ")
         assert not (tmp_path / "second").exists()
         started = children(process.pid)
-        assert set(started) == {"driver", "node", "recorder", "marketdata", "gateway"}
-        for writer in ("node", "recorder", "marketdata"):
+        assert set(started) == {"driver", "node", "recorder", "gateway"}
+        assert printed_info["market data"] == str(folder / "journal-public")
+        assert {stack_address(pid) for pid in started.values()} == {stack_address(process.pid)}, "all are forks"
+        for writer in ("node", "recorder"):
             command_line = Path(f"/proc/{started[writer]}/cmdline").read_text()
             assert all(f"{option}=" in command_line for option in retention[::2])
         os.kill(started["node"], signal.SIGKILL)
@@ -117,6 +124,8 @@ def test_a_cluster_trades_restarts_its_killed_leader_and_continues_in_the_next_r
         leader = wait_for(lambda: (member := activity.sample()["member"])["role"] == "leader" and member)
         pids = Path(f"/proc/{process.pid}/task/{process.pid}/children").read_text().split()
         [pid] = [pid for pid in pids if f"--member\0{leader['id']}\0" in Path(f"/proc/{pid}/cmdline").read_text()]
+        [peer_service] = Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
+        assert (len(pids), stack_address(peer_service)) == (9, stack_address(process.pid))
         os.kill(int(pid), signal.SIGKILL)
         order("sell", 1)
         wait_for(lambda: web.request("GET", "/instruments/OAK/statistics", who="first").body.get("volume") == "1")

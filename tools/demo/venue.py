@@ -25,7 +25,9 @@ def plan_venue(
     options = "--segment-mib", str(segment_mib)
     if nodes > 1:
         venue = SupervisedVenue(kept or scratch)
-        file = init_cluster(venue.folder, nodes, segment_bytes=segment_mib << 20, with_recorders=True)
+        file = init_cluster(
+            venue.folder, nodes, segment_bytes=segment_mib << 20, with_recorders=True, with_publishers=page
+        )
         venue.add_driver()
         venue.add_cluster(SupervisedCluster(file, options))
     else:
@@ -33,7 +35,7 @@ def plan_venue(
         venue.journal = kept or venue.journal
         venue.add_node(*options, durability=durability)
     if page or nodes > 1:  # a client fetches the events that it misses in a failover from a recorder
-        venue.add_recorders()
+        venue.add_recorders(marketdata=() if page else None)
     if page:
         api_key(venue.folder)
         venue.add_gateway("http", *http_options(venue.folder / CONFIG_FILE, ANY_PORTS, venue.aeron_dir), host=None)
@@ -45,23 +47,16 @@ def start_venue(venue: SupervisedVenue, steps: Steps) -> None:
     cluster, has_page = venue.cluster, "http" in venue.processes
     with steps.step(f"Starting {len(cluster.members)} nodes" if cluster else "Starting a node"):
         venue.start(Stage.NODES)
+        venue.spawn(Stage.FOLLOWERS)
     with steps.step(f"{'Electing a leader and listing' if cluster else 'Listing'} {len(SYMBOLS)} instruments"):
         venue.administer(*(definition(*listed, tick_exponent=-2) for listed in enumerate(SYMBOLS, 1)))
-    if has_page:
-        _add_publisher(venue)
     if cluster or has_page:
         recorders = f"{len(cluster.members)} recorders" if cluster else "a recorder"
-        with steps.step(f"Starting {recorders}{' and a market data publisher' if has_page else ''}"):
+        with steps.step(f"Starting {recorders}{' with market data' if has_page else ''}"):
             venue.start(Stage.FOLLOWERS)
     if has_page:
         with steps.step("Starting the HTTP gateway"):
             venue.start()
-
-
-def _add_publisher(venue: SupervisedVenue) -> None:
-    """Add a single publisher. One beside each member, as in `seriatim up`, would load a small machine too much."""
-    key = ("--key-file", str(venue.cluster.key_file)) if venue.cluster else ()
-    venue.add_publisher(followed_journal(venue), *key)
 
 
 def page_lines(venue: SupervisedVenue) -> list[str]:

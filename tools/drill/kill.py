@@ -32,7 +32,7 @@ from seriatim.tools.output import progress
 from seriatim.tools.synthetic import definition
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.node import UDP_INGRESS, SupervisedNode
-from seriatim.venue.supervisor.services import RecorderProcess
+from seriatim.venue.supervisor.services import SMALL_LOG
 from seriatim.venue.supervisor.venue import SupervisedVenue
 
 EARLY_KILL_SHARE = 0.2
@@ -77,7 +77,7 @@ def kill_drill(
         venue.add_driver(liveness_s=options.liveness_s, loss=options.loss, seed=options.seed)
         retention = "--keep", "0", "--archive", str(archive)
         node = venue.add_node("--ingress", ipc_and_udp[1], "--segment-mib", str(SEGMENT_MIB), *retention)
-        recorder = venue.add("recorder", RecorderProcess(venue.journal, venue.log))
+        [recorder] = venue.add_recorders(*SMALL_LOG, "--key-file", str(node.key_file), marketdata=SMALL_LOG)
         venue.start()
         venue.administer(definition(1, "OAK"))
         run = KillRun(node, Traders(stack, folder, node.last_log_line))
@@ -87,6 +87,7 @@ def kill_drill(
         _kill_repeatedly(run, options, on_progress)
         await_truncated(venue.journal, recorder)
         received = np.concatenate([record.responses for record in run.traders.finish()])
+        recorder.stop()  # raises if it has failed, or found that the node diverged
         state = node.stop()
     backup(venue.journal, archive)  # completes the archive, which has the truncated segments
     return _check_run(options, run, state, received, archive)

@@ -1,7 +1,8 @@
 """`seriatim drill marketdata`: checks every book that a receiver builds from a lossy feed against an engine's.
 
-Node, publisher and driver are child processes. The transport does not repair losses (UDP uses `reliable=false`; on IPC
-the drill drops packets itself), so the receiver must request retransmissions or wait for a snapshot.
+Node, driver and a recorder that runs the publisher are child processes. The transport does not repair losses (UDP uses
+`reliable=false`; on IPC the drill drops packets itself), so the receiver must request retransmissions or wait for a
+snapshot.
 """
 
 import random
@@ -206,7 +207,7 @@ def marketdata_drill(
         venue = processes.add_node()
         flags = ("--channel", channels.publish, "--requests", channels.requests, *channels.flags)
         flags += ("--snapshot-interval", str(SNAPSHOT_INTERVAL_S))
-        processes.add_publishers("--log", str(folder / "public"), *flags)
+        processes.add_recorders(marketdata=("--log", str(folder / "public"), *flags))
         processes.start()
         aeron = stack.enter_context(Aeron(aeron_dir, driver_timeout_ms=DRIVER_TIMEOUT_MS))
         books = SampledBooks(terms.instrument, loss)

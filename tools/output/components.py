@@ -71,5 +71,6 @@ def exit_reasons(components: list[Component]) -> Iterator[Text]:
 def status_table(components: list[Component]) -> Table:
     table = plain_table("component", "state", "restarts", "location")
     for component in components:
-        table.add_row(component.name, component.state, str(component.restarts), component.location)
+        for name, location in component.services.items():
+            table.add_row(name, component.state, str(component.restarts), location)
     return table

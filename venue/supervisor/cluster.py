@@ -22,6 +22,7 @@ from seriatim.venue.supervisor.driver import fresh_aeron_dir
 from seriatim.venue.supervisor.helpers import freeze
 from seriatim.venue.supervisor.process import SERIATIM, STOP_TIMEOUT_S, SupervisedProcess, start_together
 from seriatim.venue.supervisor.retention import retention_arguments
+from seriatim.venue.supervisor.services import run_publisher_in
 
 POLL_S = 0.02
 
@@ -151,8 +152,10 @@ class SupervisedCluster:
         """
         return {"cluster_file": str(self.file), "aeron_dir": aeron_dir, "key_file": str(self.key_file)}
 
-    def recorders(self, *options: str) -> dict[int, SupervisedProcess]:
-        """Unstarted recorders by member id, for the members that have a recorder channel."""
+    def recorders(self, *options: str, marketdata: Sequence[str] | None = None) -> dict[int, SupervisedProcess]:
+        """Unstarted recorders by member id, for the members that have a recorder channel. With the options
+        `marketdata`, each also runs the publisher if its member has a market data channel.
+        """
         recorders = {}
         for member in self.members:
             if channel := self.config.member(member.id).recorder:
@@ -161,6 +164,8 @@ class SupervisedCluster:
                 arguments += ["--serve", IPC, "--serve", channel]
                 arguments += retention_arguments(self._retention, f"log-{member.id}")
                 recorders[member.id] = SupervisedProcess(arguments)
+                if marketdata is not None and self.config.member(member.id).market_channel:
+                    run_publisher_in(recorders[member.id], self._publisher_options(member, marketdata))
         return recorders
 
     def publishers(self, *options: str) -> dict[int, SupervisedProcess]:
@@ -168,11 +173,13 @@ class SupervisedCluster:
         publishers = {}
         for member in self.members:
             if self.config.member(member.id).market_channel:
-                arguments = ["marketdata", str(member.journal), "--cluster", str(self.file), *options]
+                arguments = ["marketdata", str(member.journal), *self._publisher_options(member, options)]
                 arguments += ["--aeron-dir", member.aeron_dir, "--key-file", str(self.key_file)]
-                arguments += retention_arguments(self._retention, f"public-{member.id}")
                 publishers[member.id] = SupervisedProcess(arguments)
         return publishers
+
+    def _publisher_options(self, member: SupervisedMember, options: Sequence[str]) -> tuple[str, ...]:
+        return "--cluster", str(self.file), *options, *retention_arguments(self._retention, f"public-{member.id}")
 
     def stop(self) -> dict[int, dict[str, Any]]:
         """Stop the running members together, and return their final states by id. Raises NodeFailed."""

@@ -1,5 +1,6 @@
 """Recorders, market data publishers and gateways in supervised child processes."""
 
+import shlex
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
@@ -8,6 +9,22 @@ from seriatim.venue.supervisor.process import SupervisedProcess
 
 SMALL_LOG = "--segment-mib", "4", "--snapshot-every", "1"
 """A recorder's options for small segments and the most frequent snapshots."""
+PUBLISHER_OPTION = "--marketdata="
+
+
+def run_publisher_in(recorder: SupervisedProcess, options: Sequence[str]) -> None:
+    """Have a recorder also run the publisher, with these options of `seriatim marketdata` after any earlier ones."""
+    if not runs_publisher(recorder):
+        recorder.command.append(PUBLISHER_OPTION)
+    for index, word in enumerate(recorder.command):
+        if word.startswith(PUBLISHER_OPTION):
+            earlier = shlex.split(word.removeprefix(PUBLISHER_OPTION))
+            recorder.command[index] = PUBLISHER_OPTION + shlex.join((*earlier, *options))
+
+
+def runs_publisher(process: SupervisedProcess) -> bool:
+    """True for a recorder that also runs the publisher."""
+    return any(word.startswith(PUBLISHER_OPTION) for word in process.command)
 
 
 class PublisherProcess(SupervisedProcess):

@@ -14,7 +14,7 @@ from seriatim.venue.supervisor.cluster import SupervisedCluster
 from seriatim.venue.supervisor.driver import SupervisedDriver
 from seriatim.venue.supervisor.node import SupervisedNode
 from seriatim.venue.supervisor.process import STOP_TIMEOUT_S, SupervisedProcess, await_ready
-from seriatim.venue.supervisor.services import GatewayProcess
+from seriatim.venue.supervisor.services import GatewayProcess, run_publisher_in
 
 P = TypeVar("P", bound=SupervisedProcess)
 
@@ -82,11 +82,17 @@ class SupervisedVenue(Closeable):
             self.add(f"member {member.id}", member)
         return cluster
 
-    def add_recorders(self, *options: str) -> list[SupervisedProcess]:
-        """Add the node's `recorder`, or a `recorder N` for each member that has a recorder channel."""
+    def add_recorders(self, *options: str, marketdata: Sequence[str] | None = None) -> list[SupervisedProcess]:
+        """Add the node's `recorder`, or a `recorder N` for each member that has a recorder channel. With the options
+        `marketdata`, which may be empty, they also do the work of `add_publishers`.
+        """
         if self.cluster:
-            return [self.add(f"recorder {n}", each) for n, each in self.cluster.recorders(*options).items()]
-        return [self._add_command("recorder", "recorder", str(self.journal), str(self.log), *options)]
+            recorders = self.cluster.recorders(*options, marketdata=marketdata)
+            return [self.add(f"recorder {n}", each) for n, each in recorders.items()]
+        recorder = self._add_command("recorder", "recorder", str(self.journal), str(self.log), *options)
+        if marketdata is not None:
+            run_publisher_in(recorder, marketdata)
+        return [recorder]
 
     def add_publishers(self, *options: str) -> list[SupervisedProcess]:
         """Add the node's publisher, `market data`, or a `market data N` for each member that has a channel for it."""

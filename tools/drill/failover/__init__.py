@@ -71,7 +71,7 @@ def _check_outputs(files: list[Path]) -> None:
 )
 @option("--delay-ms", type=Number(0, 1_000), default=0.0, help="One-way delay between any two machines.")
 @option("--loss-percent", type=Number(0, 20), default=0.0, help="Share of the packets between machines that are lost.")
-@option("--attach", is_flag=True, help="Add gateways and publishers, with QuickFIX and HTTP clients and a receiver.")
+@option("--attach", is_flag=True, help="Add gateways, with QuickFIX and HTTP clients and a receiver.")
 @option("--postgres", metavar="ADDRESS", help="Add a sink into this new PostgreSQL database, over a Unix socket.")
 @option("--linearizability", is_flag=True, help="Check the clients' history with porcupine. Needs Go.")
 @option("--report", "report_file", type=NonEmptyPath(dir_okay=False), help="Write a report to this HTML file.")

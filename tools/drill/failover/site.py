@@ -44,8 +44,7 @@ class Site:
                 raise ConfigError(f"delay and loss need {NAMESPACES} ({error})") from None
             self.network_problem = str(error)
         self.listen_options = ("--listen-beyond-loopback",) if self.network else ()
-        options: dict[str, Any] = {"segment_bytes": SEGMENT_MIB << 20, "with_recorders": True}
-        options["with_publishers"] = settings.attach
+        options: dict[str, Any] = {"segment_bytes": SEGMENT_MIB << 20, "with_recorders": True, "with_publishers": True}
         if settings.election_timeout_ms is not None:
             options["election_timeout_ms"] = settings.election_timeout_ms
         hosts = [self.network.address(member_id) for member_id in ids] if self.network else []
@@ -57,8 +56,9 @@ class Site:
         self.leaders: dict[int, int] = {}
         """The leader's id by term, as of the last `repair`."""
         self._machines: dict[int, list[SupervisedProcess]] = {member_id: [] for member_id in ids}
+        publisher = "--segment-mib", "16", *self.listen_options
         self.recorders = self.venue.add_recorders(
-            "--segment-mib", "4", "--snapshot-every", str(SNAPSHOT_EVERY), *self.listen_options
+            "--segment-mib", "4", "--snapshot-every", str(SNAPSHOT_EVERY), *self.listen_options, marketdata=publisher
         )
         for member, recorder in zip(self.cluster.members, self.recorders, strict=True):
             self.place(member.id, member, recorder)

@@ -64,9 +64,6 @@ class AttachedReaders:
         if not settings.attach:
             return
         self._cluster.administer(definition(INSTRUMENT, SYMBOL))
-        publishers = site.venue.add_publishers("--segment-mib", "16", *site.listen_options)
-        for member, publisher in zip(self._cluster.members, publishers, strict=True):
-            site.place(member.id, publisher)
         access = add_gateways(site)
         site.repair()
         feed = {"cluster_file": str(self._cluster.file), "aeron_dir": site.venue.aeron_dir}

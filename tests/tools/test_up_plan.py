@@ -1,0 +1,47 @@
+"""The processes that `seriatim up` plans, and its live view of them."""
+
+import shlex
+from io import StringIO
+from pathlib import Path
+
+import pytest
+from rich.console import Console
+from rich.live import Live
+
+from seriatim.errors import ConfigError
+from seriatim.metrics._activity import Activity
+from seriatim.tools.output.components import LiveView
+from seriatim.tools.up import compose
+from seriatim.venue.running import RunningVenue
+
+
+def plan(folder: Path, venue_file: str) -> RunningVenue:
+    (folder / "venue.toml").write_text(venue_file)
+    return compose(folder, str(folder / "driver"), (None, None), (None, None))
+
+
+def test_recorder_and_publisher_share_a_process_and_keep_their_own_settings(tmp_path: Path):
+    tables = "[recorder]\nsnapshot-every = 5\n[marketdata]\nsnapshot-every = 7\n"
+    venue = plan(tmp_path, f'keep-days = 2\narchive = "Ann\'s files"\n{tables}')
+    assert list(venue.supervised.processes) == ["driver", "node", "recorder", "http", "fix"]
+    assert venue.locations["market data"] == str(tmp_path / "journal-public")
+    options = dict(word.split("=", 1) for word in venue.supervised.processes["recorder"].command if "=" in word)
+    assert (options["--snapshot-every"], options["--archive"]) == ("5", f"{tmp_path}/Ann's files/log")
+    publisher = "--keep-days=2.0", f"--archive={tmp_path}/Ann's files/public", "--snapshot-every=7"
+    assert shlex.split(options["--marketdata"]) == [*publisher]
+
+
+def test_the_recorders_table_cannot_replace_the_publishers_options(tmp_path: Path):
+    with pytest.raises(ConfigError, match="marketdata"):
+        plan(tmp_path, '[recorder]\nmarketdata = "--low-latency"')
+
+
+def test_the_live_view_is_drawn_only_when_it_changes(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setenv("TERM", "xterm")
+    components, screen = plan(tmp_path, "nodes = 1").components, StringIO()
+    with Live(console=Console(file=screen, force_terminal=True, width=200), auto_refresh=False) as live:
+        view = LiveView(live, Activity(str(tmp_path / "driver")))
+        for restarts in (0, 0, 0, 1, 1):
+            components[0].restarts = restarts
+            view.update(components)
+        assert screen.getvalue().count("journal-public") == 2
