@@ -61,24 +61,22 @@ def spare(*prefix: str, preload: Sequence[str] = (), **options: Any) -> Iterator
         try:
             yield
         finally:
-            if entry in _spares:
-                _spares.remove(entry)
-                with process:
-                    process.kill()
+            if _claim(entry):
+                _dismiss(process)
 
 
 def start_process(
     command: list[str], *, pass_fds: Sequence[int] = (), env: Mapping[str, str] | None = None, **options: Any
 ) -> subprocess.Popen[Any]:
     """Like `subprocess.Popen`, but use the oldest matching spare. Its imports have not seen `env`."""
-    for each in _spares:
-        if each.prefix == command[: len(each.prefix)] and each.options == options:
+    for each in _spares.copy():
+        if each.prefix == command[: len(each.prefix)] and each.options == options and _claim(each):
             with suppress(OSError), each.channel:  # the spare may have been killed
                 socket.send_fds(each.channel, [b"\0"], pass_fds)
                 each.channel.sendall(json.dumps([command, pass_fds, dict(os.environ if env is None else env)]).encode())
-                _spares.remove(each)
                 each.process.args = command
                 return each.process
+            _dismiss(each.process)
     return subprocess.Popen(command, pass_fds=pass_fds, env=env, **options)
 
 
@@ -109,6 +107,20 @@ def run_module(command: Sequence[str], descriptors: Mapping[int, int], environme
     is_package = hasattr(sys.modules.get(name), "__path__")
     sys.modules.pop(f"{name}.__main__" if is_package else name, None)  # runpy warns of a module that is imported
     runpy.run_module(name, run_name="__main__", alter_sys=True)
+
+
+def _claim(entry: _Spare) -> bool:
+    """Take a spare off the list. False if it is already taken, possibly by another thread."""
+    try:
+        _spares.remove(entry)
+    except ValueError:
+        return False
+    return True
+
+
+def _dismiss(process: subprocess.Popen[Any]) -> None:
+    with process:
+        process.kill()
 
 
 def _can_fork() -> bool:
