@@ -18,6 +18,7 @@ from seriatim.journal import Meta
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.marketdata.companion import CompanionPublisher
 from seriatim.recorder import Recorder
+from seriatim.recorder.event_log.examination import spare_examiners
 from seriatim.tools.marketdata import companion_config
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
 from seriatim.tools.options.retention import fix_hold_option, retention_options
@@ -113,8 +114,9 @@ def command(
     files = {"key": key_file, "users": users_file, "cluster": cluster_file}
     if once and marketdata is not None:
         raise click.UsageError("--once publishes nothing; run `seriatim marketdata --once` for the public log")
-    companion = None if marketdata is None else CompanionPublisher(companion_config(marketdata, config))
-    with stop_signals() as stopped:
+    public = None if marketdata is None else companion_config(marketdata, config)
+    with spare_examiners(config.log, *([public.log] if public else [])), stop_signals() as stopped:
+        companion = None if public is None else CompanionPublisher(public)
         return record(config, companion, files, once=once, stopped=stopped, parent_exited=parent_exited)
 
 

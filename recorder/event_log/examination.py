@@ -5,14 +5,15 @@ import json
 import os
 import subprocess
 import sys
-from collections.abc import Callable
-from contextlib import ExitStack
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 from tempfile import TemporaryFile
 from threading import Timer
 
 from seriatim._common.closeable import Closeable
+from seriatim._common.spares import spare, start_process
 from seriatim.engine import EVENT
 from seriatim.journal.storage.lock import preventing_truncation
 from seriatim.recorder.event_log.layout import segments
@@ -58,12 +59,22 @@ def examine(
     return ends
 
 
+@contextmanager
+def spare_examiners(*folders: Path) -> Iterator[None]:
+    """Fork a `spare` for the first `examine` of each log that has segments."""
+    with ExitStack() as stack:
+        for folder in folders:
+            if os.path.isdir(folder) and os.access(folder, os.R_OK) and segments(folder):
+                stack.enter_context(spare(WORKER_MODULE, stdout=subprocess.PIPE, text=True))
+        yield
+
+
 def _examine_in_child(
     folder: Path, first_seqs: list[int], on_segment: Callable[[int], None], row_bytes: int
 ) -> list[SegmentEnd]:
     """Run one child. Return at least one result; the last has a problem if the child did not finish."""
     ends: list[SegmentEnd] = []
-    with subprocess.Popen(_command(folder, first_seqs, row_bytes), stdout=subprocess.PIPE, text=True) as child:
+    with start_process(_command(folder, first_seqs, row_bytes), stdout=subprocess.PIPE, text=True) as child:
         assert child.stdout is not None
         try:
             timer = _start_kill_timer(child)
