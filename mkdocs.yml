@@ -95,6 +95,7 @@ nav:
       - internals/source-tree.md
       - internals/contributing.md
       - internals/dependencies.md
+      - internals/follower.md
       - internals/journal-format.md
       - internals/snapshot-format.md
       - internals/seal-format.md
