@@ -62,6 +62,8 @@ class Publisher(LogBuilder[Feed]):
         self._host: LogBuilder[Any] | None = None
         """A running service in this process, whose replica this publisher shares while it can."""
         self._is_live, self._heartbeat_due_s = False, math.inf
+        self._oldest_snapshot = -1, 0
+        """The number of snapshots taken when the directory was last scanned, and the index of its oldest one."""
         self._needs_start_marker = False
         """True if the log is empty, and its first segment will not begin with seq 1."""
 
@@ -167,7 +169,9 @@ class Publisher(LogBuilder[Feed]):
         return 0
 
     def _needed_from(self) -> int:
-        return min(scan(self._snapshot_folder).snapshots, default=0)
+        if self._oldest_snapshot[0] != (taken := len(self.snapshots.taken)):
+            self._oldest_snapshot = taken, min(scan(self._snapshot_folder).snapshots, default=0)
+        return self._oldest_snapshot[1]
 
     def _execute(self, run: Run) -> None:
         self._market.apply_with_packets(run.data)  # executes the blocks; their packets are not needed

@@ -141,7 +141,7 @@ class Recorder(LogBuilder[Endpoints]):
         return [*self._checkpointer.holds(), *resend_holds]
 
     def _housekeeping(self, now: float) -> None:
-        self.live.poll()
+        self.live.poll(self._follower.on_ring_since)
         try:
             self.watch.compare(self._recording, self._seq)
         except ReplicaDiffers:

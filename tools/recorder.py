@@ -36,7 +36,7 @@ from seriatim.tools.options.shared import (
 from seriatim.tools.output import progress
 from seriatim.venue.runtime.readiness import notify_ready, notifying_when
 from seriatim.venue.runtime.reload import Reloader
-from seriatim.venue.runtime.signals import on_stop, stop_signals
+from seriatim.venue.runtime.signals import stop_signals
 
 
 @click.command("recorder")
@@ -187,6 +187,6 @@ def record(
             recorder.truncate_log()
         else:
             notify_ready()
-            stack.enter_context(on_stop(recorder._wake))
+            recorder._stop_descriptor = reloader.fileno()
             recorder.run(poll)
     return {**recorder.state.as_dict(), "hashes_agreed": recorder.watch.agreed, "catching_up": catch_up_stats}

@@ -4,6 +4,7 @@ A native thread executes the blocks that the node hands over in its ring. Blocks
 from the journal, on the caller's thread: at a start, after the node has lapped this reader, or if there is no ring.
 """
 
+import math
 import time
 from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
@@ -27,12 +28,17 @@ class JournalFollower:
         self.agent = Agent(replica.release())
         self.is_caught_up = False
         self._following: Future[None] | None = None
-        self._attempted_index, self._retry_at = -1, 0.0
+        self._attempted_index, self._joined_at = -1, 0.0
 
     @property
     def is_on_ring(self) -> bool:
         """True while the native thread executes the blocks."""
         return self._following is not None
+
+    @property
+    def on_ring_since(self) -> float:
+        """The monotonic time since which one writer's ring has supplied the blocks; infinite while none does."""
+        return self._joined_at if self.is_on_ring else math.inf
 
     @property
     def index(self) -> int:
@@ -77,9 +83,10 @@ class JournalFollower:
 
     def _join_ring(self) -> None:
         index, now = self.index, time.monotonic()
-        if (index == self._attempted_index and now < self._retry_at) or not self.agent.open_ring(self._reader.folder):
+        is_repeat = index == self._attempted_index and now < self._joined_at + RING_RETRY_S
+        if is_repeat or not self.agent.open_ring(self._reader.folder):
             return
-        self._attempted_index, self._retry_at = index, now + RING_RETRY_S
+        self._attempted_index, self._joined_at = index, now
         self.replica._update_skips(self.replica)  # after the ring is open: a writer replaces it when it adds a skip
         self.release_journal()
         executor = ThreadPoolExecutor(1, "follower")

@@ -1,5 +1,6 @@
 """Reads the running node's counters from shared memory, without ever blocking it."""
 
+import math
 import time
 from dataclasses import dataclass
 
@@ -11,6 +12,8 @@ SEARCH_INTERVAL_S = 0.5
 """How often to scan the driver's counters for a newer node; a scan takes longer with more clients. This must be
 less than the time after which Aeron reuses a freed counter's slot, by default one second.
 """
+START_S, KNOWN_SEARCH_INTERVAL_S = 1.0, 10.0
+"""A node has its counters this soon after its start. While it keeps running, scans can be rare."""
 HASH_MASK = 2**64 - 1
 
 
@@ -33,13 +36,16 @@ class LiveNode:
         self._ids: dict[str, int] = {}
         self._counters: dict[str, int] = {}
 
-    def poll(self) -> None:
-        """Read the counters, at most once per `POLL_INTERVAL_S`."""
+    def poll(self, running_since: float = math.inf) -> None:
+        """Read the counters, at most once per `POLL_INTERVAL_S`. `running_since` is a monotonic time since which one
+        node is known to have run.
+        """
         now = time.monotonic()
         if now - self._polled_at < POLL_INTERVAL_S:
             return
         self._polled_at = now
-        if now - self._searched_at >= SEARCH_INTERVAL_S:
+        is_known = bool(self._ids) and self._searched_at > running_since + START_S
+        if now - self._searched_at >= (KNOWN_SEARCH_INTERVAL_S if is_known else SEARCH_INTERVAL_S):
             self._searched_at = now
             self._ids = {counter.label: counter.id for counter in self._search()}
         if self._file is not None:

@@ -111,6 +111,8 @@ class LogBuilder(ABC, Generic[S]):
         self._housekeeping_at = self._progress_reported_at = self._status_logged_at = 0.0
         self._is_open = self._is_running = False
         self._end_seq = 0
+        self._stop_descriptor = -1
+        """If not -1, `run` checks its stop condition as soon as this is readable."""
         self._start_seq: int | None = None
 
     def start(self) -> None:
@@ -451,17 +453,16 @@ class LogBuilder(ABC, Generic[S]):
     def _idle(self, backoff_s: float) -> bool:
         """Wait for work. Return True if the journal was written to, although its new block may not be visible yet."""
         timeout_s = min(HOUSEKEEPING_INTERVAL_S if self._is_stale else PARK_S, self._until_due_s(backoff_s))
-        waiter, timeout_s = self._link.waiter, min(timeout_s, self.commit_interval_s)
-        if not self._reads_journal:
-            waiter.wait(max(min(timeout_s, self._link.until_check_s), IDLE_MIN_S))
-            return False
-        waiter.arm(min(timeout_s, backoff_s))
-        descriptors = select.poll()
-        for descriptor in filter(lambda fd: fd >= 0, (waiter.fileno(), self._journal_watch.fileno())):
-            descriptors.register(descriptor, select.POLLIN)
+        waiter, reads_journal, descriptors = self._link.waiter, self._reads_journal, select.poll()
+        if self._link.service is None:
+            timeout_s = min(timeout_s, self._link.until_check_s)
+        waiter.arm(max(min(timeout_s, backoff_s if reads_journal else self.commit_interval_s), IDLE_MIN_S))
+        for descriptor in waiter.fileno(), self._stop_descriptor, self._journal_watch.fileno() if reads_journal else -1:
+            if descriptor >= 0:
+                descriptors.register(descriptor, select.POLLIN)
         descriptors.poll()
         waiter.clear()
-        return self._journal_watch.wait(0)
+        return reads_journal and self._journal_watch.wait(0)
 
     def catch_up(self, stopped: Callable[[], bool] = lambda: False) -> None:
         """Record until the end of the journal is reached and committed."""
@@ -550,7 +551,7 @@ class LogBuilder(ABC, Generic[S]):
             self._writer.check_location()
         self._settings.journal.stat()  # the ring does not show that it was moved
         if self._is_member_journal or not self._caught_up:
-            self.live.poll()
+            self.live.poll(self._follower.on_ring_since)
         if (damaged := self._examination.poll()) is not None:
             if self._retention is not None:
                 self._retention.close()
