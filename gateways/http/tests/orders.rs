@@ -14,7 +14,7 @@ use sequencer::replica::recipients::for_each_recipient;
 use web::limits::RESUMABLE_EVENTS;
 use web::trading::account::{AccountQuery, QueryError, changes, run_query, snapshot};
 use web::trading::body::Body;
-use web::trading::commands::replaces_before_busts;
+use web::trading::commands::{replace, replaces_before_busts};
 use web::trading::fast_path::FastPathInput;
 use web::trading::history::{Filter, HistoryPage};
 use web::trading::listings::Listings;
@@ -388,4 +388,25 @@ fn busts_before_a_checkpoint_still_apply_to_retries_and_to_closed_orders() {
     page.use_busts_of(&restarted(&venue.orders));
     page.replay(&until_filled, std::iter::empty());
     assert!(text(page.entries(&venue.listings).unwrap()).contains(r#""filled":"8""#));
+}
+
+#[test]
+fn a_retry_is_recognised_if_an_earlier_release_left_busts_out_of_its_checkpoint() {
+    const BODY: &[u8] = br#"{"quantity":90}"#;
+    let mut venue = TradingFixture::new();
+    venue.order(OWNER, Side::Buy, 31, 10_000);
+    [1, 2, 4, 8].into_iter().for_each(|lots| venue.order(OTHER, Side::Sell, lots, 10_000));
+    let mut sent = Vec::new();
+    for trade_id in 1..=3 {
+        sent.insert(0, replace(1, BODY, &venue.orders, &venue.listings, u32::MAX).unwrap());
+        venue.apply(OPERATOR, Command::BustTrade(BustTrade { trade_id }));
+        if trade_id == 1 {
+            venue.orders.holdings.busts.clear();
+        }
+    }
+    assert_eq!(replaces_before_busts(1, BODY, &venue.orders, &venue.listings), sent);
+
+    venue.order(OTHER, Side::Sell, 16, 10_000);
+    venue.apply(OPERATOR, Command::BustTrade(BustTrade { trade_id: 4 }));
+    assert_eq!(replaces_before_busts(1, BODY, &venue.orders, &venue.listings), sent);
 }

@@ -112,18 +112,21 @@ pub fn replace(
 
 /// Returns what [`replace`] returned before each of the order's busts.
 pub fn replaces_before_busts(order_id: u64, body: &[u8], orders: &OrderTracker, listings: &Listings) -> Vec<Vec<u8>> {
+    let Some(order) = orders.find(order_id).filter(|order| order.now.busted > 0) else { return Vec::new() };
     let before = |busted| {
-        let terms = listings.terms(orders.find(order_id)?.now.instrument)?;
+        let terms = listings.terms(order.now.instrument)?;
         let replace = ChangeBody::parse(body).ok()?.resolve(order_id, busted, terms).ok()?;
         Some(encode(&Command::ReplaceExtended(replace)))
     };
-    let busts = orders.holdings.busts.get(&order_id).into_iter().flatten();
-    let totals = busts.scan(0, |total, bust| {
-        *total += bust.quantity;
+    // Count backwards, because an earlier release's checkpoint has the total but not the busts. Those after the
+    // order's end are not part of the total.
+    let busts = orders.holdings.busts.get(&order_id).into_iter().flatten().rev();
+    let while_live = busts.filter(|bust| order.end_seq == 0 || bust.seq <= order.end_seq);
+    let totals = while_live.scan(order.now.busted, |total, bust| {
+        *total -= bust.quantity;
         Some(*total)
     });
-    let busted = orders.find(order_id).map_or(0, |order| order.now.busted);
-    std::iter::once(0).chain(totals).take_while(|total| *total < busted).filter_map(before).collect()
+    totals.filter(|total| *total > 0).chain([0]).filter_map(before).collect()
 }
 
 fn encode_for_order(

@@ -40,7 +40,7 @@ pub struct TrackedOrder {
     pub client_order_id: Option<Rc<str>>,
     seq: u64,
     /// The seq at which it ended; 0 while it is live.
-    end_seq: u64,
+    pub(super) end_seq: u64,
 }
 
 /// A fill of an order, or the bust of one.
