@@ -1,5 +1,7 @@
 """The ASGI application: routes, error handlers and the OpenAPI description."""
 
+import asyncio
+import functools
 from collections.abc import Awaitable, Callable
 
 from fastapi import Depends, FastAPI, Request, Response
@@ -19,7 +21,7 @@ from seriatim.gateways.http.connection import FastPath
 from seriatim.gateways.http.errors import HttpError
 from seriatim.gateways.http.market_data import MarketDataServer
 from seriatim.gateways.http.page import PageRoutes
-from seriatim.gateways.http.responses import MODEL, error_response
+from seriatim.gateways.http.responses import MODEL, JsonResponse, error_response, to_json
 from seriatim.gateways.http.routes.administration import AdministrationRoutes
 from seriatim.gateways.http.routes.history import HistoryRoutes
 from seriatim.gateways.http.routes.market import MarketRoutes
@@ -59,8 +61,9 @@ def make_app(
     `market_data`.
     """
     trading = TradingRoutes(auth, venue, reader, bodies)
-    # FastAPI's documentation pages load third-party scripts, which could read API keys.
-    app = FastAPI(title="Seriatim", version="1", description=DESCRIPTION, docs_url=None, redoc_url=None)
+    # This also removes FastAPI's documentation pages, whose third-party scripts could read API keys.
+    app = FastAPI(title="Seriatim", version="1", description=DESCRIPTION, openapi_url=None)
+    app.add_route("/openapi.json", _openapi(app), include_in_schema=False)
     app.router.redirect_slashes = False  # /orders/ may be /orders/ID without its id
     input_checks = [Depends(_input_check(bodies))]
     app.include_router(trading.router, dependencies=input_checks)
@@ -78,7 +81,6 @@ def make_app(
     app.add_exception_handler(RequestValidationError, _on_invalid_request)
     app.add_exception_handler(SeriatimError, _on_venue_error)
     app.add_exception_handler(HTTPException, _on_no_route)
-    _complete_openapi(app)
     if config.origins:
         cors = CORSMiddleware(app, list(config.origins), allow_methods=["*"], allow_headers=["*"], max_age=3_600)
         return cors, trading.place_on_fast_path
@@ -122,9 +124,19 @@ def _ready(venue: VenueLink) -> Callable[[], Awaitable[schema.Ready]]:
     return ready
 
 
-def _complete_openapi(app: FastAPI) -> None:
-    """Complete the OpenAPI description with the bodies that handlers parse themselves."""
-    description = app.openapi()  # FastAPI caches and serves this object
+def _openapi(app: FastAPI) -> Callable[[Request], Awaitable[Response]]:
+    """Return the handler of /openapi.json. The description takes long to build, so its first request does that."""
+    building = functools.cache(lambda: asyncio.create_task(asyncio.to_thread(_describe, app)))
+
+    async def openapi(_: Request) -> Response:
+        return JsonResponse(await asyncio.shield(building()))
+
+    return openapi
+
+
+def _describe(app: FastAPI) -> bytes:
+    """Encode the OpenAPI description, including the bodies that handlers parse themselves."""
+    description = app.openapi()
     components = description["components"]
     models = schema.TradeRequest, schema.TradeResponse  # they refer to the bodies of orders and changes
     _, bodies = models_json_schema([(model, "validation") for model in models], ref_template=MODEL)
@@ -133,6 +145,7 @@ def _complete_openapi(app: FastAPI) -> None:
         for field in model.get("properties", {}).values():
             field.pop("default", None)  # openapi-typescript makes a field with a default a required one
     components["securitySchemes"] = {"key": {"type": "http", "scheme": "bearer"}}
+    return to_json(description).encode()
 
 
 async def _on_http_error(_: Request, error: Exception) -> Response:

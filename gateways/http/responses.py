@@ -60,8 +60,10 @@ def documented(
                 "schema": {"type": "string", "minLength": 1, "maxLength": KEY_LENGTH_MAX},
             }
         ]
+    # Given the model instead of a reference, FastAPI would build a validator for each status of each route.
+    problem = {JSON: {"schema": {"$ref": MODEL.format(model=schema.Problem.__name__)}}}
     errors = {
-        code: {"model": schema.Problem, "description": PROBLEMS[code]} for code in (401, 403, 422, 429, 503, *problems)
+        code: {"content": problem, "description": PROBLEMS[code]} for code in (401, 403, 422, 429, 503, *problems)
     }
     return {"responses": {status: {"model": model}, **errors}, "status_code": status, "openapi_extra": extra}
 
