@@ -2,27 +2,38 @@
 
 import threading
 import time
+from collections import deque
 from collections.abc import Callable, Sequence
 from typing import Protocol
 
 import numpy as np
 
 from seriatim._common.log import Log
+from seriatim._common.throttled_log import ThrottledLog
 from seriatim._core import marketdata as core
+from seriatim._core.waiter import Waiter
 from seriatim.errors import FeedChanged, SeriatimError, SnapshotRefused
+from seriatim.gateways.waiting import wait_readable
 from seriatim.marketdata import Books, PublisherChannels
 from seriatim.marketdata.price_history import HistoryReceiver
 from seriatim.marketdata.rows import UPDATE
 
-log = Log("seriatim.gateway")
+log, throttled_log = Log("seriatim.gateway"), ThrottledLog("seriatim.gateway")
 
-EAGER_S = 0.005
-"""Period after a packet during which the feed is polled more often, because further packets are likely."""
-EAGER_PAUSE_S, PAUSE_S, IDLE_PAUSE_S = 1e-4, 1e-3, 1e-2
-"""Pause after an empty poll: within `EAGER_S` of a packet, later, and while there are no subscribers."""
+BATCH_S, BATCH_MESSAGES = 0.1, 512
+"""Without subscribers the feed is read after this time, or sooner if that many messages are expected by then. They fill
+about half of Aeron's default receiver window.
+"""
+CATCH_UP_TIMEOUT_S = 0.1
+"""Time that a query waits for the feed's thread, which may be opening streams."""
 RETRY_S = 1.0
-LOSS_CHECK_S = 1.0
-HISTORY_CHECK_S = 0.05
+
+
+class BooksConsumer(Protocol):
+    """The native side of a gateway, which reads the books."""
+
+    def set_books(self, books: core.Books, /) -> None: ...
+    def books_changed(self) -> None: ...
 
 
 class HistoryConsumer(Protocol):
@@ -33,18 +44,11 @@ class HistoryConsumer(Protocol):
 
 
 class SharedBooks(Books):
-    """Books that a gateway's native side reads. `share` hands them over, and `changed` signals new updates."""
+    """Books that a gateway's native side reads."""
 
-    def __init__(self, share: Callable[[core.Books], None], changed: Callable[[], None]) -> None:
+    def __init__(self, consumer: BooksConsumer) -> None:
         super().__init__()
-        self._changed, self.received_at = changed, 0.0
-        share(self.native())
-
-    def take(self, data: np.ndarray, offsets: np.ndarray, lengths: np.ndarray, source: int = 0) -> None:
-        """Apply packets and signal the change."""
-        super().take(data, offsets, lengths, source)
-        self._changed()
-        self.received_at = time.monotonic()
+        consumer.set_books(self.native())
 
     def updates(self) -> np.ndarray:
         """Return no updates, because the native side consumes them."""
@@ -52,22 +56,29 @@ class SharedBooks(Books):
 
 
 class MarketFeed:
-    """Follows publishers from `start` until `close`. `share` and `changed` are passed to `SharedBooks`, and `bars` is
-    given the price history on demand.
+    """Follows publishers from `start` until `close`, for `consumer`. `bars` is given the price history on demand.
+
+    While `has_subscribers()`, each packet wakes the thread, which then rests for `pause_s`. Otherwise it reads in
+    batches, so that an order costs neither this process nor the publisher a wake-up.
     """
 
     def __init__(
         self,
         publishers: Sequence[PublisherChannels],
         aeron_dir: str,
-        share: Callable[[core.Books], None],
-        changed: Callable[[], None],
+        consumer: BooksConsumer,
+        has_subscribers: Callable[[], bool],
+        *,
         bars: HistoryConsumer | None = None,
+        pause_s: float = 0.0,
     ) -> None:
-        self._publishers, self._aeron_dir, self._share, self._changed = publishers, aeron_dir, share, changed
+        self._publishers, self._aeron_dir, self._consumer = publishers, aeron_dir, consumer
+        self._has_subscribers, self._pause_s = has_subscribers, pause_s
         self._bars, self._needs_history, self._history_check_at = bars, False, 0.0
-        self.has_subscribers = False
-        """True if a subscriber needs each change at once. Otherwise the feed is polled less often."""
+        self.waiter = Waiter()
+        """Wake this when the first subscriber has arrived."""
+        self._catch_ups: deque[threading.Event] = deque()
+        self._is_following = False
         self._stopped = threading.Event()
         self._thread: threading.Thread | None = None
 
@@ -77,47 +88,74 @@ class MarketFeed:
             self._thread = threading.Thread(target=self._run, name="seriatim-market", daemon=True)
             self._thread.start()
 
+    def catch_up(self) -> None:
+        """Block until the packets that have arrived so far are applied."""
+        if self._is_following:
+            self._catch_ups.append(applied := threading.Event())
+            self.waiter.wake()
+            applied.wait(CATCH_UP_TIMEOUT_S)
+
     def close(self) -> None:
         """Stop the thread and wait for it."""
         self._stopped.set()
+        self.waiter.wake()
         if self._thread is not None:
             self._thread.join()
 
     def _run(self) -> None:
-        books, last_error = SharedBooks(self._share, self._changed), ""
+        books, last_error = SharedBooks(self._consumer), ""
         while not self._stopped.is_set():
             try:
                 with HistoryReceiver(publishers=self._publishers, aeron_dir=self._aeron_dir, books=books) as receiver:
-                    last_error = ""
-                    self._follow(receiver, books)
+                    last_error, self._is_following = "", True
+                    try:
+                        self._follow(receiver)
+                    finally:
+                        self._is_following = False
             except FeedChanged as error:
                 log.warning("market data source changed: a restored or different venue", error=str(error))
-                books = SharedBooks(self._share, self._changed)
+                books = SharedBooks(self._consumer)
             except SeriatimError as error:
                 if str(error) != last_error:
                     log.warning("market data subscription failed", error=str(error))
                 last_error = str(error)
                 self._stopped.wait(RETRY_S)
 
-    def _follow(self, receiver: HistoryReceiver, books: SharedBooks) -> None:
-        next_check_at, skipped = 0.0, receiver.feed_state.counts["skipped"]
+    def _follow(self, receiver: HistoryReceiver) -> None:
+        state, polled_at = receiver.feed_state, time.monotonic()
         while not self._stopped.is_set():
-            if time.monotonic() >= next_check_at:
-                next_check_at = time.monotonic() + LOSS_CHECK_S
-                if receiver.feed_state.counts["skipped"] > skipped:
-                    skipped = receiver.feed_state.counts["skipped"]
-                    log.warning("market data gap: clients get new snapshots and miss some trades")
-            received_at = books.received_at
-            receiver.poll()
-            if self._bars is not None:
-                self._fetch_history(receiver, self._bars)
-            if books.received_at == received_at:
-                pause_s = EAGER_PAUSE_S if time.monotonic() - received_at < EAGER_S else PAUSE_S
-                time.sleep(pause_s if self.has_subscribers else IDLE_PAUSE_S)
+            self._poll(receiver)
+            earlier, state, now = state, receiver.feed_state, time.monotonic()
+            if state.counts["skipped"] > earlier.counts["skipped"]:
+                throttled_log.warning("market data gap: clients get new snapshots and miss some trades")
+            if self._needs_history or not state.is_current:
+                self._wait(RETRY_S, receiver.fileno())
+            elif self._has_subscribers():
+                if not (self._pause_s and self._wait(self._pause_s)):
+                    self._wait(RETRY_S, receiver.fileno())
+            else:
+                messages = state.next_number - earlier.next_number
+                self._wait(min(BATCH_S, (now - polled_at) * BATCH_MESSAGES / messages) if messages > 0 else BATCH_S)
+            polled_at = now
+
+    def _poll(self, receiver: HistoryReceiver) -> None:
+        catch_ups = len(self._catch_ups)
+        receiver.poll()
+        self._consumer.books_changed()
+        for _ in range(catch_ups):
+            self._catch_ups.popleft().set()
+        if self._bars is not None:
+            self._fetch_history(receiver, self._bars)
+
+    def _wait(self, timeout_s: float, *descriptors: int) -> bool:
+        """Wait for the descriptors. Return True if another thread has woken this one."""
+        own = self.waiter.fileno()
+        if is_woken := own in wait_readable([own, *descriptors], timeout_s):
+            self.waiter.clear()
+        return is_woken
 
     def _fetch_history(self, receiver: HistoryReceiver, bars: HistoryConsumer) -> None:
         if not self._needs_history and time.monotonic() >= self._history_check_at:
-            self._history_check_at = time.monotonic() + HISTORY_CHECK_S
             self._needs_history = bars.needs_history()
         if self._needs_history and (history := receiver.poll_history()) is not None:
             self._needs_history = False  # if this copy is too old, the next check requests another

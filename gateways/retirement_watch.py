@@ -1,9 +1,12 @@
 """Detects amended and delisted instruments, so that a gateway's symbols resolve to the current ids.
 
-Correctness does not depend on this watch: the engine rejects an order for a retired id.
+Correctness does not depend on this watch: the engine rejects an order for a retired id. A gateway without
+sessions does not watch, which frees a recorder's connection and its log buffers. It catches up before the next logon.
 """
 
+import math
 import threading
+import time
 from collections.abc import Callable
 from contextlib import closing
 
@@ -18,6 +21,10 @@ from seriatim.errors import Disconnected, SeriatimError
 INTERVAL_S = 1.0
 ROWS_PER_S = 20_000
 """Maximum instruments fetched per second, on average. This bounds the load on the recorder of a large venue."""
+LINGER_S = 60.0
+"""Time for which a gateway keeps watching after its last use."""
+RESUME_TIMEOUT_S = 1.0
+"""Time that a client waits for the first query of a watch that resumes."""
 POLL_INTERVAL_S = 0.02
 RETRY_S = 5.0
 """Pause after a failed query. Each new connection allocates log buffers, which a struggling machine cannot spare."""
@@ -25,36 +32,61 @@ RETRY_S = 5.0
 
 class RetirementWatch:
     """A thread that queries a recorder, and calls `on_change` with all instruments when the retired ids have changed.
-    `config` returns the gateway's current settings.
+    `config` returns the gateway's current settings. `on_resumed` is called when `has_resumed` has become true.
     """
 
-    def __init__(self, config: Callable[[], ClientConfig], on_change: Callable[[np.ndarray], object]) -> None:
-        self._config, self._on_change = config, on_change
-        self._stopping = threading.Event()
+    def __init__(
+        self,
+        config: Callable[[], ClientConfig],
+        on_change: Callable[[np.ndarray], object],
+        on_resumed: Callable[[], None],
+    ) -> None:
+        self._config, self._on_change, self._on_resumed = config, on_change, on_resumed
+        self._retired: dict[int, int | None] = {}
+        self._used_at = self._queried_at = -math.inf
+        self.has_resumed = False
+        """False while it rests, and until its first query after that has ended."""
+        self._wanted, self._stopping = threading.Event(), threading.Event()
         self._thread = threading.Thread(target=self._run, name="seriatim-instruments", daemon=True)
         self._thread.start()
+
+    def use(self) -> None:
+        """Watch for the next `LINGER_S`."""
+        self._used_at = time.monotonic()
+        self._wanted.set()
 
     def close(self) -> None:
         """Stop the thread, and wait for it."""
         self._stopping.set()
+        self._wanted.set()
         self._thread.join()
 
     def _run(self) -> None:
-        known: dict[int, int | None] = {}
-        pause_s = INTERVAL_S
-        with closing(RecorderConnectionPool()) as pool:
-            while not self._stopping.wait(pause_s):
-                try:
-                    terms = query_instruments(self._config(), pool, self._sleep)
-                except SeriatimError:
-                    terms = None  # the gateway reports a missing recorder when a client needs one
-                pause_s = RETRY_S
-                if terms is not None:
-                    pause_s = max(INTERVAL_S, len(terms) / ROWS_PER_S)
-                    if (retired := retirements(terms)) != known:
-                        known = retired
-                        self._on_change(as_listings(terms))
+        while not self._stopping.is_set():
+            self._wanted.wait()
+            self._wanted.clear()
+            with closing(RecorderConnectionPool()) as pool:
+                pause_s = 0.0
+                while not self._stopping.wait(pause_s) and time.monotonic() < self._used_at + LINGER_S:
+                    pause_s = self._query(pool)
+                    if not self.has_resumed:
+                        self.has_resumed = True
+                        self._on_resumed()
+                self.has_resumed = False
 
-    def _sleep(self, _: float) -> None:
-        if self._stopping.wait(POLL_INTERVAL_S):
+    def _query(self, pool: RecorderConnectionPool) -> float:
+        """Query once, and return the pause until the next query."""
+        self._queried_at = time.monotonic()
+        try:
+            terms = query_instruments(self._config(), pool, self._sleep)
+        except SeriatimError:
+            return RETRY_S  # the gateway reports a missing recorder when a client needs one
+        if (retired := retirements(terms)) != self._retired:
+            self._retired = retired
+            self._on_change(as_listings(terms))
+        return max(INTERVAL_S, len(terms) / ROWS_PER_S)
+
+    def _sleep(self, seconds: float) -> None:
+        is_awaited = not self.has_resumed and time.monotonic() < self._queried_at + RESUME_TIMEOUT_S
+        if self._stopping.wait(seconds if is_awaited else POLL_INTERVAL_S):
             raise Disconnected("the gateway is stopping")

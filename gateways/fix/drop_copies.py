@@ -1,5 +1,6 @@
 """Supplies the connected drop copy sessions with their sources. `src/client/drop_copy.rs` makes the copies."""
 
+import math
 import time
 from collections.abc import Callable, Iterable, Iterator
 from typing import NamedTuple
@@ -54,6 +55,11 @@ class DropCopies:
     def is_pending(self) -> bool:
         """True while a query is in progress."""
         return self._query is not None
+
+    @property
+    def next_query_at(self) -> float:
+        """The time of the next query; infinite without a drop copy session."""
+        return self._next_query_at if self._comp_ids else math.inf
 
     def add(self, client: int, comp_id: str) -> None:
         """Serve a connection whose session is open."""

@@ -20,6 +20,7 @@ from typing import Self
 
 from seriatim._common.log import Log
 from seriatim._core.fix import Request
+from seriatim._core.waiter import Waiter
 from seriatim._transport.recorder_choice import prefer_recorder_of
 from seriatim._transport.recorder_connection import RecorderConnectionPool, recorder_channel
 from seriatim._transport.session_claim import Claim
@@ -40,17 +41,16 @@ from seriatim.gateways.fix.session_queries import SessionQueries
 from seriatim.gateways.fix.settings import RELOADABLE, FixConfig, check_new_drop_copies, unlisted_sources
 from seriatim.gateways.fix.status import CONNECTED, DISCONNECTED, LOGGED_ON, REFUSED, Entry, Status, now
 from seriatim.gateways.market_feed import MarketFeed
-from seriatim.gateways.retirement_watch import RetirementWatch
+from seriatim.gateways.retirement_watch import RESUME_TIMEOUT_S, RetirementWatch
 from seriatim.gateways.settings import address_of, check_gateway_reload, check_user, market_source, outage_timeout
 from seriatim.gateways.sockets import tls_pems
+from seriatim.gateways.waiting import POLL_INTERVAL_S, TICK_S, descriptors_of, wait_readable
 from seriatim.metrics.counters import Counts
 
 log = Log("seriatim.fix")
 
-IDLE_TIMEOUT_S = 0.05
 BUSY_TIMEOUT_S = 0.001
-"""Poll timeout while a recorder query or a logon is pending."""
-STATUS_INTERVAL_S = 1.0
+"""Poll timeout while a client waits for a recorder query."""
 LOGON_STATUS_DELAY_S = 0.1
 """Delay before a logon appears in `gateway status`, so that a burst of logons needs only one write."""
 RECONNECT_WAIT_S = 2.0
@@ -105,7 +105,8 @@ class FixGateway:
             if self._messages is not None:
                 stack.callback(self._messages.close)
             dictionaries = read_dictionaries(self.config)
-            self._gateway, self.ports, self.market_ports = create_gateway(self.config)
+            self._waiter = Waiter()
+            self._gateway, self.ports, self.market_ports = create_gateway(self.config, self._waiter)
             self._dictionaries = self._add_dictionaries(dictionaries)
             self._status = Status(self.ports, self.market_ports)
             stack.callback(self._status.remove)
@@ -126,15 +127,18 @@ class FixGateway:
             self._market = MarketFeed(
                 market_source(self.config.market_channel, self.config.publishers, self.config.venue),
                 self.config.venue.aeron_dir,
-                self._gateway.set_books,
-                self._gateway.books_changed,
+                self._gateway,
+                lambda: bool(self._subscribers),
             )
             targets = [self._run_orders, self._run_market] if self.market_ports else [self._run_orders]
             self._loops = [threading.Thread(target=target, name="seriatim-fix", daemon=True) for target in targets]
             for loop in self._loops:
                 loop.start()
             stack.callback(self._shut_down)
-            stack.callback(RetirementWatch(lambda: self._recorder_config, self._gateway.retire_instruments).close)
+            self._watch = RetirementWatch(
+                lambda: self._recorder_config, self._gateway.retire_instruments, self._waiter.wake
+            )
+            stack.callback(self._watch.close)
             self._stack = stack.pop_all()
         return self
 
@@ -211,6 +215,7 @@ class FixGateway:
             self._gateway.run_orders()
         except SeriatimError as error:
             self._failure = str(error)
+            self._waiter.wake()
 
     def _run_market(self) -> None:
         """Run the market data loop, and restart it after a failure. Order entry is unaffected."""
@@ -223,7 +228,7 @@ class FixGateway:
         for loop in self._loops:
             loop.join()
         with suppress(LogonRefused):
-            while request := self._gateway.next_request(0):  # flushes the message log
+            while request := self._gateway.next_request():  # flushes the message log
                 if not isinstance(request, Request.VenueConnected):
                     self._handle(request)
         self._queries.close()
@@ -237,12 +242,11 @@ class FixGateway:
 
     def run(self, ended: Callable[[], bool]) -> None:
         """Serve the native loops' requests until `ended()` is true. Raises SeriatimError if a loop fails."""
+        stop_descriptors = descriptors_of(ended)
         while not ended():
-            is_waiting = self._queries.waiting_clients or self._pending_logons or self._lookup.is_pending
-            timeout_s = BUSY_TIMEOUT_S if is_waiting or self._drop_copies.is_pending else IDLE_TIMEOUT_S
-            if request := self._gateway.next_request(round(timeout_s * 1e9)):
+            if request := self._gateway.next_request() or self._wait(stop_descriptors):
                 self._handle(request)
-            elif not all(loop.is_alive() for loop in self._loops):
+            elif self._failure or not all(loop.is_alive() for loop in self._loops):
                 raise SeriatimError(f"the gateway's loop has ended: {self._failure}")
             self._lookup.poll()
             self._drop_copies.poll(self.config)
@@ -252,12 +256,35 @@ class FixGateway:
             self._check_outage()
             self._add_members()
             if time.monotonic() >= self._next_status_at:
-                self._next_status_at = time.monotonic() + STATUS_INTERVAL_S
-                self._end_day()
-                waiting = [self._clients[client] for client in self._queries.waiting_clients if client in self._clients]
-                self._status.mark_waiting({client.name for client in waiting if not client.is_drop_copy})
-                self._status.write()
-                self._metrics.write(self._status)
+                self._tick()
+
+    def _wait(self, stop_descriptors: list[int]) -> Request | None:
+        """Wait for a request, for the stop condition, or until other work is due."""
+        is_querying = self._queries.waiting_clients or self._lookup.is_pending or self._drop_copies.is_pending
+        is_retrying = self._pending_logons or self._lookup.is_retrying or self._owners.is_pending
+        due_at = min(self._next_status_at, self._drop_copies.next_query_at)
+        if self._lost_at is not None and not self._is_refusing:
+            due_at = min(due_at, self._lost_at + self._outage_timeout_s)
+        timeout_s = due_at - time.monotonic()
+        if is_querying or (self._pending_logons and self._owners.is_pending):
+            timeout_s = BUSY_TIMEOUT_S
+        elif is_retrying or not stop_descriptors:
+            timeout_s = min(timeout_s, POLL_INTERVAL_S)
+        if wait_readable([self._waiter.fileno(), *stop_descriptors], timeout_s):
+            self._waiter.clear()
+        return self._gateway.next_request()
+
+    def _tick(self) -> None:
+        self._next_status_at = time.monotonic() + TICK_S
+        self._end_day()
+        waiting = [self._clients[client] for client in self._queries.waiting_clients if client in self._clients]
+        self._status.mark_waiting({client.name for client in waiting if not client.is_drop_copy})
+        self._status.write()
+        self._metrics.write(self._status)
+        if len(self._clients) > len(self._subscribers):
+            self._watch.use()
+        if self._recorder_pool.has_expired:
+            self._recorder_pool.close()
 
     def _handle(self, request: Request) -> None:
         match request:
@@ -335,16 +362,21 @@ class FixGateway:
         """
         if not self._pending_logons:
             return
+        self._watch.use()
         connected = {admitted.name: client for client, admitted in self._clients.items()}
         for client, (since, logon) in list(self._pending_logons.items()):
             if logon.name == self.operations.renumbering:
                 continue
             if not (self._is_refusing or self._owners.can_choose(logon, since)):
                 continue
+            if not (self._is_refusing or self._watch.has_resumed or time.monotonic() >= since + RESUME_TIMEOUT_S):
+                continue
             is_duplicate, deadline = logon.name in connected, since + RECONNECT_WAIT_S
             if not is_duplicate or self._is_refusing or (self._lost_at is None and time.monotonic() >= deadline):
                 del self._pending_logons[client]
                 self._admit_trader(client, logon, 0 if is_duplicate else TAKEOVER_WAIT_NS)
+                if client in self._clients:
+                    connected[logon.name] = client
 
     def _admit_trader(self, client: int, logon: Logon, takeover_wait_ns: int) -> None:
         if claim := self._authenticate(client, logon, logon.name):
@@ -354,7 +386,7 @@ class FixGateway:
         """Admit a market data client, which needs no session on the node."""
         if self._authenticate(client, logon, f"{logon.name} market data"):
             self._subscribers.add(client)
-            self._market.has_subscribers = True
+            self._market.waiter.wake()
             self._market.start()
             self._gateway.admit_subscriber(client, self._admission(client, logon.comp_id))
             self._record_logon(client, 0, is_accepted=True)
@@ -422,7 +454,6 @@ class FixGateway:
         self._queries.cancel(client)
         self._drop_copies.remove(client)
         self._subscribers.discard(client)
-        self._market.has_subscribers = bool(self._subscribers)
         if admitted := self._clients.pop(client, None):
             state, reason = (
                 REFUSED if reason.startswith(LOGON_REFUSED) else DISCONNECTED,

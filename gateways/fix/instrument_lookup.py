@@ -49,6 +49,11 @@ class InstrumentLookup:
         """True while a request is being served."""
         return self._is_requested and not self._is_suspended
 
+    @property
+    def is_retrying(self) -> bool:
+        """True while it waits for the recorder to come back."""
+        return self._is_unavailable and not self._is_suspended
+
     def set_config(self, config: ClientConfig) -> None:
         """Use these settings for further queries."""
         self._config = config

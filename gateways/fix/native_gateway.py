@@ -5,6 +5,7 @@ from typing import NamedTuple
 
 from seriatim._common.log import Log
 from seriatim._core.fix import Gateway
+from seriatim._core.waiter import Waiter
 from seriatim.aeron.liveness import check_access
 from seriatim.client._native_link import link_settings
 from seriatim.errors import ConfigError
@@ -44,7 +45,7 @@ def read_dictionaries(config: FixConfig) -> dict[str, str]:
     }
 
 
-def create_gateway(config: FixConfig) -> tuple[Gateway, list[int], list[int]]:
+def create_gateway(config: FixConfig, conductor: Waiter) -> tuple[Gateway, list[int], list[int]]:
     """Return the native gateway, and its order entry and market data ports. Raises ConfigError."""
     pems = None if config.tls is None else tls_pems(config.tls)
     check_access(config.venue.aeron_dir)
@@ -53,7 +54,7 @@ def create_gateway(config: FixConfig) -> tuple[Gateway, list[int], list[int]]:
     orders_ports, market_ports = ([listener.getsockname()[1] for listener in listeners] for listeners in sockets)
     order_fds, market_fds = ([listener.detach() for listener in listeners] for listeners in sockets)
     venue = link_settings(config.venue, is_shared=True)
-    gateway = Gateway(venue, order_fds, market_fds, pems, config.messages is not None)
+    gateway = Gateway(venue, order_fds, market_fds, pems, config.messages is not None, conductor)
     return gateway, orders_ports, market_ports
 
 

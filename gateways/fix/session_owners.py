@@ -156,6 +156,11 @@ class SessionOwners:
             if (version, session.owner) != listed
         ]
 
+    @property
+    def is_pending(self) -> bool:
+        """True while the session list is wanted or being fetched."""
+        return self._query is not None or self._wanted_at > self._queried_at
+
     def poll(self) -> None:
         """Fetch the session list if it is wanted, without blocking."""
         if self._query is None:

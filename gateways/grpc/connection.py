@@ -80,6 +80,7 @@ class VenueConnection:
             raise BadMessage("this gateway has no recorder configured")
         self._streams = Streams(aeron, self.channel, stream, routes.venue.egress, routes.venue.tls_ca)
         self._batch = MessageBatch(RESPONSE_BUFFER_BYTES, 1_024)
+        self._has_batch = False
         self.is_logged_on = False
         """True once the venue has authenticated the client."""
         self.logons = OutstandingLogons()
@@ -128,9 +129,15 @@ class VenueConnection:
         self._user = user
         self._quota.check(self, user)
 
+    def receive(self) -> bool:
+        """Poll, unless a batch is waiting for `responses`. Return True if there is one. Raises AeronError."""
+        self._has_batch = self._has_batch or bool(self._streams.subscription.poll_batch(self._batch))
+        return self._has_batch
+
     def responses(self) -> Iterable[memoryview]:
         """Poll for responses, which are valid until the next poll. Raises QuotaExceeded, AeronError."""
-        received = self._batch if self._streams.subscription.poll_batch(self._batch) else ()
+        received = self._batch if self.receive() else ()
+        self._has_batch = False
         responses = [response for each in received for response in self._streams.messages_in(each)]
         self._streams.flush()
         if not responses:

@@ -18,27 +18,30 @@ from seriatim._common.throttled_log import ThrottledLog
 from seriatim._transport.drivers import is_driver_running
 from seriatim._transport.grpc_framing import CARRIED_BYTES_MAX, METHOD, pack, unpack
 from seriatim.aeron import Aeron, AeronError
+from seriatim.aeron._waiter import attach_waiter
 from seriatim.errors import ConfigError, SeriatimError
 from seriatim.gateways.grpc.connection import VenueConnection, is_heartbeat, read_connect
 from seriatim.gateways.grpc.credentials import CertificateRevoked, ServerCredentials
 from seriatim.gateways.grpc.quota import ConnectionQuota, QuotaExceeded
+from seriatim.gateways.grpc.response_watch import LEADER_CHECK_S, ResponseWatch
 from seriatim.gateways.grpc.routes import VenueRoutes
 from seriatim.gateways.grpc.settings import RELOADABLE, GrpcConfig
 from seriatim.gateways.settings import address_of, check_gateway_reload
+from seriatim.gateways.waiting import run_until
 from seriatim.metrics.counters import Counts
 
 log, throttled_log = Log("seriatim.grpc"), ThrottledLog("seriatim.grpc")
 
-POLL_INTERVAL_S = 0.05
 CONNECT_TIMEOUT_S = 1.0
 """How long to wait for a node or recorder to subscribe to a new connection."""
 LEADER_TIMEOUT_S = 5.0
 """Time for which a new call waits for a cluster to have a leader."""
 LOGON_TIMEOUT_S = 10.0
 """A client that has not logged on within this time is disconnected, to free its slot."""
-PARK_S, IDLE_PARK_S = 0.001, 0.01
-"""Pause between polls for responses: normally, and after `IDLE_S` without traffic in either direction."""
-IDLE_S = 0.1
+PARK_S = 0.001
+"""Pause while a stream connects or is back-pressured. Aeron has no wake-up for the end of either."""
+CONNECTION_CHECK_S = 0.1
+"""Interval at which a silent call checks its connection and its deadlines."""
 KEEPALIVE_MS = 5_000
 """A client is pinged after this much silence, and must respond within the same time."""
 SHUTDOWN_TIMEOUT_S = 1.0
@@ -89,6 +92,9 @@ async def _serve(
             credentials.reload(new.tls)
         routes.set_tls_ca(new.venue.tls_ca)
 
+    async def tick() -> None:
+        counts.write()
+
     credentials = None if config.tls is None else ServerCredentials(config.tls)
     server = grpc.aio.server(options=server_options())
     address = listen(server, config, credentials)
@@ -102,9 +108,7 @@ async def _serve(
             await server.start()
             log.info("gateway started", address=address, venue=" ".join(config.venue.ingress_channels))
             on_start({"address": address})
-            while not ended():
-                counts.write()
-                await asyncio.sleep(POLL_INTERVAL_S)
+            await run_until(ended, tick)
         finally:
             await server.stop(SHUTDOWN_TIMEOUT_S)
             relay.close()
@@ -140,6 +144,7 @@ class RelayService:
         self._credentials = credentials
         self._config, self._routes, self._counts = config, routes, counts
         self._aeron: Aeron | None = None
+        self._watch = ResponseWatch(routes)
         self._quota = ConnectionQuota(config.connections_max)
         counts.update({"connections": 0, "refused": 0, "messages in": 0, "messages out": 0})
 
@@ -151,12 +156,17 @@ class RelayService:
             directory = self._config.venue.aeron_dir
             if not is_driver_running(directory):  # Aeron would block until there is one, and stall all clients
                 raise VenueUnavailable("the gateway's media driver is not running")
-            self.close()
+            self._disconnect()
             self._aeron = Aeron(directory, name="seriatim-grpc", driver_timeout_ms=DRIVER_TIMEOUT_MS)
+            attach_waiter(self._aeron, self._watch.waiter)
         return self._aeron
 
     def close(self) -> None:
         """Close the Aeron client, and with it all connections."""
+        self._watch.close()
+        self._disconnect()
+
+    def _disconnect(self) -> None:
         if self._aeron is not None:
             with suppress(AeronError):
                 self._aeron.close()
@@ -201,7 +211,7 @@ class RelayService:
         connection = VenueConnection(self._connect(), self._routes, connect, self._counts, self._quota)
         try:
             await wait_connected(connection, self._routes)
-            await exchange(connection, requests, context, messages)
+            await exchange(connection, self._watch, requests, context, messages)
         finally:
             with suppress(AeronError):
                 connection.close()
@@ -213,7 +223,7 @@ async def wait_for_leader(routes: VenueRoutes) -> None:
     while routes.leader() is None:
         if time.monotonic() > deadline:
             raise VenueUnavailable("the gateway found no leader; a majority of the members must be running")
-        await asyncio.sleep(IDLE_PARK_S)
+        await asyncio.sleep(LEADER_CHECK_S)
 
 
 def check_leader(connection: VenueConnection) -> None:
@@ -234,20 +244,21 @@ async def wait_connected(connection: VenueConnection, routes: VenueRoutes) -> No
         await asyncio.sleep(PARK_S)
 
 
-async def exchange(connection: VenueConnection, requests: Any, context: Any, messages: list[bytes]) -> None:
+async def exchange(
+    connection: VenueConnection, watch: ResponseWatch, requests: Any, context: Any, messages: list[bytes]
+) -> None:
     """Relay in both directions until the client has ended its stream and has its responses. `messages` are those
     already received.
     """
-    activity, half_closed = asyncio.Event(), asyncio.Event()
+    woken, half_closed = asyncio.Event(), asyncio.Event()
     try:
         async with asyncio.TaskGroup() as group:
-            group.create_task(forward_responses(connection, context, activity, half_closed))
+            group.create_task(forward_responses(connection, watch, context, woken, half_closed))
             await forward_requests(connection, messages)
             async for data in requests:
-                activity.set()
                 await forward_requests(connection, unpack(data))
             half_closed.set()
-            activity.set()
+            woken.set()
     except ExceptionGroup as group:
         raise group.exceptions[0] from None
 
@@ -262,13 +273,13 @@ async def forward_requests(connection: VenueConnection, messages: list[bytes]) -
 
 
 async def forward_responses(
-    connection: VenueConnection, context: Any, activity: asyncio.Event, half_closed: asyncio.Event
+    connection: VenueConnection, watch: ResponseWatch, context: Any, woken: asyncio.Event, half_closed: asyncio.Event
 ) -> None:
     """Send the venue's responses to the client. Once the call is half-closed, end its logons, and return after the last
     response.
     """
-    active_at = progress_at = time.monotonic()
-    logon_deadline = active_at + LOGON_TIMEOUT_S
+    progress_at = time.monotonic()
+    logon_deadline = progress_at + LOGON_TIMEOUT_S
     while True:
         if not half_closed.is_set():
             progress_at = time.monotonic()
@@ -278,9 +289,8 @@ async def forward_responses(
             return
         if responses := connection.responses():
             await context.write(pack(responses))
-            active_at = time.monotonic()
             if half_closed.is_set() and not all(map(is_heartbeat, responses)):
-                progress_at = active_at
+                progress_at = time.monotonic()
             if connection.logons.is_locked_out:
                 raise VenueUnavailable("the venue has ended this client's logons; call again, and log on")
         elif time.monotonic() - progress_at > DRAIN_TIMEOUT_S and half_closed.is_set():
@@ -291,8 +301,4 @@ async def forward_responses(
             raise TimeoutError
         else:
             check_leader(connection)
-            with suppress(TimeoutError):
-                async with asyncio.timeout(PARK_S if time.monotonic() - active_at < IDLE_S else IDLE_PARK_S):
-                    await activity.wait()
-                    activity.clear()
-                    active_at = time.monotonic()
+            await watch.wait(connection, woken, CONNECTION_CHECK_S)

@@ -21,6 +21,8 @@ class Batch:
         self.id, self.order_count = batch_id, order_count
         self.response: asyncio.Future[bytes] = asyncio.get_running_loop().create_future()
         self.has_unsent = True
+        self.is_blocked = False
+        """True if the last attempt could send nothing."""
         self.attempted = asyncio.Event()
         """Set after the first attempt to send the batch, or when it is refused."""
 
@@ -57,7 +59,7 @@ class Batches:
         first, count = self._session.send_encoded(commands)
         self._orders.mark_sent(batch.id, first, count)
         self._sends.append((time.monotonic(), first + count))
-        batch.has_unsent = count < len(commands)
+        batch.has_unsent, batch.is_blocked = count < len(commands), count == 0
         batch.attempted.set()
 
     def finish(self, number: int, result: Result) -> None:

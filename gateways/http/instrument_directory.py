@@ -1,4 +1,4 @@
-"""The venue's instruments, as a recorder reports them: periodically, and when a request has an unknown symbol."""
+"""The venue's instruments, as a recorder reports them: periodically while in use, and for an unknown symbol."""
 
 import asyncio
 import time
@@ -15,7 +15,7 @@ from seriatim.engine import Instrument, InstrumentTable, ListingStatus
 from seriatim.gateways.http.errors import HttpError, recorder_too_old, symbol_unverified, venue_unreachable
 from seriatim.gateways.http.native_orders import OrderCodec
 from seriatim.gateways.http.shared_query import SILENCE_S, SharedQuery
-from seriatim.gateways.retirement_watch import INTERVAL_S, ROWS_PER_S
+from seriatim.gateways.retirement_watch import INTERVAL_S, LINGER_S, RESUME_TIMEOUT_S, ROWS_PER_S
 
 T = TypeVar("T")
 
@@ -32,12 +32,27 @@ class InstrumentDirectory:
         self._terms: np.ndarray | None = None
         """The last response; None if the instruments are not loaded."""
         self._expected_until = 0.0
-        self._polling = asyncio.create_task(self._poll())
+        self._used_at = 0.0
+        self._polling: asyncio.Task[None] | None = None
+        self._resumed = asyncio.Event()
 
     async def close(self) -> None:
         """Stop querying."""
-        self._polling.cancel()
+        if self._polling is not None:
+            self._polling.cancel()
         await self._query.close()
+
+    def use(self) -> None:
+        """Watch for amendments and delistings for the next `LINGER_S`."""
+        self._used_at = time.monotonic()
+        if self._polling is None or self._polling.done():
+            self._resumed.clear()
+            self._polling = asyncio.create_task(self._poll())
+
+    async def resume(self) -> None:
+        """Like `use`, and wait for the changes that were made while nobody watched."""
+        self.use()
+        await self._resumed.wait()
 
     def clear(self) -> None:
         """Forget all instruments."""
@@ -72,6 +87,7 @@ class InstrumentDirectory:
 
     async def find(self, symbol: str) -> Instrument:
         """Return the instrument with this symbol. Raises HttpError."""
+        await self.resume()
         if symbol not in self._by_symbol and not await self.look_up():
             raise symbol_unverified()
         if symbol not in self._by_symbol:
@@ -103,8 +119,11 @@ class InstrumentDirectory:
                 raise recorder_too_old()
 
     async def _poll(self) -> None:
-        due_at = time.monotonic() + INTERVAL_S
-        while True:
+        if self._query.as_of < time.monotonic() - INTERVAL_S:
+            await asyncio.wait([self._query.start()], timeout=RESUME_TIMEOUT_S)
+        self._resumed.set()
+        due_at = self._query.as_of + INTERVAL_S
+        while time.monotonic() < self._used_at + LINGER_S:
             await asyncio.sleep(max(due_at - time.monotonic(), 0))
             due_at = time.monotonic() + max(INTERVAL_S, len(self._by_symbol) / ROWS_PER_S)
             await asyncio.shield(self._query.start())

@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from seriatim._common.log import Log
+from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim.client._named_sessions import GatewaySession, gateway_sessions, named_sessions
 from seriatim.config import ClientConfig
 from seriatim.errors import SeriatimError
@@ -60,11 +61,11 @@ class KeyDirectory:
         """The keys in effect. One whose change of user is deferred has its former user."""
         self._key_changes = KeyChanges()
 
-    async def load(self, keys: tuple[ApiKey, ...]) -> None:
+    async def load(self, keys: tuple[ApiKey, ...], pool: RecorderConnectionPool) -> None:
         """Adopt the keys at a start. Raises SeriatimError."""
-        states = await asyncio.to_thread(gateway_sessions, self._config())
+        states = await asyncio.to_thread(gateway_sessions, self._config(), pool)
         if self._config().key:
-            keys = with_recorded_users(keys, states, await asyncio.to_thread(named_sessions, self._config()))
+            keys = with_recorded_users(keys, states, await asyncio.to_thread(named_sessions, self._config(), pool))
         self.keys = keys
         self._key_changes.add(self.keys)
         await self.assign(states)

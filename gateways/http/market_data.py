@@ -34,6 +34,8 @@ FIRST_BOOKS_TIMEOUT_S = 5.0
 QUERY_TIMEOUT_S = 0.5
 """Time that a query waits for books that are temporarily stale."""
 QUERY_RETRY_S = 0.02
+FEED_PAUSE_S = 0.01
+"""Pause between two reads of the feed. Updates are conflated, and each read takes the GIL from order entry."""
 RESTART_PAUSE_S = 1.0
 LOG_INTERVAL_S = 1.0
 QUERY_THREADS = 2
@@ -66,9 +68,10 @@ class MarketDataServer:
         self._feed = MarketFeed(
             market_source(config.market_channel, config.publishers, config.venue),
             config.venue.aeron_dir,
-            self._gateway.set_books,
-            self._gateway.books_changed,
             self._gateway,
+            lambda: self._gateway.subscriber_counts()[0] > 0,
+            bars=self._gateway,
+            pause_s=FEED_PAUSE_S,
         )
         self._query_threads = ThreadPoolExecutor(QUERY_THREADS, "seriatim-prices")
         self._loop_thread = threading.Thread(target=self._run, name="seriatim-web", daemon=True)
@@ -111,7 +114,7 @@ class MarketDataServer:
             os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
         while True:
             try:
-                return self._gateway.run()
+                return self._gateway.run(self._feed.waiter)
             except SeriatimError as error:
                 if self._is_stopping:
                     return None
@@ -134,7 +137,7 @@ class MarketDataServer:
         loop, name = asyncio.get_running_loop(), symbol.replace("\0", "�").encode(errors="replace")
         while True:
             try:
-                text = await loop.run_in_executor(self._query_threads, query, self._gateway, name)
+                text = await loop.run_in_executor(self._query_threads, self._run_query, query, name)
             except KeyError:
                 raise HttpError(404, "unknown_instrument", f"the venue does not trade {symbol!r}") from None
             if text is not None:
@@ -144,6 +147,10 @@ class MarketDataServer:
                 message = "no market data: the gateway receives nothing from a publisher (`seriatim marketdata`)"
                 raise HttpError(503, "no_market_data", message, retry_after_s=1.0)
             await asyncio.sleep(QUERY_RETRY_S)
+
+    def _run_query(self, query: MarketQuery, symbol: bytes) -> bytes | None:
+        self._feed.catch_up()
+        return query(self._gateway, symbol)
 
 
 def _reader_key_hashes(config: HttpConfig) -> list[bytes]:

@@ -26,11 +26,11 @@ from seriatim.gateways.http.session_reader import SessionReader
 from seriatim.gateways.http.settings import HttpConfig
 from seriatim.gateways.http.venue_link import VenueLink
 from seriatim.gateways.settings import address_of, open_listening_socket, outage_timeout
+from seriatim.gateways.waiting import run_until
 from seriatim.metrics.counters import Counts
 
 log = Log("seriatim.http")
 
-POLL_INTERVAL_S = 0.05
 SHUTDOWN_TIMEOUT_S = 5
 """Time that the gateway waits at shutdown for requests in progress."""
 
@@ -52,7 +52,20 @@ class _Loop(uvloop.Loop):
 
 
 class _Server(uvicorn.Server):
-    """A uvicorn server that leaves signal handling to the caller."""
+    """A uvicorn server that runs until `ended()`, calls `tick` once a second, and leaves signals to the caller."""
+
+    def __init__(self, config: uvicorn.Config, ended: Callable[[], bool], tick: Callable[[], None]) -> None:
+        super().__init__(config)
+        self._ended, self._tick = ended, tick
+
+    async def main_loop(self) -> None:
+        """Replace uvicorn's loop, which polls ten times a second."""
+
+        async def tick() -> None:
+            await self.on_tick(0)  # renews the Date header
+            self._tick()
+
+        await run_until(self._ended, tick)
 
     @contextmanager
     def capture_signals(self) -> Iterator[None]:
@@ -105,6 +118,12 @@ async def _serve(
     market_data: MarketDataServer,
     counts: Counts,
 ) -> None:
+    def tick() -> None:
+        bodies.cancel_timed_out()
+        counts["subscribers"], counts["subscribers let go"] = market_data.subscriber_counts()
+        counts["connected"] = not venue.is_unreachable
+        counts.write()
+
     logging.getLogger("uvicorn.error").setLevel(logging.ERROR)  # do not log malformed requests
     venue, bodies = VenueLink(config.venue, outage_timeout(config.outage_timeout_s, config.venue)), BodyReader()
     if not await _run_startup_step(venue.start, ended, retries=bool(config.venue.members)):
@@ -132,25 +151,18 @@ async def _serve(
                 proxy_headers=False,
                 timeout_keep_alive=config.silence_s,
                 timeout_graceful_shutdown=SHUTDOWN_TIMEOUT_S,
-            )
+            ),
+            ended,
+            tick,
         )
         on_reloadable(GatewayReload(config, server, auth, venue, market_data).apply)
         host, port = address_of(config.listen)[0], listener.getsockname()[1]  # a certificate may name no IP address
         address = f"{'http' if tls is None else 'https'}://{f'[{host}]' if ':' in host else host}:{port}"
         market = "nowhere" if market_data.address is None else "{}:{}".format(*market_data.address)
         log.info("gateway started", address=address, market_data=market, venue=" ".join(config.venue.ingress_channels))
-        gc.collect()
         gc.freeze()  # scanning all imported objects would stall orders for 20 ms or more
         on_start({"address": address, "market_data": market})
-        server_task = asyncio.create_task(server.serve(sockets=[listener]))
-        while not (server_task.done() or ended()):
-            await asyncio.sleep(POLL_INTERVAL_S)
-            bodies.cancel_timed_out()
-            counts["subscribers"], counts["subscribers let go"] = market_data.subscriber_counts()
-            counts["connected"] = not venue.is_unreachable
-            counts.write()
-        server.should_exit = True
-        await server_task
+        await server.serve(sockets=[listener])
     finally:
         await reader.close()
         await venue.stop()

@@ -77,6 +77,7 @@ class SessionReader:
         if (trader := await venue.held(owner)) is not None:
             return trader
         await venue.ensure_reachable()
+        await venue.instruments.resume()
         name = owner.user or venue.config.user, await venue.session_name(owner)
         await self._query.refresh(time.monotonic() - age_max_s)
         if name not in self._table:

@@ -223,10 +223,13 @@ class TradingSession:
     async def wait_for_event(self, after: int) -> bool:
         """Wait for an event after number `after`. Return False if the session is logged off."""
         while not self.is_logged_off and self.orders.last_event <= after:
-            waiter: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-            self._waiters.append(waiter)
-            await waiter
+            await self.next_events()
         return not self.is_logged_off
+
+    def next_events(self) -> asyncio.Future[None]:
+        """Return a future that is done when events or results arrive, or the session is logged off."""
+        self._waiters.append(asyncio.get_running_loop().create_future())
+        return self._waiters[-1]
 
     def _wake(self) -> None:
         waiters, self._waiters = self._waiters, []

@@ -98,7 +98,7 @@ class VenueLink:
         that no key owns. Raises SeriatimError; the call can then be retried.
         """
         await self.instruments.load()
-        await self.directory.load(keys)
+        await self.directory.load(keys, self.recorder_pool)
 
     def reload(self, keys: tuple[ApiKey, ...], venue: ClientConfig) -> None:
         """Adopt new API keys, and the key and CA of `venue`. Changed keys that have no user are logged off, and their
@@ -180,6 +180,8 @@ class VenueLink:
     def _check_timeouts(self) -> None:
         for trader in self._by_session.values():
             trader.expire_pending()
+        if self._by_session:
+            self.instruments.use()
         cutoff = time.monotonic() - COMMAND_TIMEOUT_S - (self._outage_timeout_s or 0.0)
         while self._queue and self._queue[0].submitted_at < cutoff:  # a stalled logon holds the link
             self._queue.pop(0).on_result(venue_unreachable())
@@ -336,6 +338,7 @@ class VenueLink:
         await asyncio.to_thread(load_session, self._config, self.recorder_pool, trader, last_event)
         if last_event:  # a retry is recognised only if the instrument id of its original is known
             await self.instruments.load()
+        await self.instruments.resume()
         return trader
 
     def _enqueue(self, pending: PendingCommand) -> None:

@@ -77,6 +77,7 @@ class HistoryRoutes:
         return JsonResponse(b'{"%b":%b,%b' % (name.encode(), entries, rest[1:].encode()))
 
     async def _ids_named(self, symbol: str) -> list[int]:
+        await self._venue.instruments.resume()
         if not self._venue.codec.ids_named(symbol) and not await self._venue.instruments.look_up():
             raise symbol_unverified()
         if ids := self._venue.codec.ids_named(symbol):

@@ -22,7 +22,8 @@ MESSAGES_IN_FLIGHT_MAX = 256
 """With this many messages unanswered, the gateway stops reading. Their responses take about 100 MB at most."""
 READ_AHEAD_MESSAGES_MAX, READ_AHEAD_CHARACTERS_MAX = 10_000, 1 << 20
 """Limits on the input that is buffered during an instrument lookup."""
-FULL_WINDOW_PAUSE_S = 0.001
+FULL_WINDOW_TIMEOUT_S = 0.05
+"""The longest wait for an ack to free the window. The end of the link's congestion frees it too, without an event."""
 
 
 class OrderEntryRoutes:
@@ -135,4 +136,5 @@ class _OrderEntry:
             await batch.attempted.wait()
             if not batch.has_unsent or time.monotonic() > deadline:
                 return
-            await asyncio.sleep(FULL_WINDOW_PAUSE_S)
+            if batch.is_blocked:
+                await asyncio.wait([self._trader.next_events()], timeout=FULL_WINDOW_TIMEOUT_S)

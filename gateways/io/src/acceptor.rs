@@ -18,6 +18,8 @@ const SOCKETS_PER_POLL: usize = 1_024;
 /// Tokens below this belong to the listeners and the waker.
 const FIRST_CLIENT: ClientId = 1_024;
 const WAKER: Token = Token(FIRST_CLIENT as usize - 1);
+/// Interval of `accept` while the process is out of file descriptors.
+const ACCEPT_RETRY: Duration = Duration::from_millis(50);
 
 /// Ids of order entry clients.
 pub const ORDER_ENTRY_IDS: Range<ClientId> = FIRST_CLIENT..1 << 31;
@@ -69,20 +71,32 @@ impl Acceptor {
         self.listeners.first().and_then(|listener| listener.local_addr().ok()).map_or(0, |address| address.port())
     }
 
-    /// Returns a waker with which another thread can end a wait on [`Acceptor::poll_fd`].
+    /// Returns a waker with which another thread can end a wait in [`Acceptor::poll`].
     pub fn waker(&self) -> Result<Waker, Error> {
         Waker::new(self.poll.registry(), WAKER).map_err(|error| listen_error(&error))
     }
 
-    /// Returns a descriptor that is readable while any socket is ready.
-    pub fn poll_fd(&self) -> RawFd {
-        self.poll.as_raw_fd()
+    /// Makes [`Acceptor::poll`] return while `descriptor` is readable.
+    pub fn watch(&self, descriptor: RawFd) -> Result<(), Error> {
+        let mut event = libc::epoll_event { events: libc::EPOLLIN as u32, u64: WAKER.0 as u64 };
+        // SAFETY: `event` outlives the call, and the kernel validates the descriptors.
+        match unsafe { libc::epoll_ctl(self.poll.as_raw_fd(), libc::EPOLL_CTL_ADD, descriptor, &raw mut event) } {
+            0 => Ok(()),
+            _ => Err(listen_error(&std::io::Error::last_os_error())),
+        }
     }
 
-    /// Polls without blocking. Appends ready connections to `ready` and new ones to `accepted`. Returns true if there
-    /// was any event.
-    pub fn poll(&mut self, ready: &mut Vec<ClientId>, accepted: &mut Vec<AcceptedConnection>) -> Result<bool, Error> {
-        match self.poll.poll(&mut self.events, Some(Duration::ZERO)) {
+    /// Waits for an event for up to `timeout_ns`, rounded up to milliseconds. Appends ready connections to `ready` and
+    /// new ones to `accepted`.
+    pub fn poll(
+        &mut self,
+        timeout_ns: i64,
+        ready: &mut Vec<ClientId>,
+        accepted: &mut Vec<AcceptedConnection>,
+    ) -> Result<(), Error> {
+        let timeout = Duration::from_nanos(timeout_ns.max(0) as u64);
+        let timeout = if self.is_out_of_descriptors { timeout.min(ACCEPT_RETRY) } else { timeout };
+        match self.poll.poll(&mut self.events, Some(timeout)) {
             Err(error) if error.kind() != std::io::ErrorKind::Interrupted => return Err(listen_error(&error)),
             _ => {}
         }
@@ -97,7 +111,7 @@ impl Acceptor {
         if has_new_connections {
             (0..self.listeners.len()).for_each(|index| self.accept_all(index, accepted));
         }
-        Ok(!self.events.is_empty())
+        Ok(())
     }
 
     fn accept_all(&mut self, index: usize, accepted: &mut Vec<AcceptedConnection>) {

@@ -1,4 +1,4 @@
-//! Parking for a gateway's event loop.
+//! Waiting on one socket, with a timeout finer than epoll's milliseconds.
 
 use std::os::fd::RawFd;
 use std::ptr;

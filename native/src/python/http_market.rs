@@ -6,6 +6,7 @@ use super::call::{Exclusive, Shared, catch_panic, detached};
 use super::certificates::replace_tls;
 use super::error::exception;
 use super::marketdata::Books;
+use super::waiter::Waiter;
 use gateways_io::acceptor::{Acceptor, MARKET_DATA_IDS};
 use gateways_io::tls::{Pems, ServerTls};
 use http_io::ClientPolicy;
@@ -13,6 +14,7 @@ use http_io::agent::{AgentShared, WebSocketAgent};
 use http_io::public_clients::PublicLimits;
 use load::websocket::{WebSocketLoad, WebSocketTotals};
 use marketdata::HistorySnapshot;
+use mio::Waker;
 use pyo3::exceptions::PyKeyError;
 use pyo3::prelude::*;
 use std::net::TcpListener;
@@ -33,9 +35,14 @@ pub struct MarketGateway {
     agent: Shared<Exclusive<WebSocketAgent>>,
     shared: Arc<AgentShared>,
     tls: Option<Arc<ServerTls>>,
+    waker: Waker,
 }
 
 impl MarketGateway {
+    fn wake(&self) {
+        self.waker.wake().ok(); // a write to an open eventfd does not fail
+    }
+
     fn query(&self, py: Python<'_>, symbol: &[u8], query: MarketQuery) -> Response {
         let found = detached(py, || {
             Ok(self.shared.source.read(|view, _| query.is_ready(symbol, view).then(|| run_query(query, symbol, view))))
@@ -63,20 +70,21 @@ impl MarketGateway {
             let acceptor = Acceptor::new(listeners, tls.clone(), MARKET_DATA_IDS)?;
             let public = public.map(|(total, per_address)| PublicLimits { total, per_address });
             let policy = ClientPolicy { keys: key_hashes.into_iter().collect(), per_second, public };
-            let shared = Arc::<AgentShared>::default();
+            let (shared, waker) = (Arc::<AgentShared>::default(), acceptor.waker()?);
             let agent = Shared::new(Exclusive::new(WebSocketAgent::new(acceptor, policy, Arc::clone(&shared))));
-            Ok(Self { agent, shared, tls })
+            Ok(Self { agent, shared, tls, waker })
         };
         py.detach(|| catch_panic(build)).map_err(|error| exception("ConfigError", (error.message,)))
     }
 
-    fn run(&self, py: Python<'_>) -> PyResult<()> {
-        let agent = self.agent.get(py)?;
-        detached(py, || agent.lock().run())
+    fn run(&self, py: Python<'_>, feed: &Waiter) -> PyResult<()> {
+        let (agent, feed) = (self.agent.get(py)?, feed.wakeup());
+        detached(py, || agent.lock().run(|| feed.wake()))
     }
 
     fn replace_keys(&self, py: Python<'_>, key_hashes: Vec<[u8; 32]>) {
         py.detach(|| self.shared.keys.send(key_hashes.into_iter().collect(), Duration::ZERO));
+        self.wake();
     }
 
     fn replace_tls(&self, py: Python<'_>, pems: Pems) -> PyResult<()> {
@@ -85,11 +93,13 @@ impl MarketGateway {
 
     fn stop(&self) {
         self.shared.is_stopping.store(true, Ordering::Release);
+        self.wake();
     }
 
     fn set_books(&self, py: Python<'_>, books: &Books) -> PyResult<()> {
         detached(py, || {
             self.shared.source.set_books(Arc::clone(&books.0));
+            self.wake();
             Ok(())
         })
     }
@@ -97,6 +107,9 @@ impl MarketGateway {
     fn books_changed(&self, py: Python<'_>) -> PyResult<()> {
         detached(py, || {
             self.shared.source.read(|_, _| ());
+            if self.shared.clients.load(Ordering::Relaxed) > 0 {
+                self.wake();
+            }
             Ok(())
         })
     }

@@ -5,6 +5,7 @@ from numpy.typing import NDArray
 from typing_extensions import Buffer, disjoint_base
 
 from seriatim._core.marketdata import Books
+from seriatim._core.waiter import Waiter
 
 __all__ = ["Gateway", "Request", "load_orders"]
 
@@ -19,6 +20,7 @@ class Gateway:
         market_sockets: Sequence[int],
         tls: tuple[bytes, bytes, bytes | None] | None,
         logs_messages: bool,
+        conductor: Waiter,
     ) -> Self:
         """Take over the descriptors of non-blocking listeners, even on failure.
 
@@ -35,8 +37,8 @@ class Gateway:
         """Use these certificates from now on, and close connections that are no longer trusted. Raises ConfigError."""
 
     def stop(self) -> None: ...
-    def next_request(self, timeout_ns: int) -> Request | None:
-        """Wait for a request from a loop. Raises LogonRefused if the node refuses the gateway's connection."""
+    def next_request(self) -> Request | None:
+        """Take a loop's request; each wakes `conductor`. Raises LogonRefused if the node refuses the connection."""
 
     def latencies(self) -> list[tuple[str, int]]:
         """The labels and values of the latency histograms."""

@@ -4,6 +4,7 @@ from typing import Self, final
 from typing_extensions import Buffer
 
 from seriatim._core.marketdata import Books
+from seriatim._core.waiter import Waiter
 
 __all__ = ["MarketGateway", "Subscribers"]
 
@@ -29,7 +30,7 @@ class MarketGateway:
         key, in total and per address.
         """
 
-    def run(self) -> None:
+    def run(self, feed: Waiter) -> None:
         """Run in the calling thread until the gateway is stopped."""
 
     def replace_keys(self, key_hashes: list[bytes]) -> None:

@@ -12,19 +12,21 @@ from types import ModuleType
 from typing import Any
 
 from seriatim._common.limits import CLIENT_TERM_BYTES, DRIVER_TIMEOUT_MS, FOLLOWER_TERM_BYTES
+from seriatim._core.waiter import Waiter
 from seriatim._transport.grpc_framing import BATCH_BYTES, CARRIED_BYTES_MAX, METHOD, pack, unpack
 from seriatim._transport.response_stream import new_stream_id
 from seriatim.aeron import Aeron, AeronError, ExclusivePublication, Image, ImageEvent, MessageBatch, OfferResult
+from seriatim.aeron._waiter import attach_waiter
 from seriatim.auth._follow_proof import PROTOCOL_VERSION as FOLLOW_VERSION
 from seriatim.auth.certificates import read_pem
 from seriatim.config import IPC, Fallback
 from seriatim.errors import ConfigError
 from seriatim.schemas import CodecError, Connect, decode
 
-ACCEPT_INTERVAL_S = 0.002
-"""Interval between checks for new connections."""
-PARK_MIN_S, PARK_MAX_S = 0.0001, 0.001
-"""Minimum and maximum sleep between polls of an idle connection. The sleep doubles until a message arrives."""
+END_CHECK_S = 0.1
+"""Interval at which a silent connection is checked for the end of its stream, which wakes nobody."""
+PARK_S = 0.001
+"""Pause under back pressure, and between those checks while the relay closes."""
 SUBSCRIBE_TIMEOUT_S = 1.0
 """Time within which a client's response subscription must be connected."""
 LINGER_S = 1.0
@@ -66,12 +68,13 @@ class Relay:
     def __init__(self, fallback: Fallback, aeron_dir: str) -> None:
         self._gateway = open_channel(fallback)
         self._connections: list[RelayedConnection] = []
-        self._ended = threading.Event()
+        self._ended, self._waiter = threading.Event(), Waiter()
         stream = new_stream_id()
         self.channel = f"{IPC}?stream-id={stream}"
         """The channel that stands in for the venue's."""
         self._aeron = Aeron(aeron_dir, name="seriatim-relay", driver_timeout_ms=DRIVER_TIMEOUT_MS)
         try:
+            attach_waiter(self._aeron, self._waiter)
             self._subscription = self._aeron.add_subscription(IPC, stream, on_available_image=self._on_image)
         except AeronError:
             self._aeron.close()
@@ -80,14 +83,21 @@ class Relay:
         self._thread.start()
 
     def _run(self) -> None:
-        while not self._ended.wait(ACCEPT_INTERVAL_S):
+        while not self._ended.is_set():
             self._subscription.dispatch_image_events()
+            self._wake_connections(END_CHECK_S)
         deadline = time.monotonic() + LINGER_S
-        for connection in self._connections:
-            connection.wait(deadline - time.monotonic())
+        while time.monotonic() < deadline and not all(connection.has_ended for connection in self._connections):
+            self._wake_connections(PARK_S)
         self._gateway.close()  # cancels the remaining calls
         with suppress(AeronError):
             self._aeron.close()
+
+    def _wake_connections(self, timeout_s: float) -> None:
+        """Have all connections poll, once a client has sent something or the time has passed."""
+        self._waiter.wait(timeout_s)
+        for connection in self._connections:
+            connection.woken.set()
 
     def _on_image(self, event: ImageEvent) -> None:
         self._connections = [connection for connection in self._connections if not connection.has_ended]
@@ -99,6 +109,7 @@ class Relay:
     def retire(self) -> None:
         """Stop the relay once it has forwarded what its clients have sent. Does not wait."""
         self._ended.set()
+        self._waiter.wake()
 
     def close(self) -> None:
         """Stop the relay like `retire`, and wait until it has stopped."""
@@ -113,6 +124,8 @@ class RelayedConnection:
         self._aeron, self._image = aeron, image
         self._responses: ExclusivePublication | None = None
         self._ended = threading.Event()
+        self.woken = threading.Event()
+        """Set when the client may have sent something."""
         self._has_client_closed = False
         self._call = gateway.stream_stream(METHOD)(self._requests())
         self._thread = threading.Thread(target=self._run, name="seriatim-relay-responses", daemon=True)
@@ -123,26 +136,21 @@ class RelayedConnection:
         """True once the call has ended."""
         return self._ended.is_set()
 
-    def wait(self, timeout_s: float) -> None:
-        """Wait up to `timeout_s` for the call to end."""
-        self._ended.wait(max(timeout_s, 0.0))
-
     def _requests(self) -> Iterator[bytes]:
         """Yield the client's messages in batches. gRPC iterates over them in its own thread."""
-        batch, park_s = MessageBatch(BATCH_BYTES, 1_024), PARK_MIN_S
+        batch = MessageBatch(BATCH_BYTES, 1_024)
         with suppress(AeronError):
             while not self._ended.is_set():
-                if self._image.poll_batch(batch):
+                if self._image.poll_batch(batch) or self._image.poll_batch(batch):  # one may find only a term's padding
                     if self._responses is None:
                         self._responses = self._open_responses(bytes(batch[0]))
                     yield pack(batch)
-                    park_s = PARK_MIN_S
                 elif self._image.is_closed or self._image.is_end_of_stream:
                     self._has_client_closed = True
                     return
                 else:
-                    time.sleep(park_s)
-                    park_s = min(2 * park_s, PARK_MAX_S)
+                    self.woken.wait()
+                    self.woken.clear()
 
     def _open_responses(self, message: bytes) -> ExclusivePublication | None:
         """Add a publication on the response stream that the client's `Connect` names."""
@@ -166,6 +174,7 @@ class RelayedConnection:
             reason = str(error)
         self._call.cancel()
         self._ended.set()
+        self.woken.set()
         self._end(f"the gRPC fallback failed: {reason}")
 
     def _forward(self, message: bytes) -> None:
@@ -176,7 +185,7 @@ class RelayedConnection:
                 return
             if result is OfferResult.NOT_CONNECTED and time.monotonic() > deadline:
                 raise ValueError("the client is gone")
-            time.sleep(PARK_MAX_S)
+            time.sleep(PARK_S)
 
     def _end(self, reason: str) -> None:
         with suppress(AeronError):

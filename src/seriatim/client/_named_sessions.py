@@ -94,12 +94,12 @@ def gateway_sessions(
     return decode_sessions(rows) if rows.dtype == GATEWAY_SESSION else []
 
 
-def named_sessions(config: ClientConfig) -> list[NamedSession]:
+def named_sessions(config: ClientConfig, pool: RecorderConnectionPool | None = None) -> list[NamedSession]:
     """The named sessions of `config.user` by ascending id, as of the journal's end. Raises NoRecorder, NoAnswer or
     FollowRefused."""
 
     def request(correlation_id: int, proof: bytes) -> NamedSessionsRequest:
         return NamedSessionsRequest(correlation_id=correlation_id, proof=proof, user=config.user)
 
-    rows = query_rows(config, "the named sessions", request, NAMED_SESSION)[1].tolist()
+    rows = query_rows(config, "the named sessions", request, NAMED_SESSION, pool=pool)[1].tolist()
     return [NamedSession(session, name.decode(), tag, bool(has_orders)) for session, has_orders, name, tag in rows]

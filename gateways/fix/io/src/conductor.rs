@@ -1,6 +1,7 @@
 //! Messages between the event loops, which never block, and the conductor: the Python thread that does the blocking
 //! work.
 
+use aeron_io::wakeup_fd::WakeupFd;
 use client::config::{Claim, Config};
 use client::error::Error;
 use client_io::transport::Routes;
@@ -13,12 +14,35 @@ use fix::wire::write::CompIds;
 pub use gateways_io::acceptor::ClientId;
 use std::net::SocketAddr;
 use std::rc::Rc;
+use std::sync::Arc;
+use std::sync::mpsc::Sender;
 
 /// `Text` (58) of the `Logout` that clients get when the gateway stops.
 pub const STOPPING: &str = "The gateway is shutting down";
 /// Time that a stopping gateway waits for its connections to close. It includes the two seconds in which a client may
 /// respond to the `Logout`.
 pub const STOP_NS: i64 = 4_000_000_000;
+/// Interval of the clients' timers.
+pub const TICK_NS: i64 = 50_000_000;
+/// Interval at which an event loop without clients adjusts its clock.
+pub const IDLE_TICK_NS: i64 = 1_000_000_000;
+
+/// An event loop's channel to the conductor.
+#[derive(Clone)]
+pub struct ConductorProxy {
+    /// The conductor's queue.
+    pub requests: Sender<ConductorRequest>,
+    /// The descriptor on which the conductor waits.
+    pub wakeup: Arc<WakeupFd>,
+}
+
+impl ConductorProxy {
+    /// Queues a request, and wakes the conductor.
+    pub fn send(&self, request: ConductorRequest) {
+        self.requests.send(request).ok(); // the conductor is gone when the gateway stops
+        self.wakeup.wake();
+    }
+}
 
 /// The settings with which a client is admitted.
 #[derive(Clone, Copy)]

@@ -4,7 +4,6 @@
 //! they delegate authentication and recorder queries to the [`conductor`], a Python thread.
 
 pub mod conductor;
-mod idle;
 mod logon;
 mod lookups;
 pub mod market_agent;

@@ -1,7 +1,9 @@
 //! The event loop for market data clients, which serves books that another thread maintains. Unlike the order entry
 //! loop, it may block on the books' lock.
 
-use crate::conductor::{Admission, ClientId, ConductorRequest, STOP_NS, STOPPING};
+use crate::conductor::{
+    Admission, ClientId, ConductorProxy, ConductorRequest, IDLE_TICK_NS, STOP_NS, STOPPING, TICK_NS,
+};
 use crate::market_connection::MarketConnection;
 use crate::message_log::MessageLog;
 use fix::market::book_copy::CopyRequest;
@@ -10,17 +12,12 @@ use fix::session::dictionary::Dictionary;
 use gateways_io::acceptor::{AcceptedConnection, Acceptor};
 use gateways_io::books::{FeedReceiver, ReceiverHandle};
 use gateways_io::connection::READ_BYTES;
-use gateways_io::park::wait_readable;
 use sequencer_io::clock::Clock;
 use sequencer_io::error::Error;
 use std::collections::BTreeMap;
 use std::rc::Rc;
-use std::sync::mpsc::{Receiver, Sender};
+use std::sync::mpsc::Receiver;
 use std::sync::{Arc, PoisonError};
-use std::time::Duration;
-
-/// Interval of the clients' timers.
-const TICK_NS: i64 = 50_000_000;
 
 /// A message from the conductor to the market data loop.
 pub enum MarketMessage {
@@ -69,7 +66,7 @@ pub struct MarketAgent {
     dictionaries: Vec<Rc<Dictionary>>,
     log: MessageLog,
     buffer: Vec<u8>,
-    requests: Sender<ConductorRequest>,
+    requests: ConductorProxy,
     inbox: Receiver<MarketMessage>,
     /// Clients to log out, with the text.
     logouts: Vec<(ClientId, Box<str>)>,
@@ -84,7 +81,7 @@ impl MarketAgent {
         acceptor: Acceptor,
         dictionaries: Vec<Rc<Dictionary>>,
         logs_messages: bool,
-        requests: Sender<ConductorRequest>,
+        requests: ConductorProxy,
         inbox: Receiver<MarketMessage>,
     ) -> Self {
         Self {
@@ -112,9 +109,12 @@ impl MarketAgent {
     pub fn run(&mut self) -> Result<(), Error> {
         self.close_all();
         self.feed = Feed::default();
+        let mut timeout_ns = 0;
         loop {
+            self.ready.clear();
+            self.acceptor.poll(timeout_ns, &mut self.ready, &mut self.accepted)?;
             let now_ns = self.clock.now_ns();
-            self.poll_sockets(now_ns)?;
+            self.read_sockets(now_ns);
             while let Ok(message) = self.inbox.try_recv() {
                 self.on_message(message, now_ns);
             }
@@ -126,23 +126,19 @@ impl MarketAgent {
                 self.close_all();
                 return Ok(());
             }
-            if self.log.is_full() || (self.log.is_enabled && now_ns - self.last_tick_ns >= TICK_NS) {
+            if self.log.is_full() || self.connections.is_empty() || now_ns - self.last_tick_ns >= TICK_NS {
                 self.write_log();
             }
             if now_ns - self.last_tick_ns >= TICK_NS {
                 self.last_tick_ns = now_ns;
                 self.clock.follow_wall();
             }
-            let wait_ns = next_ns.min(now_ns + TICK_NS) - self.clock.now_ns();
-            if wait_ns > 0 {
-                wait_readable(self.acceptor.poll_fd(), Duration::from_nanos(wait_ns as u64));
-            }
+            let tick_ns = if self.connections.is_empty() { IDLE_TICK_NS } else { TICK_NS };
+            timeout_ns = next_ns.min(self.last_tick_ns + tick_ns) - self.clock.now_ns();
         }
     }
 
-    fn poll_sockets(&mut self, now_ns: i64) -> Result<(), Error> {
-        self.ready.clear();
-        self.acceptor.poll(&mut self.ready, &mut self.accepted)?;
+    fn read_sockets(&mut self, now_ns: i64) {
         for id in &self.ready {
             if let Some(connection) = self.connections.get_mut(id) {
                 connection.transport().on_ready();
@@ -153,10 +149,9 @@ impl MarketAgent {
         }
         for connection in self.connections.values_mut() {
             if let Some(request) = connection.read(&mut self.buffer) {
-                self.requests.send(request).ok();
+                self.requests.send(request);
             }
         }
-        Ok(())
     }
 
     fn on_message(&mut self, message: MarketMessage, now_ns: i64) {
@@ -249,13 +244,13 @@ impl MarketAgent {
     fn remove_client(&mut self, id: ClientId) {
         let Some(mut connection) = self.connections.remove(&id) else { return };
         self.acceptor.deregister(connection.transport());
-        self.requests.send(connection.close()).ok();
+        self.requests.send(connection.close());
     }
 
     fn write_log(&mut self) {
         let lines = self.log.take();
         if !lines.is_empty() {
-            self.requests.send(ConductorRequest::LogLines(lines)).ok();
+            self.requests.send(ConductorRequest::LogLines(lines));
         }
     }
 

@@ -1,7 +1,6 @@
 //! The event loop for order entry: clients' sockets, the link to the venue, and the conductor's messages.
 
-use crate::conductor::{ClientId, ConductorRequest, OrderMessage, STOP_NS};
-use crate::idle::SocketIdleStrategy;
+use crate::conductor::{ClientId, ConductorProxy, ConductorRequest, IDLE_TICK_NS, OrderMessage, STOP_NS, TICK_NS};
 use crate::lookups::InstrumentLookups;
 use crate::message_log::MessageLog;
 use crate::order_connection::{OrderConnection, SharedState};
@@ -17,14 +16,14 @@ use gateways_io::acceptor::{AcceptedConnection, Acceptor};
 use gateways_io::connection::READ_BYTES;
 use sequencer::replica::generation::FIRST_GENERATION;
 use sequencer_io::clock::Clock;
-use sequencer_io::error::Error;
+use sequencer_io::error::{Code, Error};
 use std::collections::{HashMap, VecDeque};
 use std::rc::Rc;
 use std::sync::Arc;
-use std::sync::mpsc::{Receiver, Sender};
+use std::sync::mpsc::Receiver;
 
-/// Interval of the clients' timers.
-const TICK_NS: i64 = 50_000_000;
+/// Interval between the steps of an operator's renumbering.
+const RENUMBERING_STEP_NS: i64 = 5_000_000;
 
 /// The settings of the order entry loop.
 pub struct OrderSettings {
@@ -53,7 +52,6 @@ pub struct OrderAgent {
     last_tick_ns: i64,
     /// The shutdown deadline; `None` until a stop is requested.
     stop_deadline_ns: Option<i64>,
-    idle: SocketIdleStrategy,
     latencies: Arc<PublishedLatencies>,
 }
 
@@ -63,7 +61,7 @@ impl OrderAgent {
         acceptor: Acceptor,
         settings: OrderSettings,
         dictionaries: Vec<Rc<Dictionary>>,
-        requests: Sender<ConductorRequest>,
+        requests: ConductorProxy,
         inbox: Receiver<OrderMessage>,
         latencies: Arc<PublishedLatencies>,
     ) -> Self {
@@ -94,28 +92,31 @@ impl OrderAgent {
             inbox,
             last_tick_ns: 0,
             stop_deadline_ns: None,
-            idle: SocketIdleStrategy::default(),
             latencies,
         }
     }
 
     /// Runs until stopped.
     pub fn run(&mut self) -> Result<(), Error> {
+        let descriptor = self.shared.venue.link.transport.fd();
+        self.acceptor.watch(descriptor.map_err(|error| Error::new(Code::InvalidArgument, error.to_string()))?)?;
+        let mut timeout_ns = 0;
         loop {
+            self.ready.clear();
+            self.acceptor.poll(timeout_ns, &mut self.ready, &mut self.accepted)?;
             let now_ns = self.shared.clock.now_ns();
-            let has_input = self.poll_sockets(now_ns)? | self.poll_venue(now_ns);
-            let mut has_worked = has_input;
+            self.schedule_sockets(now_ns);
+            self.poll_venue(now_ns);
             while let Ok(message) = self.inbox.try_recv() {
-                has_worked = true;
                 self.on_message(message, now_ns);
             }
-            has_worked |= self.serve(now_ns);
+            self.serve(now_ns);
             self.renumberings.retain_mut(|task| !task.poll(&mut self.shared, now_ns));
             if self.stop_deadline_ns.is_some_and(|deadline_ns| self.connections.is_empty() || now_ns >= deadline_ns) {
                 self.close_all();
                 return Ok(());
             }
-            if self.shared.log.is_full() {
+            if self.shared.log.is_full() || self.connections.is_empty() {
                 self.write_log();
             }
             if now_ns - self.last_tick_ns >= TICK_NS {
@@ -125,13 +126,26 @@ impl OrderAgent {
                 self.tick(now_ns);
                 self.latencies.publish(&self.shared.stages);
             }
-            self.idle.after(has_worked, now_ns, self.acceptor.poll_fd());
+            timeout_ns = self.prepare_to_wait();
         }
     }
 
-    fn poll_sockets(&mut self, now_ns: i64) -> Result<bool, Error> {
-        self.ready.clear();
-        let has_input = self.acceptor.poll(&mut self.ready, &mut self.accepted)?;
+    /// Asks the venue for a wake-up unless there is work, and returns how long the loop may wait.
+    fn prepare_to_wait(&mut self) -> i64 {
+        if !self.ready_queue.is_empty() {
+            return 0;
+        }
+        let now_ns = self.shared.clock.now_ns();
+        self.shared.venue.announce_wait(now_ns);
+        if self.poll_venue(now_ns) || !self.ready_queue.is_empty() {
+            return 0;
+        }
+        let tick_ns = if self.connections.is_empty() { IDLE_TICK_NS } else { TICK_NS };
+        let timeout_ns = self.shared.venue.wait_limit_ns(now_ns).min(self.last_tick_ns + tick_ns - now_ns);
+        if self.renumberings.is_empty() { timeout_ns } else { timeout_ns.min(RENUMBERING_STEP_NS) }
+    }
+
+    fn schedule_sockets(&mut self, now_ns: i64) {
         for index in 0..self.ready.len() {
             let id = self.ready[index];
             if let Some(connection) = self.connections.get_mut(&id) {
@@ -147,7 +161,6 @@ impl OrderAgent {
             self.connections.insert(id, connection);
             self.schedule(id);
         }
-        Ok(has_input)
     }
 
     fn poll_venue(&mut self, now_ns: i64) -> bool {
@@ -241,8 +254,8 @@ impl OrderAgent {
         }
     }
 
-    /// Gives each queued client one turn. Returns true if any was queued.
-    fn serve(&mut self, now_ns: i64) -> bool {
+    /// Gives each queued client one turn.
+    fn serve(&mut self, now_ns: i64) {
         let count = self.ready_queue.len();
         for _ in 0..count {
             let Some(id) = self.ready_queue.pop_front() else { break };
@@ -257,7 +270,6 @@ impl OrderAgent {
         if count > 0 {
             self.shared.venue.link.flush();
         }
-        count > 0
     }
 
     fn tick(&mut self, now_ns: i64) {

@@ -1,6 +1,6 @@
 //! The connection of an order entry client, from its `Logon` until it closes.
 
-use crate::conductor::{Admission, ClientId, ConductorRequest, QueryResult, STOPPING};
+use crate::conductor::{Admission, ClientId, ConductorProxy, ConductorRequest, QueryResult, STOPPING};
 use crate::logon::{ClientLogon, parse_logon};
 use crate::lookups::InstrumentLookups;
 use crate::message_log::MessageLog;
@@ -26,7 +26,6 @@ use sequencer_io::secret::secret;
 use std::collections::HashMap;
 use std::net::SocketAddr;
 use std::rc::Rc;
-use std::sync::mpsc::Sender;
 
 /// Time allowed for sending a `Logon`, and for reading the remaining output of a closing connection.
 const TIMEOUT_NS: i64 = 10_000_000_000;
@@ -44,7 +43,7 @@ pub struct SharedState {
     pub instruments: Instruments,
     /// Clients that need the instruments looked up.
     pub lookups: InstrumentLookups,
-    pub requests: Sender<ConductorRequest>,
+    pub requests: ConductorProxy,
     pub venue: VenueLink,
     /// The state of disconnected clients, by session.
     pub saved_states: HashMap<u32, SessionState>,
@@ -63,7 +62,7 @@ pub struct SharedState {
 
 impl SharedState {
     pub fn send(&self, request: ConductorRequest) {
-        self.requests.send(request).ok(); // the conductor is gone when the gateway stops
+        self.requests.send(request);
     }
 
     fn is_logged_on(&self, slot: Slot) -> bool {

@@ -1,11 +1,10 @@
 //! The link to the venue. The crate `client` keeps it connected; this module reports its state to the conductor.
 
-use crate::conductor::ConductorRequest;
+use crate::conductor::{ConductorProxy, ConductorRequest};
 use client::config::{Config, SECOND_NS};
-use client::link::Link;
+use client::link::{Link, QUIET_INTERVAL_NS};
 use client::transport::Endpoint;
 use client_io::transport::{AeronTransport, Channels, Routes};
-use std::sync::mpsc::Sender;
 
 /// Interval between reports to the conductor while there is no connection.
 const REPORT_INTERVAL_NS: i64 = SECOND_NS;
@@ -58,15 +57,28 @@ impl VenueLink {
 
     /// Reads from the venue, and does the link's periodic work if it is due. Returns true if a session is ready.
     #[inline]
-    pub fn poll(&mut self, requests: &Sender<ConductorRequest>, now_ns: i64) -> bool {
+    pub fn poll(&mut self, requests: &ConductorProxy, now_ns: i64) -> bool {
         if now_ns >= self.next_work_ns {
             self.next_work_ns = now_ns + self.link.do_work(now_ns);
         }
         let is_ready = self.link.poll_ready(now_ns) == Ok(true);
         if self.reported.is_none() || self.reported != self.connection() {
-            self.report(&mut |request| drop(requests.send(request)), now_ns);
+            self.report(requests, now_ns);
         }
         is_ready
+    }
+
+    /// Has the next sender make the transport's descriptor readable. Poll once more afterwards.
+    pub fn announce_wait(&mut self, now_ns: i64) {
+        self.link.transport.clear();
+        self.link.transport.announce();
+        self.next_work_ns = self.next_work_ns.min(now_ns.saturating_add(self.link.before_park(now_ns)));
+    }
+
+    /// Returns the longest wait after that poll.
+    pub fn wait_limit_ns(&mut self, now_ns: i64) -> i64 {
+        let work_ns = if self.link.is_quiet(now_ns) { QUIET_INTERVAL_NS } else { self.next_work_ns - now_ns };
+        work_ns.min(self.link.transport.park_limit().as_nanos().try_into().unwrap_or(i64::MAX))
     }
 
     #[inline]
@@ -75,17 +87,17 @@ impl VenueLink {
     }
 
     #[cold]
-    fn report(&mut self, send: &mut dyn FnMut(ConductorRequest), now_ns: i64) {
+    fn report(&mut self, requests: &ConductorProxy, now_ns: i64) {
         let current = self.connection();
         if std::mem::replace(&mut self.reported, current).is_some() {
             self.next_report_ns = now_ns + REPORT_INTERVAL_NS;
-            send(ConductorRequest::VenueLost);
+            requests.send(ConductorRequest::VenueLost);
         }
         if let (Some(connection), Some(Endpoint::Member(member))) = (current, self.link.endpoint()) {
-            send(ConductorRequest::VenueConnected { connection, member });
+            requests.send(ConductorRequest::VenueConnected { connection, member });
         } else if now_ns >= self.next_report_ns {
             self.next_report_ns = now_ns + REPORT_INTERVAL_NS;
-            send(ConductorRequest::VenueUnreachable(self.link.connect_error(REPORT_INTERVAL_NS)));
+            requests.send(ConductorRequest::VenueUnreachable(self.link.connect_error(REPORT_INTERVAL_NS)));
         }
     }
 }

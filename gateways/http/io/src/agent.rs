@@ -6,7 +6,6 @@ use crate::subscriber::{ClientPolicy, CloseReason, WebSocketClient};
 use crate::websocket::frame;
 use gateways_io::acceptor::{AcceptedConnection, Acceptor, ClientId};
 use gateways_io::connection::READ_BYTES;
-use gateways_io::park::wait_readable;
 use sequencer_io::clock::steady_ns;
 use sequencer_io::error::Error;
 use sequencer_io::mailbox::Mailbox;
@@ -19,11 +18,12 @@ use web::market::registry::SubscriberRegistry;
 
 /// Interval of the timeout checks.
 const CHECK_INTERVAL_NS: i64 = 250_000_000;
-/// Pause between duty cycles while there are clients: no screen refreshes faster, and each cycle briefly holds the
-/// books' lock.
+/// Minimum pause between duty cycles: no screen refreshes faster, and each cycle briefly holds the books' lock.
 const PAUSE: Duration = Duration::from_millis(4);
-/// Pause while there are no clients.
-const IDLE_PAUSE: Duration = Duration::from_millis(50);
+/// Interval at which a subscription request is retried while it has to wait.
+const REQUEST_RETRY_NS: i64 = 25_000_000;
+/// The longest wait while there are no clients.
+const IDLE_NS: i64 = 60_000_000_000;
 
 /// State that the loop shares with other threads.
 #[derive(Default)]
@@ -85,11 +85,19 @@ impl WebSocketAgent {
     }
 
     /// Runs until stopped. After an error it can be run again, and its clients must reconnect.
-    pub fn run(&mut self) -> Result<(), Error> {
+    ///
+    /// Other threads must use the acceptor's waker after they have changed the shared state. `on_first_client` is
+    /// called whenever the number of clients has risen from 0.
+    pub fn run(&mut self, on_first_client: impl Fn()) -> Result<(), Error> {
         self.close_all();
+        let mut next_ns = 0;
         while !self.shared.is_stopping.load(Ordering::Acquire) {
+            self.acceptor.poll(next_ns - steady_ns(), &mut self.ready, &mut self.accepted)?;
             let now_ns = steady_ns();
-            self.poll_sockets(now_ns)?;
+            self.read_sockets(now_ns);
+            if self.shared.clients.swap(self.clients.len() as u64, Ordering::Relaxed) == 0 && !self.clients.is_empty() {
+                on_first_client();
+            }
             if !self.clients.is_empty() {
                 self.queue_updates(now_ns);
             }
@@ -98,9 +106,8 @@ impl WebSocketAgent {
                 self.check_timeouts(now_ns); // after all reads and writes: the loop may have been starved
             }
             self.shared.clients.store(self.clients.len() as u64, Ordering::Relaxed);
-            if self.clients.is_empty() {
-                wait_readable(self.acceptor.poll_fd(), IDLE_PAUSE);
-            } else if self.ready.is_empty() {
+            next_ns = self.next_cycle_ns(now_ns);
+            if self.ready.is_empty() && !self.clients.is_empty() {
                 sleep(PAUSE);
             }
         }
@@ -108,8 +115,19 @@ impl WebSocketAgent {
         Ok(())
     }
 
-    fn poll_sockets(&mut self, now_ns: i64) -> Result<(), Error> {
-        self.acceptor.poll(&mut self.ready, &mut self.accepted)?;
+    /// Returns the time of the next work that no socket and no waker announces.
+    fn next_cycle_ns(&self, now_ns: i64) -> i64 {
+        let deadlines = [
+            (!self.ready.is_empty()).then_some(now_ns),
+            (!self.pending_requests.is_empty() && !self.clients.is_empty()).then_some(now_ns + REQUEST_RETRY_NS),
+            (!self.clients.is_empty()).then_some(self.last_check_ns + CHECK_INTERVAL_NS),
+            (!self.pending_writes.is_empty()).then_some(now_ns),
+            self.registry.next_round_ns(now_ns),
+        ];
+        deadlines.into_iter().flatten().min().unwrap_or(now_ns + IDLE_NS)
+    }
+
+    fn read_sockets(&mut self, now_ns: i64) {
         self.shared.keys.poll(|keys| {
             self.policy.keys = keys;
             self.clients.values_mut().for_each(|client| client.close_if_revoked(&self.policy, now_ns));
@@ -136,7 +154,6 @@ impl WebSocketAgent {
             self.pending_writes.push(id);
         }
         self.ready = still_ready;
-        Ok(())
     }
 
     /// Queues updates for clients. This holds the books' lock, which blocks their writer, so nothing is sent here.

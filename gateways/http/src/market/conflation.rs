@@ -146,6 +146,11 @@ impl ConflationGroup {
         std::mem::take(&mut self.has_new_subscriber) || has_updates
     }
 
+    /// Returns the earliest time of the next round.
+    pub fn next_round_ns(&self) -> i64 {
+        self.next_ns
+    }
+
     /// Returns true if the subscriber has updates pending.
     pub fn has_updates(&self, subscription: &Subscription) -> bool {
         let can_start = self.unpublished.is_empty() && self.number >= subscription.number;

@@ -52,6 +52,11 @@ impl SubscriberRegistry {
         self.groups.values_mut().fold(false, |has_updates, group| group.poll(view, now_ns, writer) | has_updates)
     }
 
+    /// Returns when to poll again for the changes that a poll at `now_ns` may have held back.
+    pub fn next_round_ns(&self, now_ns: i64) -> Option<i64> {
+        self.groups.values().map(ConflationGroup::next_round_ns).filter(|next_ns| *next_ns > now_ns).min()
+    }
+
     /// Returns true if the subscriber has updates pending.
     pub fn has_updates(&self, subscription: &Subscription) -> bool {
         self.groups.get(&subscription.settings).is_some_and(|group| group.has_updates(subscription))

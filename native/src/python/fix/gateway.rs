@@ -10,6 +10,7 @@ use crate::python::client::link::{ClaimFields, Settings};
 use crate::python::client::raise;
 use crate::python::error::native_error;
 use crate::python::marketdata::Books;
+use crate::python::waiter::Waiter;
 use client::error::Error as LinkError;
 use engine::rows::EventRow;
 use fix::client::drop_copy::{Source, SourceList};
@@ -17,7 +18,7 @@ use fix::client::{RecordedEvents, Renumbering, SessionOptions, SessionState};
 use fix::session::dictionary::Dictionary;
 use fix::trading::execution::Version;
 use fix::wire::tags::Tag;
-use fix_io::conductor::{Admission, ClientId, ConductorRequest, OrderMessage, QueryResult};
+use fix_io::conductor::{Admission, ClientId, ConductorProxy, ConductorRequest, OrderMessage, QueryResult};
 use fix_io::market_agent::{MarketAgent, MarketMessage};
 use fix_io::order_agent::{OrderAgent, OrderSettings};
 use fix_io::timing::PublishedLatencies;
@@ -32,7 +33,6 @@ use std::os::fd::{FromRawFd, RawFd};
 use std::rc::Rc;
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
 
 /// The standard dictionaries, indexed by `Version`.
 const STANDARD_DICTIONARIES: [&str; 3] = [
@@ -51,6 +51,7 @@ pub struct Gateway {
     start_market: Start<MarketAgent>,
     orders: Sender<OrderMessage>,
     market: Sender<MarketMessage>,
+    orders_waker: Waker,
     market_waker: Waker,
     requests: Mutex<Receiver<ConductorRequest>>,
     latencies: Arc<PublishedLatencies>,
@@ -120,6 +121,7 @@ fn start<Agent>(start: &Start<Agent>) -> Result<Agent, Error> {
 impl Gateway {
     fn send_to_orders(&self, message: OrderMessage) {
         self.orders.send(message).ok(); // fails only if the loop has ended
+        self.orders_waker.wake().ok(); // on failure the loop polls at its next tick
     }
 
     fn send_to_market(&self, message: MarketMessage) {
@@ -138,14 +140,16 @@ impl Gateway {
         market_sockets: Vec<RawFd>,
         tls: Option<Pems>,
         logs_messages: bool,
+        conductor: &Waiter,
     ) -> PyResult<Self> {
         // SAFETY: the caller has detached these descriptors from its sockets.
         let listeners = |fds: Vec<RawFd>| fds.into_iter().map(|fd| unsafe { TcpListener::from_raw_fd(fd) }).collect();
         let (order_sockets, market_sockets) = (listeners(order_sockets), listeners(market_sockets));
-        let (link, channels) = venue.split()?;
+        let ((link, channels), wakeup) = (venue.split()?, conductor.wakeup());
         detached(py, || {
             let tls = tls.as_ref().map(ServerTls::new).transpose()?;
             let ((sender, requests), (orders, inbox), (market, market_inbox)) = (channel(), channel(), channel());
+            let sender = ConductorProxy { requests: sender, wakeup };
             let latencies = Arc::new(PublishedLatencies::default());
             let shared = |dictionaries: Vec<Dictionary>| dictionaries.into_iter().map(Rc::new).collect();
 
@@ -156,6 +160,7 @@ impl Gateway {
                 move || MarketAgent::new(acceptor, shared(parsed), logs_messages, market_sender, market_inbox);
 
             let acceptor = Acceptor::new(order_sockets, tls.clone(), ORDER_ENTRY_IDS)?;
+            let orders_waker = acceptor.waker()?;
             let (parsed, published) = (standard_dictionaries()?, Arc::clone(&latencies));
             let settings = OrderSettings { link, channels, market_port, logs_messages };
             let start_orders = move || OrderAgent::new(acceptor, settings, shared(parsed), sender, inbox, published);
@@ -164,6 +169,7 @@ impl Gateway {
                 start_market: Mutex::new(Some(Box::new(start_market))),
                 orders,
                 market,
+                orders_waker,
                 market_waker,
                 tls,
                 requests: Mutex::new(requests),
@@ -195,8 +201,9 @@ impl Gateway {
         self.send_to_market(MarketMessage::Stop);
     }
 
-    fn next_request(&self, py: Python, timeout_ns: u64) -> PyResult<Option<Request>> {
-        match py.detach(|| lock(&self.requests).recv_timeout(Duration::from_nanos(timeout_ns))) {
+    fn next_request(&self) -> PyResult<Option<Request>> {
+        let received = lock(&self.requests).try_recv();
+        match received {
             Ok(ConductorRequest::VenueUnreachable(error @ LinkError::LogonRefused(_))) => Err(raise(error)),
             request => Ok(request.ok().map(Request::from)),
         }
@@ -313,6 +320,6 @@ impl Gateway {
     }
 
     fn books_changed(&self) {
-        self.market_waker.wake().ok(); // on failure the loop polls soon anyway
+        self.market_waker.wake().ok(); // on failure the loop polls at its next tick
     }
 }

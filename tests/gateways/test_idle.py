@@ -1,0 +1,107 @@
+"""Gateways wait until they are woken, and what they postpone meanwhile does not show in their responses."""
+
+import asyncio
+import json
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from seriatim._common.limits import FOLLOWER_TERM_BYTES
+from seriatim.client import Client
+from seriatim.config import ClientConfig
+from seriatim.engine import NewOrder, Side
+from seriatim.gateways import market_feed
+from seriatim.gateways.fix.client import FixClient
+from seriatim.gateways.http.keys import ApiKey, Scope, hash_of
+from seriatim.gateways.http.market_data import MarketDataServer
+from seriatim.gateways.http.settings import HttpConfig
+from seriatim.marketdata import Receiver
+from seriatim.venue.supervisor.helpers import free_port
+from tests.gateways.deployment import SELL, Deployment, order, request
+from tests.gateways.http_venue import KEYS, HttpClient, write_http_config
+from tests.gateways.market_venue import MarketVenue, Subscriber, market, open_socket
+from tests.gateways.test_life_cycle import TRADES_REQUEST, admin
+from tests.idling import idling
+from tests.waiting import TIMEOUT_S, wait_for
+
+pytestmark = pytest.mark.system
+
+
+@pytest.fixture(scope="module")
+def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[MarketVenue]:
+    with market(tmp_path_factory.mktemp("idle")) as venue:
+        yield venue
+
+
+def pid_of(deployment: Deployment) -> int:
+    assert deployment.gateway.process is not None
+    return deployment.gateway.process.pid
+
+
+def has_recorder_connection(deployment: Deployment) -> bool:
+    lines = Path(f"/proc/{pid_of(deployment)}/maps").read_text().splitlines()
+    ranges = (line.split()[0].split("-") for line in lines if ".logbuffer" in line)
+    return any(int(end, 16) - int(start, 16) >= 3 * FOLLOWER_TERM_BYTES for start, end in ranges)
+
+
+def test_gateways_with_silent_clients_rarely_wake_up(venue: MarketVenue):
+    port, blocked = free_port(), f"aeron:udp?endpoint=127.0.0.1:{free_port()}"
+    with (
+        venue.deployment.another_gateway("--market-data", f"127.0.0.1:{port}") as fix,
+        venue.deployment.another_gateway(protocol="grpc") as grpc,
+        fix.client(),
+        FixClient("127.0.0.1", port, sender="FEED", target="SERIATIM", timeout_s=TIMEOUT_S) as feed,
+        Client(ClientConfig(aeron_dir=grpc.aeron_dir, ingress=blocked, fallback=f"127.0.0.1:{grpc.gateway.port}")),
+        venue.subscriber(subscribe=["OAK"]) as web,
+    ):
+        web.receive(TIMEOUT_S)
+        wait_for(lambda: request(feed, "V", TRADES_REQUEST).kind == "W")
+        usages = idling([pid_of(each) for each in (fix, venue.deployment, grpc)], lambda: time.sleep(2))
+    assert all(usage.wake_ups_per_s < limit for usage, limit in zip(usages, (200, 200, 90), strict=True)), usages
+
+
+def test_an_unused_gateway_leaves_the_recorder_and_yet_its_first_order_follows_an_amendment(
+    venue: MarketVenue, tmp_path: Path
+):
+    venue.deployment.define(2, "ELM")
+    with (
+        venue.deployment.another_gateway() as fix,
+        venue.deployment.another_gateway("--config", str(write_http_config(tmp_path)), protocol="http") as http,
+    ):
+        wait_for(lambda: not has_recorder_connection(http) and not has_recorder_connection(fix))
+        assert "tick size 0.005" in admin(venue, "amend ELM --tick-size 0.005")
+        with fix.client("FIRST") as desk:
+            assert request(desk, "D", order("first", SELL, 1, "10.005", "ELM"))[39] == "0"
+        body = {"instrument": "ELM", "side": "buy", "quantity": 1, "price": "9.005"}
+        assert HttpClient(http.gateway.port).request("POST", "/orders", body).status == 201
+
+
+def test_a_query_and_a_subscriber_do_not_wait_for_the_next_batch_of_the_feed(
+    venue: MarketVenue, monkeypatch: pytest.MonkeyPatch
+):
+    for name in ("BATCH_S", "BATCH_MESSAGES", "CATCH_UP_TIMEOUT_S", "RETRY_S"):
+        monkeypatch.setattr(market_feed, name, 1_000_000)
+    aeron_dir, port = venue.deployment.aeron_dir, free_port()
+    key = ApiKey(name="viewer", hash=hash_of(KEYS["viewer"]), scopes=frozenset([Scope.READ]))
+    config = HttpConfig(venue=ClientConfig(aeron_dir=aeron_dir), keys=(key,), market_listen=f"127.0.0.1:{port}")
+
+    def bid(price: int) -> None:
+        client.call(NewOrder(price, 1, Side.BUY, quantity=1, price=price))
+        wait_for(lambda: witness.poll() is not None and price in witness.levels(1, Side.BUY)["price"])
+
+    with (
+        MarketDataServer(config) as server,
+        Receiver(aeron_dir=aeron_dir) as witness,
+        venue.deployment.node.client(timeout_s=TIMEOUT_S) as client,
+    ):
+        asyncio.run(server.query("OAK", lambda gateway, name: gateway.bars(name, 60, 0), needs_history=True))
+        bid(101)
+        book = json.loads(asyncio.run(server.query("OAK", lambda gateway, name: gateway.book(name, 1))))
+        assert book["bids"] == [["1.01", "1"]]
+        with open_socket(port, "/", "viewer") as socket:
+            socket.send('{"subscribe":["OAK"]}')
+            (web := Subscriber(socket)).receive(TIMEOUT_S)
+            bid(102)
+            wait_for(lambda: web.receive(TIMEOUT_S) and "1.02" in web.known["OAK"].bids)
