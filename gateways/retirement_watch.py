@@ -25,7 +25,6 @@ LINGER_S = 60.0
 """Time for which a gateway keeps watching after its last use."""
 RESUME_TIMEOUT_S = 1.0
 """Time that a client waits for the first query of a watch that resumes."""
-POLL_INTERVAL_S = 0.02
 RETRY_S = 5.0
 """Pause after a failed query. Each new connection allocates log buffers, which a struggling machine cannot spare."""
 
@@ -43,7 +42,7 @@ class RetirementWatch:
     ) -> None:
         self._config, self._on_change, self._on_resumed = config, on_change, on_resumed
         self._retired: dict[int, int | None] = {}
-        self._used_at = self._queried_at = -math.inf
+        self._used_at = -math.inf
         self.has_resumed = False
         """False while it rests, and until its first query after that has ended."""
         self._wanted, self._stopping = threading.Event(), threading.Event()
@@ -76,9 +75,8 @@ class RetirementWatch:
 
     def _query(self, pool: RecorderConnectionPool) -> float:
         """Query once, and return the pause until the next query."""
-        self._queried_at = time.monotonic()
         try:
-            terms = query_instruments(self._config(), pool, self._sleep)
+            terms = query_instruments(self._config(), pool, self._check_running)
         except SeriatimError:
             return RETRY_S  # the gateway reports a missing recorder when a client needs one
         if (retired := retirements(terms)) != self._retired:
@@ -86,7 +84,6 @@ class RetirementWatch:
             self._on_change(as_listings(terms))
         return max(INTERVAL_S, len(terms) / ROWS_PER_S)
 
-    def _sleep(self, seconds: float) -> None:
-        is_awaited = not self.has_resumed and time.monotonic() < self._queried_at + RESUME_TIMEOUT_S
-        if self._stopping.wait(seconds if is_awaited else POLL_INTERVAL_S):
+    def _check_running(self) -> None:
+        if self._stopping.is_set():
             raise Disconnected("the gateway is stopping")

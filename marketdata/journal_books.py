@@ -14,7 +14,7 @@ from seriatim.journal.maintenance.inventory import check_complete
 from seriatim.journal.storage.bounds import journal_start
 from seriatim.marketdata.books import Books
 from seriatim.marketdata.replica import MarketReplica, Packets
-from seriatim.recorder.follow.sources import JournalSource
+from seriatim.recorder.follow.sources import JournalSource, Wakeup
 from seriatim.sequencer.recovery.snapshot_store import replica_for_full_replay
 
 log = Log("seriatim.marketdata")
@@ -36,6 +36,7 @@ class JournalBooks(Closeable):
     def __init__(self, journal: Path | str, *, key: bytes = b"") -> None:
         self.has_caught_up = False
         """True if the last poll found nothing new."""
+        self._wakeup: Wakeup | None = None
         check_complete(Path(journal))
         with ExitStack() as stack:
             self._market = stack.enter_context(_oldest_replica(Path(journal), strip_key(key)))
@@ -54,6 +55,11 @@ class JournalBooks(Closeable):
             take(self.books, self._market.apply_with_packets(run.data))  # executes the blocks
         return self.books.updates()
 
+    def wait(self, timeout_s: float) -> None:
+        """Wait until `poll` may find something new, for at most `timeout_s`."""
+        self._wakeup = self._wakeup or self._source.open_wakeup()
+        self._wakeup.wait(timeout_s)
+
     @property
     def end_seq(self) -> int:
         """The last seq of the journal."""
@@ -62,6 +68,9 @@ class JournalBooks(Closeable):
     def close(self) -> None:
         """Close the journal. The books remain readable."""
         self._source.close()
+        if self._wakeup is not None:
+            self._wakeup.close()
+            self._wakeup = None
         self._market.close()
 
 

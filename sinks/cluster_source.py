@@ -22,7 +22,9 @@ from seriatim.sinks.store import START, Checkpoint, Store
 
 log = Log("seriatim.sink")
 
-POLL_S, CONNECTING_POLL_S = 0.01, 0.001
+GATHER_S = 0.025
+"""Between batches, events gather in the stream for this long: receiving many costs little more than receiving one."""
+WAIT_MAX_S = 0.25
 RETRY_S = 1.0
 TIME_SLICE_S = 0.1
 """Time limit of one poll, so that a long stretch of commands without events does not delay a stop."""
@@ -101,7 +103,7 @@ class RemoteCursor:
                 if events is None and not stream.is_reconnecting:
                     return
                 if events is None:
-                    time.sleep(CONNECTING_POLL_S)
+                    stream.wait(deadline - time.monotonic())
                 elif isinstance(events, Events) and len(events):
                     self._pieces.append(_Piece(events, stream.origin[1], stream.next_seq))
                     self._count += len(events)
@@ -128,6 +130,11 @@ class RemoteCursor:
     def end_seq(self) -> int:
         """The end of the log, as a recorder last reported it."""
         return 0 if self._stream is None else self._stream.end_seq
+
+    @property
+    def is_recording(self) -> bool:
+        """True if a recorder is connected."""
+        return self._stream is not None
 
     def verify(self) -> bool:
         """Return True: a recorder checks the position whenever the stream opens."""
@@ -180,9 +187,19 @@ class RemoteCursor:
     def wait(self, seconds: float, stopped: Event, events_max: int) -> bool:
         """Receive for `seconds`, or until `stopped`. Return True as soon as a full batch has accumulated."""
         deadline = time.monotonic() + seconds
-        while self._count < events_max and time.monotonic() < deadline and not stopped.wait(POLL_S):
+        while self._count < events_max and (left_s := deadline - time.monotonic()) > 0:
+            if stopped.wait(min(left_s, GATHER_S)):
+                break
+            self.await_events(min(deadline - time.monotonic(), WAIT_MAX_S))
             self._receive(events_max)
         return self._count >= events_max
+
+    def await_events(self, seconds: float) -> None:
+        """Wait until `read` may have more to return, for at most `seconds`."""
+        if self._stream is None:
+            time.sleep(max(min(seconds, self._retry_at - time.monotonic()), 0.0))
+        else:
+            self._stream.wait(seconds)
 
     def idle_checkpoint(self) -> None:
         """Return None: this cursor resumes at the last event anyway."""

@@ -8,8 +8,17 @@ from seriatim._common.limits import RESTORED_GENERATION_MIN
 from seriatim.engine.terms import listings_changed_by
 from seriatim.errors import LogRewound, PositionGone
 from seriatim.journal import HistoryTruncated
+from seriatim.journal.storage.lock import is_locked
 from seriatim.recorder.event_log import EventLog, Events, Record
-from seriatim.recorder.event_log.position import LogPosition, at_or_after, check_position, truncated_error
+from seriatim.recorder.event_log.position import (
+    LogPosition,
+    check_history,
+    check_position,
+    events_from,
+    truncated_error,
+)
+from seriatim.recorder.follow.live_log import LiveLog
+from seriatim.recorder.follow.ring import RingWakeup
 from seriatim.sinks.baseline import first_event, oldest_mark
 from seriatim.sinks.proof import Mark, Proof
 from seriatim.sinks.store import START, Checkpoint
@@ -24,6 +33,10 @@ class Cursor:
 
     def __init__(self, log: EventLog, journal: str, checkpoint: Checkpoint) -> None:
         self._log, self._journal = log, journal
+        self._live = LiveLog(log, attributed=True)
+        self._wakeup = RingWakeup(self._live.ring)
+        self._verified_at: int | None = None
+        """`LiveLog.changes` when the position was last verified."""
         self._checkpoint, self._proof = checkpoint, Proof.decode(checkpoint.epochs)
         self._verified_start = 0
         """The first seq of a truncated log, once its oldest state was checked against the proof."""
@@ -43,11 +56,22 @@ class Cursor:
     @property
     def end_seq(self) -> int:
         """The last seq of the log."""
-        return self._log.next_seq - 1
+        return self._live.end_seq
+
+    @property
+    def is_recording(self) -> bool:
+        """True if a recorder has the log open."""
+        return is_locked(self._log.folder)
+
+    def await_events(self, seconds: float) -> None:
+        """Wait until `read` may have more to return, for at most `seconds`."""
+        if self._live.ring.next_key is not None:
+            self._live.ring.expect(self.next_seq)  # `read` may have looked further
+        self._wakeup.wait(seconds)
 
     def wait(self, seconds: float, stopped: Event, events_max: int) -> bool:
         """Wait for `seconds`, or until `stopped`. Return True if a full batch has accumulated."""
-        return not stopped.wait(seconds) and self._log.next_seq - self.next_seq >= events_max
+        return not stopped.wait(seconds) and self.end_seq + 1 - self.next_seq >= events_max
 
     def idle_checkpoint(self) -> Checkpoint | None:
         """Return the checkpoint past any eventless commands read since the last batch; None if there were none."""
@@ -56,20 +80,39 @@ class Cursor:
 
     def verify(self) -> bool:
         """Check that the position is on the log's history. Return False if the log has not reached it."""
+        self._verified_at, changes = None, self._live.changes
+        if not self._verify():
+            self._live.ring.expect_files()
+            return False
+        self._verified_at = None if self._last_read is None else changes
+        return True
+
+    def _verify(self) -> bool:
         if self._last_read is None:
             return self._checkpoint == START or self._adopt_unproven()
         try:
-            return check_position(self._log, LogPosition(self._journal, *self._last_read))
+            # The log has no time for an eventless command within a record, so also check the last event.
+            last_event = self._proof.last if self._proof.spans else self._last_read
+            needs_both = last_event != self._last_read and last_event.seq >= self._log.first_seq
+            return (not needs_both or self._is_on_history(last_event)) and self._is_on_history(self._last_read)
         except LogRewound:
             if self._proof.spans and self._last_read == self._proof.last:
                 raise
             self._seek()
-            return self.verify()
+            return self._verify()
         except PositionGone as gone:
             if gone.seq <= self._last_read.seq:  # the log has that seq, but the whole log belongs to another history
                 raise LogRewound(gone.seq) from None
             self._continue_at_start(gone.seq)
             return True
+
+    def _is_on_history(self, mark: Mark) -> bool:
+        position = LogPosition(self._journal, *mark)
+        try:
+            return check_history(self._live, position)
+        except (LogRewound, PositionGone):
+            check_position(self._log, position)  # a baseline comes from the files, so they must show the divergence too
+            return False
 
     def _adopt_unproven(self) -> bool:
         """Trust a store of an older release, which has no proof, unless the journal was restored before its end."""
@@ -98,11 +141,17 @@ class Cursor:
     def read(self, events_max: int) -> tuple[Events, Checkpoint] | None:
         """Return the next events, all of one epoch, and the checkpoint after them; None if there are none."""
         position = self.next_seq, self._next_event
-        records, is_at_end = self._records(events_max)
-        self.is_at_end = not records
-        # Verify last: the recorder may cut the log and continue it with another history at any time.
-        if not records or not self.verify() or position != (self.next_seq, self._next_event):
+        tail_seq, ring_changes = self._live.tail_seq, self._live.ring.changes
+        records, is_at_end = self._records(events_max, tail_seq)
+        self.is_at_end = is_at_end and not records
+        if not records:
             return None
+        # Verify last: the next recorder may cut the log and continue it with another history at any time.
+        is_same_history = self._live.tail_seq is not None and self._verified_at == self._live.changes
+        if not (is_same_history or self.verify()) or position != (self.next_seq, self._next_event):
+            return None
+        if ring_changes != self._live.ring.changes:  # the records may come from two recorders
+            return self.read(events_max)
         last, rows = records[-1], np.concatenate([record.events.rows for record in records])
         terms = np.concatenate([record.events.listings for record in records])
         events = event_batch(rows[:events_max], terms, b"".join(record.events.attribution for record in records))
@@ -118,22 +167,31 @@ class Cursor:
         self._checkpoint = Checkpoint(self.next_seq, self._next_event, self._proof.encode())
         return events, self._checkpoint
 
-    def _records(self, events_max: int) -> tuple[list[Record], bool]:
-        """Return the next records of one epoch, from the position on, and whether they are the last."""
+    def _records(self, events_max: int, tail_seq: int | None) -> tuple[list[Record], bool]:
+        """Return the next records of one epoch, from the position on, and whether they reach the end: `tail_seq` if
+        a recorder is running, because a busy one always has another record.
+        """
         records: list[Record] = []
         seq, event, count = self.next_seq, self._next_event, 0
         while (record := self._record_at(seq)) is not None:
             if count >= events_max or (records and record.epoch != records[0].epoch):
                 return records, False
-            records.append(record.with_events(record.events.where(at_or_after(record.events.rows, seq, event))))
+            records.append(record.with_events(events_from(record, seq, event)))
             seq, event, count = record.next_seq, 0, count + len(records[-1].events)
-        return records, count <= events_max
+            if tail_seq is not None and seq > tail_seq:
+                break
+        return records, count <= events_max and seq > (tail_seq or 0)
 
     def _record_at(self, seq: int) -> Record | None:
         try:
-            return self._log.with_attribution(seq)
+            return self._live.read(seq)
         except HistoryTruncated as error:
             raise truncated_error(seq, error.first_index) from error
+
+    def close(self) -> None:
+        """Stop watching the log, which stays open."""
+        self._live.ring.close()
+        self._wakeup.close()
 
 
 def needed_seq(checkpoint: Checkpoint) -> int:

@@ -6,7 +6,7 @@ that finds it moved stands by, and takes over once the checkpoint stops advancin
 
 import time
 from collections.abc import Callable
-from contextlib import closing
+from contextlib import closing, suppress
 from functools import partial
 from threading import Event
 
@@ -20,7 +20,12 @@ from seriatim.sinks.store import BatchRefused, Checkpoint, Store, StoreBusy, Sto
 
 log = Log("seriatim.sink")
 
-POLL_S = 0.02
+BATCH_INTERVAL_S = 0.05
+"""Minimum time between the starts of two batches at the end of the log, where events arrive one by one."""
+WAIT_S = 0.25
+"""The longest wait for events, and so the time in which an idle sink notices a stop."""
+REBUILD_TIMEOUT_S = 30.0
+"""With `once`, the time for which a running recorder that is behind the store may make no progress."""
 RETRY_S = 1.0
 CHECK_INTERVAL_S = 1.0
 """While nothing is written, the store and the log's history are checked at this interval."""
@@ -138,19 +143,29 @@ class Exporter:
     def _write_batches(self, store: Store) -> None:
         cursor = self._source.cursor(store.checkpoint)
         self._checked_at = time.monotonic()
-        if cursor.verify():
-            self._source.claim(store, needed_seq(store.checkpoint))
-        else:
-            self._await_log(store, cursor)
+        if not cursor.verify() and not self._await_log(store, cursor):
+            return
+        self._claim(store)
         while not self.stopped.is_set():
+            started_at = time.monotonic()
             has_written = self._write_batch(store, cursor)
             self.seq = cursor.next_seq - 1
             if self._once and cursor.is_at_end:
                 if (checkpoint := cursor.idle_checkpoint()) is not None:  # the log after an archive may begin there
                     store.write(NO_EVENTS, checkpoint)
-                return
-            if cursor.is_at_end or not has_written:
-                self._idle(store, cursor, store.pause_s if has_written else POLL_S)
+                break
+            if not has_written:
+                cursor.await_events(min(WAIT_S, CHECK_INTERVAL_S))
+                self._check_if_due(store, cursor)
+            elif cursor.is_at_end:
+                self._idle(store, cursor, max(store.pause_s, started_at + BATCH_INTERVAL_S - time.monotonic()))
+        with suppress(LogRewound, PositionGone):  # the next run reports them, and may need the earlier claim
+            if cursor.verify():
+                self._claim(store)
+
+    def _claim(self, store: Store) -> None:
+        self._source.claim(store, needed_seq(store.checkpoint))
+        self._claimed_at = time.monotonic()
 
     def _write_batch(self, store: Store, cursor: EventCursor) -> bool:
         """Write the next events. Return False if there are none."""
@@ -167,7 +182,8 @@ class Exporter:
             self.is_standby = False
             log.info("this sink has taken over the store", seq=int(events.rows["seq"][0]))
         self._limit.on_written(len(events))
-        self._source.claim(store, needed_seq(checkpoint))
+        if time.monotonic() - self._claimed_at >= CHECK_INTERVAL_S:
+            self._claim(store)
         self._checked_at, self.has_failed = time.monotonic(), False
         self.events += len(events)
         return True
@@ -179,21 +195,36 @@ class Exporter:
             is_full = cursor.wait(min(left_s, CHECK_INTERVAL_S), self.stopped, store.events_max)
             if self.stopped.is_set():
                 return
-            if time.monotonic() - self._checked_at >= CHECK_INTERVAL_S:
-                store.check()
-                cursor.verify()
-                self._checked_at, self.has_failed = time.monotonic(), False
+            self._check_if_due(store, cursor)
             if is_full:
                 return
 
-    def _await_log(self, store: Store, cursor: EventCursor) -> None:
-        """Wait for the log to catch up with the store. The log's next events show whether it lagged or was restored."""
+    def _check_if_due(self, store: Store, cursor: EventCursor) -> None:
+        if time.monotonic() - self._checked_at >= CHECK_INTERVAL_S and not self.stopped.is_set():
+            store.check()
+            if cursor.verify():
+                self._claim(store)
+            self._checked_at, self.has_failed = time.monotonic(), False
+
+    def _await_log(self, store: Store, cursor: EventCursor) -> bool:
+        """Wait for the log to catch up with the store; return False if stopped. The log's next events show whether it
+        lagged or was restored.
+        """
+        end_seq, grown_at = cursor.end_seq, time.monotonic()
         problem = (
-            f"the store is ahead of the event log, which ends with seq {cursor.end_seq}: the recorder is behind, or "
+            f"the store is ahead of the event log, which ends with seq {end_seq}: the recorder is behind, or "
             "the journal was restored"
         )
-        if self._once:
-            raise ConfigError(f"{problem}. Run the sink again once node and recorder have started")
-        log.warning(f"{problem}; waiting")
-        while not self.stopped.is_set() and not cursor.verify():
-            self._idle(store, cursor, CHECK_INTERVAL_S)
+        if not self._once or cursor.is_recording:
+            log.warning(f"{problem}; waiting")
+        while not self.stopped.is_set():
+            is_recording = cursor.is_recording
+            if cursor.verify():
+                return True
+            if cursor.end_seq != end_seq:
+                end_seq, grown_at = cursor.end_seq, time.monotonic()
+            if self._once and (not is_recording or time.monotonic() - grown_at > REBUILD_TIMEOUT_S):
+                raise ConfigError(f"{problem}. Run the sink again once node and recorder have started")
+            cursor.await_events(WAIT_S)
+            self._check_if_due(store, cursor)
+        return False

@@ -14,7 +14,7 @@ from seriatim.sinks.passwords import redact
 from seriatim.sinks.source import EventSource, LocalSource
 from seriatim.sinks.store import Store
 
-POLL_S = 0.05
+POLL_S = 0.2
 GRACE_S = 1.0
 """Time for a store to finish its call after a stop, before it is interrupted."""
 

@@ -31,6 +31,11 @@ class EventCursor(Protocol):
         """The source's last seq, as far as it is known."""
         ...
 
+    @property
+    def is_recording(self) -> bool:
+        """True if a recorder is running, so that the source may grow."""
+        ...
+
     def verify(self) -> bool:
         """Check the position against the source's history. Return False if the source has not reached it."""
         ...
@@ -42,6 +47,9 @@ class EventCursor(Protocol):
     def wait(self, seconds: float, stopped: Event, events_max: int) -> bool:
         """Wait for `seconds`, or until `stopped`. Return True if a full batch has accumulated."""
         ...
+
+    def await_events(self, seconds: float) -> None:
+        """Wait until `read` may have more to return, for at most `seconds`."""
 
     def idle_checkpoint(self) -> Checkpoint | None:
         """Return the checkpoint past any eventless commands read since the last batch; None if there were none."""
@@ -90,14 +98,23 @@ class LocalSource:
         self.journal, self._folder, self._kind = journal_id_of(folder), folder, kind
         self._log = EventLog(folder)
         self._claim: LogClaim | None = None
+        self._cursor: Cursor | None = None
 
     def cursor(self, checkpoint: Checkpoint) -> Cursor:
-        return Cursor(self._log, self.journal, checkpoint)
+        self._close_cursor()
+        self._cursor = Cursor(self._log, self.journal, checkpoint)
+        return self._cursor
+
+    def _close_cursor(self) -> None:
+        if self._cursor is not None:
+            self._cursor.close()
+            self._cursor = None
 
     def claim(self, store: Store, seq: int | None) -> None:
         self._claim = self._claim or LogClaim(self._folder, f"sink-{self._kind}", store.location)
         if seq is not None:
-            self._claim.advance(seq)
+            # A restore lowers claims only if it cuts the files, so none may lie beyond them.
+            self._claim.advance(min(seq, max(self._log.next_seq - 1, START.seq)))
 
     def resolve_divergence(self, store: Store, *, take_back: bool) -> None:
         baseline = common_baseline(self._log, store.checkpoint)
@@ -141,9 +158,11 @@ class LocalSource:
         store.reset(baseline)
 
     def pause(self) -> None:
+        self._close_cursor()
         self._log.close_removed_segments()
 
     def close(self) -> None:
+        self._close_cursor()
         if self._claim is not None:
             self._claim.close()
         self._log.close()

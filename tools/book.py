@@ -25,7 +25,7 @@ from seriatim.schemas import Side
 from seriatim.schemas.plain import plain
 from seriatim.tools.admin.settings_tables import instrument_text, price
 from seriatim.tools.options.market_source import (
-    IDLE_S,
+    WAIT_S,
     MarketView,
     Selection,
     check_one_source,
@@ -109,7 +109,7 @@ def command(
                     depth,
                 )
                 if not changed:
-                    time.sleep(IDLE_S)
+                    market.wait(WAIT_S)
         elif once:
             console.print(render_books(market.books, instruments, depth))
         else:
@@ -149,7 +149,7 @@ def follow(market: MarketView, selection: Selection, depth: int, stopped: Event)
             next_refresh = time.monotonic() + REFRESH_S
             while time.monotonic() < next_refresh and not stopped.is_set():
                 if not len(market.poll()):
-                    time.sleep(IDLE_S)
+                    market.wait(max(next_refresh - time.monotonic(), 0.0))
 
 
 def render_books(

@@ -1,7 +1,6 @@
 """`seriatim trades`: print the public trades."""
 
 import json
-import time
 from pathlib import Path
 from typing import Any
 
@@ -15,7 +14,7 @@ from seriatim.marketdata.replica import MarketReplica
 from seriatim.schemas import Side
 from seriatim.tools.admin.settings_tables import instrument_text, price
 from seriatim.tools.options.market_source import (
-    IDLE_S,
+    WAIT_S,
     Selection,
     check_one_source,
     market_source_options,
@@ -96,7 +95,7 @@ def command(
             updates = market.poll()
             printer.print(market.books, trades_of(market.books, updates, printer.selection))
             if not len(updates):
-                time.sleep(IDLE_S)
+                market.wait(WAIT_S)
 
 
 class TradePrinter:

@@ -132,7 +132,8 @@ pub struct OrderEvent {
 /// The decoded attribution of any number of records.
 #[derive(Default)]
 struct Attribution {
-    /// Maps each record's first seq to its last seq.
+    /// Maps each record's first seq to the last seq that it or an earlier record covers. Records overlap if a log was
+    /// rebuilt while they were read.
     records: BTreeMap<u64, u64>,
     identities: Identities,
     ids: BTreeMap<(u64, u32), ClientId>,
@@ -146,7 +147,10 @@ impl Attribution {
         }
         while !input.0.is_empty() {
             match input.unsigned()? {
-                SEQS => _ = decoded.records.insert(input.unsigned()?, input.unsigned()?),
+                SEQS => {
+                    let last_seq = decoded.records.entry(input.unsigned()?).or_default();
+                    *last_seq = u64::max(*last_seq, input.unsigned()?);
+                }
                 SESSION => {
                     let (session, user, name) = (input.unsigned()?, text(input)??, text(input)?);
                     let identity = Identity { user: Label::new(user), session_name: name.map(Label::new) };
@@ -158,6 +162,11 @@ impl Attribution {
                 }
                 _ => return None,
             }
+        }
+        let mut covered = 0;
+        for last_seq in decoded.records.values_mut() {
+            covered = u64::max(covered, *last_seq);
+            *last_seq = covered;
         }
         Some(decoded)
     }

@@ -128,11 +128,11 @@ class InstrumentDirectory:
             due_at = time.monotonic() + max(INTERVAL_S, len(self._by_symbol) / ROWS_PER_S)
             await asyncio.shield(self._query.start())
 
-    def _fetch(self, pool: RecorderConnectionPool, sleep: Callable[[float], None]) -> np.ndarray:
+    def _fetch(self, pool: RecorderConnectionPool, check: Callable[[], None]) -> np.ndarray:
         config = self._config()
         if self._terms is not None and not config.recorders and (channel := recorder_channel(config)):
             config = replace(config, recorder=channel)  # await its return on one connection, instead of giving up
-        return query_instruments(config, pool, sleep)
+        return query_instruments(config, pool, check)
 
     def _add(self, terms: np.ndarray) -> None:
         """Merge a recorder's instruments into the table. That recorder may lag behind the one queried last."""

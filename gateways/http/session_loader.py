@@ -1,6 +1,5 @@
 """Loads a session's orders, executions and positions from a recorder: a checkpoint, and the events after it."""
 
-import time
 from collections.abc import Callable
 from contextlib import closing
 from typing import Protocol, TypeVar
@@ -20,7 +19,6 @@ RESUMABLE_EVENTS = 100_000
 """Events replayed at a logon, if the event log has them. Mirrors `src/limits.rs`, which gives the reason."""
 NO_EPOCH = 2**32 - 1
 """Greater than every epoch."""
-POLL_PAUSE_S = 0.0005
 
 
 class SessionView(Protocol):
@@ -49,7 +47,7 @@ class SessionReplay:
     def start(self, event: int) -> int:
         """Load the newest checkpoint at or before this event, or else the oldest one. Return its last event."""
         with closing(CheckpointQuery(self._config, self._view.id, event, lines=self._pool)) as query:
-            checkpoint = _wait_for(query.poll, self._view)
+            checkpoint = _wait_for(query.poll, query.wait, self._view)
         if not self._target.start_at(checkpoint.data, self._restored_epoch):
             raise ConfigError("the recorder's checkpoint cannot be read; run the same release in recorder and gateway")
         return checkpoint.last_event
@@ -64,7 +62,7 @@ class SessionReplay:
 
         first = self._target.last_event + 1
         with closing(SessionHistory(self._config, self._view.id, first, last, replay, lines=self._pool)) as history:
-            _wait_for(history.poll, self._view)
+            _wait_for(history.poll, history.wait, self._view)
 
 
 def load_session(config: ClientConfig, pool: RecorderConnectionPool, view: SessionView, last_event: int) -> None:
@@ -87,13 +85,13 @@ def fetch_events(
         chunks.append((rows, commands))
 
     with closing(SessionHistory(config, view.id, events[0], events[-1], keep, lines=pool)) as history:
-        _wait_for(history.poll, view)
+        _wait_for(history.poll, history.wait, view)
     return chunks
 
 
-def _wait_for(poll: Callable[[], T | None], view: SessionView) -> T:
+def _wait_for(poll: Callable[[], T | None], wait: Callable[[], None], view: SessionView) -> T:
     while not (result := poll()):
         if view.is_logged_off:  # after a restore, the recorder may never have the events
             raise Disconnected("the logon ended while the session was being loaded")
-        time.sleep(POLL_PAUSE_S)
+        wait()
     return result

@@ -44,7 +44,7 @@ class SessionReader:
     def __init__(self, venue: VenueLink) -> None:
         self._venue = venue
         self._query = SharedQuery(
-            lambda pool, sleep: gateway_sessions(venue.config, pool, sleep),
+            lambda pool, check: gateway_sessions(venue.config, pool, check),
             venue.recorder_pool,
             self._on_table,
             venue.config,

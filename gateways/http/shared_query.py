@@ -13,7 +13,7 @@ from seriatim.config import ClientConfig
 from seriatim.errors import Disconnected, SeriatimError
 
 Table = TypeVar("Table", bound=Sized)
-Query = Callable[[RecorderConnectionPool, Callable[[float], None]], Table]
+Query = Callable[[RecorderConnectionPool, Callable[[], None]], Table]
 
 PAUSE_S, ROWS_PER_S = 0.01, 100_000
 """Minimum time between queries, and maximum rows per second. They bound the load that clients put on the recorder."""
@@ -25,12 +25,11 @@ POOLED_TIMEOUT_S = 0.75
 """A query then moves to a new connection, because one to a restarted recorder looks alive for seconds. With
 several recorders a query fails over instead, and a busy machine may be unable to open a connection in time.
 """
-SLEEP_MAX_S = 0.02
 
 
 class SharedQuery(Generic[Table]):
     """Runs `query` in a thread, one at a time, and passes each result to `on_table` in the event loop. `query` gets the
-    pool and the function with which to sleep. Times are those of `time.monotonic`.
+    pool and a function that raises to end its wait. Times are those of `time.monotonic`.
     """
 
     def __init__(
@@ -90,19 +89,14 @@ class SharedQuery(Generic[Table]):
     def _fetch(self) -> Table:
         if self._pool.has_idle and not self._can_fail_over:
             try:
-                return self._query(self._pool, self._sleep_on_pooled)
+                return self._query(self._pool, self._check_pooled)
             except TimeoutError:
                 self._pool.close()
-        return self._query(self._pool, self._sleep)
+        return self._query(self._pool, self._check_running)
 
-    def _sleep_on_pooled(self, seconds: float) -> None:
+    def _check_pooled(self) -> None:
         if time.monotonic() > self._started_at + POOLED_TIMEOUT_S:
             raise TimeoutError
-        self._sleep(seconds)
-
-    def _sleep(self, seconds: float) -> None:
-        """Sleep longer as the query ages, so that an absent recorder costs little."""
-        time.sleep(min(seconds + (time.monotonic() - self._started_at) / 10, SLEEP_MAX_S))
         self._check_running()
 
     def _check_running(self) -> None:

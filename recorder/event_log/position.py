@@ -10,10 +10,12 @@ from typing import NamedTuple, Protocol
 
 import numpy as np
 
+from seriatim.engine import EventArray
 from seriatim.errors import FollowRefused, LogRewound, PositionGone
 from seriatim.journal.errors import HistoryTruncated
 from seriatim.recorder.event_log.layout import read_meta
 from seriatim.recorder.event_log.reader import EventLog
+from seriatim.recorder.event_log.record import Events, Record
 from seriatim.schemas import FollowEnd
 
 
@@ -75,21 +77,24 @@ class LogHistory:
 
     def span(self, seq: int) -> Span | None:
         record = self._log.at(seq)
-        if record is None:
-            return None
-        seqs, times_ns = record.events.rows["seq"], record.events.rows["time_ns"]
-
-        def has_time(seq: int, time_ns: int) -> bool:
-            if seq == record.next_seq - 1:
-                return time_ns == record.time_ns
-            # A command without events has no row, so only its neighbours bound its time.
-            is_between = (times_ns[seqs <= seq] <= time_ns).all() and (times_ns[seqs >= seq] >= time_ns).all()
-            return bool(is_between) and time_ns <= record.time_ns
-
-        return Span(record.first_seq, record.epoch, record.time_ns, has_time)
+        return None if record is None else span_of(record)
 
     def first_after_epoch(self, epoch: int) -> int | None:
         return self._log.first_after_epoch(epoch)
+
+
+def span_of(record: Record) -> Span:
+    """The span of a record."""
+    seqs, times_ns = record.events.rows["seq"], record.events.rows["time_ns"]
+
+    def has_time(seq: int, time_ns: int) -> bool:
+        if seq == record.next_seq - 1:
+            return time_ns == record.time_ns
+        # A command without events has no row, so only its neighbours bound its time.
+        is_between = (times_ns[seqs <= seq] <= time_ns).all() and (times_ns[seqs >= seq] >= time_ns).all()
+        return bool(is_between) and time_ns <= record.time_ns
+
+    return Span(record.first_seq, record.epoch, record.time_ns, has_time)
 
 
 def check_position(log: EventLog, position: LogPosition) -> bool:
@@ -161,3 +166,11 @@ def truncated_error(seq: int, first_seq: int) -> PositionGone:
 def at_or_after(rows: np.ndarray, seq: int, index: int) -> np.ndarray:
     """Mask of the EVENT rows at or after this position."""
     return (rows["seq"] > seq) | ((rows["seq"] == seq) & (rows["index"] >= index))
+
+
+def events_from(record: Record, seq: int, index: int) -> Events:
+    """The events of a record at or after this position."""
+    events = record.events
+    if seq <= record.first_seq and not index:
+        return Events(events.rows.view(EventArray), events.listings, events.attribution)
+    return events.where(at_or_after(events.rows, seq, index))

@@ -11,8 +11,8 @@ from seriatim.recorder.follow.commands import SequencedCommand
 from seriatim.recorder.follow.follower import Follower, position_of
 from seriatim.recorder.follow.sources import Batch
 
-STEP_S = 0.05
-"""The longest that the worker waits for a batch before it checks for `close`."""
+STEP_S = 0.5
+"""The longest that the worker waits for a batch. An interpreter that exits without `close` waits for the worker."""
 
 
 class AsyncFollower(AsyncCloseable):
@@ -51,6 +51,13 @@ class AsyncFollower(AsyncCloseable):
     async def _enter(self) -> None:
         if not self.next_seq and (result := await self._worker.run()) is not None:
             _, self.next_seq, self._batch_position = result  # the first step returns no batch
+
+    async def close(self) -> None:
+        """Release all resources, and end any iteration. Idempotent, and completes even if it is cancelled."""
+        self._worker.close()
+        if self._worker.is_closed and self._follower is not None:  # not in a forked child
+            self._follower.stop()
+        await self._worker.wait_closed()
 
     def __aiter__(self) -> Self:
         return self

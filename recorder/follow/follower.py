@@ -5,17 +5,15 @@ import time
 from collections.abc import Iterator
 
 from seriatim._common.closeable import Closeable
-from seriatim._core.timer import PollTimer
 from seriatim.errors import FollowerBehind
 from seriatim.journal import JournalClosed
 from seriatim.recorder.event_log import SequencedEvent
 from seriatim.recorder.event_log.position import LogPosition
 from seriatim.recorder.follow.commands import SequencedCommand
-from seriatim.recorder.follow.sources import Batch, FollowedSource, position_after
+from seriatim.recorder.follow.sources import Batch, FollowedSource, Wakeup, position_after
 
 POLL_TIMEOUT_S = 0.01
 LAG_INTERVAL_S = 1.0
-IDLE_MIN_S, IDLE_MAX_S = 2e-5, 1e-3
 
 
 class Follower(Closeable):
@@ -28,9 +26,10 @@ class Follower(Closeable):
         """The last object yielded from the current batch."""
         self._behind_max = behind_max
         self._lag_checked_at = 0.0
-        self._stopped = self._closed = False
-        self._timer: PollTimer | None = None
-        self._idle_s = 0.0  # the pause before the next poll
+        self._stopped = False
+        self._wakeup: Wakeup | None = source.open_wakeup()
+        """None after `close`."""
+        self._has_descriptor = False
 
     @property
     def next_seq(self) -> int:
@@ -54,14 +53,15 @@ class Follower(Closeable):
 
         Raises `JournalClosed` after `close`.
         """
-        self._check_open()
+        wakeup = self._require_open()
         self._check_lag()
-        previous_seq, batch = self.next_seq, self._next_batch()
-        has_advanced = batch is not None or self.next_seq != previous_seq
-        self._idle_s = 0.0 if has_advanced else min(max(2 * self._idle_s, IDLE_MIN_S), IDLE_MAX_S)
-        if self._timer is not None:
-            self._timer.rearm(has_advanced)
-        return batch
+        if not self._has_descriptor:
+            return self._next_batch()
+        wakeup.clear()
+        try:
+            return self._next_batch()
+        finally:
+            wakeup.arm()
 
     def _next_batch(self) -> Batch | None:
         deadline = time.monotonic() + POLL_TIMEOUT_S
@@ -80,19 +80,21 @@ class Follower(Closeable):
         while not self._stopped:
             if (batch := self.poll()) is not None or time.monotonic() >= deadline:
                 return batch
-            if self._idle_s:
-                time.sleep(self._idle_s)
+            if not self._stopped:
+                self._require_open().wait(deadline - time.monotonic())
         return None
 
     def fileno(self) -> int:
-        """A descriptor for `select` that is readable when `poll` is due: at once after progress, and within a
-        millisecond otherwise. That poll may return None. Unregister it before `close`, which closes it.
+        """A descriptor for `select` that is readable when `poll` is due: when the log has grown, or the
+        source needs a check. That poll may return None. Unregister it before `close`, which closes it.
 
         Raises `JournalClosed` after `close`.
         """
-        self._check_open()
-        self._timer = self._timer or PollTimer()
-        return self._timer.fileno()
+        wakeup = self._require_open()
+        if not self._has_descriptor:
+            self._has_descriptor = True
+            wakeup.wake()
+        return wakeup.fileno()
 
     def __iter__(self) -> Iterator[Batch]:
         """Yield batches as they arrive, until `stop` is called."""
@@ -110,10 +112,13 @@ class Follower(Closeable):
     def stop(self) -> None:
         """End the iteration after the current batch. May be called from any thread."""
         self._stopped = True
+        if (wakeup := self._wakeup) is not None:
+            wakeup.wake()
 
-    def _check_open(self) -> None:
-        if self._closed:
+    def _require_open(self) -> Wakeup:
+        if self._wakeup is None:
             raise JournalClosed("this follower is closed")
+        return self._wakeup
 
     def _check_lag(self) -> None:
         now = time.monotonic()
@@ -126,8 +131,10 @@ class Follower(Closeable):
 
     def close(self) -> None:
         """Release all resources. Idempotent."""
-        self._closed, self._timer = True, None
+        wakeup, self._wakeup = self._wakeup, None
         self._source.close()
+        if wakeup is not None:
+            wakeup.close()
 
 
 def position_of(item: SequencedCommand | SequencedEvent | None, batch: LogPosition | None) -> LogPosition | None:

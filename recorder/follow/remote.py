@@ -5,11 +5,13 @@ several recorders when one is not making progress.
 import time
 from collections import deque
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from itertools import count
 from typing import Any
 
 from seriatim._common.limits import NODE_SILENCE_S, RECORDER_LAG_S
 from seriatim._common.log import Log
+from seriatim._core.waiter import Waiter
 from seriatim._transport.recorder_connection import RecorderConnection
 from seriatim.aeron import AeronError
 from seriatim.auth._follow_proof import NO_CLUSTER
@@ -17,9 +19,11 @@ from seriatim.errors import Disconnected, FollowRefused, LogRewound, NoAnswer, P
 from seriatim.journal import Block, JournalError
 from seriatim.recorder.event_log import Record
 from seriatim.recorder.event_log.attribution import MARK, attribution_of
-from seriatim.recorder.event_log.position import LogPosition, at_or_after, truncated_error
+from seriatim.recorder.event_log.position import LogPosition, events_from, truncated_error
+from seriatim.recorder.event_log.record import RecordHeader, check_record
 from seriatim.recorder.follow.commands import Commands
-from seriatim.recorder.follow.sources import ANY_POSITION, Batch
+from seriatim.recorder.follow.remote_wakeup import RemoteWakeup
+from seriatim.recorder.follow.sources import ANY_POSITION, Batch, Wakeup
 from seriatim.schemas import (
     BlockHeader,
     CodecError,
@@ -34,7 +38,8 @@ from seriatim.schemas import (
 
 log = Log("seriatim.follow")
 
-PAUSE_S = 0.001
+HEARTBEAT_DUE_S, OVERDUE_POLL_S = 1.5, 0.1
+"""A recorder sends a heartbeat every second. Once it is overdue, the connection is checked at the second interval."""
 RECONNECT_PAUSE_S = 0.25
 CONNECT_POLLS_MIN = 12
 """Minimum number of polls before a connection attempt can time out, because it advances only when polled."""
@@ -46,6 +51,7 @@ CONTENTS = {"order": FollowContent.ORDER, "events": FollowContent.EVENTS}
 """The streams that a follower can request; "order" is the log of commands."""
 TEMPLATE_ID, BLOCK_TEMPLATE = slice(2, 4), BlockHeader.TEMPLATE_ID.to_bytes(2, "little")
 """The position of the template id in a message, and its value in a block."""
+RECORD_TEMPLATE = EventRecord.TEMPLATE_ID.to_bytes(2, "little")
 REFUSALS = {
     FollowEnd.DENIED: "the key does not match the recorder's or this user's; check user and key on both sides. "
     "A recorder without a key refuses all followers if the venue has users",
@@ -102,6 +108,8 @@ class RemoteSource:
         self._connection: RecorderConnection | None = None
         self._batches: deque[tuple[Batch, int, int]] = deque()
         self._blocks: list[bytes] = []
+        self._records: list[tuple[RecordHeader, bytes, bytes]] = []  # consecutive, each with its attribution
+        self._waiter = Waiter()
         self._lost_reason: str | None = None
         self._connect_steps: Iterator[str] | None = None
         self._connect_polls = 0
@@ -144,6 +152,26 @@ class RemoteSource:
     def origin(self) -> tuple[str, int]:
         return "" if self._cluster == NO_CLUSTER else bytes(self._cluster).hex(), self._returned_epoch
 
+    def open_wakeup(self) -> Wakeup:
+        return RemoteWakeup(self._waiter, self._due_s)
+
+    def wait(self, timeout_s: float) -> None:
+        """Block until a poll is due, for at most `timeout_s`."""
+        self.open_wakeup().wait(timeout_s)
+
+    def _due_s(self) -> float:
+        """The time until the next poll is due, if nothing arrives."""
+        if self._batches:
+            return 0.0
+        if self._connect_steps is not None and self._connection is not None:
+            return self._connection.step_s
+        if self._lost_reason is not None:
+            return max(self._retry_at - time.monotonic(), 0.0)
+        with suppress(AeronError):
+            if self._connection is not None and self._connection.is_connected:
+                return max(self._received_at + HEARTBEAT_DUE_S - time.monotonic(), OVERDUE_POLL_S)
+        return 0.0
+
     def poll(self) -> Batch | None:
         if not self._batches:
             if self.is_reconnecting:
@@ -180,8 +208,11 @@ class RemoteSource:
             self._attribution_messages.append(bytes(data))
             return
         try:
-            self._on_blocks()  # first, because this message may end the stream
-            self._dispatch(decode(data), data)
+            if data[TEMPLATE_ID] == RECORD_TEMPLATE:
+                self._on_record(bytes(data))
+            else:
+                self._end_batch()  # first, because this message may end the stream
+                self._dispatch(decode(data))
         except (JournalError, CodecError) as error:
             self._lost_reason = f"the data received on {self._channel} is damaged: {error}"
 
@@ -189,15 +220,13 @@ class RemoteSource:
         """Process received messages, and return the number of fragments."""
         fragments = self._connection.poll() if self._connection is not None else 0
         try:
-            self._on_blocks()
+            self._end_batch()
         except JournalError as error:
             self._lost_reason = f"the data received on {self._channel} is damaged: {error}"
         return fragments
 
-    def _dispatch(self, message: Any, data: memoryview) -> None:
+    def _dispatch(self, message: Any) -> None:
         match message:
-            case EventRecord():
-                self._on_record(Record.decode(data))
             case FollowPosition():
                 self._on_position(message)
             case FollowEnded():
@@ -218,29 +247,47 @@ class RemoteSource:
         self._stalled_heartbeats = 0
         self._refused_by.clear()
 
-    def _on_blocks(self) -> None:
-        """Turn the received blocks into one batch."""
+    def _end_batch(self) -> None:
+        """Turn the received blocks or records into one batch."""
+        if self._blocks:
+            self._batch_blocks()
+        if self._records:
+            self._batch_records()
+
+    def _batch_blocks(self) -> None:
         blocks, self._blocks = self._blocks, []
-        if not blocks:
-            return
         first_seq, next_seq = Block(blocks[0]).first_seq, Block(blocks[-1]).next_seq
         if first_seq > self._seq:
             self._lost_reason = f"seq {self._seq} was skipped"
             return
-        commands = Commands.of(b"".join(blocks), first_seq, next_seq).after(self._seq - 1)
+        commands = Commands.of(b"".join(blocks), first_seq, next_seq)
+        if first_seq < self._seq:
+            commands = commands.after(self._seq - 1)
         if len(commands):
             last = commands.rows[-1]
             self._seq, self._epoch, self._time_ns = next_seq, int(last["epoch"]), int(last["time_ns"])
             self._append(commands, self._epoch)
 
-    def _on_record(self, record: Record) -> None:
+    def _on_record(self, data: bytes) -> None:
+        header = check_record(data)
+        last = self._records[-1][0] if self._records else None
+        if last is not None and (last.next_seq, last.epoch) != (header.first_seq, header.epoch):
+            self._batch_records()
+        if attribution := self._attribution or (self._trailer and attribution_of(self._attribution_messages)):
+            self._attribution_messages, self._attribution = [], attribution if header.rows_left else b""
+        if self._lost_reason is None:  # otherwise an earlier piece may be missing
+            self._records.append((header, data, attribution))
+
+    def _batch_records(self) -> None:
+        _, records, attributions = zip(*self._records, strict=True)
+        self._records.clear()
+        record = Record.decode(*records)
         if record.first_seq > self._seq:
             self._lost_reason = f"seq {self._seq} was skipped"
             return
-        events = record.events.where(at_or_after(record.events.rows, self._seq, self._index))
-        if attribution := self._attribution or attribution_of(self._attribution_messages):
+        events = events_from(record, self._seq, self._index)
+        if attribution := b"".join(attributions):
             events = events.with_attribution(attribution)
-            self._attribution_messages, self._attribution = [], attribution if record.rows_left else b""
         if not record.rows_left and record.next_seq > self._seq:
             self._seq, self._index, self._epoch, self._time_ns = record.next_seq, 0, record.epoch, record.time_ns
         elif len(events):
@@ -271,22 +318,24 @@ class RemoteSource:
         """Block until the first connection is established, or raise."""
         deadline = time.monotonic() + self._timeout_s
         try:
-            for timeout_message in self._connecting():
+            self._connect_steps = self._connecting()
+            for timeout_message in self._connect_steps:
                 self._check_deadline(timeout_message, deadline)
-                time.sleep(PAUSE_S)
+                self.wait(deadline - time.monotonic())
+            self._connect_steps = None
         except BaseException:
-            self.close()
+            self._disconnect()
             raise
 
     def _connecting(self) -> Iterator[str]:
         """Connect step by step. Whenever it must wait, yields the message to report if that wait times out."""
         self._is_streaming, self._lost_reason, self._stalled_heartbeats, self._target_seq = False, None, 0, None
-        self._attribution_messages, self._attribution = [], b""
+        self._attribution_messages, self._attribution, self._records = [], b"", []
         channels = list(self._channels)
         index = channels.index(self._channel) + 1 if self._channel in channels else 0
         self._channel = channels[index % len(channels)]
         self._connection = RecorderConnection(
-            self._aeron_dir, self._channel, self._response_channel, self._on_message, self._tls_ca
+            self._aeron_dir, self._channel, self._response_channel, self._on_message, self._tls_ca, waiter=self._waiter
         )
         for timeout_message in self._connection.connecting(self._key, self._request, self._trailer):
             if self._lost_reason is not None:
@@ -334,7 +383,7 @@ class RemoteSource:
             return
         try:
             if self._connect_steps is None:
-                self.close()
+                self._disconnect()
                 self._connect_steps, self._connect_deadline = self._connecting(), now + self._timeout_s
                 self._connect_polls = 0
             timeout_message = next(self._connect_steps, None)
@@ -347,12 +396,12 @@ class RemoteSource:
             self._schedule_retry(error)
         except BaseException as error:
             self._lost_reason = str(error)
-            self.close()
+            self._disconnect()
             raise
 
     def _schedule_retry(self, error: SeriatimError) -> None:
         """Schedule the next attempt after a failed one. Raises Disconnected if the time is up."""
-        self.close()
+        self._disconnect()
         self._lost_reason = str(error)
         now = time.monotonic()
         if now > self._reconnect_deadline:
@@ -363,6 +412,11 @@ class RemoteSource:
         self._retry_at = now + RECONNECT_PAUSE_S
 
     def close(self) -> None:
+        """Release all resources."""
+        self._disconnect()
+        vars(self).pop("_waiter", None)  # closes its descriptors
+
+    def _disconnect(self) -> None:
         """Close the connection, or stop connecting."""
         self._connect_steps = None
         if self._connection is not None:

@@ -7,23 +7,27 @@ checks its current position in the same way.
 
 import time
 from contextlib import suppress
+from itertools import takewhile
 from pathlib import Path
 from typing import Protocol
 
 from seriatim._common.log import Log
 from seriatim.engine import EventArray
 from seriatim.errors import PositionGone
-from seriatim.journal import HistoryTruncated, JournalError, JournalReader
+from seriatim.journal import Block, HistoryTruncated, JournalError, JournalReader
 from seriatim.journal.format.layout import META_NAME
-from seriatim.journal.format.run import Run
+from seriatim.journal.format.position import Position
+from seriatim.journal.format.run import RUN_BYTES, Run
 from seriatim.journal.storage.bounds import journal_end, journal_start
 from seriatim.journal.storage.environment import file_key, is_in_place
 from seriatim.journal.storage.lock import is_locked
 from seriatim.recorder.event_log import NO_EVENTS, EventLog, Events, Record
 from seriatim.recorder.event_log.attribution import attribution_messages
-from seriatim.recorder.event_log.position import LogHistory, LogPosition, at_or_after, check_history, truncated_error
+from seriatim.recorder.event_log.position import LogPosition, at_or_after, check_history, events_from, truncated_error
 from seriatim.recorder.follow.commands import Commands
 from seriatim.recorder.follow.journal_history import JournalHistory
+from seriatim.recorder.follow.live_log import LiveLog
+from seriatim.recorder.follow.ring import Ring, RingWakeup
 from seriatim.recorder.replica import RecordingReplica
 from seriatim.sequencer.recovery.overrides import OverrideWatcher
 from seriatim.sequencer.recovery.snapshot_store import replica_for_full_replay, restore_replica
@@ -34,6 +38,26 @@ log = Log("seriatim.follow")
 Batch = Commands | Events
 ANY_POSITION = LogPosition("", 0, 0, None)
 """A position that is on every history."""
+
+
+class Wakeup(Protocol):
+    """Reports when the next poll of a source is due: by `wait`, or through a descriptor."""
+
+    def wait(self, timeout_s: float) -> None:
+        """Block until a poll is due, for at most `timeout_s`. May return earlier."""
+
+    def wake(self) -> None:
+        """Make a poll due. May be called from any thread."""
+
+    def fileno(self) -> int:
+        """The descriptor. Its user calls `clear` before each poll, and `arm` after it."""
+        ...
+
+    def clear(self) -> None: ...
+
+    def arm(self) -> None: ...
+
+    def close(self) -> None: ...
 
 
 class Source(Protocol):
@@ -64,6 +88,10 @@ class FollowedSource(Source, Protocol):
         """The journal's id, and the epoch of the last batch of events."""
         ...
 
+    def open_wakeup(self) -> Wakeup:
+        """The source's one `Wakeup`, which the caller closes."""
+        ...
+
 
 class ServedSource(Source, Protocol):
     """A source that the replay service can stream."""
@@ -87,6 +115,11 @@ class JournalSource:
         self._reconnect_s = reconnect_s
         self._reopen_deadline: float | None = None
         self._last_run: Run | None = None
+        self._end: Position | None = None
+        """The position after the last block, unless the source has moved since."""
+        self._ring = Ring(journal)
+        self._is_in_ring = False
+        """True while blocks come from the ring, and the reader stays behind."""
         self._open()
         self._after = after or ANY_POSITION
         self._journal_id = self._reader.meta.cluster_id.hex()
@@ -112,6 +145,9 @@ class JournalSource:
     def origin(self) -> tuple[str, int]:
         return self._journal_id, 0
 
+    def open_wakeup(self) -> Wakeup:
+        return RingWakeup(self._ring)
+
     def replica_before(self, seq: int, key: bytes) -> RecordingReplica:
         """A replica that has not executed `seq` yet; this source continues at its position. Raises OverrideRefused."""
         reader = self._reader
@@ -131,7 +167,7 @@ class JournalSource:
     def continue_after(self, index: int) -> None:
         """Continue after this block. A replica also needs the blocks without commands that precede `next_seq`."""
         self._reader.seek(index + 1)
-        self._next_index = index + 1
+        self._next_index, self._end = index + 1, None
 
     def _no_snapshot_before(self, seq: int, key: bytes) -> PositionGone:
         problem = (
@@ -154,10 +190,11 @@ class JournalSource:
 
     def run(self, last_index: int | None = None) -> Run | None:
         """The next blocks, up to `last_index`."""
+        self._ring.expect_files()
         if not is_in_place(*self._meta_file) and not self._reopen():
             return None
         try:
-            run = self._reader.run(last_index) if self._is_verified or self._verify_position() else None
+            run = self._read(last_index) if self._is_verified or self._verify_position() else None
         except (JournalError, OSError) as error:
             if not is_in_place(*self._meta_file):
                 return None  # it was replaced during the read
@@ -165,9 +202,41 @@ class JournalSource:
                 raise truncated_error(self.next_seq, journal_start(self._journal)) from error
             raise
         if run is not None:
-            self._next_index = run.end.index + 1
+            self._next_index, self._end = run.end.index + 1, run.end
             if run.end.next_seq > run.first_seq:
                 self._last_run = run
+        return run
+
+    def _read(self, last_index: int | None) -> Run | None:
+        if last_index is not None and self._next_index > last_index:
+            return None
+        blocks = self._ring.receive(self._next_index, RUN_BYTES)
+        run = self._run_of(blocks, last_index) if blocks else None
+        if blocks is None or (blocks and run is None):
+            return self._read_files(last_index)
+        if not self._is_in_ring:
+            self._reader.seek(self._next_index)  # closes its segment, which would keep its disk space if truncated
+            self._is_in_ring = True
+        self._ring.expect(self._next_index if run is None else run.end.index + 1)
+        return run
+
+    def _run_of(self, blocks: list[bytes], last_index: int | None) -> Run | None:
+        """The first of the ring's blocks that lie in one term; None if they do not continue the last block."""
+        if last_index is not None:
+            blocks = blocks[: last_index + 1 - self._next_index]
+        if len(blocks) > 1 and (term := Block(blocks[0]).term) != Block(blocks[-1]).term:
+            blocks = list(takewhile(lambda block: Block(block).term == term, blocks))
+        return Run.check(b"".join(blocks), self._end or Position.before(Block(blocks[0])))
+
+    def _read_files(self, last_index: int | None) -> Run | None:
+        if self._is_in_ring:
+            self._reader.seek(self._next_index)
+            self._is_in_ring = False
+        run = self._reader.run(last_index)
+        self._ring.expect_files(has_read=run is not None)
+        if run is not None and self._end is not None and Position.before(run.block_at(0)).hash != self._end.hash:
+            self._is_verified = False  # the files do not continue what the ring had
+            return None
         return run
 
     def _reopen(self) -> bool:
@@ -185,6 +254,7 @@ class JournalSource:
             self._reopen_deadline = None
             raise
         previous.close()
+        self._ring.close()
         self._reopen_deadline, self._is_verified = None, False
         return True
 
@@ -196,21 +266,24 @@ class JournalSource:
             position = LogPosition(self._journal_id, run.end.next_seq - 1, epoch, run.end.time_ns)
         if check_history(JournalHistory(self._reader), position):
             self._reader.seek(self._next_index)
-            self._is_verified = True
+            self._is_verified, self._is_in_ring, self._end = True, False, None
         return self._is_verified
 
     def poll(self) -> Commands | None:
         run = self.run()
         if run is None:
             return None
-        commands = Commands.of(bytes(run.data), run.first_seq, run.end.next_seq).after(self.next_seq - 1)
+        commands = Commands.of(bytes(run.data), run.first_seq, run.end.next_seq)
+        if run.first_seq < self.next_seq:
+            commands = commands.after(self.next_seq - 1)
         self.next_seq = max(self.next_seq, run.end.next_seq)
         return commands
 
     def messages(self, rows_max: int, last_index: int | None = None) -> list[bytes]:
         del rows_max  # a block is one message
-        run = self.run(last_index)
-        if run is None or run.end.next_seq <= self.next_seq:
+        while (run := self.run(last_index)) is not None and run.end.next_seq <= self.next_seq:
+            pass
+        if run is None:
             return []
         blocks = [bytes(block.data) for block in run if block.next_seq > self.next_seq]
         self.next_seq = run.end.next_seq
@@ -221,14 +294,15 @@ class JournalSource:
 
     @property
     def end_seq(self) -> int:
-        return journal_end(self._journal)
+        return max(journal_end(self._journal), self._end.next_seq - 1 if self._end and self._is_in_ring else 0)
 
     def close(self) -> None:
+        self._ring.close()
         self._reader.close()
 
 
 class LogSource:
-    """Records of an event log, which a recorder may be writing. Raises PositionGone, LogRewound, FollowRefused."""
+    """Records of an event log, and of its running recorder. Raises PositionGone, LogRewound, FollowRefused."""
 
     def __init__(
         self,
@@ -241,18 +315,17 @@ class LogSource:
         attributed: bool = False,
     ) -> None:
         self.next_seq, self.next_index = from_seq, from_index
-        self._log, self._history = log, LogHistory(log)
-        self._record_at = log.with_attribution if attributed else log.at
+        self._log, self._live = log, LiveLog(log, attributed=attributed)
         self._owns_log = owned
         self._position = after or ANY_POSITION
         """The position after the last record."""
         self._last_event: LogPosition | None = None
         """The position of the last event. A rebuilt log can verify only positions that have an event."""
         self._verified_at: int | None = None
-        """`EventLog.changes` when the position was last verified."""
+        """`LiveLog.changes` when the position was last verified."""
         try:
             self._verify_position()
-            self._position = self._position._replace(journal_id=self._position.journal_id or self._history.journal_id())
+            self._position = self._position._replace(journal_id=self._position.journal_id or self._live.journal_id())
             if self.next_seq < self._log.first_seq:
                 raise truncated_error(self.next_seq, self._log.first_seq)
         except BaseException:
@@ -263,41 +336,46 @@ class LogSource:
     def origin(self) -> tuple[str, int]:
         return self._position.journal_id, self._position.epoch
 
+    def open_wakeup(self) -> Wakeup:
+        return RingWakeup(self._live.ring)
+
     def _verify_position(self) -> bool:
         """Check the position. Return False if the log has not reached it."""
-        self._verified_at, changes = None, self._log.changes
+        self._verified_at, changes = None, self._live.changes
         if self._last_event is not None and self._last_event.seq >= self._log.first_seq:
-            check_history(self._history, self._last_event)
-        if check_history(self._history, self._position):
+            check_history(self._live, self._last_event)
+        if check_history(self._live, self._position):
             self._verified_at = changes
         return self._verified_at is not None
 
-    def _next_record(self) -> Record | None:
-        """The record that covers `next_seq`, with the events from there on."""
+    def _next_record(self) -> tuple[Record, Events] | None:
+        """The record that covers `next_seq`, and its events from there on."""
         try:
-            record = self._record_at(self.next_seq)
+            record = self._live.read(self.next_seq)
         except HistoryTruncated as error:
             raise truncated_error(self.next_seq, error.first_index) from error
-        needs_check = self._verified_at != self._log.changes or (record and record.epoch != self._position.epoch)
-        if (needs_check and not self._verify_position()) or record is None:
+        needs_check = self._verified_at != self._live.changes or (record and record.epoch != self._position.epoch)
+        if needs_check and not self._verify_position():
+            self._live.ring.expect_files()  # any new record may contradict the position
             return None
-        remaining = record.events.where(at_or_after(record.events.rows, self.next_seq, self.next_index))
+        if record is None:
+            return None
+        remaining = events_from(record, self.next_seq, self.next_index)
         self.next_seq, self.next_index = record.next_seq, 0
         self._position = LogPosition(self._position.journal_id, record.next_seq - 1, record.epoch, record.time_ns)
         if len(remaining):
             self._last_event = position_after(remaining, *self.origin)
-        return record.with_events(remaining)
+        return record, remaining
 
     def poll(self) -> Events | None:
-        record = self._next_record()
-        return record.events if record is not None else None
+        found = self._next_record()
+        return None if found is None else found[1]
 
     def messages(self, rows_max: int, last_index: int | None = None) -> list[bytes]:
         del last_index  # everything in the event log has been executed
-        record = self._next_record()
-        if record is None:
+        if (found := self._next_record()) is None:
             return []
-        events = record.events
+        record, events = found[0].with_events(found[1]), found[1]
         return attribution_messages(events.attribution, rows_max * events.rows.itemsize) + record.pieces(rows_max)
 
     def pause(self) -> None:
@@ -305,10 +383,11 @@ class LogSource:
 
     @property
     def end_seq(self) -> int:
-        return self._log.next_seq - 1
+        return self._live.end_seq
 
     def close(self) -> None:
         """Close the log, unless it is shared."""
+        self._live.ring.close()
         if self._owns_log:
             self._log.close()
 
@@ -342,6 +421,9 @@ class ReplicaSource:
     @property
     def origin(self) -> tuple[str, int]:
         return self._commands.origin[0], self._replica.state.epoch
+
+    def open_wakeup(self) -> Wakeup:
+        return self._commands.open_wakeup()
 
     def poll(self) -> Events | None:
         run = self._commands.run()

@@ -12,7 +12,7 @@ import pytest
 
 from seriatim._common.log import Log
 from seriatim.metrics import counters
-from seriatim.sinks import exporter
+from seriatim.sinks import exporter, runner
 from seriatim.sinks.runner import run_sink
 from seriatim.sinks.store import Store
 
@@ -47,6 +47,7 @@ def sink_thread(log: Path, open_store: Callable[[str], Store], **options: Any) -
     with pytest.MonkeyPatch.context() as patch, TemporaryDirectory() as folder, ThreadPoolExecutor(1) as pool:
         patch.setattr(exporter, "RETRY_S", INTERVAL_S)
         patch.setattr(exporter, "CHECK_INTERVAL_S", INTERVAL_S)
+        patch.setattr(runner, "POLL_S", INTERVAL_S)
         patch.setattr(counters, "WRITE_INTERVAL_S", INTERVAL_S)
         patch.setattr(Log, "handler", staticmethod(lambda *record: lines.append(repr(record))))
         result = pool.submit(run_sink, log, "test", open_store, stopped.is_set, aeron_dir=folder, **options)

@@ -1,5 +1,6 @@
 """The data source of `seriatim book` and `seriatim trades`: a journal or a publisher's feed."""
 
+import select
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -22,7 +23,8 @@ from seriatim.tools.options.param_types import NonEmptyPath
 from seriatim.tools.options.shared import FILE, driver_option, key_file_option, option, stacked
 from seriatim.tools.output import progress
 
-IDLE_S = 0.01
+WAIT_S = 0.25
+"""The longest wait for updates, and so the time in which a stop is noticed."""
 HINT = "pass a JOURNAL to read it directly, or start `seriatim marketdata JOURNAL`"
 CLUSTER_HINT = "--cluster needs a media driver on this machine, and `seriatim marketdata --cluster` beside a member"
 
@@ -49,6 +51,8 @@ class MarketView:
 
     books: Books
     poll: Callable[[], Any]
+    wait: Callable[[float], object]
+    """Waits until `poll` is due, for at most this many seconds."""
 
 
 @contextmanager
@@ -70,14 +74,14 @@ def market_view(
     check_one_source(journal, channel, cluster)
     if journal is None:
         with _receiver(channel, aeron_dir, cluster) as receiver:
-            yield MarketView(receiver.books, receiver.poll)
+            yield MarketView(receiver.books, receiver.poll, lambda seconds: select.select([receiver], [], [], seconds))
         return
     with JournalBooks(journal, key=read_key(key_file)) as market:
         with progress("reading the journal", market.end_seq) as advance_to:
             while not market.has_caught_up and not (stopped and stopped.is_set()):
                 on_updates(market.books, market.poll())
                 advance_to(market.books.feed_state.seq)
-        yield MarketView(market.books, market.poll)
+        yield MarketView(market.books, market.poll, market.wait)
 
 
 def check_one_source(journal: Path | None, channel: str, cluster: Path | None) -> None:

@@ -3,6 +3,7 @@
 
 mod blocks;
 mod book_history;
+mod broadcast;
 pub mod buffer;
 pub mod call;
 mod callback;
@@ -32,7 +33,6 @@ mod route;
 mod seal;
 mod simulator;
 mod tables;
-mod timer;
 mod tls;
 pub mod waiter;
 
@@ -45,6 +45,8 @@ mod seriatim_core {
     use super::blocks::blocks;
     #[pymodule_export]
     use super::book_history::book_history;
+    #[pymodule_export]
+    use super::broadcast::broadcast;
     #[pymodule_export]
     use super::certificates::certificates;
     #[pymodule_export]
@@ -93,8 +95,6 @@ mod seriatim_core {
     use super::simulator::simulator;
     #[pymodule_export]
     use super::tables::tables;
-    #[pymodule_export]
-    use super::timer::timer;
     #[pymodule_export]
     use super::tls::tls;
     #[pymodule_export]

@@ -6,9 +6,11 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 
 from seriatim._common.limits import DRIVER_TIMEOUT_MS
+from seriatim._core.waiter import Waiter
 from seriatim._transport.drivers import check_accepted, is_driver_running
 from seriatim._transport.response_stream import Streams
 from seriatim.aeron import Aeron, AeronError, FragmentAssembler, Header
+from seriatim.aeron._waiter import attach_waiter
 from seriatim.auth._follow_proof import PROTOCOL_VERSION, Request, proof_of
 from seriatim.config import FOLLOW_STREAM, IPC, ClientConfig
 from seriatim.errors import Disconnected
@@ -16,6 +18,8 @@ from seriatim.schemas import Challenge, CodecError, decode
 
 FRAGMENTS_PER_POLL = 64
 CONNECT_INTERVAL_S = 0.5
+STEP_MIN_S, STEP_MAX_S, STEP_SHARE = 0.001, 0.05, 0.2
+"""The pause between two steps of connecting: its bounds, and its share of the time spent so far."""
 
 MakeRequest = Callable[[int, bytes], Request]
 """Builds a request from a correlation id and a proof."""
@@ -39,6 +43,7 @@ class RecorderConnection:
     """A connection to one recorder. `connecting` sends a request, and `poll` passes each message of the response to
     `on_message`, which may raise. After a complete response, `connecting` can send another request over the same
     streams. `response_channel` defaults to the medium of `channel`, on a free port. `tls_ca` encrypts UDP.
+    `waiter` is woken when a response arrives.
     """
 
     def __init__(
@@ -48,7 +53,11 @@ class RecorderConnection:
         response_channel: str | None,
         on_message: Callable[[memoryview], None],
         tls_ca: bytes | None,
+        *,
+        waiter: Waiter | None = None,
     ) -> None:
+        self.waiter = waiter or Waiter()
+        self._began_at = time.monotonic()
         self._aeron_dir, self.channel = aeron_dir, channel
         self._response_channel, self._tls_ca = response_channel, tls_ca
         self.on_message = on_message
@@ -76,6 +85,7 @@ class RecorderConnection:
         that wait times out. Raises Disconnected, and any error of `on_message`.
         """
         no_recorder = f"no recorder serves followers on {self.channel}"
+        self._began_at = time.monotonic()
         try:
             if not self._nonce:
                 yield from self._open(no_recorder)
@@ -92,6 +102,7 @@ class RecorderConnection:
         while not is_driver_running(self._aeron_dir):
             yield f"no media driver in {self._aeron_dir}"
         self._aeron = aeron = Aeron(self._aeron_dir, name="seriatim-follower", driver_timeout_ms=DRIVER_TIMEOUT_MS)
+        attach_waiter(aeron, self.waiter)
         yield no_recorder
         self._streams = streams = Streams(aeron, self.channel, FOLLOW_STREAM, self._response_channel, self._tls_ca)
         while not streams.publication.is_connected:
@@ -108,6 +119,11 @@ class RecorderConnection:
             self.poll()
 
     @property
+    def step_s(self) -> float:
+        """The time until the next step of `connecting`. Nothing wakes a client when its request stream connects."""
+        return min(max(STEP_SHARE * (time.monotonic() - self._began_at), STEP_MIN_S), STEP_MAX_S)
+
+    @property
     def is_subscribed(self) -> bool:
         """True while a recorder is subscribed to the requests. Its response stream may take long to allocate."""
         with suppress(AeronError):
@@ -122,6 +138,8 @@ class RecorderConnection:
     def poll(self) -> int:
         """Read the response stream, and return the fragment count. Raises AeronError, and any error of `on_message`."""
         fragments = self._streams.subscription.poll(self._assembler, FRAGMENTS_PER_POLL)
+        if fragments == FRAGMENTS_PER_POLL:
+            self.waiter.wake()
         if not self._nonce and self._aeron is not None:
             self._streams.flush()
         return fragments

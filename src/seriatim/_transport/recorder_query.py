@@ -8,7 +8,7 @@ import numpy as np
 
 from seriatim._common.limits import NODE_SILENCE_S
 from seriatim._core.crc import crc32c
-from seriatim._transport.recorder_choice import RecorderChoice
+from seriatim._transport.recorder_choice import STEP_MAX_S, RecorderChoice
 from seriatim._transport.recorder_connection import (
     DISCOVERY_TIMEOUT_S,
     MakeRequest,
@@ -22,7 +22,6 @@ from seriatim.errors import Disconnected, FollowRefused, NoAnswer, NoRecorder
 from seriatim.schemas import CodecError, FollowEnd, FollowEnded, FollowPosition, decode
 
 RETRY_PAUSE_S = 0.05
-POLL_INTERVAL_S = 0.0005
 FINAL_REASONS = {FollowEnd.DENIED, FollowEnd.NOT_ALLOWED, FollowEnd.UNSUPPORTED_VERSION, FollowEnd.FAILED}
 """The end reasons for which a retry would get the same response."""
 
@@ -103,6 +102,13 @@ class RecorderQuery:
                 raise self.timeout_error()
         responses, self._responses = self._responses, []
         return responses
+
+    def wait(self) -> None:
+        """Block until the next poll is due, for at most 50 ms."""
+        if self._connection is None:
+            time.sleep(max(self._retry_at - time.monotonic(), 0.0))
+        else:
+            self._connection.waiter.wait(STEP_MAX_S if self.is_in_flight else self._connection.step_s)
 
     def _take_idle_connection(self, pool: RecorderConnectionPool) -> None:
         """Stop connecting if another query has released a connection to a slow recorder. On a busy machine, open
@@ -211,12 +217,12 @@ def query_rows(
     *layouts: np.dtype,
     pool: RecorderConnectionPool | None = None,
     trailer: bytes = b"",
-    sleep: Callable[[float], None] = time.sleep,
+    check: Callable[[], None] = lambda: None,
 ) -> tuple[Any, np.ndarray]:
     """Run a query, blocking until all chunks have arrived. Return the last chunk's header, and all rows, in
     that one of the `layouts` which the recorder has sent.
 
-    Raises FollowRefused, and NoRecorder or NoAnswer after `config.timeout_s`. `sleep` may raise to end the wait.
+    Raises FollowRefused, and NoRecorder or NoAnswer after `config.timeout_s`. `check` may raise to end the wait.
     """
     chunks: list[np.ndarray] = []
 
@@ -242,6 +248,7 @@ def query_rows(
                 return result
             if time.monotonic() > deadline:
                 raise query.timeout_error()
-            sleep(POLL_INTERVAL_S)
+            check()
+            query.wait()
     finally:
         query.close()

@@ -1,6 +1,5 @@
 """Queries a recorder for a venue's instruments."""
 
-import time
 from collections.abc import Callable
 
 import numpy as np
@@ -22,7 +21,7 @@ def instruments(config: ClientConfig) -> np.ndarray:
 
 
 def query_instruments(
-    config: ClientConfig, pool: RecorderConnectionPool | None = None, sleep: Callable[[float], None] = time.sleep
+    config: ClientConfig, pool: RecorderConnectionPool | None = None, check: Callable[[], None] = lambda: None
 ) -> np.ndarray:
     """Like `instruments`, as a LINKED_LISTING array and with the options of `query_rows`."""
 
@@ -30,7 +29,7 @@ def query_instruments(
         return InstrumentsRequest(correlation_id=correlation_id, proof=proof, user=config.user)
 
     layouts = LINKED_LISTING, LISTING
-    _, rows = query_rows(config, "the instruments", request, *layouts, pool=pool, trailer=LINKS_TRAILER, sleep=sleep)
+    _, rows = query_rows(config, "the instruments", request, *layouts, pool=pool, trailer=LINKS_TRAILER, check=check)
     if rows.dtype == LISTING:  # a recorder of 0.3.0 sorts its rows by id, so the successors are unknown
         return np.array([(*row, 0, 0) for row in rows.tolist()], LINKED_LISTING)
     return rows

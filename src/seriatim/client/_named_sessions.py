@@ -1,6 +1,5 @@
 """Queries a recorder for a user's named sessions."""
 
-import time
 from collections.abc import Callable
 from typing import NamedTuple
 
@@ -81,7 +80,7 @@ def decode_sessions(rows: np.ndarray) -> list[GatewaySession]:
 
 
 def gateway_sessions(
-    config: ClientConfig, pool: RecorderConnectionPool | None = None, sleep: Callable[[float], None] = time.sleep
+    config: ClientConfig, pool: RecorderConnectionPool | None = None, check: Callable[[], None] = lambda: None
 ) -> list[GatewaySession]:
     """The FIX and HTTP sessions that `config.user` may log on to; none from an older recorder. Raises like
     `named_sessions`."""
@@ -90,7 +89,7 @@ def gateway_sessions(
         return FixSessionsRequest(correlation_id=correlation_id, proof=proof, user=config.user)
 
     layouts = GATEWAY_SESSION, FIX_SESSION
-    _, rows = query_rows(config, "the sessions", request, *layouts, pool=pool, trailer=GATEWAYS_TRAILER, sleep=sleep)
+    _, rows = query_rows(config, "the sessions", request, *layouts, pool=pool, trailer=GATEWAYS_TRAILER, check=check)
     return decode_sessions(rows) if rows.dtype == GATEWAY_SESSION else []
 
 

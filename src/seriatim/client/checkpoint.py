@@ -69,6 +69,10 @@ class CheckpointQuery:
         elif message.reason in FINAL_REASONS:
             raise self._query.refusal_error(message.reason)
 
+    def wait(self) -> None:
+        """Block until the next poll is due, for at most 50 ms."""
+        self._query.wait()
+
     def close(self) -> None:
         """Disconnect from the recorder. Idempotent."""
         self._query.close()

@@ -17,7 +17,7 @@ def test_a_slow_query_keeps_its_connections_if_it_can_fail_over(monkeypatch, rec
     pool.release(RecorderConnection.for_client(config, config.recorders[0], tables.append))
 
     async def refresh() -> None:
-        query = shared_query.SharedQuery(lambda _, sleep: sleep(0) or ["row"], pool, tables.append, config)
+        query = shared_query.SharedQuery(lambda _, check: check() or ["row"], pool, tables.append, config)
         await query.refresh(0)
         await query.close()
 

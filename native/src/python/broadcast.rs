@@ -1,0 +1,121 @@
+//! `seriatim._core.broadcast`: reads the ring with the newest entries of a journal or an event log.
+
+use super::waiter::Waiter;
+use journal_io::broadcast::{Received, Receiver};
+use pyo3::prelude::*;
+use pyo3::types::PyBytes;
+use std::ffi::OsString;
+use std::io;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+/// Interval at which a notifier checks if the writer was killed.
+const LIVENESS_INTERVAL: Duration = Duration::from_millis(250);
+
+/// Returns true if the ring's writer has ended or was killed.
+fn is_closed(receiver: &Receiver) -> bool {
+    receiver.wait(u64::MAX, Duration::ZERO);
+    receiver.receive(u64::MAX, &mut Vec::new()) == Received::Closed
+}
+
+/// A thread that passes a ring's wake-ups on, because an event loop cannot wait on a futex.
+struct Notifier {
+    receiver: Arc<Receiver>,
+    is_stopped: Arc<AtomicBool>,
+    /// The process that has the thread.
+    pid: u32,
+}
+
+impl Notifier {
+    fn start(receiver: Receiver, notify: impl Fn() + Send + 'static) -> io::Result<Self> {
+        let mut last_key = receiver.last_key();
+        let notifier = Self { receiver: Arc::new(receiver), is_stopped: Arc::default(), pid: std::process::id() };
+        let (receiver, is_stopped) = (notifier.receiver.clone(), notifier.is_stopped.clone());
+        std::thread::Builder::new().name("follower-waker".into()).spawn(move || {
+            while !is_stopped.load(Ordering::SeqCst) {
+                receiver.wait(last_key + 1, LIVENESS_INTERVAL);
+                if receiver.last_key() > last_key {
+                    last_key = receiver.last_key();
+                    notify();
+                } else if is_closed(&receiver) {
+                    return notify();
+                }
+            }
+        })?;
+        Ok(notifier)
+    }
+}
+
+impl Drop for Notifier {
+    fn drop(&mut self) {
+        if self.pid == std::process::id() {
+            self.is_stopped.store(true, Ordering::SeqCst);
+            self.receiver.interrupt();
+        }
+    }
+}
+
+#[pyclass(frozen, name = "Receiver", module = "seriatim._core.broadcast")]
+pub struct ReceiverHandle {
+    folder: OsString,
+    receiver: Receiver,
+    notifier: OnceLock<Notifier>,
+}
+
+#[pymethods]
+impl ReceiverHandle {
+    #[staticmethod]
+    fn open(folder: OsString) -> Option<Self> {
+        Receiver::open(folder.as_ref()).map(|receiver| Self { folder, receiver, notifier: OnceLock::new() })
+    }
+
+    fn receive<'py>(&self, py: Python<'py>, mut from_key: u64, bytes_max: usize) -> Option<Vec<Bound<'py, PyBytes>>> {
+        let (mut messages, mut message, mut bytes) = (Vec::new(), Vec::new(), 0);
+        while bytes <= bytes_max {
+            match self.receiver.receive(from_key, &mut message) {
+                Received::Message(key) => from_key = key + 1,
+                Received::Missed | Received::Closed if messages.is_empty() => return None,
+                _ => break,
+            }
+            bytes += message.len();
+            messages.push(PyBytes::new(py, &message));
+        }
+        Some(messages)
+    }
+
+    fn last_key(&self) -> u64 {
+        self.receiver.last_key()
+    }
+
+    fn is_closed(&self) -> bool {
+        is_closed(&self.receiver)
+    }
+
+    fn wait(&self, py: Python<'_>, from_key: u64, timeout_s: f64) {
+        let timeout = Duration::try_from_secs_f64(timeout_s).unwrap_or_default();
+        py.detach(|| self.receiver.wait(from_key, timeout));
+    }
+
+    fn interrupt(&self, py: Python<'_>) {
+        py.detach(|| self.receiver.interrupt());
+    }
+
+    fn notify(&self, waiter: &Waiter) -> io::Result<bool> {
+        if self.notifier.get().is_none() {
+            // The thread needs a receiver of its own. It has the same ring if this one is still open afterwards.
+            let Some(receiver) = Receiver::open(self.folder.as_ref()).filter(|_| !self.is_closed()) else {
+                return Ok(false);
+            };
+            let wakeup = waiter.wakeup();
+            self.notifier.set(Notifier::start(receiver, move || wakeup.wake())?).ok();
+        }
+        Ok(true)
+    }
+}
+
+#[pymodule(submodule)]
+pub mod broadcast {
+    #[pymodule_export]
+    use super::ReceiverHandle;
+}

@@ -1,0 +1,93 @@
+"""Followers get the events that a recorder has not committed, and continue exactly if it loses them."""
+
+import select
+from contextlib import ExitStack
+from pathlib import Path
+
+import numpy as np
+import pytest
+
+from seriatim.config import IPC
+from seriatim.errors import LogRewound
+from seriatim.recorder import Recorder
+from seriatim.recorder.event_log import EventLog
+from seriatim.recorder.follow import follow
+from tests.recorder.recorder_help import recording, replayed_events, take_until
+from tests.recorder.tail_venue import LosingRecorder, TailVenue
+from tests.waiting import TIMEOUT_S
+
+
+def test_followers_ahead_of_a_lost_tail_wait_for_the_rebuild_and_continue_exactly(tmp_path: Path):
+    venue = TailVenue(tmp_path)
+    source = {"content": "events", "log": venue.log}
+    with ExitStack() as stack:
+        with venue.recorder() as recorder, venue.epoch():
+            live, saving = (stack.enter_context(follow(**source)) for _ in range(2))
+            rows = take_until(live, venue.stored_seq)
+            live.fileno()
+            assert live.poll() is None
+            venue.trade(4, recorder)
+            assert select.select([live], [], [], TIMEOUT_S)[0]
+            rows = take_until(live, venue.seq, earlier=[rows])
+            positions = [saving.position for _ in zip(rows, saving.objects(), strict=False)]
+            venue.trade(3)
+        with EventLog(venue.log) as log:
+            assert log.next_seq == venue.stored_seq + 1
+        resumed = [stack.enter_context(follow(**source, after=position)) for position in positions]
+        assert (live.poll(), resumed[-1].poll()) == (None, None)
+        expected = replayed_events(venue.folder)
+        with venue.recorder() as recorder:
+            venue.execute(recorder)
+            assert np.array_equal(take_until(live, venue.seq, earlier=[rows]), expected)
+            for count, follower in enumerate(resumed, 1):
+                assert np.array_equal(take_until(follower, venue.seq), expected[count:])
+
+
+@pytest.mark.parametrize("orders", [1, 9])
+def test_a_restore_that_loses_only_the_tail_is_detected(tmp_path: Path, orders: int):
+    venue = TailVenue(tmp_path)
+    source = {"content": "events", "log": venue.log}
+    with ExitStack() as stack:
+        with venue.recorder() as recorder, venue.epoch():
+            ahead, behind = (stack.enter_context(follow(**source)) for _ in range(2))
+            rows = take_until(behind, venue.stored_seq)
+            assert behind.poll() is None
+            venue.trade(4, recorder)
+            take_until(ahead, venue.seq)
+        venue.restore()
+        with venue.recorder() as recorder, venue.epoch():
+            venue.trade(orders, recorder)
+            for read in (
+                ahead.poll,
+                lambda: follow(**source, after=ahead.position),
+                lambda: follow(ahead.next_seq, **source, epoch=1),
+            ):
+                with pytest.raises(LogRewound) as rewound:
+                    read()
+                assert rewound.value.seq == venue.stored_seq + 1
+            assert np.array_equal(take_until(behind, venue.seq, earlier=[rows]), replayed_events(venue.folder))
+
+
+@pytest.mark.system
+def test_remote_followers_continue_exactly_after_a_lost_tail(
+    tmp_path: Path, aeron_dir: str, monkeypatch: pytest.MonkeyPatch
+):
+    venue = TailVenue(tmp_path, aeron_dir)
+    with venue.recorder():
+        monkeypatch.setattr(Recorder, "commit_interval_s", LosingRecorder.commit_interval_s)
+        monkeypatch.setattr(Recorder, "__exit__", lambda recorder, *_: recorder.close())
+    source = {"content": "events", "channel": IPC, "aeron_dir": aeron_dir, "timeout_s": TIMEOUT_S}
+    with ExitStack() as stack, venue.epoch():
+        with recording(venue.config):
+            live = stack.enter_context(follow(**source))
+            venue.trade(4)
+            rows = take_until(live, venue.seq)
+        with EventLog(venue.log) as log:
+            assert log.next_seq == venue.stored_seq + 1
+        venue.trade(3)
+        expected = replayed_events(venue.folder)
+        assert live.position is not None
+        assert live.position.event_index == 1
+        with recording(venue.config), follow(**source, after=live.position._replace(event_index=0)) as resumed:
+            assert np.array_equal(take_until(live, venue.seq, earlier=[rows]), expected)
+            assert np.array_equal(take_until(resumed, venue.seq), expected[len(rows) - 1 :])

@@ -1,0 +1,86 @@
+"""Sinks write the events that a recorder has not committed, in batches, and continue exactly if it loses them."""
+
+import time
+from functools import partial
+from pathlib import Path
+
+import pytest
+
+from seriatim.errors import ConfigError
+from seriatim.journal.storage.claims import readers
+from seriatim.recorder.event_log import Events
+from seriatim.sinks.exporter import BATCH_INTERVAL_S
+from seriatim.sinks.parquet import ParquetStore
+from seriatim.sinks.store import Checkpoint
+from tests.recorder.tail_venue import TailVenue
+from tests.sinks.sink_thread import sink_thread
+from tests.sinks.store_readers import ParquetReader, StoreReader, expected_contents, write
+from tests.sinks.test_parquet_names import assert_equals_the_journal
+from tests.sinks.test_restores import database, store  # noqa: F401
+from tests.waiting import TIMEOUT_S, wait_for
+
+
+def with_lost_tail(folder: Path, reader: StoreReader) -> TailVenue:
+    """Return a venue whose event log ends before the store does, and whose journal goes further than both."""
+    venue = TailVenue(folder)
+    with venue.recorder() as recorder, venue.epoch():
+        venue.trade(4, recorder)
+        write(venue.log, reader)
+        venue.trade(4)
+    assert len(reader.contents().trades) == 3
+    assert [claim.claimed.index for claim in readers(venue.log)] == [venue.stored_seq - 1]
+    return venue
+
+
+def test_a_sink_with_once_waits_for_the_rebuild_of_a_lost_tail(tmp_path: Path):
+    venue = with_lost_tail(tmp_path, reader := ParquetReader(tmp_path / "tables"))
+    open_store = partial(ParquetStore, tmp_path / "tables")
+    with venue.recorder() as recorder, sink_thread(venue.log, open_store, once=True) as sink:
+        wait_for(lambda: sink.logged("ahead of"))
+        venue.execute(recorder)
+        sink.result.result(TIMEOUT_S)
+    assert_equals_the_journal(reader, venue.folder)
+
+
+@pytest.mark.system
+def test_every_store_tells_a_lost_tail_from_a_restore(tmp_path: Path, store: StoreReader):  # noqa: F811
+    venue = with_lost_tail(tmp_path, store)
+    with pytest.raises(ConfigError, match="ahead of"):
+        write(venue.log, store, "--rollback")
+    with venue.recorder() as recorder:
+        venue.execute(recorder)
+        write(venue.log, store)
+    assert len(store.contents().trades) == 5
+    venue.restore()
+    with venue.recorder() as recorder, venue.epoch():
+        venue.trade(12)
+        recorder.catch_up()
+        with pytest.raises(ConfigError, match=f"from seq {venue.stored_seq + 1} on"):
+            write(venue.log, store)
+        write(venue.log, store, "--rollback")
+    assert store.contents() == expected_contents(venue.log)
+
+
+@pytest.mark.system
+def test_a_running_sink_batches_single_events_and_outlives_its_recorder(tmp_path: Path):
+    venue, checkpoints = TailVenue(tmp_path), list[Checkpoint]()
+
+    class EagerStore(ParquetStore):
+        def write(self, events: Events, checkpoint: Checkpoint) -> None:
+            super().write(events, checkpoint)
+            checkpoints.append(checkpoint)
+            self.pause_s = 0.0  # as in a database
+
+    with venue.recorder():
+        started_at = time.monotonic()
+    with sink_thread(venue.log, partial(EagerStore, tmp_path / "tables")) as sink, venue.epoch():
+        for _ in range(2):
+            with venue.recorder() as recorder:
+                venue.trade(200, recorder)
+                wait_for(lambda: sink.metric("seq") == venue.seq)
+            venue.trade(2)
+        with venue.recorder() as recorder:
+            recorder.catch_up()
+        wait_for(lambda: sink.metric("seq") == venue.seq)
+    assert len(checkpoints) <= 2 + (time.monotonic() - started_at) / BATCH_INTERVAL_S
+    assert_equals_the_journal(ParquetReader(tmp_path / "tables"), venue.folder)
