@@ -11,24 +11,18 @@ from pathlib import Path
 from threading import Event
 
 from seriatim._common.ports import free_ports
-from seriatim.config import RetentionPolicy
 from seriatim.errors import ConfigError, NodeFailed
 from seriatim.metrics.counters import counts
 from seriatim.tools import up
 from seriatim.tools.bench.usage import cpu_s, family_cpu_s
 from seriatim.tools.bench.venue.arrivals import LOSSES, SEQ, SHARED_BYTES, Arrivals
-from seriatim.tools.options.venue_file import command_named
-from seriatim.venue.file import VenueFile
 from seriatim.venue.local_cluster import open_cluster
-from seriatim.venue.plan import plan_components
-from seriatim.venue.running import RunningVenue
-from seriatim.venue.settings_files import create_keys, settings_files
 from seriatim.venue.supervisor.driver import fresh_aeron_dir
 from seriatim.venue.supervisor.helpers import python_process
 from seriatim.venue.supervisor.retention import GIB
 from seriatim.venue.supervisor.venue import SupervisedVenue
 
-RETENTION = RetentionPolicy(keep_bytes=GIB // 2)
+KEEP_BYTES = GIB // 2
 FREE_BYTES_MIN = GIB
 """The benchmark ends before it fills a disk that others may need."""
 POSITION_COUNTERS = {"node": "executed seq", "recorder": "seq", "publisher": "public seq"}
@@ -110,27 +104,18 @@ def check_space(folder: Path) -> None:
 @contextmanager
 def whole_venue(folder: Path, nodes: int) -> Iterator[System]:
     """Run the processes of `seriatim up` on free ports, with a receiver and a follower."""
+    http, http_market, fix, fix_market = (f"127.0.0.1:{port}" for port in free_ports(4))
     aeron_dir = fresh_aeron_dir()
     with ExitStack() as stack:
         stack.callback(shutil.rmtree, aeron_dir, ignore_errors=True)  # a killed driver leaves it
-        running = _compose(folder, aeron_dir, nodes)
+        running = up.compose(
+            folder, aeron_dir, (http, http_market), (fix, fix_market), nodes=nodes, keep_bytes=KEEP_BYTES
+        )
         system = System(stack.enter_context(running.supervised))
         up.start(running, Event(), is_new=False, as_json=True)
         for name in ("receiver", "follower"):
             system.readers[name] = stack.enter_context(_reader(name, system))
         yield system
-
-
-def _compose(folder: Path, aeron_dir: str, nodes: int) -> RunningVenue:
-    http, http_market, fix, fix_market = (f"127.0.0.1:{port}" for port in free_ports(4))
-    cluster, venue = open_cluster(folder, nodes, RETENTION), SupervisedVenue(folder, aeron_dir)
-    create_keys(folder, VenueFile(), None)
-    files = settings_files(folder, VenueFile(), None, aeron_dir)
-    files.write()
-    components = plan_components(
-        venue, (http, http_market), (fix, fix_market), cluster, retention=RETENTION, files=files
-    )
-    return RunningVenue(venue, None, VenueFile(), files, components, command_named)
 
 
 @contextmanager
