@@ -8,7 +8,7 @@ mod waiting;
 use crate::checked_lock::{self, Entered};
 use crate::transport::{AeronTransport, Channels};
 use aeron_io::conductor::BroadcastParker;
-use client::config::Config;
+use client::config::{Config, MS_NS};
 use client::error::Error;
 use client::link::{Link, QUIET_INTERVAL_NS};
 use std::mem::ManuallyDrop;
@@ -76,7 +76,8 @@ impl Drop for Guard<'_> {
     fn drop(&mut self) {
         let State { link, waiters, parked_conductor, .. } = &mut *self.0;
         waiters.wake_if_changed(link);
-        if let Some((conductor, _)) = parked_conductor.take_if(|(_, since_ns)| !link.is_quiet(*since_ns)) {
+        let has_work = |since_ns| waiters.needs_polling || !link.is_quiet(since_ns);
+        if let Some((conductor, _)) = parked_conductor.take_if(|(_, since_ns)| has_work(*since_ns)) {
             conductor.unpark();
         }
     }
@@ -147,7 +148,7 @@ impl SharedLink {
         link.close();
         link.0.wake_all(); // while the futexes are still mapped
         link.transport.close();
-        link.0.generation += 1;
+        (link.0.generation, link.0.waiters.needs_polling) = (link.0.generation + 1, false);
         Ok(())
     }
 
@@ -193,6 +194,9 @@ fn run_conductor(shared: &Weak<Shared>, generation: u64) {
     let do_work = |shared: SharedLink, may_park: bool| {
         let (mut link, now_ns) = (shared.lock().ok().filter(|link| link.0.generation == generation)?, shared.now_ns());
         let interval_ns = link.do_work(now_ns);
+        if link.0.waiters.needs_polling {
+            return Some((MS_NS, None));
+        }
         // A program that polls is not woken by a new leader's announcement, and relies on this thread to read it.
         let is_polling = link.is_being_polled(now_ns) && link.0.waiters.is_empty();
         let broadcast = link.transport.broadcast().filter(|_| may_park && !is_polling && link.is_quiet(now_ns));

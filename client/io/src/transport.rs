@@ -163,7 +163,7 @@ impl AeronTransport {
 
     /// Asks the next sender to make the descriptor readable. Poll once more afterwards.
     pub fn announce(&mut self) {
-        self.driver.has_received.set(false);
+        self.forget_polls();
         if let (Some(wakeup), Ok(client)) = (&self.wakeup, &*self.driver.client.borrow())
             && let Some(word) = client.word()
         {
@@ -173,6 +173,12 @@ impl AeronTransport {
             }
             wakeup.announce(word);
         }
+    }
+
+    /// Makes [`Self::park_limit`] disregard the polls so far, because the caller polls again.
+    #[inline]
+    pub(crate) fn forget_polls(&self) {
+        self.driver.has_received.set(false);
     }
 
     /// Returns the longest safe park after the last poll: zero if that may have left messages, and at most a

@@ -14,6 +14,7 @@ from pathlib import Path
 import numpy as np
 import pytest
 
+from seriatim.aeron import Aeron
 from seriatim.client import Link, LinkSession
 from seriatim.errors import Disconnected, NoAnswer, OutcomeUnknown
 from seriatim.venue.supervisor.node import SupervisedNode
@@ -76,6 +77,24 @@ def test_an_idle_loop_sleeps(venue: SupervisedNode):
             select.select([link], [], [], 1.0)
             wake_ups += 1
         assert wake_ups < 20
+
+
+def test_the_conductors_of_idle_clients_sleep(venue: SupervisedNode):
+    def wake_ups() -> int:
+        return sum(int((task / "schedstat").read_text().split()[2]) for task in conductors)
+
+    def are_asleep() -> bool:
+        before = wake_ups()
+        time.sleep(0.3)
+        return wake_ups() - before < 12
+
+    tasks = Path("/proc/self/task")
+    others = set(tasks.iterdir())
+    with Link(venue.client_config()) as link, Aeron(venue.aeron_dir) as aeron, aeron.add_counter(1_001, "registers"):
+        link.sessions(1)[0].call(order(1, price=1))
+        conductors = set(tasks.iterdir()) - others
+        assert len(conductors) >= 2
+        wait_for(are_asleep)
 
 
 def test_the_descriptor_still_wakes_after_a_blocking_call(venue: SupervisedNode):

@@ -4,6 +4,7 @@
 //! park, so one waiter at a time uses the word, and wakes the others when it is woken.
 
 use super::{AeronLink, Guard, SharedLink, State};
+use aeron_io::images::POLL_MAX;
 use aeron_io::invoker::SocketParker;
 use aeron_io::parking::{Unparker, announce_park, futex_wait, futex_wake, wait_for_sender};
 use aeron_io::wakeup_fd::WakeupFd;
@@ -35,6 +36,8 @@ pub(super) struct Waiters {
     has_queue: bool,
     /// True if an event loop relies on the descriptor.
     is_armed: bool,
+    /// True if the conductor polls for an idle event loop that the node does not wake, which costs far less.
+    pub needs_polling: bool,
     /// The link's `changes` as the waiters have last seen them.
     changes: u64,
 }
@@ -85,6 +88,7 @@ impl SharedLink {
             return Ok(true);
         }
         let (mut link, start_ns, mut park) = (self.lock()?, self.now_ns(), Duration::ZERO);
+        link.transport.forget_polls();
         loop {
             let now_ns = self.now_ns();
             if wait.check(&mut link, now_ns)? {
@@ -176,7 +180,7 @@ impl Guard<'_> {
 
     /// Makes the descriptor unreadable. Call it before checking the waits.
     pub fn clear(&mut self) {
-        self.0.waiters.is_armed = false;
+        (self.0.waiters.is_armed, self.0.waiters.needs_polling) = (false, false);
         self.transport.clear();
     }
 
@@ -189,7 +193,11 @@ impl Guard<'_> {
         if !self.0.waiters.is_word_taken {
             self.transport.announce();
         }
-        let timeout = self.0.before_park(timeout_ns, now_ns);
+        let mut timeout = self.0.before_park(timeout_ns, now_ns);
+        self.0.waiters.needs_polling = timeout == POLL_MAX && self.is_quiet(now_ns);
+        if self.0.waiters.needs_polling {
+            timeout = Duration::from_nanos(timeout_ns as u64);
+        }
         self.0.waiters.is_armed = true;
         self.transport.wakeup.as_ref().inspect(|wakeup| wakeup.set_timeout(timeout)).is_some()
     }
