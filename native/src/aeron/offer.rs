@@ -230,13 +230,4 @@ impl NativePublication {
             self.0.after_offer(0);
         }
     }
-
-    /// Returns true if the publication is open, and has a subscriber.
-    pub fn is_connected(&self) -> bool {
-        // SAFETY: the entered gate keeps the publication open.
-        unsafe {
-            let Ok((Publication::Exclusive(raw), _guard)) = enter(Arc::as_ptr(&self.0)) else { return false };
-            aeron_exclusive_publication_is_connected(raw)
-        }
-    }
 }
