@@ -57,6 +57,7 @@ typedef struct driver_agent
     void *client_fifos;
     int64_t woken_responses; /* the tail of the broadcast buffer when conductors were last woken */
     ready_t *ready;
+    volatile int64_t *invoker_word; /* the futex word of the thread that has the lock, if that thread is parked */
     int64_t timer_ns, parked_until_ns;
     backoff_t unfinished, limits, traffic;
     int64_t sent_ns;

@@ -121,15 +121,16 @@ static bool watch_invoker(driver_agent_t *agent, uint64_t id, int fd)
     return agent->invoker_id == id;
 }
 
-static void receive(driver_agent_t *agent, ready_t *ready, int32_t counter_id)
+/* Returns true if the park continues, because the datagrams were heartbeats or for other clients. */
+static bool receive(driver_agent_t *agent, ready_t *ready, int32_t counter_id)
 {
-    bool needs_thread = true;
+    bool needs_thread = true, is_parked = false;
     if (try_lock(agent))
     {
-        /* Ends this thread's park, so that the duty cycle does not wake it. */
-        volatile int64_t *word = &counter_value(&agent->driver->conductor, counter_id)->counter_value;
-        aeron_cas_int64(word, PARKED_ON_FIFO, RUNNING);
+        agent->invoker_word = &counter_value(&agent->driver->conductor, counter_id)->counter_value;
         needs_thread = invoke(agent, ready, aeron_nano_clock());
+        is_parked = PARKED_ON_FIFO == *agent->invoker_word;
+        agent->invoker_word = NULL;
         pthread_mutex_unlock(&agent->lock);
     }
     else
@@ -141,6 +142,7 @@ static void receive(driver_agent_t *agent, ready_t *ready, int32_t counter_id)
     {
         seriatim_agent_wake(agent);
     }
+    return is_parked && !ready->is_woken && agent->accepts_invoker;
 }
 
 static bool invoker_wait(driver_agent_t *agent, uint64_t id, int fd, int32_t counter_id, int64_t timeout_ns)
@@ -152,15 +154,17 @@ static bool invoker_wait(driver_agent_t *agent, uint64_t id, int fd, int32_t cou
     }
     if (agent->invoker_id == id || watch_invoker(agent, id, fd))
     {
-        seriatim_epoll_wait(agent->invoker_epoll_fd, timeout_ns, &ready);
+        int64_t start_ns = aeron_nano_clock(), left_ns = timeout_ns;
+        while (left_ns > 0)
+        {
+            seriatim_epoll_wait(agent->invoker_epoll_fd, left_ns, &ready);
+            bool is_parked = ready.has_data && receive(agent, &ready, counter_id);
+            left_ns = is_parked ? timeout_ns - (aeron_nano_clock() - start_ns) : 0;
+        }
     }
     else
     {
         agent->accepts_invoker = false;
-    }
-    if (ready.has_data)
-    {
-        receive(agent, &ready, counter_id);
     }
     agent->has_invoker = false;
     return ready.is_woken;

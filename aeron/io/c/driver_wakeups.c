@@ -19,7 +19,12 @@ static void unpark_client(driver_agent_t *agent, aeron_client_t *client)
         int32_t id = client->counter_links.array[i].counter_id;
         if (SERIATIM_FUTEX_WORD_TYPE_ID == metadata[id].type_id)
         {
-            seriatim_unpark(agent->client_fifos, (int64_t *)&counter_value(conductor, id)->counter_value, id);
+            volatile int64_t *word = &counter_value(conductor, id)->counter_value;
+            /* A thread needs no system call to wake itself. */
+            if (word != agent->invoker_word || !aeron_cas_int64(word, PARKED_ON_FIFO, RUNNING))
+            {
+                seriatim_unpark(agent->client_fifos, (int64_t *)word, id);
+            }
             return;
         }
     }
