@@ -83,6 +83,27 @@ def test_a_node_without_enough_shared_memory_reports_how_much_it_needs_and_leave
     assert result.returncode == 0, result.stdout + result.stderr
 
 
+LARGE_TERMS = """
+import os, sys
+from pathlib import Path
+import pytest
+from seriatim._transport.drivers import start_driver
+from seriatim.aeron import Aeron, StorageSpaceError
+
+os.environ["AERON_PERFORM_STORAGE_CHECKS"] = "false"  # as if the space had gone since Aeron's own check
+with start_driver(sys.argv[1] + "/driver") as driver, Aeron(driver) as aeron:
+    with pytest.raises(StorageSpaceError):
+        aeron.add_publication("aeron:ipc?term-length=8m", 1)
+    assert not list(Path(driver.dir, "publications").iterdir())
+    aeron.add_publication("aeron:ipc?term-length=2m", 1).close()
+"""
+
+
+def test_a_log_buffer_that_is_not_touched_is_still_refused_without_space(tmp_path: Path):
+    result = in_small_memory(tmp_path, 30, "-c", LARGE_TERMS)
+    assert result.returncode == 0, result.stdout + result.stderr
+
+
 def in_small_memory(directory: Path, size_mib: int, *arguments: str) -> subprocess.CompletedProcess[str]:
     """Run Python with a private tmpfs mounted under `directory`, passing the mount point as the last argument."""
     memory = directory / "memory"
