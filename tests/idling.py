@@ -6,6 +6,7 @@ with that of a reference process that only sleeps.
 
 import subprocess
 import sys
+import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -54,6 +55,19 @@ def idling(pids: list[int], until: Callable[[], object]) -> list[Idling]:
     spent_ns = [now.processor_ns - then.processor_ns for now, then in zip(after, before, strict=True)]
     wake_ups = [now.wake_ups - then.wake_ups for now, then in zip(after, before, strict=True)]
     return [Idling(wake_ups[index] / took_s, spent_ns[index] / spent_ns[-1]) for index in range(len(pids))]
+
+
+def thread_wake_ups_per_s(name: str) -> float:
+    """Count for a second how often this process's newest thread of that name wakes."""
+    *_, thread = (thread for thread in threading.enumerate() if thread.name == name)
+
+    def count() -> int:
+        status = Path(f"/proc/self/task/{thread.native_id}/status").read_text()
+        return int(status.split("voluntary_ctxt_switches:")[1].split()[0])
+
+    started_at, before = time.monotonic(), count()
+    time.sleep(1)
+    return (count() - before) / (time.monotonic() - started_at)
 
 
 @contextmanager
