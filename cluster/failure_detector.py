@@ -5,16 +5,13 @@ closes the connection at once if the process dies, and acknowledges the bytes ho
 neither, the machine or the link is dead. Raft uses this only to begin an election early.
 """
 
-import fcntl
-import select
 import socket
-import sys
-import termios
 import threading
 from collections.abc import Callable
 from contextlib import suppress
 
 from seriatim._common.closeable import Closeable
+from seriatim._core.member import Prober
 from seriatim.cluster.certificates import tls_context
 from seriatim.cluster.config import ClusterConfig
 from seriatim.cluster.peer_service.protocol import PeerError
@@ -22,8 +19,6 @@ from seriatim.cluster.peer_service.source import Source, Stopped
 
 PROBES_PER_ELECTION_TIMEOUT = 20
 PROBE_INTERVAL_MIN_NS = 25_000_000
-FOLLOWER_INTERVALS = 4
-"""Intervals between the probes of a responsive follower. Only a leader's failure starts an election."""
 UNACKNOWLEDGED_PROBES = 6
 """Unacknowledged probes after which a machine counts as dead. They outlast a delayed ACK (40 ms) and a lost packet."""
 RECONNECT_PROBES = 40
@@ -40,19 +35,15 @@ class FailureDetector(Closeable):
     """Watches the peers of a member, each on a thread. A context manager.
 
     It calls `suspect(peer, silence_ns)` when a peer seems dead. The suspicion is confirmed if no Raft message has come
-    from that peer for `silence_ns`. `leader` returns the leader's id, or 0.
+    from that peer for `silence_ns`.
     """
 
     def __init__(
-        self,
-        cluster: ClusterConfig,
-        member_id: int,
-        suspect: Callable[[int, int], None],
-        leader: Callable[[], int] = lambda: 0,
+        self, cluster: ClusterConfig, member_id: int, suspect: Callable[[int, int], None], prober: Prober | None = None
     ) -> None:
         own = cluster.member(member_id)
         self.tls = tls_context(own.certificate, own.key, cluster.ca, is_server=False)
-        self._member_id, self._suspect, self._leader = member_id, suspect, leader
+        self._member_id, self._suspect, self._prober = member_id, suspect, prober or Prober()
         self._interval_ns = max(cluster.election_timeout_ns // PROBES_PER_ELECTION_TIMEOUT, PROBE_INTERVAL_MIN_NS)
         self._stops: dict[tuple[int, str], threading.Event] = {}
         """The event that ends each thread, by its peer's id and address."""
@@ -92,18 +83,11 @@ class FailureDetector(Closeable):
         """Probe until the connection ends. Probes are counted, not timed, so that a pause of this process cannot make
         the peer look dead.
         """
-        closing = select.poll()
-        closing.register(connection, select.POLLIN)
-        unacknowledged = 0
         while not stop.is_set():
-            with suppress(ConnectionError):
-                connection.send(b"\0")
-            with self._lock:
-                is_urgent = stop.is_set() or unacknowledged > 1 or self._leader() in (0, peer)
-            if closing.poll(self._interval_ns * (1 if is_urgent else FOLLOWER_INTERVALS) / 1e6):
+            unacknowledged = self._prober.probe(connection.fileno(), peer, self._interval_ns // 1_000_000)
+            if unacknowledged is None:
                 self._report(peer, SETTLE_NS, stop)
                 return
-            unacknowledged = int.from_bytes(fcntl.ioctl(connection, termios.TIOCOUTQ, bytes(4)), sys.byteorder)
             if unacknowledged >= RECONNECT_PROBES:
                 return
             if unacknowledged >= UNACKNOWLEDGED_PROBES:

@@ -78,7 +78,7 @@ class MemberRun(Closeable):
             self._reports = MemberReports(self._resources.aeron, cluster.cluster_id, member_id)
             self._native = _create(self._resources, config, cluster, member_id, writer=self._writer, replica=replica)
             stack.callback(self.release_replica)
-            detector = FailureDetector(cluster, member_id, self._native.suspect, self._native.leader)
+            detector = FailureDetector(cluster, member_id, self._native.suspect, self._native.prober())
             self._detector = stack.enter_context(detector)
             self._stack = stack.pop_all()
 

@@ -2,6 +2,7 @@
 
 use crate::disk::DiskState;
 use crate::peers::Credentials;
+use crate::prober::Prober;
 use aeron_io::parking::Unparker;
 use cluster::config::MemberId;
 use cluster::consensus::ConsensusCounts;
@@ -87,6 +88,8 @@ pub struct Control {
     pub users: Mailbox<(UserList, u64)>,
     /// Reloaded certificates for the connections to the peers.
     pub credentials: Mailbox<Credentials>,
+    /// The failure detector's prober, for which the agent names the leader.
+    pub prober: Prober,
     pub(crate) agent: Unparker,
     pub(crate) progress: Mutex<Progress>,
     pub(crate) inbox: Mutex<Inbox>,
@@ -100,8 +103,8 @@ impl Control {
     pub fn new(agent: Unparker, checkpointed: u64) -> Self {
         let (disk, notices, progress, inbox, events, is_stopping): (DiskState, _, _, _, _, _) = Default::default();
         disk.checkpointed.store(checkpointed, Ordering::Relaxed);
-        let (users, credentials, event_logged) = Default::default();
-        Self { disk, notices, users, credentials, agent, progress, inbox, events, event_logged, is_stopping }
+        let (users, credentials, prober, event_logged) = Default::default();
+        Self { disk, notices, users, credentials, prober, agent, progress, inbox, events, event_logged, is_stopping }
     }
 
     /// Asks the agent to hand over and end.

@@ -6,6 +6,7 @@ pub mod control;
 pub mod disk;
 pub mod error;
 pub mod peers;
+pub mod prober;
 mod reporter;
 
 /// The member core, responding to clients over Aeron.

@@ -92,6 +92,7 @@ impl Reporter {
         let (term, leader) = (consensus.term(), consensus.leader());
         let log = |is_warning, text, detail| control.log(LogEvent { is_warning, text, detail, term, leader });
         if has_changed(&mut self.leader, leader) {
+            control.prober.set_leader(leader);
             log(false, if leader == 0 { "leader lost" } else { "leader elected" }, String::new());
         }
         if has_changed(&mut self.is_serving, member.node().is_some()) {

@@ -3,6 +3,7 @@
 
 use super::blocks::log_end;
 use super::call::{Exclusive, Shared, detached};
+use super::journal::file_call;
 use super::node::{NoticeFields, notices};
 use super::node_config::{NodeConfig, NodeParts};
 use super::replica::ReplicaHandle;
@@ -15,6 +16,7 @@ use cluster_io::agent::{Agent, ExitReason, now};
 use cluster_io::control::Control;
 use cluster_io::error::{damage_error, wal_error};
 use cluster_io::peers::{AeronPeers, Credentials, PeersConfig};
+use cluster_io::prober::Prober;
 use journal::membership::Membership;
 use journal::recovery::recover;
 use journal_io::WalFiles;
@@ -241,8 +243,8 @@ impl MemberHandle {
         })
     }
 
-    fn leader(&self, py: Python<'_>) -> PyResult<MemberId> {
-        self.0.get(py).map(|member| member.control.progress().status.leader)
+    fn prober(&self, py: Python<'_>) -> PyResult<ProberHandle> {
+        self.0.get(py).map(|member| ProberHandle(member.control.prober.clone()))
     }
 
     fn await_event(&self, py: Python<'_>, timeout_ms: u64) -> PyResult<()> {
@@ -273,6 +275,21 @@ impl MemberHandle {
     fn close(&self, py: Python<'_>) -> PyResult<Option<ReplicaHandle>> {
         let member = self.0.close(py);
         detached(py, || Ok(member.and_then(Member::into_replica).map(ReplicaHandle::of)))
+    }
+}
+
+#[pyclass(frozen, name = "Prober", module = "seriatim._core.member")]
+pub struct ProberHandle(Prober);
+
+#[pymethods]
+impl ProberHandle {
+    #[new]
+    fn new() -> Self {
+        Self(Prober::default())
+    }
+
+    fn probe(&self, py: Python<'_>, socket: i32, peer: MemberId, interval_ms: i32) -> PyResult<Option<i32>> {
+        file_call(py, || self.0.probe(socket, peer, interval_ms))
     }
 }
 
@@ -316,5 +333,5 @@ fn build(node_config: &NodeConfig, config: MemberConfig, mut replica: Replica) -
 #[pymodule(submodule)]
 pub mod member {
     #[pymodule_export]
-    use super::MemberHandle;
+    use super::{MemberHandle, ProberHandle};
 }

@@ -3,7 +3,17 @@ from typing import Any, Self, final
 
 from seriatim._core.replica import Replica, State
 
-__all__ = ["Member"]
+__all__ = ["Member", "Prober"]
+
+@final
+class Prober:
+    """Sends a failure detector's probes. That of a `Member` knows the leader, and probes followers less often."""
+
+    def __new__(cls) -> Self: ...
+    def probe(self, socket: int, peer: int, interval_ms: int) -> int | None:
+        """Probe once, or for about a second while the peer's kernel responds. Return the number of unacknowledged
+        probes, or None if the connection has ended. Raises OSError.
+        """
 
 @final
 class Member:
@@ -50,7 +60,7 @@ class Member:
     def remove(self, member_id: int) -> tuple[str, bool] | None: ...
     def upgrade(self) -> tuple[str, bool] | None: ...
     def progress(self) -> dict[str, Any]: ...
-    def leader(self) -> int: ...
+    def prober(self) -> Prober: ...
     def await_event(self, timeout_ms: int) -> None:
         """Wait until there is an event to take, or `stop` has been called."""
 
