@@ -1,7 +1,6 @@
 """Nodes and members pass each committed block to the readers of their journal's ring."""
 
 import shutil
-from itertools import islice
 from pathlib import Path
 
 import pytest
@@ -19,13 +18,13 @@ from tests.waiting import wait_for
 
 
 def check_ring_equals_journal(journal: Path, seq: int) -> None:
-    wait_for(lambda: journal_end(journal).next_seq > seq)
-    last_index, ring = journal_end(journal).index, Receiver.open(str(journal))
+    wait_for(lambda: journal_end(journal) >= seq)
+    ring = Receiver.open(str(journal))
     assert ring is not None
-    wait_for(lambda: ring.last_key() >= last_index)
     with JournalReader(journal) as reader:
-        stored = [bytes(block.data) for block in islice(reader, last_index)]
-    assert (ring.receive(1, 1 << 30) or [])[:last_index] == stored
+        stored = [bytes(block.data) for block in reader]
+    wait_for(lambda: ring.last_key() >= len(stored) > 1)
+    assert (ring.receive(1, 1 << 30) or [])[: len(stored)] == stored
 
 
 @pytest.mark.parametrize(("durability", "has_wal"), [("fsync", True), ("relaxed", True), ("fsync", False)])

@@ -170,8 +170,8 @@ impl Connections {
         self.slots.iter().flatten().count()
     }
 
-    /// Returns true while a stream is being opened or has unsent bytes: nothing wakes the node when it connects, or when
-    /// back pressure ends.
+    /// Returns true while a stream is being opened or has unsent bytes: nothing wakes the node when it connects, or
+    /// when back pressure ends.
     pub fn must_poll(&self) -> bool {
         self.slots.iter().flatten().any(|connection| match &connection.state {
             State::Unconnected => connection.rejection.is_some(),
