@@ -50,7 +50,7 @@ from seriatim.metrics.counters import Counts
 log = Log("seriatim.fix")
 
 BUSY_TIMEOUT_S = 0.001
-"""Poll timeout while a client waits for a recorder query."""
+"""Poll timeout while a recorder query is about to start."""
 LOGON_STATUS_DELAY_S = 0.1
 """Delay before a logon appears in `gateway status`, so that a burst of logons needs only one write."""
 RECONNECT_WAIT_S = 2.0
@@ -266,12 +266,13 @@ class FixGateway:
         if self._lost_at is not None and not self._is_refusing:
             due_at = min(due_at, self._lost_at + self._outage_timeout_s)
         timeout_s = due_at - time.monotonic()
-        if is_querying or (self._pending_logons and self._owners.is_pending):
-            timeout_s = BUSY_TIMEOUT_S
-        elif is_retrying or not stop_descriptors:
-            timeout_s = min(timeout_s, POLL_INTERVAL_S)
-        if wait_readable([self._waiter.fileno(), *stop_descriptors], timeout_s):
-            self._waiter.clear()
+        with self._recorder_pool.watching() as queries:
+            if not queries and (is_querying or (self._pending_logons and self._owners.is_pending)):
+                timeout_s = BUSY_TIMEOUT_S
+            elif is_retrying or not stop_descriptors:
+                timeout_s = min(timeout_s, POLL_INTERVAL_S)
+            if wait_readable([self._waiter.fileno(), *queries, *stop_descriptors], timeout_s):
+                self._waiter.clear()
         return self._gateway.next_request()
 
     def _tick(self) -> None:

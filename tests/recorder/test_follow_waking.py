@@ -2,13 +2,15 @@
 
 import select
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from pathlib import Path
 from unittest.mock import patch
 
 import pytest
 
-from seriatim.config import IPC
+from seriatim._transport.recorder_connection import RecorderConnectionPool
+from seriatim.client.history import SessionHistory
+from seriatim.config import IPC, ClientConfig
 from seriatim.journal import JournalReader
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.recorder.follow import Follower, follow, ring
@@ -86,3 +88,22 @@ def test_a_remote_follower_sleeps_between_heartbeats(tmp_path: Path, aeron_dir: 
         with venue.epoch():
             venue.trade(1)
         read_when_readable(follower, venue.seq)
+
+
+@pytest.mark.system
+def test_a_query_is_woken_by_its_response(tmp_path: Path, aeron_dir: str):
+    venue, pool = TailVenue(tmp_path, aeron_dir), RecorderConnectionPool()
+    config = ClientConfig(aeron_dir=aeron_dir, recorder=IPC)
+    history = SessionHistory(config, 1, 1, 20, lambda *_: None, lines=pool)
+
+    def is_readable(timeout_s: float) -> bool:
+        with pool.watching() as descriptors:
+            return bool(select.select(descriptors, [], [], timeout_s)[0])
+
+    with recording(venue.config), closing(pool), closing(history):
+        wait_for(lambda: not history.poll() and history.epoch and not is_readable(0.02))
+        with patch("seriatim._transport.recorder_connection.RecorderConnection.step_s", NEVER_S), venue.epoch():
+            venue.trade(10)
+            while not history.poll():
+                assert is_readable(TIMEOUT_S)
+        assert not pool.in_use

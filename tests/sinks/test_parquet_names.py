@@ -135,13 +135,13 @@ def test_a_bust_has_the_ids_of_a_trade_from_before_a_recorder_restart(tmp_path: 
 
 @pytest.mark.system
 def test_events_that_an_earlier_release_recorded_have_no_names(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
-    venue, store, append = first_day(tmp_path), ParquetReader(tmp_path / "tables"), writer.EventLogWriter.append
+    venue, store = first_day(tmp_path), ParquetReader(tmp_path / "tables")
 
-    def append_without_attribution(*arguments: Any, **options: Any) -> None:
-        append(*arguments, **{**options, "attribution": b""})
+    def without_attribution(*arguments: Any, **options: Any) -> Any:
+        return writer.record_entries(*arguments, **{**options, "attribution": b""})
 
     with monkeypatch.context() as patch:
-        patch.setattr(writer.EventLogWriter, "append", append_without_attribution)
+        patch.setattr("seriatim.recorder.builder.committer.record_entries", without_attribution)
         record(venue.folder, tmp_path / "log")
     second_day(venue)
     write(record(venue.folder, tmp_path / "log"), store)

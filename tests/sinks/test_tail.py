@@ -8,9 +8,12 @@ import pytest
 
 from seriatim.errors import ConfigError
 from seriatim.journal.storage.claims import readers
-from seriatim.recorder.event_log import Events
+from seriatim.recorder.event_log import EventLog, Events
+from seriatim.recorder.follow.live_log import LiveLog
+from seriatim.sinks import history
 from seriatim.sinks.exporter import BATCH_INTERVAL_S
 from seriatim.sinks.parquet import ParquetStore
+from seriatim.sinks.parquet_names import names_of
 from seriatim.sinks.store import Checkpoint
 from tests.recorder.tail_venue import TailVenue
 from tests.sinks.sink_thread import sink_thread
@@ -84,3 +87,18 @@ def test_a_running_sink_batches_single_events_and_outlives_its_recorder(tmp_path
         wait_for(lambda: sink.metric("seq") == venue.seq)
     assert len(checkpoints) <= 2 + (time.monotonic() - started_at) / BATCH_INTERVAL_S
     assert_equals_the_journal(ParquetReader(tmp_path / "tables"), venue.folder)
+
+
+def test_names_survive_a_batch_whose_records_overlap_after_a_rebuild(tmp_path: Path):
+    venue, records = TailVenue(tmp_path), []
+    with venue.recorder() as recorder, venue.epoch(), EventLog(venue.log) as log:
+        venue.trade(2, recorder)
+        records.append(LiveLog(log, attributed=True).read(seq := venue.seq))
+        venue.trade(4)
+    with venue.recorder() as recorder, EventLog(venue.log) as log:
+        recorder.catch_up()
+        records.append(log.with_attribution(seq + 1))
+    assert records[1].first_seq < records[0].first_seq
+    tables = {name: convert(records[1].events.rows) for name, convert in history.TABLES.items()}
+    names = names_of(tables, b"".join(record.events.attribution for record in records))
+    assert set(names["orders"]["session_name"].to_pylist()) == {"desk"}

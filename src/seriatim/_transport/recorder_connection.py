@@ -3,7 +3,7 @@
 import threading
 import time
 from collections.abc import Callable, Iterator
-from contextlib import suppress
+from contextlib import contextmanager, suppress
 
 from seriatim._common.limits import DRIVER_TIMEOUT_MS
 from seriatim._core.waiter import Waiter
@@ -172,6 +172,21 @@ class RecorderConnectionPool:
     def __init__(self) -> None:
         self._idle: list[tuple[float, RecorderConnection]] = []
         self._lock = threading.Lock()
+        self.in_use: set[RecorderConnection] = set()
+        """The connections of the queries in progress."""
+        self._has_completed = False
+
+    @contextmanager
+    def watching(self) -> Iterator[list[int]]:
+        """For the one thread that runs all of this pool's queries: yield descriptors, one of which is readable when
+        the queries need a poll. There are none right after a response, which the next query may be waiting for.
+        """
+        connections, self._has_completed = [] if self._has_completed else list(self.in_use), False
+        for connection in connections:
+            connection.waiter.arm(connection.step_s)
+        yield [connection.waiter.fileno() for connection in connections]
+        for connection in connections:
+            connection.waiter.clear()
 
     def acquire(self, channel: str) -> RecorderConnection | None:
         """Return an idle connection to the recorder on `channel`, or None. Closes the unusable ones that it finds."""
@@ -191,6 +206,8 @@ class RecorderConnectionPool:
     def release(self, connection: RecorderConnection) -> None:
         """Add a connection whose response is complete."""
         with self._lock:
+            self.in_use.discard(connection)
+            self._has_completed = True
             self._idle.append((time.monotonic(), connection))
 
     @property

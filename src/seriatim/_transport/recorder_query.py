@@ -126,6 +126,8 @@ class RecorderQuery:
         """Begin to send the request over `connection`, and return the iterator that drives the attempt."""
         connection.on_message = self._on_message
         self._connection = connection
+        if self._pool is not None:
+            self._pool.in_use.add(connection)
         self._connecting = connection.connecting(self._config.key, self._request, self._trailer)
         return self._connecting
 
@@ -206,6 +208,8 @@ class RecorderQuery:
         """Disconnect from the recorder. A later `poll` reconnects."""
         self._connecting = None
         if self._connection is not None:
+            if self._pool is not None:
+                self._pool.in_use.discard(self._connection)
             self._connection.close()
             self._connection = None
 
