@@ -10,8 +10,7 @@ from seriatim.errors import ConfigError
 from seriatim.journal.storage.claims import readers
 from seriatim.recorder.event_log import EventLog, Events
 from seriatim.recorder.follow.live_log import LiveLog
-from seriatim.sinks import history
-from seriatim.sinks.exporter import BATCH_INTERVAL_S
+from seriatim.sinks import exporter, history
 from seriatim.sinks.parquet import ParquetStore
 from seriatim.sinks.parquet_names import names_of
 from seriatim.sinks.store import Checkpoint
@@ -65,7 +64,10 @@ def test_every_store_tells_a_lost_tail_from_a_restore(tmp_path: Path, store: Sto
 
 
 @pytest.mark.system
-def test_a_running_sink_batches_single_events_and_outlives_its_recorder(tmp_path: Path):
+def test_a_running_sink_batches_single_events_and_outlives_its_recorder(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+):
+    monkeypatch.setattr(exporter, "BATCH_INTERVAL_S", 1.0)  # much longer than a write
     venue, checkpoints = TailVenue(tmp_path), list[Checkpoint]()
 
     class EagerStore(ParquetStore):
@@ -79,13 +81,15 @@ def test_a_running_sink_batches_single_events_and_outlives_its_recorder(tmp_path
     with sink_thread(venue.log, partial(EagerStore, tmp_path / "tables")) as sink, venue.epoch():
         for _ in range(2):
             with venue.recorder() as recorder:
-                venue.trade(200, recorder)
+                for _ in range(50):
+                    venue.trade(1, recorder)
+                    time.sleep(0.02)
                 wait_for(lambda: sink.metric("seq") == venue.seq)
             venue.trade(2)
         with venue.recorder() as recorder:
             recorder.catch_up()
         wait_for(lambda: sink.metric("seq") == venue.seq)
-    assert len(checkpoints) <= 2 + (time.monotonic() - started_at) / BATCH_INTERVAL_S
+    assert len(checkpoints) <= 2 + (time.monotonic() - started_at) / exporter.BATCH_INTERVAL_S
     assert_equals_the_journal(ParquetReader(tmp_path / "tables"), venue.folder)
 
 
