@@ -44,10 +44,6 @@ class PublicLog(EventLog):
         data = np.zeros(0, np.uint8) if record is None else record.events.rows.view(np.uint8)
         return _packets_in_range(data, from_number, to_number)
 
-    def close_removed_segments(self) -> None:
-        """Close the segments that retention has removed, so that their disk space is freed."""
-        self._scan_if_changed()
-
 
 class ServedPublicLog(LogWithUncommitted, PublicLog):
     """A publisher's own reader, which includes the packets that are not committed yet."""

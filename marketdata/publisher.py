@@ -74,6 +74,8 @@ class Publisher(LogBuilder[Feed]):
 
     def packets(self, from_number: int, to_number: int) -> Packets:
         """Return packets published earlier, like `PublicLog.packets`."""
+        if len(packets := self._history.packets(from_number, to_number)):
+            return packets
         self._committer.collect()
         return self._history.packets(from_number, to_number)
 
@@ -180,7 +182,7 @@ class Publisher(LogBuilder[Feed]):
         return self._output.take_records()
 
     def _record_blocks(self) -> bool:
-        if self._host is not None and self._is_running:
+        if self._host is not None and self._host._is_running and self._is_running:
             is_blocked = self._committer.is_blocked or self._host._committer.is_blocked
             self._follower = self._sharing.separate() if is_blocked else self._sharing.join(self._host._follower)
         return not self._sharing.is_joined and super()._record_blocks()
@@ -214,10 +216,7 @@ class Publisher(LogBuilder[Feed]):
         if not self._is_live:
             self._is_live = self._caught_up
             return False
-        was_serving = self.is_serving
         self._link.check()
-        if self._host is not None and self.is_serving and not was_serving:
-            self._host._wake()  # its thread reports the readiness of both
         # A full disk does not affect receivers while packets can still be published and buffered in memory.
         is_stalled = self._is_stale or (self._committer.is_blocked and self._committer.backlog.is_full())
         self._heartbeat_due_s = self._output.maintain(sends_heartbeats=not is_stalled)

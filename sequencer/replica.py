@@ -70,8 +70,8 @@ class Skip:
 
 
 class Replica(Closeable):
-    """The sessions and the engine of a log, advanced block by block. A context manager; one thread at a time. `skips`
-    are the authenticated overrides.
+    """The sessions and the engine of a log, advanced block by block. A context manager. One thread at a time may
+    advance it, while others read. `skips` are the authenticated overrides.
     """
 
     def __init__(self, skips: Iterable[Skip] = ()) -> None:
@@ -191,7 +191,7 @@ class Replica(Closeable):
         return np.frombuffer(self._native.levels(instrument, side, depth), LEVEL)
 
     def release(self) -> NativeReplica:
-        """The native replica, for a node that takes it over and continues the log."""
+        """The native replica, which a node takes over, or a follower advances."""
         return self._native
 
     def detach(self) -> Self:

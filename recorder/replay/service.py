@@ -173,7 +173,7 @@ class ReplayService(Closeable):
             session.check_live(is_stalled=context.committer.is_blocked and context.committer.backlog.is_full())
         state, readers = replica.state(), [each for each in sessions if each.is_following and not each.is_live]
         seen = [(key, replica.last_event(key) if key else state.seq) for key in (each.awaited for each in readers)]
-        if readers:
+        if has_collected := any(each.is_waiting for each in readers):  # only then, because it ends a record early
             context.committer.collect()
         self._end_unauthorised()
         last_index, is_stale = None if self._config.key else state.index, self._may_be_stale()
@@ -186,7 +186,7 @@ class ReplayService(Closeable):
                 session.go_live(context, has_key=bool(self._config.key))
         if readers:
             context.output.wake_after(replica, [at for at, each in zip(seen, readers, strict=True) if each.is_waiting])
-        return any(sent)
+        return any(sent) or (not has_collected and any(each.is_waiting for each in readers))
 
     def _end_unauthorised(self, only: ReplaySession | None = None) -> None:
         """End the sessions of disabled users. Without a key, end all once the venue has users."""

@@ -40,6 +40,8 @@ CYCLE_COUNTED_S_MAX = 0.5
 """The most that one duty cycle counts towards CONNECT_TIMEOUT_S. While the service is held up, as by opening other
 sessions' streams, it reads no request; closing those sessions would make their peers open new ones.
 """
+LIVE_RETRY_S = 1.0
+"""Minimum time between a follower's hand-overs to the thread that executes the log, because each pauses that thread."""
 PIECE_ROWS = 256 * 1024 // EVENT.itemsize
 READ_ERRORS = (SeriatimError, OSError)
 
@@ -90,6 +92,7 @@ class ReplaySession:
         self._packets: deque[bytes] = deque()
         """Packets that the live stream has left unsent."""
         self._is_at_end = False
+        self._live_retry_at = 0.0
 
     @property
     def is_following(self) -> bool:
@@ -165,6 +168,9 @@ class ReplaySession:
         source = self._source
         if source is None or self.is_responding or self.ended or not (self.is_waiting and self._read_seq > 0):
             return
+        if time.monotonic() < self._live_retry_at:
+            return
+        self._live_retry_at = time.monotonic() + LIVE_RETRY_S
         subscription = Subscription(native_name(self.user), has_key, self._wants_events, self._is_attributed)
         with context.follower.paused():
             state, deadline = context.replica.release().state(), time.monotonic() + TIME_SLICE_S

@@ -41,9 +41,13 @@ SMALL_SEGMENT_BYTES = 256 << 10
 class LiveVenue:
     client: Client
     recorder: Recorder
-    publisher: Publisher
+    companion: CompanionPublisher
     hold: Event
     is_held: Event
+
+    @property
+    def publisher(self) -> Publisher:
+        return self.companion.publisher
 
     @property
     def end_seq(self) -> int:
@@ -103,7 +107,7 @@ def live_venue(folder: Path, aeron_dir: str, segment_bytes: int = 64 << 20, **se
             companion.enter_host(services, recorder, stopped.is_set)
             services.callback(services.enter_context(ThreadPoolExecutor(1)).submit(recorder.run, should_stop).result)
             services.callback(stopped.set)
-            venue = LiveVenue(client, recorder, companion.publisher, hold, is_held)
+            venue = LiveVenue(client, recorder, companion, hold, is_held)
             venue.await_shared()
             yield venue
             venue.await_shared()
@@ -228,6 +232,28 @@ def test_a_full_disk_under_one_log_does_not_stop_the_other(tmp_path: Path, aeron
             is_full.clear()
         venue.await_shared()
         venue.trade(2, 200)
+
+
+def test_a_publisher_that_fails_is_restarted_while_the_recorder_continues(tmp_path: Path, aeron_dir: str, monkeypatch):
+    monkeypatch.setattr("seriatim.marketdata.companion.RESTART_DELAY_S", 0.0)
+    with live_venue(tmp_path, aeron_dir) as venue:
+        first = venue.publisher
+        (tmp_path / "public").rename(tmp_path / "moved")
+        venue.trade(1, 100)
+        wait_for(lambda: venue.publisher is not first)
+        venue.trade(2, 100)
+
+
+def test_the_publisher_keeps_its_own_replica_until_the_recorder_runs(tmp_path: Path, aeron_dir: str):
+    make_journal(journal := tmp_path / "journal", 100)
+    common = {"journal": journal, "aeron_dir": aeron_dir}
+    with CompanionPublisher(PublisherConfig(log=tmp_path / "public", **common)) as companion, ExitStack() as stack:
+        companion.enter_host(stack, recorder := Recorder(RecorderConfig(log=tmp_path / "log", **common)), bool)
+        recorder.catch_up()
+        with Receiver(aeron_dir=aeron_dir) as receiver:
+            receiver.wait_until_current(TIMEOUT_S)
+        make_journal(journal, 100)
+        wait_for(lambda: companion.publisher.state.seq == journal_end(journal))
 
 
 @pytest.mark.system

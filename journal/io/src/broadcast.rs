@@ -229,9 +229,17 @@ impl Receiver {
             }
         }
         self.is_waiting.store(false, SeqCst);
-        if self.last_key() < from_key && Announcement::newest(&self.directory).ok() != Some(Some(self.announcement)) {
+        if self.last_key() < from_key {
+            self.has_writer_ended();
+        }
+    }
+
+    /// Returns true if the writer has closed the ring or was killed. Costs a system call.
+    pub fn has_writer_ended(&self) -> bool {
+        if Announcement::newest(&self.directory).ok() != Some(Some(self.announcement)) {
             self.is_abandoned.store(true, Relaxed);
         }
+        self.is_closed()
     }
 
     /// Ends another thread's [`Receiver::wait`], or else the next one.

@@ -13,12 +13,6 @@ use std::time::Duration;
 /// Interval at which a notifier checks if the writer was killed.
 const LIVENESS_INTERVAL: Duration = Duration::from_millis(250);
 
-/// Returns true if the ring's writer has ended or was killed.
-fn is_closed(receiver: &Receiver) -> bool {
-    receiver.wait(u64::MAX, Duration::ZERO);
-    receiver.receive(u64::MAX, &mut Vec::new()) == Received::Closed
-}
-
 /// A thread that passes a ring's wake-ups on, because an event loop cannot wait on a futex.
 struct Notifier {
     receiver: Arc<Receiver>,
@@ -38,7 +32,7 @@ impl Notifier {
                 if receiver.last_key() > last_key {
                     last_key = receiver.last_key();
                     notify();
-                } else if is_closed(&receiver) {
+                } else if receiver.has_writer_ended() {
                     return notify();
                 }
             }
@@ -89,7 +83,7 @@ impl ReceiverHandle {
     }
 
     fn is_closed(&self) -> bool {
-        is_closed(&self.receiver)
+        self.receiver.has_writer_ended()
     }
 
     fn wait(&self, py: Python<'_>, from_key: u64, timeout_s: f64) {

@@ -160,7 +160,11 @@ impl EventOutput {
     }
 
     fn add_stream(&self, py: Python<'_>, stream: Py<LiveStream>) {
-        py.detach(|| lock(&self.state).streams.push(stream));
+        py.detach(|| {
+            let streams = &mut lock(&self.state).streams;
+            streams.retain(|other| other.get().is_attached());
+            streams.push(stream);
+        });
     }
 
     fn wake_after(&self, py: Python<'_>, replica: &ReplicaHandle, awaited: Vec<(u32, u64)>) {

@@ -158,7 +158,7 @@ impl LiveStream {
     }
 
     #[getter]
-    fn is_attached(&self) -> bool {
+    pub fn is_attached(&self) -> bool {
         lock(&self.0).is_attached
     }
 
