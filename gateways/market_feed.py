@@ -9,7 +9,6 @@ from typing import Protocol
 import numpy as np
 
 from seriatim._common.log import Log
-from seriatim._common.throttled_log import ThrottledLog
 from seriatim._core import marketdata as core
 from seriatim._core.waiter import Waiter
 from seriatim.errors import FeedChanged, SeriatimError, SnapshotRefused
@@ -18,15 +17,16 @@ from seriatim.marketdata import Books, PublisherChannels
 from seriatim.marketdata.price_history import HistoryReceiver
 from seriatim.marketdata.rows import UPDATE
 
-log, throttled_log = Log("seriatim.gateway"), ThrottledLog("seriatim.gateway")
+log = Log("seriatim.gateway")
 
-BATCH_S, BATCH_MESSAGES = 0.1, 512
-"""Without subscribers the feed is read after this time, or sooner if that many messages are expected by then. They fill
-about half of Aeron's default receiver window.
+BATCH_S, BATCH_PACKETS = 0.1, 48
+"""Without subscribers the feed is read after this time, or sooner if that many packets are expected by then. They fill
+up to half of Aeron's default receiver window.
 """
 CATCH_UP_TIMEOUT_S = 0.1
 """Time that a query waits for the feed's thread, which may be opening streams."""
 RETRY_S = 1.0
+LOSS_CHECK_S = 1.0
 
 
 class BooksConsumer(Protocol):
@@ -122,21 +122,23 @@ class MarketFeed:
                 self._stopped.wait(RETRY_S)
 
     def _follow(self, receiver: HistoryReceiver) -> None:
-        state, polled_at = receiver.feed_state, time.monotonic()
+        books, polled_at, loss_check_at = receiver.books, time.monotonic(), 0.0
+        received, skipped = books.received_counts[0], books.feed_state.counts["skipped"]
         while not self._stopped.is_set():
             self._poll(receiver)
-            earlier, state, now = state, receiver.feed_state, time.monotonic()
-            if state.counts["skipped"] > earlier.counts["skipped"]:
-                throttled_log.warning("market data gap: clients get new snapshots and miss some trades")
-            if self._needs_history or not state.is_current:
+            packets, now = books.received_counts[0] - received, time.monotonic()
+            if now >= loss_check_at:
+                earlier, skipped, loss_check_at = skipped, books.feed_state.counts["skipped"], now + LOSS_CHECK_S
+                if skipped > earlier:
+                    log.warning("market data gap: clients get new snapshots and miss some trades")
+            if self._needs_history or not books.is_all_current:
                 self._wait(RETRY_S, receiver.fileno())
             elif self._has_subscribers():
                 if not (self._pause_s and self._wait(self._pause_s)):
                     self._wait(RETRY_S, receiver.fileno())
             else:
-                messages = state.next_number - earlier.next_number
-                self._wait(min(BATCH_S, (now - polled_at) * BATCH_MESSAGES / messages) if messages > 0 else BATCH_S)
-            polled_at = now
+                self._wait(min(BATCH_S, (now - polled_at) * BATCH_PACKETS / packets) if packets else BATCH_S)
+            received, polled_at = received + packets, now
 
     def _poll(self, receiver: HistoryReceiver) -> None:
         catch_ups = len(self._catch_ups)

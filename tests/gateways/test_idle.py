@@ -81,7 +81,7 @@ def test_an_unused_gateway_leaves_the_recorder_and_yet_its_first_order_follows_a
 def test_a_query_and_a_subscriber_do_not_wait_for_the_next_batch_of_the_feed(
     venue: MarketVenue, monkeypatch: pytest.MonkeyPatch
 ):
-    for name in ("BATCH_S", "BATCH_MESSAGES", "CATCH_UP_TIMEOUT_S", "RETRY_S"):
+    for name in ("BATCH_S", "BATCH_PACKETS", "CATCH_UP_TIMEOUT_S", "RETRY_S"):
         monkeypatch.setattr(market_feed, name, 1_000_000)
     aeron_dir, port = venue.deployment.aeron_dir, free_port()
     key = ApiKey(name="viewer", hash=hash_of(KEYS["viewer"]), scopes=frozenset([Scope.READ]))
