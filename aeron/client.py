@@ -121,14 +121,17 @@ class Aeron:
         name = f"Aeron client of {self._dir}"
         return Gate(ResourceKind.CLIENT, client[0], name, context=context[0], inbox=inbox, client=self)
 
-    def _close_error(self) -> AeronError | None:
-        """A new instance of the error that ended the client, if any."""
+    def _collect_errors(self) -> None:
         deadline = time.monotonic() + _REPORT_TIMEOUT_S
         self._drain_inbox()
         # The conductor closes all publications and subscriptions first, and only then reports the error.
         while self._fatal is None and self._has_conductor_ended() and time.monotonic() < deadline:
             time.sleep(0.001)
             self._drain_inbox()
+
+    def _close_error(self) -> AeronError | None:
+        """A new instance of the error that ended the client, if any."""
+        self._collect_errors()
         fatal = self._fatal
         self._fatal_was_raised = fatal is not None
         return type(fatal)(str(fatal), fatal.code) if fatal is not None else None
@@ -155,7 +158,7 @@ class Aeron:
 
     def take_errors(self) -> list[AeronError]:
         """The errors that the conductor has reported since the last call, oldest first (at most 1,024 are kept)."""
-        self._drain_inbox()
+        self._collect_errors()
         with self._lock:
             errors = list(self._errors)
             self._errors.clear()

@@ -22,6 +22,8 @@ from seriatim.aeron.errors import (
 )
 
 _CHANNEL_BYTES_MAX = 4095
+_COUNTERS_IN_FLIGHT_MAX = 256
+"""The conductor's queue holds about 1,000 commands, and a failure adds a cancellation for each pending one."""
 _BACKOFF_MIN_S, _BACKOFF_MAX_S = 50e-6, 1e-3
 
 
@@ -69,7 +71,11 @@ class Registrar:
         return created[0]
 
     def add_counters(self, type_id: int, labels: Sequence[bytes], key: bytes) -> Iterator[Any]:
-        """Register counters and wait for them, in one round trip; the caller holds the gate."""
+        """Register counters and wait for them, many per round trip; the caller holds the gate."""
+        for start in range(0, len(labels), _COUNTERS_IN_FLIGHT_MAX):
+            yield from self._add_counter_batch(type_id, labels[start : start + _COUNTERS_IN_FLIGHT_MAX], key)
+
+    def _add_counter_batch(self, type_id: int, labels: Sequence[bytes], key: bytes) -> Iterator[Any]:
         client = self._gate.resource
         in_flight: deque[tuple[str, Any]] = deque()
         try:

@@ -56,7 +56,7 @@ def drive():
         if not paused.is_set():
             driver.do_work()
 
-thread = threading.Thread(target=drive)
+thread = threading.Thread(target=drive, daemon=True)
 thread.start()
 with driver, CncFile(driver.dir) as file:
     with Aeron(driver, driver_timeout_ms=4_000, keepalive_interval_ms=10) as client:

@@ -131,3 +131,8 @@ with MediaDriver({str(tmp_path / "aeron")!r}) as driver, Aeron(driver) as aeron:
     )
     assert result.returncode == 0, result.stderr
     assert "127.0.0.1" in result.stdout
+
+
+def test_more_counters_can_be_added_than_the_conductors_queue_holds(aeron: Aeron) -> None:
+    aeron.add_counter(1001, "after which the conductor parks")
+    assert len({counter.id for counter in aeron.add_counters(1001, ["one of many"] * 1_500)}) == 1_500

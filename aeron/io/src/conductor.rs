@@ -82,13 +82,13 @@ impl BroadcastParker {
 
     /// Ends the current park, or else the next.
     pub fn unpark(&self) {
-        if self.is_unparked.swap(true, SeqCst) {
-            return;
-        }
+        // A repeated call wakes once more, because the first may have reached only another thread with the same bit.
+        let is_repeat = self.is_unparked.swap(true, SeqCst);
         // Only the driver may change the futex, so a thread that is about to wait on it would miss a single wake.
         while self.is_unparked.load(SeqCst) {
             let tail = self.tail.load(SeqCst);
-            if tail.is_null() || self.futex(tail, libc::FUTEX_WAKE_BITSET, i32::MAX as u32, ptr::null()) != 0 {
+            let wake = || self.futex(tail, libc::FUTEX_WAKE_BITSET, i32::MAX as u32, ptr::null());
+            if tail.is_null() || wake() != 0 || is_repeat {
                 return;
             }
             std::thread::yield_now();
