@@ -30,7 +30,8 @@ from seriatim.engine import (
 from seriatim.engine.reference import ReferenceEngine
 from seriatim.errors import InvalidMoment
 from seriatim.journal import EventLogMismatch
-from seriatim.recorder.replica import Recorded, RecordingReplica
+from seriatim.recorder.event_log import Record, encode_record
+from seriatim.recorder.event_log.writer import record_entries
 from seriatim.schemas import Tick
 from seriatim.tools.journal.snapshot import write_snapshot
 from tests.command_line import error_of, output_of, run_main
@@ -270,16 +271,15 @@ def test_an_event_log_of_another_build_is_caught_at_its_first_differing_command(
     assert not journal.diff(tmp_path / "log")
     assert not journal.between(57, 222).diff(tmp_path / "log")
     seq = min(key[0] for key in trades_in(timed.reference_events(ENTRIES)) if key[0] > 200 and not key[-1])
-    record = RecordingReplica.record
 
-    def record_with_a_fault(replica: RecordingReplica, block: bytes) -> Recorded:
-        recorded = record(replica, block)
-        rows = recorded.events.rows
+    def entries_with_a_fault(first_seq: int, data: bytes, *indexes, **named):
+        record = Record.decode(data)
+        rows = record.events.rows
         rows["price"][(rows["seq"] == seq) & (rows["kind"] == 42)] += 1  # 42: Filled
-        return recorded
+        return record_entries(first_seq, encode_record(record, rows, record.events.listings), *indexes, **named)
 
     with monkeypatch.context() as patched:
-        patched.setattr(RecordingReplica, "record", record_with_a_fault)
+        patched.setattr("seriatim.recorder.builder.committer.record_entries", entries_with_a_fault)
         record_once(journal.source.folder, tmp_path / "faulty")
     diff = journal.diff(tmp_path / "faulty")
     assert diff.first is not None

@@ -86,6 +86,6 @@ def test_a_starting_node_with_incomplete_counters_is_sampled_but_not_ready(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ):
     first = [Count("node", "stamped seq", 0, {})]
-    monkeypatch.setattr("seriatim.metrics.counters._read_aeron_counters", lambda _: first)
+    monkeypatch.setattr("seriatim.metrics.counters._read_aeron_counters", lambda *_: first)
     assert Activity(str(tmp_path)).sample()["positions"] == {"stamped": 0}
     assert readiness(str(tmp_path)) == (False, "no node is running")
