@@ -47,7 +47,8 @@ def test_no_seed_gives_another_run_the_second_time():
 @pytest.mark.system
 @pytest.mark.parametrize("nodes", [3, 5])
 def test_no_seed_violates_an_invariant_of_a_cluster_and_everything_is_exercised(nodes: int):
-    result = CliRunner().invoke(cli, ["sim", "--nodes", str(nodes), "--seeds", str(SEEDS), "--json"])
+    seeds = SEEDS if nodes == 3 else 4 * SEEDS  # with five members, only about one seed in 70 has a bust
+    result = CliRunner().invoke(cli, ["sim", "--nodes", str(nodes), "--seeds", str(seeds), "--json"])
     report = json.loads(result.stdout)
     assert (result.exit_code, report["failed"]) == (0, [])
     assert tuple(report["exercised"]) == CLUSTER_COUNTS
