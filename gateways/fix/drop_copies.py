@@ -6,14 +6,12 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import NamedTuple
 
 from seriatim._core.fix import Gateway
-from seriatim.client._named_sessions import GatewaySession
+from seriatim.client._named_sessions import GATEWAYS_TRAILER, WATCH_INTERVAL_S, GatewaySession
 from seriatim.errors import SeriatimError
 from seriatim.gateways.fix.session_list import SessionListQuery, parse_session_name
 from seriatim.gateways.fix.session_owners import SessionOwners
 from seriatim.gateways.fix.settings import FixConfig
 
-POLL_INTERVAL_S = 0.04
-"""Pause between two queries for new events. One query serves all drop copies of a gateway."""
 ON_BEHALF_OF = {115: 49, 116: 50, 144: 142}
 """Maps a copy's `OnBehalfOf` CompID, SubID and LocationID tags to the source's corresponding `Sender` tags."""
 
@@ -42,13 +40,13 @@ def sources_of(
 
 
 class DropCopies:
-    """Polls a recorder while a drop copy session is connected."""
+    """Keeps a query waiting at a recorder while a drop copy session is connected. It serves all of them."""
 
-    def __init__(self, gateway: Gateway, new_query: Callable[[], SessionListQuery], owners: SessionOwners) -> None:
+    def __init__(self, gateway: Gateway, new_query: Callable[[bytes], SessionListQuery], owners: SessionOwners) -> None:
         self._gateway, self._new_query, self._owners = gateway, new_query, owners
         self._comp_ids: dict[int, str] = {}
         self._query: SessionListQuery | None = None
-        self._next_query_at = 0.0
+        self._next_query_at, self._trailer = 0.0, GATEWAYS_TRAILER
         self._delivered: tuple[list[GatewaySession], FixConfig] | None = None
 
     @property
@@ -58,13 +56,15 @@ class DropCopies:
 
     @property
     def next_query_at(self) -> float:
-        """The time of the next query; infinite without a drop copy session."""
-        return self._next_query_at if self._comp_ids else math.inf
+        """The time of the next query; infinite during a query, and without a drop copy session."""
+        return self._next_query_at if self._comp_ids and self._query is None else math.inf
 
     def add(self, client: int, comp_id: str) -> None:
         """Serve a connection whose session is open."""
         self._comp_ids[client] = comp_id
-        self._delivered, self._next_query_at = None, 0.0
+        if self._trailer != GATEWAYS_TRAILER:
+            self.close()  # the logon must not wait for a change
+        self._delivered, self._next_query_at, self._trailer = None, 0.0, GATEWAYS_TRAILER
 
     def remove(self, client: int) -> None:
         """Stop serving a connection."""
@@ -79,9 +79,10 @@ class DropCopies:
         if self._delivered is not None and self._delivered[1] is not config:
             # Apply a reload at once: waiting for the next session list would skip an added source's first reports.
             self._deliver(self._delivered[0], config)
-        if not self._comp_ids or time.monotonic() < self._next_query_at:
+        if (now := time.monotonic()) >= self.next_query_at:
+            self._query, self._next_query_at = self._new_query(self._trailer), now + WATCH_INTERVAL_S
+        if self._query is None:
             return
-        self._query = self._query or self._new_query()
         try:
             sessions = self._query.poll()
         except SeriatimError as error:
@@ -91,8 +92,8 @@ class DropCopies:
             return
         if sessions is None:
             return
+        self._trailer = self._query.watch_trailer
         self.close()
-        self._next_query_at = time.monotonic() + POLL_INTERVAL_S
         if sessions and self._delivered != (sessions, config):
             self._deliver(sessions, config)
 

@@ -25,6 +25,7 @@ from seriatim._transport.recorder_choice import prefer_recorder_of
 from seriatim._transport.recorder_connection import RecorderConnectionPool, recorder_channel
 from seriatim._transport.session_claim import Claim
 from seriatim.client._instruments import instruments
+from seriatim.client._named_sessions import GATEWAYS_TRAILER
 from seriatim.client._native_link import link_settings
 from seriatim.config import IPC, ClientConfig, check_settings
 from seriatim.errors import ConfigError, LogonRefused, SeriatimError
@@ -149,8 +150,8 @@ class FixGateway:
         is_local = venue.recorder is None and not venue.recorders and recorder_channel(venue)
         return replace(venue, recorder=IPC) if is_local else venue
 
-    def _query_sessions(self) -> SessionListQuery:
-        return SessionListQuery(self._recorder_config, self._recorder_pool, self._venue.reconnect_s)
+    def _query_sessions(self, trailer: bytes = GATEWAYS_TRAILER) -> SessionListQuery:
+        return SessionListQuery(self._recorder_config, self._recorder_pool, self._venue.reconnect_s, trailer)
 
     def _add_dictionaries(self, texts: dict[str, str]) -> dict[str, int]:
         """Pass new dictionaries to the native loops, and return each client's dictionary index by CompID."""

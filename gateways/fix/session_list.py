@@ -10,9 +10,9 @@ from seriatim._transport.recorder_query import FINAL_REASONS, RecorderQuery
 from seriatim.client._named_sessions import (
     FIX_SESSION,
     GATEWAY_SESSION,
-    GATEWAYS_TRAILER,
     GatewaySession,
     decode_sessions,
+    watch_trailer,
 )
 from seriatim.config import ClientConfig
 from seriatim.gateways.fix.admission import BEGIN_STRING, SENDER_COMP_ID, TARGET_COMP_ID, Logon
@@ -36,12 +36,15 @@ def parse_session_name(name: str, target: str) -> Logon | None:
 class SessionListQuery:
     """A non-blocking query for the FIX sessions that the gateway's user may log on to."""
 
-    def __init__(self, config: ClientConfig, pool: RecorderConnectionPool, timeout_s: float) -> None:
+    def __init__(self, config: ClientConfig, pool: RecorderConnectionPool, timeout_s: float, trailer: bytes) -> None:
         self._user = config.user
         self._rows, self._row_type = bytearray(), GATEWAY_SESSION
-        self._query = RecorderQuery(
-            config, "the FIX sessions", self._request, timeout_s, pool, trailer=GATEWAYS_TRAILER
-        )
+        self._query = RecorderQuery(config, "the FIX sessions", self._request, timeout_s, pool, trailer=trailer)
+
+    @property
+    def watch_trailer(self) -> bytes:
+        """The trailer of a query that waits for this one's result to change."""
+        return watch_trailer(np.frombuffer(self._rows, self._row_type))
 
     def poll(self) -> list[GatewaySession] | None:
         """Return the sessions by ascending id, or None until they have arrived. Raises NoRecorder and FollowRefused."""

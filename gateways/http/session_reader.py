@@ -3,6 +3,7 @@ cancel-on-disconnect. A session that this gateway does not hold is therefore rea
 """
 
 import asyncio
+import math
 import time
 from collections import defaultdict
 from concurrent.futures import ThreadPoolExecutor
@@ -11,7 +12,13 @@ from dataclasses import dataclass
 
 import numpy as np
 
-from seriatim.client._named_sessions import GatewaySession, gateway_sessions
+from seriatim.client._named_sessions import (
+    GATEWAYS_TRAILER,
+    GatewaySession,
+    gateway_rows,
+    gateway_sessions,
+    watch_trailer,
+)
 from seriatim.engine import EVENT
 from seriatim.errors import PositionGone
 from seriatim.gateways.http.errors import HttpError, recorder_too_old, venue_busy
@@ -22,8 +29,8 @@ from seriatim.gateways.http.shared_query import SharedQuery
 from seriatim.gateways.http.trading_session import TradingSession
 from seriatim.gateways.http.venue_link import VenueLink
 
-STREAM_POLL_S = 0.05
-"""Interval at which a stream checks a recorder for events. All streams share one query."""
+STREAM_CHECK_S = 1.0
+"""A stream without events checks at about this interval that its owner still has access."""
 LOAD_THREADS = 4
 """The event loop's default executor is reserved for orders."""
 
@@ -38,6 +45,37 @@ class _RecordedSession:
     is_logged_off: bool = False
 
 
+class _EventWatch:
+    """Wakes the streams whose sessions a recorder may have events for. They share one query."""
+
+    def __init__(self, venue: VenueLink) -> None:
+        self._query = SharedQuery(
+            lambda pool, check: gateway_rows(venue.config, pool, check, self._trailer),
+            venue.recorder_pool,
+            self._on_rows,
+            venue.config,
+            is_watch=True,
+        )
+        self._trailer = GATEWAYS_TRAILER
+        self._last_events: dict[tuple[int, int], int] = {}
+
+    async def wait(self, view: SessionView) -> bool:
+        """Wait for the next response, unless `view` lacks events. Return True if it does. Raises SeriatimError."""
+        last_event, key = view.orders.last_event, (view.id, view.generation)
+        if self._last_events.get(key, 0) <= last_event:
+            await self._query.refresh(math.nextafter(self._query.as_of, math.inf))
+        return self._last_events.get(key, 0) > last_event
+
+    async def close(self) -> None:
+        """End the query."""
+        await self._query.close()
+
+    def _on_rows(self, rows: np.ndarray) -> None:
+        self._trailer = watch_trailer(rows)
+        keys = rows[["session", "generation"]].tolist()
+        self._last_events = dict(zip(keys, rows["last_event"].tolist(), strict=True))
+
+
 class SessionReader:
     """The current state of each owner's session, whichever gateway holds it."""
 
@@ -49,6 +87,7 @@ class SessionReader:
             self._on_table,
             venue.config,
         )
+        self._watch = _EventWatch(venue)
         self._table: dict[tuple[str, str], GatewaySession] = {}
         self._recorded: dict[Owner, _RecordedSession] = {}
         self._locks: defaultdict[Owner, asyncio.Lock] = defaultdict(asyncio.Lock)
@@ -58,7 +97,7 @@ class SessionReader:
         """End all queries."""
         for view in self._recorded.values():
             view.is_logged_off = True
-        await self._query.close()
+        await asyncio.gather(self._query.close(), self._watch.close())
         await asyncio.to_thread(self._threads.shutdown, cancel_futures=True)
 
     async def read(self, owner: Owner, age_max_s: float = 0.0) -> SessionView:
@@ -99,8 +138,7 @@ class SessionReader:
         while not isinstance(view, TradingSession):
             if view.orders.last_event > after:
                 return view
-            await asyncio.sleep(STREAM_POLL_S)
-            earlier, view = view, await self.read(owner, STREAM_POLL_S)
+            earlier, view = view, await self.read(owner, 0.0 if await self._watch.wait(view) else STREAM_CHECK_S)
             if (view.id, view.generation) != (earlier.id, earlier.generation):
                 return None
         return view if await view.wait_for_event(after) else None

@@ -8,7 +8,9 @@ from collections.abc import Callable, Sized
 from concurrent.futures import ThreadPoolExecutor
 from typing import Generic, TypeVar
 
+from seriatim._common.limits import RECORDER_HOLD_S
 from seriatim._transport.recorder_connection import RecorderConnectionPool
+from seriatim.client._named_sessions import WATCH_INTERVAL_S
 from seriatim.config import ClientConfig
 from seriatim.errors import Disconnected, SeriatimError
 
@@ -29,12 +31,20 @@ several recorders a query fails over instead, and a busy machine may be unable t
 
 class SharedQuery(Generic[Table]):
     """Runs `query` in a thread, one at a time, and passes each result to `on_table` in the event loop. `query` gets the
-    pool and a function that raises to end its wait. Times are those of `time.monotonic`.
+    pool and a function that raises to end its wait. Times are those of `time.monotonic`. With `is_watch`, the query is
+    one that a recorder holds until the table may have changed.
     """
 
     def __init__(
-        self, query: Query[Table], pool: RecorderConnectionPool, on_table: Callable[[Table], None], config: ClientConfig
+        self,
+        query: Query[Table],
+        pool: RecorderConnectionPool,
+        on_table: Callable[[Table], None],
+        config: ClientConfig,
+        *,
+        is_watch: bool = False,
     ) -> None:
+        self._pause_s, self._hold_s = (WATCH_INTERVAL_S, RECORDER_HOLD_S) if is_watch else (PAUSE_S, 0.0)
         self._can_fail_over = len(config.recorders) > 1
         self._query, self._pool, self._on_table = query, pool, on_table
         self._thread, self._stopping = ThreadPoolExecutor(1, "seriatim-query"), threading.Event()
@@ -79,7 +89,7 @@ class SharedQuery(Generic[Table]):
         except SeriatimError as error:
             self._next_at = self._started_at + RETRY_S
             return error
-        self._next_at = self._started_at + max(PAUSE_S, len(table) / ROWS_PER_S)
+        self._next_at = self._started_at + max(self._pause_s, len(table) / ROWS_PER_S)
         self.unanswered_since = math.inf
         if self._started_at >= self._valid_from:
             self.as_of = self._started_at
@@ -95,7 +105,7 @@ class SharedQuery(Generic[Table]):
         return self._query(self._pool, self._check_running)
 
     def _check_pooled(self) -> None:
-        if time.monotonic() > self._started_at + POOLED_TIMEOUT_S:
+        if time.monotonic() > self._started_at + self._hold_s + POOLED_TIMEOUT_S:
             raise TimeoutError
         self._check_running()
 

@@ -29,7 +29,7 @@ from seriatim.aeron import Aeron, AeronError, Header, StorageSpaceError
 from seriatim.auth._follow_proof import NO_CLUSTER, PROTOCOL_VERSION, has_valid_proof
 from seriatim.auth.users import accepted_keys, key_of
 from seriatim.client._instruments import LINKS_TRAILER
-from seriatim.client._named_sessions import GATEWAYS_TRAILER
+from seriatim.client._named_sessions import GATEWAYS_TRAILER, watch_trailer
 from seriatim.config import FOLLOW_STREAM, IPC, RecorderConfig
 from seriatim.journal import JournalError
 from seriatim.journal.storage.bounds import journal_end
@@ -257,19 +257,19 @@ class ReplayService(Closeable):
             follower.respond(response, message.user or "", self._cluster_id)
 
     def _response(self, request: Query, trailer: bytes) -> Response:
+        replica = self._replica
+        table = partial(TableSource, self._config.journal, replica, may_be_stale=self._may_be_stale)
         if isinstance(request, InstrumentsRequest):
-            read = self._replica.linked_listings if trailer == LINKS_TRAILER else self._replica.listings
-            return TableSource(self._config.journal, self._replica, read, Instruments, self._may_be_stale)
+            return table(replica.linked_listings if trailer == LINKS_TRAILER else replica.listings, Instruments)
         name = request.user or ""
         if isinstance(request, NamedSessionsRequest):
-            read = partial(self._replica.named_sessions, name)
-            return TableSource(self._config.journal, self._replica, read, NamedSessions, self._may_be_stale)
+            return table(partial(replica.named_sessions, name), NamedSessions)
         credentials = key_of(self._config.users, self._config.key, name)
         is_gateway = credentials is not None and Roles.GATEWAY in credentials[1]
         if isinstance(request, FixSessionsRequest):
-            rows = self._replica.gateway_sessions if trailer == GATEWAYS_TRAILER else self._replica.fix_sessions
-            read = partial(rows, name, is_gateway=is_gateway)
-            return TableSource(self._config.journal, self._replica, read, NamedSessions, self._may_be_stale)
+            sessions = replica.gateway_sessions if trailer.startswith(GATEWAYS_TRAILER) else replica.fix_sessions
+            read = partial(sessions, name, is_gateway=is_gateway)
+            return table(read, NamedSessions, has_rows=lambda rows: trailer == watch_trailer(rows))
         is_allowed = partial(self._replica.may_log_on, name, request.session, is_gateway=is_gateway)
         if isinstance(request, OrdersRequest):
             return OrdersSource(self._context, request, is_allowed)

@@ -6,7 +6,7 @@ from pathlib import Path
 
 import numpy as np
 
-from seriatim._common.limits import RECORDER_LAG_S
+from seriatim._common.limits import RECORDER_HOLD_S, RECORDER_LAG_S
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.recorder.replay.response import Response, chunk_messages
 from seriatim.schemas import Message
@@ -19,6 +19,8 @@ STALE_DELAY_S = RECORDER_LAG_S + 1.0
 class TableSource(Response):
     """The rows that `read` returns, in chunks that each have a `header`. Waits until the replica has executed all that
     was in the journal at the time of the query, so a client sees an instrument that it has just defined.
+
+    If the client `has_rows` already, the response also waits for the next command, but at most `RECORDER_HOLD_S`.
     """
 
     def __init__(
@@ -28,7 +30,11 @@ class TableSource(Response):
         read: Callable[[], np.ndarray],
         header: type[Message],
         may_be_stale: Callable[[], bool],
+        *,
+        has_rows: Callable[[np.ndarray], bool] = lambda _: False,
     ) -> None:
+        self._has_rows, self._held_until = has_rows, time.monotonic() + RECORDER_HOLD_S
+        self._held_seq: int | None = None
         self._may_be_stale, self._stale_response_at = may_be_stale, time.monotonic() + STALE_DELAY_S
         self._journal, self._replica = journal, replica
         self._read, self._header = read, header
@@ -43,9 +49,15 @@ class TableSource(Response):
         del last_index  # the table reflects only executed commands
         if self._end_seq is None:
             self._end_seq = journal_end(self._journal)
-        if self._is_sent or self._replica.state.seq < self._end_seq:
+        if self._is_sent or (seq := self._replica.state.seq) < self._end_seq:
             return []
         if time.monotonic() < self._stale_response_at and self._may_be_stale():
             return []
+        if seq == self._held_seq and time.monotonic() < self._held_until:
+            return []
+        rows = self._read()
+        if self._held_seq is None and self._has_rows(rows):
+            self._held_seq = seq
+            return []
         self._is_sent = True
-        return chunk_messages(self._read(), rows_max, self._header)
+        return chunk_messages(rows, rows_max, self._header)

@@ -5,12 +5,13 @@ import json
 import time
 from collections.abc import Iterator
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
 from seriatim._common.limits import FOLLOWER_TERM_BYTES
 from seriatim.client import Client
-from seriatim.config import ClientConfig
+from seriatim.config import ClientConfig, RecorderConfig
 from seriatim.engine import NewOrder, Side
 from seriatim.gateways import market_feed
 from seriatim.gateways.fix.client import FixClient
@@ -18,12 +19,15 @@ from seriatim.gateways.http.keys import ApiKey, Scope, hash_of
 from seriatim.gateways.http.market_data import MarketDataServer
 from seriatim.gateways.http.settings import HttpConfig
 from seriatim.marketdata import Receiver
+from seriatim.recorder.replay import table_source
 from seriatim.venue.supervisor.helpers import free_port
 from tests.gateways.deployment import SELL, Deployment, order, request
-from tests.gateways.http_venue import KEYS, HttpClient, write_http_config
+from tests.gateways.http.test_stream import receive, stream
+from tests.gateways.http_venue import KEYS, HttpClient, http_venue, write_http_config
 from tests.gateways.market_venue import MarketVenue, Subscriber, market, open_socket
 from tests.gateways.test_life_cycle import TRADES_REQUEST, admin
 from tests.idling import idling
+from tests.recorder.recorder_help import recording
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.system
@@ -60,6 +64,33 @@ def test_gateways_with_silent_clients_rarely_wake_up(venue: MarketVenue):
         wait_for(lambda: request(feed, "V", TRADES_REQUEST).kind == "W")
         usages = idling([pid_of(each) for each in (fix, venue.deployment, grpc)], lambda: time.sleep(2))
     assert all(usage.wake_ups_per_s < limit for usage, limit in zip(usages, (200, 200, 90), strict=True)), usages
+
+
+def test_a_recorder_wakes_drop_copies_and_the_streams_of_other_gateways(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+):
+    monkeypatch.setattr(table_source, "RECORDER_HOLD_S", 1_000_000)
+    monkeypatch.setattr(table_source, "chunk_messages", responses := Mock(wraps=table_source.chunk_messages))
+    (tmp_path / "fix.toml").write_text('[client.DESK]\n[client.AUDIT]\ndrop-copy-of = ["DESK"]\n')
+    with http_venue(tmp_path) as (deployment, web):
+        assert web.order("buy", 1, "10").status == 201
+        deployment.recorder.terminate(TIMEOUT_S)
+        config = RecorderConfig(journal=deployment.node.journal, log=tmp_path / "own", aeron_dir=deployment.aeron_dir)
+        with (
+            recording(config),
+            deployment.another_gateway("--config", str(tmp_path / "fix.toml")) as fix,
+            deployment.another_gateway("--config", str(tmp_path / "http.toml"), protocol="http") as http,
+            fix.client("AUDIT") as audit,
+            fix.client() as desk,
+            stream(HttpClient(http.gateway.port)) as updates,
+        ):
+            assert len(receive(updates)["orders"]) == 1
+            before, started_at = responses.call_count, time.monotonic()
+            time.sleep(3)
+            assert (responses.call_count - before) / (time.monotonic() - started_at) < 15  # one poller makes 20
+            desk.send("D", order("crosses", SELL, 1, "10"))
+            assert [audit.receive()[150] for _ in range(2)] == ["0", "F"]
+            assert receive(updates)["orders"][0]["status"] == "filled"
 
 
 def test_an_unused_gateway_leaves_the_recorder_and_yet_its_first_order_follows_an_amendment(

@@ -61,6 +61,8 @@ NODE_SILENCE_S = 5.0
 unless the node died in the middle of a message.
 """
 
+RECORDER_HOLD_S = 0.5
+"""Time for which a recorder holds a query that waits for a change. It is well below `RECORDER_LAG_S`."""
 RECORDER_LAG_S = 2.0
 """Time without a response after which a client asks the next of several recorders. A connection costs both drivers
 24 MiB of log buffers, so a shorter time would make a loaded machine slower still.

@@ -5,6 +5,7 @@ from typing import NamedTuple
 
 import numpy as np
 
+from seriatim._core.crc import crc32c
 from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim._transport.recorder_query import query_rows
 from seriatim._transport.session_claim import NO_TAG
@@ -24,6 +25,8 @@ FIX_SESSION = np.dtype(
 """A row of the recorder's reply to a `FixSessionsRequest`."""
 GATEWAYS_TRAILER = b"gateways"
 """Appended to a `FixSessionsRequest` to get `GATEWAY_SESSION` rows, which include the HTTP sessions."""
+WATCH_INTERVAL_S = 0.04
+"""Minimum time between the starts of two queries that wait for a change. It bounds the load on a busy recorder."""
 GATEWAY_SESSION = np.dtype(
     [
         *FIX_SESSION.descr,
@@ -79,18 +82,30 @@ def decode_sessions(rows: np.ndarray) -> list[GatewaySession]:
     ]
 
 
-def gateway_sessions(
-    config: ClientConfig, pool: RecorderConnectionPool | None = None, check: Callable[[], None] = lambda: None
-) -> list[GatewaySession]:
-    """The FIX and HTTP sessions that `config.user` may log on to; none from an older recorder. Raises like
-    `named_sessions`."""
+def watch_trailer(rows: np.ndarray) -> bytes:
+    """Return the trailer with which a recorder holds its response for a while, if it would only repeat `rows`."""
+    return GATEWAYS_TRAILER + crc32c(rows.tobytes()).to_bytes(4, "little")
+
+
+def gateway_rows(
+    config: ClientConfig, pool: RecorderConnectionPool | None, check: Callable[[], None], trailer: bytes
+) -> np.ndarray:
+    """Like `gateway_sessions`, but return `GATEWAY_SESSION` rows."""
 
     def request(correlation_id: int, proof: bytes) -> FixSessionsRequest:
         return FixSessionsRequest(correlation_id=correlation_id, proof=proof, user=config.user)
 
     layouts = GATEWAY_SESSION, FIX_SESSION
-    _, rows = query_rows(config, "the sessions", request, *layouts, pool=pool, trailer=GATEWAYS_TRAILER, check=check)
-    return decode_sessions(rows) if rows.dtype == GATEWAY_SESSION else []
+    _, rows = query_rows(config, "the sessions", request, *layouts, pool=pool, trailer=trailer, check=check)
+    return rows if rows.dtype == GATEWAY_SESSION else np.empty(0, GATEWAY_SESSION)
+
+
+def gateway_sessions(
+    config: ClientConfig, pool: RecorderConnectionPool | None = None, check: Callable[[], None] = lambda: None
+) -> list[GatewaySession]:
+    """The FIX and HTTP sessions that `config.user` may log on to; none from an older recorder. Raises like
+    `named_sessions`."""
+    return decode_sessions(gateway_rows(config, pool, check, GATEWAYS_TRAILER))
 
 
 def named_sessions(config: ClientConfig, pool: RecorderConnectionPool | None = None) -> list[NamedSession]:
