@@ -23,6 +23,7 @@ from seriatim.recorder.checkpointer import Checkpointer
 from seriatim.recorder.endpoints import EndpointOpener, Endpoints
 from seriatim.recorder.event_log import SegmentEnd
 from seriatim.recorder.event_log.checkpoints import Entry
+from seriatim.recorder.event_log.commit_request import SPEED_UP, is_commit_requested
 from seriatim.recorder.event_log.layout import segments
 from seriatim.recorder.hash_check import HashChecker
 from seriatim.recorder.ledger import LedgerReplica, newest_snapshot_has_ledger, restore_with_ledger
@@ -47,6 +48,7 @@ class Recorder(LogBuilder[Endpoints]):
     ) -> None:
         check_settings(config, RecorderConfig)
         super().__init__(config, on_progress=on_progress, stopped=stopped)
+        self._is_commit_requested = False
         self.config = config
         self._certificate = read_server_certificate(config.tls_certificate, config.tls_key)
         self._output: EventOutput | None = None
@@ -136,6 +138,10 @@ class Recorder(LogBuilder[Endpoints]):
     def _until_due_s(self, backoff_s: float) -> float:
         return backoff_s if self._link.attempt(lambda endpoints: endpoints.has_unsent, False) else math.inf
 
+    @property
+    def _commit_due_s(self) -> float:
+        return self.commit_interval_s / (SPEED_UP if self._is_commit_requested else 1)
+
     def _holds(self) -> list[Hold]:
         resend_holds = self._resend_holds.holds(self._recording.unconfirmed(), self._recording.state.time_ns)
         return [*self._checkpointer.holds(), *resend_holds]
@@ -148,6 +154,7 @@ class Recorder(LogBuilder[Endpoints]):
             self.snapshots.withdraw(self.watch.agreed_seq)
             raise
         self._checkpointer.do_work()
+        self._is_commit_requested = is_commit_requested(self.config.log)
         super()._housekeeping(now)
 
     def _publish(self, lag: Lag) -> dict[str, Any]:

@@ -190,7 +190,7 @@ class Cursor:
 
     def close(self) -> None:
         """Stop watching the log, which stays open."""
-        self._live.ring.close()
+        self._live.close()
         self._wakeup.close()
 
 

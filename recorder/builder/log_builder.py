@@ -450,13 +450,18 @@ class LogBuilder(ABC, Generic[S]):
         """True if this thread must read the next blocks from the journal."""
         return not (self._follower.is_on_ring or self._follower.agent.is_full())
 
+    @property
+    def _commit_due_s(self) -> float:
+        """The present time between commits."""
+        return self.commit_interval_s
+
     def _idle(self, backoff_s: float) -> bool:
         """Wait for work. Return True if the journal was written to, although its new block may not be visible yet."""
         timeout_s = min(HOUSEKEEPING_INTERVAL_S if self._is_stale else PARK_S, self._until_due_s(backoff_s))
         waiter, reads_journal, descriptors = self._link.waiter, self._reads_journal, select.poll()
         if self._link.service is None:
             timeout_s = min(timeout_s, self._link.until_check_s)
-        waiter.arm(max(min(timeout_s, backoff_s if reads_journal else self.commit_interval_s), IDLE_MIN_S))
+        waiter.arm(max(min(timeout_s, backoff_s if reads_journal else self._commit_due_s), IDLE_MIN_S))
         for descriptor in waiter.fileno(), self._stop_descriptor, self._journal_watch.fileno() if reads_journal else -1:
             if descriptor >= 0:
                 descriptors.register(descriptor, select.POLLIN)
@@ -518,7 +523,7 @@ class LogBuilder(ABC, Generic[S]):
             committer.collect()
             with self._follower.paused():
                 self.snapshots.take(self._replica, after=committer.begin())  # so it is never ahead of the log
-        elif committer.is_due(self.commit_interval_s):
+        elif committer.is_due(self._commit_due_s):
             committer.begin()
         if recorded and self.read_pause_s and self._caught_up and self._reads_journal and not served:
             time.sleep(self.read_pause_s)

@@ -9,6 +9,7 @@ import struct
 import time
 
 from seriatim.recorder.event_log import EventLog, Record
+from seriatim.recorder.event_log.commit_request import CommitRequest
 from seriatim.recorder.event_log.position import LogHistory, Span, span_of
 from seriatim.recorder.event_log.reader import READ_BATCH_BYTES
 from seriatim.recorder.follow.ring import Ring
@@ -27,6 +28,7 @@ class LiveLog:
         self._stored = LogHistory(files)
         self._attributed = attributed
         self._scan_at = 0.0
+        self._commit_request = CommitRequest(files.folder)
 
     @property
     def changes(self) -> int:
@@ -51,7 +53,10 @@ class LiveLog:
             record = self.files.with_attribution(seq) if self._attributed else self.files.at(seq)
             if record is not None or (messages := self.ring.receive(seq, READ_BATCH_BYTES)) is None:
                 self.ring.expect_files(has_read=record is not None)
+                if record is None and self.ring.receiver is None:
+                    self._commit_request.hold()
                 return record
+        self._commit_request.release()
         if (now := time.monotonic()) >= self._scan_at:
             self._scan_at = now + SCAN_INTERVAL_S
             self.files.close_removed_segments()
@@ -84,3 +89,8 @@ class LiveLog:
             return seq
         slot = bisect.bisect_left(tail, True, key=lambda seq: (at := self.span(seq)) is not None and at.epoch > epoch)
         return tail[slot] if slot < len(tail) else None
+
+    def close(self) -> None:
+        """Leave the tail. The files stay open."""
+        self.ring.close()
+        self._commit_request.release()

@@ -387,7 +387,7 @@ class LogSource:
 
     def close(self) -> None:
         """Close the log, unless it is shared."""
-        self._live.ring.close()
+        self._live.close()
         if self._owns_log:
             self._log.close()
 

@@ -3,6 +3,7 @@
 import select
 from contextlib import ExitStack
 from pathlib import Path
+from unittest.mock import patch
 
 import numpy as np
 import pytest
@@ -11,10 +12,11 @@ from seriatim.config import IPC
 from seriatim.errors import LogRewound
 from seriatim.recorder import Recorder
 from seriatim.recorder.event_log import EventLog
-from seriatim.recorder.follow import follow
+from seriatim.recorder.event_log.commit_request import is_commit_requested
+from seriatim.recorder.follow import follow, ring
 from tests.recorder.recorder_help import recording, replayed_events, take_until
 from tests.recorder.tail_venue import LosingRecorder, TailVenue
-from tests.waiting import TIMEOUT_S
+from tests.waiting import TIMEOUT_S, wait_for
 
 
 def test_followers_ahead_of_a_lost_tail_wait_for_the_rebuild_and_continue_exactly(tmp_path: Path):
@@ -66,6 +68,17 @@ def test_a_restore_that_loses_only_the_tail_is_detected(tmp_path: Path, orders: 
                     read()
                 assert rewound.value.seq == venue.stored_seq + 1
             assert np.array_equal(take_until(behind, venue.seq, earlier=[rows]), replayed_events(venue.folder))
+
+
+def test_a_follower_without_the_ring_gets_early_commits(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setattr("seriatim.recorder.recorder.SPEED_UP", 100 * LosingRecorder.commit_interval_s)
+    venue = TailVenue(tmp_path)
+    with venue.recorder() as recorder, venue.epoch(), patch.object(ring, "Receiver") as denied:
+        denied.open.return_value = None
+        with follow(content="events", log=venue.log) as follower:
+            venue.trade(2, recorder)
+            wait_for(lambda: (recorder.do_work(), follower.poll(), follower.next_seq > venue.seq)[-1])
+        assert not is_commit_requested(venue.log)
 
 
 @pytest.mark.system
