@@ -54,6 +54,14 @@ with spare("child", **options):
     os.kill(children()[0], signal.SIGKILL)
     os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOWAIT)
     run("killed")
+pending = [signal.SIGUSR1]
+signal.signal(signal.SIGUSR1, signal.default_int_handler)
+os.register_at_fork(after_in_parent=lambda: pending and signal.raise_signal(pending.pop()))
+try:
+    with spare("child"):
+        pass
+except KeyboardInterrupt:
+    results["interrupted"] = children()
 with spare("orphan"):  # it holds this process's output open until it exits
     threading.Thread(target=signal.pause).start()
     with spare("child", **options):
@@ -90,3 +98,7 @@ def test_an_exception_or_a_signal_ends_a_spare_as_usual(results: dict[str, Any])
 
 def test_unused_spares_end_with_their_context(results: dict[str, Any]):
     assert results["left"] == []
+
+
+def test_a_signal_during_the_fork_interrupts_the_parent_and_leaves_no_spare(results: dict[str, Any]):
+    assert results["interrupted"] == []

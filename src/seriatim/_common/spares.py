@@ -15,8 +15,8 @@ import socket
 import subprocess
 import sys
 import traceback
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import ExitStack, contextmanager, suppress
 from importlib import import_module
 from typing import Any, NamedTuple, NoReturn
 
@@ -49,20 +49,18 @@ def spare(*prefix: str, preload: Sequence[str] = (), **options: Any) -> Iterator
     sys.stderr.flush()
     gc.freeze()  # a collection would copy the shared pages
     command, (ours, theirs) = [sys.executable, "-m", *prefix], socket.socketpair()
-    with ours:
-        with theirs:
+    with ours, ExitStack() as stack:
+        # Python discards an exception that a signal handler raises within an at-fork hook, such as that of `logging`.
+        with theirs, _signals_blocked() as mask:
             process = subprocess.Popen(
                 command,
-                preexec_fn=lambda: _run_child(command, preload, theirs),  # noqa: PLW1509 - there is one thread
+                preexec_fn=lambda: _run_child(command, preload, theirs, mask),  # noqa: PLW1509 - there is one thread
                 restore_signals=False,
                 **options,
             )
-        _spares.append(entry := _Spare(command, options, process, ours))
-        try:
-            yield
-        finally:
-            if _claim(entry):
-                _dismiss(process)
+            _spares.append(entry := _Spare(command, options, process, ours))
+            stack.callback(lambda: _claim(entry) and _dismiss(process))
+        yield
 
 
 def start_process(
@@ -109,6 +107,17 @@ def run_module(command: Sequence[str], descriptors: Mapping[int, int], environme
     runpy.run_module(name, run_name="__main__", alter_sys=True)
 
 
+@contextmanager
+def _signals_blocked() -> Iterator[Iterable[int]]:
+    """Defer all signals, and yield the earlier mask."""
+    mask = signal.pthread_sigmask(signal.SIG_BLOCK, ())
+    try:
+        signal.pthread_sigmask(signal.SIG_BLOCK, signal.valid_signals())
+        yield mask
+    finally:
+        signal.pthread_sigmask(signal.SIG_SETMASK, mask)
+
+
 def _claim(entry: _Spare) -> bool:
     """Take a spare off the list. False if it is already taken, possibly by another thread."""
     try:
@@ -130,12 +139,13 @@ def _can_fork() -> bool:
     return is_plain and not os.environ.get("LD_PRELOAD") and len(os.listdir("/proc/self/task")) == 1
 
 
-def _run_child(title: list[str], preload: Sequence[str], channel: socket.socket) -> NoReturn:
+def _run_child(title: list[str], preload: Sequence[str], channel: socket.socket, mask: Iterable[int]) -> NoReturn:
     """Run in place of `exec`. It never returns, because the stack and the exit handlers are the parent's."""
     code = 1
     try:
         set_title(title)
         _reset_as_exec_does(channel.fileno())
+        signal.pthread_sigmask(signal.SIG_SETMASK, mask)
         with suppress(ImportError):  # the command reports it
             import_shared(*preload)
         with channel, channel.makefile("rb") as stream:
