@@ -1,6 +1,7 @@
 """The iterator that `follow` returns."""
 
 import math
+import os
 import time
 from collections.abc import Iterator
 
@@ -29,7 +30,7 @@ class Follower(Closeable):
         self._stopped = False
         self._wakeup: Wakeup | None = source.open_wakeup()
         """None after `close`."""
-        self._has_descriptor = False
+        self._has_descriptor, self._pid = False, os.getpid()
 
     @property
     def next_seq(self) -> int:
@@ -118,6 +119,8 @@ class Follower(Closeable):
     def _require_open(self) -> Wakeup:
         if self._wakeup is None:
             raise JournalClosed("this follower is closed")
+        if self._pid != os.getpid():  # the child must not consume its parent's wake-ups
+            self._wakeup, self._has_descriptor, self._pid = self._source.open_wakeup(), False, os.getpid()
         return self._wakeup
 
     def _check_lag(self) -> None:

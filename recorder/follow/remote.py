@@ -2,6 +2,7 @@
 several recorders when one is not making progress.
 """
 
+import os
 import time
 from collections import deque
 from collections.abc import Iterator, Sequence
@@ -109,7 +110,7 @@ class RemoteSource:
         self._batches: deque[tuple[Batch, int, int]] = deque()
         self._blocks: list[bytes] = []
         self._records: list[tuple[RecordHeader, bytes, bytes]] = []  # consecutive, each with its attribution
-        self._waiter = Waiter()
+        self._waiter, self._pid = Waiter(), os.getpid()
         self._lost_reason: str | None = None
         self._connect_steps: Iterator[str] | None = None
         self._connect_polls = 0
@@ -153,6 +154,8 @@ class RemoteSource:
         return "" if self._cluster == NO_CLUSTER else bytes(self._cluster).hex(), self._returned_epoch
 
     def open_wakeup(self) -> Wakeup:
+        if self._pid != os.getpid():  # the next poll fails on the parent's streams, and so reconnects
+            self._waiter, self._pid = Waiter(), os.getpid()
         return RemoteWakeup(self._waiter, self._due_s)
 
     def wait(self, timeout_s: float) -> None:

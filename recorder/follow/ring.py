@@ -4,12 +4,14 @@ A running writer shares its newest entries in a ring in memory, and wakes the re
 from the files, and without a ring a reader is woken by writes to them.
 """
 
+import os
 import select
 import time
 from pathlib import Path
 
 from seriatim._core.broadcast import Receiver
 from seriatim._core.waiter import Waiter
+from seriatim.journal.errors import UsedAfterFork
 from seriatim.journal.storage.environment import file_key, is_in_place
 from seriatim.journal.system.inotify import DirectoryWatch
 
@@ -26,7 +28,7 @@ class Ring:
     """The ring of a directory, across restarts of its writer."""
 
     def __init__(self, folder: Path) -> None:
-        self.folder = folder
+        self.folder, self.pid = folder, os.getpid()
         self.receiver: Receiver | None = None
         self.changes = 0
         """Increases whenever a ring is opened or left. The log's history can change only between two rings."""
@@ -67,6 +69,8 @@ class RingWakeup:
     """The `Wakeup` of a local reader."""
 
     def __init__(self, ring: Ring) -> None:
+        if ring.pid != os.getpid():
+            raise UsedAfterFork(f"this follower belongs to process {ring.pid}; create a new one after a fork")
         self._ring = ring
         self._waiter = Waiter()
         self._epoll = select.epoll()

@@ -89,7 +89,7 @@ class FollowedSource(Source, Protocol):
         ...
 
     def open_wakeup(self) -> Wakeup:
-        """The source's one `Wakeup`, which the caller closes."""
+        """The source's one `Wakeup`, which the caller closes. A forked child gets its own, or UsedAfterFork."""
         ...
 
 

@@ -1,6 +1,10 @@
 """An idle follower sleeps, and is woken by new commands and by `stop`."""
 
+import gc
+import os
 import select
+import subprocess
+import sys
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
 from pathlib import Path
@@ -20,6 +24,19 @@ from tests.recorder.tail_venue import TailVenue
 from tests.waiting import TIMEOUT_S, wait_for
 
 NEVER_S = 10 * TIMEOUT_S
+FORKING = """
+import os, select, seriatim
+with seriatim.follow(content="events", **{source!r}) as follower:
+    inherited = follower.fileno()
+    if os.fork() == 0:
+        try:
+            print(type(follower.wait(60)).__name__, follower.fileno() != inherited, flush=True)
+        except seriatim.SeriatimError as error:
+            print(type(error).__name__, flush=True)
+        os._exit(0)
+    os.wait()
+    assert select.select([follower], [], [], 0)[0]
+"""
 
 
 def read_when_readable(follower: Follower, seq: int) -> None:
@@ -107,3 +124,26 @@ def test_a_query_is_woken_by_its_response(tmp_path: Path, aeron_dir: str):
             while not history.poll():
                 assert is_readable(TIMEOUT_S)
         assert not pool.in_use
+
+
+@pytest.mark.system
+def test_a_forked_child_leaves_its_parent_s_wake_ups(tmp_path: Path, aeron_dir: str):
+    def outcome(**source: object) -> str:
+        command = [sys.executable, "-c", FORKING.format(source=source)]
+        return subprocess.check_output(command, text=True, timeout=2 * TIMEOUT_S).splitlines()[-1]
+
+    venue = TailVenue(tmp_path, aeron_dir)
+    with recording(venue.config):
+        assert outcome(channel=IPC, aeron_dir=aeron_dir, timeout_s=TIMEOUT_S) == "Events True"
+        assert outcome(journal=str(venue.folder)) == outcome(log=str(venue.log)) == "UsedAfterFork"
+
+
+@pytest.mark.system
+def test_a_closed_remote_follower_needs_no_garbage_collection(tmp_path: Path, aeron_dir: str):
+    with recording(TailVenue(tmp_path, aeron_dir).config), ExitStack() as stack:
+        stack.callback(gc.enable)
+        gc.disable()
+        with follow(channel=IPC, aeron_dir=aeron_dir, timeout_s=TIMEOUT_S) as follower:
+            link = f"/proc/self/fd/{follower.fileno()}"
+            assert "eventpoll" in os.path.realpath(link)
+        assert "eventpoll" not in os.path.realpath(link)

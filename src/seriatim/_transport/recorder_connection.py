@@ -2,6 +2,7 @@
 
 import threading
 import time
+import weakref
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 
@@ -62,7 +63,8 @@ class RecorderConnection:
         self._response_channel, self._tls_ca = response_channel, tls_ca
         self.on_message = on_message
         """The message handler. A query that reuses the connection replaces it."""
-        self._assembler = FragmentAssembler(self._on_fragment)
+        this = weakref.proxy(self)  # a cycle would keep the waiter's descriptors open until a garbage collection
+        self._assembler = FragmentAssembler(lambda data, header: this._on_fragment(data, header))  # noqa: PLW0108
         self._aeron: Aeron | None = None
         self.is_reached = False
         """True once a recorder has subscribed to the requests."""
