@@ -39,6 +39,10 @@ target_sources(aeron_driver_static PRIVATE ${ADDITIONS})
 set_source_files_properties(${AERON_SOURCE}/aeron-driver/src/main/c/aeron_ipc_publication.c
     TARGET_DIRECTORY aeron_driver_static
     PROPERTIES COMPILE_OPTIONS "-U_FORTIFY_SOURCE;-Dmemset=seriatim_clean_term")
+# See driver_idle.c.
+set_source_files_properties(${AERON_SOURCE}/aeron-driver/src/main/c/aeron_driver.c
+    TARGET_DIRECTORY aeron_driver_static
+    PROPERTIES COMPILE_DEFINITIONS aeron_driver_conductor_init=seriatim_driver_conductor_init)
 
 # --- The Rust cores -------------------------------------------------------------------------------------------------
 set(CARGO_TARGET ${CMAKE_SOURCE_DIR}/target) # Cargo's default, so that `cargo test` reuses what is compiled here

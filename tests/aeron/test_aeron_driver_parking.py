@@ -9,6 +9,7 @@ from aeron_help import can_offer, receive
 
 from seriatim._transport.drivers import add_asleep_counter
 from seriatim.aeron import Aeron, ExclusivePublication, OfferResult, Subscription
+from seriatim.aeron.errors import check
 from seriatim.venue.supervisor.helpers import free_port
 from tests.driver_thread import DriverThread, embedded_driver
 from tests.waiting import wait_for
@@ -82,6 +83,24 @@ def test_the_driver_polls_while_a_client_cannot_wake_it(thread: DriverThread, st
         assert receive(subscription, 1) == [b"unannounced"]
         wait_for(lambda: runs_per_s(thread) > 150)
     wait_for(lambda: runs_per_s(thread) < 50)
+
+
+def test_a_client_that_attaches_while_the_driver_starts_can_wake_it(monkeypatch: pytest.MonkeyPatch) -> None:
+    clients = []
+
+    def attach_and_check(result: int, what: str) -> int:
+        if not clients and what.startswith("media driver in "):
+            clients.append(Aeron(what.removeprefix("media driver in ")))
+        return check(result, what)
+
+    monkeypatch.setattr("seriatim.aeron.driver.check", attach_and_check)
+    with embedded_driver() as thread, clients[0] as aeron, aeron.add_subscription(IPC, 1):
+        wait_for(lambda: runs_per_s(thread) < 50)
+
+
+def test_only_those_who_may_write_the_fifo_may_read_it(thread: DriverThread) -> None:
+    mode = Path(thread.dir, "sender-wakeup").stat().st_mode
+    assert mode & 0o444 == (mode & 0o222) << 1 != 0
 
 
 def test_a_spinning_driver_wakes_a_parked_subscriber(stream_id: int) -> None:

@@ -9,6 +9,7 @@
 #include <sched.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "aeron_alloc.h"
@@ -20,6 +21,7 @@
 #define WAKES_CLIENTS_TYPE_ID 5310
 /* Duty cycles between two looks at the sockets. */
 #define CYCLES_MAX 4
+#define PATH_BYTES (AERON_MAX_PATH + sizeof(FIFO_NAME))
 
 /* Runs duty cycles, the first of which reads the `ready` sockets. Returns true if work remains. Needs the lock. */
 bool seriatim_agent_run(driver_agent_t *agent, ready_t *ready)
@@ -144,28 +146,60 @@ int seriatim_driver_close(aeron_driver_t *driver)
     return aeron_driver_close(driver);
 }
 
-/* Creates the FIFO with the permissions of Aeron's own files. Returns -1 if the file system has no FIFOs. */
-static int create_fifo(const char *aeron_dir)
+static char *path_in(char *path, aeron_driver_context_t *context, const char *name)
 {
-    char path[AERON_MAX_PATH + sizeof(FIFO_NAME)];
-    snprintf(path, sizeof(path), "%s/" FIFO_NAME, aeron_dir);
-    return mkfifo(path, 0666) < 0 ? -1 : open(path, O_RDWR | O_NONBLOCK | O_CLOEXEC);
+    snprintf(path, PATH_BYTES, "%s/%s", context->aeron_dir, name);
+    return path;
 }
 
-static int64_t *add_counter(aeron_driver_t *driver, int32_t type_id, const char *label)
+/* Creates the FIFO, if the file system can. Whoever may only read Aeron's files must not consume wake-ups. */
+static void create_fifo(aeron_driver_context_t *context)
 {
-    aeron_counters_manager_t *counters = &driver->conductor.counters_manager;
-    int32_t id = aeron_counters_manager_allocate(counters, type_id, NULL, 0, label, strlen(label));
-    return id < 0 ? NULL : aeron_counters_manager_addr(counters, id);
+    char path[PATH_BYTES];
+    struct stat cnc;
+    if (0 == stat(path_in(path, context, AERON_CNC_FILE), &cnc))
+    {
+        mode_t writers = cnc.st_mode & 0222;
+        mkfifo(path_in(path, context, FIFO_NAME), writers | writers << 1);
+    }
+}
+
+static bool add_counter(aeron_driver_conductor_t *conductor, int32_t type_id, const char *label)
+{
+    return aeron_counters_manager_allocate(&conductor->counters_manager, type_id, NULL, 0, label, strlen(label)) >= 0;
+}
+
+/* The counter must exist. */
+static int64_t *find_counter(aeron_counters_manager_t *counters, int32_t type_id)
+{
+    int32_t id = 0;
+    while (type_id != ((aeron_counter_metadata_descriptor_t *)counters->metadata)[id].type_id)
+    {
+        id++;
+    }
+    return aeron_counters_manager_addr(counters, id);
+}
+
+/* `aeron_driver_init` calls this before it admits clients, which look for the FIFO and the counters only once. */
+int seriatim_driver_conductor_init(aeron_driver_conductor_t *conductor, aeron_driver_context_t *context)
+{
+    int result = aeron_driver_conductor_init(conductor, context);
+    if (result < 0 || AERON_THREADING_MODE_SHARED != context->threading_mode)
+    {
+        return result;
+    }
+    create_fifo(context);
+    bool is_added = add_counter(conductor, PARKED_TYPE_ID, "sender parked") &&
+        add_counter(conductor, PARKED_LONG_TYPE_ID, "conductor parked") &&
+        add_counter(conductor, WAKES_CLIENTS_TYPE_ID, "wakes clients");
+    return is_added ? 0 : -1;
 }
 
 int seriatim_driver_install_parking(aeron_driver_t *driver, bool parks)
 {
+    char path[PATH_BYTES];
     driver_agent_t *agent;
-    int64_t *parked = add_counter(driver, PARKED_TYPE_ID, "sender parked");
-    int64_t *parked_long = add_counter(driver, PARKED_LONG_TYPE_ID, "conductor parked");
-    if (NULL == parked || NULL == parked_long || NULL == add_counter(driver, WAKES_CLIENTS_TYPE_ID, "wakes clients") ||
-        aeron_alloc((void **)&agent, sizeof(*agent)) < 0)
+    if (aeron_alloc((void **)&agent, sizeof(*agent)) < 0)
     {
         return SERIATIM_AERON;
     }
@@ -175,9 +209,9 @@ int seriatim_driver_install_parking(aeron_driver_t *driver, bool parks)
         .do_work = runner->do_work,
         .on_close = runner->on_close,
         .wrapped_bindings = driver->context->udp_channel_transport_bindings,
-        .parked = parked,
-        .parked_long = parked_long,
-        .fifo_fd = create_fifo(driver->context->aeron_dir),
+        .parked = find_counter(&driver->conductor.counters_manager, PARKED_TYPE_ID),
+        .parked_long = find_counter(&driver->conductor.counters_manager, PARKED_LONG_TYPE_ID),
+        .fifo_fd = open(path_in(path, driver->context, FIFO_NAME), O_RDWR | O_NONBLOCK | O_CLOEXEC),
         .thread_epoll_fd = -1,
         .invoker_epoll_fd = -1,
         .driver = driver,
