@@ -71,6 +71,8 @@ def test_back_pressure_wakes_the_driver_which_then_watches_the_subscriber(thread
     with Aeron(thread.dir) as aeron:
         publication, subscription = connect(aeron, IPC, stream_id)
         wait_for(is_woken_by_back_pressure)
+        wait_for(lambda: runs_per_s(thread) < 80)  # the stall lasts
+        wait_for(lambda: subscription.poll(lambda *_: None) == 0 and can_offer(publication))
 
 
 def test_the_driver_polls_while_a_client_cannot_wake_it(thread: DriverThread, stream_id: int) -> None:

@@ -62,6 +62,7 @@ typedef struct driver_agent
     backoff_t unfinished, limits, traffic;
     int64_t sent_ns;
     int send_streak;
+    bool was_woken; /* a client has ended the last park of the driver's thread */
 
     /* Used only by the driver's thread. */
     ready_t thread_ready;

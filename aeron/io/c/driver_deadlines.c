@@ -12,6 +12,8 @@
 /* The range of parks while the driver polls. The kernel adds its timer slack of 50 µs. */
 #define POLL_NS_MIN 8000
 #define POLL_NS_MAX MS_NS
+/* A lasting stall, such as that of a stopped subscriber, is polled this many times within its duration. */
+#define POLLS_PER_STALL 64
 /* Without sockets no message passes through the driver, so clients that do not wake it need fewer polls. */
 #define IPC_POLL_NS_MAX (2 * MS_NS)
 /* Time for which the driver yields after traffic if some publishers do not wake it. They often respond at once. */
@@ -185,7 +187,9 @@ park_t seriatim_agent_plan_park(driver_agent_t *agent, int64_t cycle_ns)
     shorten(&park, cycle_ns, still_ns(&agent->limits, positions.limits, cycle_ns), LIMIT_PARK_NS_MIN, 2 * PARK_NS_MAX);
     if (0 != positions.unfinished || agent->has_unread)
     {
-        shorten(&park, cycle_ns, unfinished_ns, LIMIT_PARK_NS_MIN / 2, POLL_NS_MAX);
+        /* Each back-pressured offer ends a long park, so a short one follows. */
+        int64_t stall_ns = agent->has_unread || agent->was_woken ? 0 : unfinished_ns;
+        shorten(&park, cycle_ns, unfinished_ns, LIMIT_PARK_NS_MIN / 2, MAX(POLL_NS_MAX, stall_ns / POLLS_PER_STALL));
     }
     if (all_clients_wake(&driver->conductor))
     {

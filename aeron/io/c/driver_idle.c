@@ -65,6 +65,7 @@ static int thread_do_work(void *state)
     pthread_mutex_lock(&agent->lock);
     __atomic_store_n(agent->parked, RUNNING, __ATOMIC_RELAXED);
     int64_t now_ns = aeron_nano_clock();
+    agent->was_woken = agent->thread_ready.is_woken;
     seriatim_agent_coalesce_timers(agent, now_ns);
     bool is_busy = seriatim_agent_run(agent, &agent->thread_ready);
     if (!is_busy)

@@ -12,8 +12,6 @@ use std::time::{Duration, Instant};
 
 /// The pseudo-session under which the public log indexes message numbers.
 const INDEX_SESSION: u32 = 0;
-/// Nothing signals the end of back pressure, so queued packets are offered again at this interval.
-const RETRY_INTERVAL: Duration = Duration::from_micros(500);
 
 #[pyclass(frozen, module = "seriatim._core.follower")]
 pub struct MarketOutput {
@@ -77,8 +75,7 @@ impl LockedOutput<'_> {
                 state.send([&packet[..]].into_iter());
             }
         }
-        let busy_count = state.outboxes.iter().filter(|outbox| !outbox.get().flush()).count();
-        if busy_count > 0 { due_in.min(RETRY_INTERVAL) } else { due_in }
+        state.outboxes.iter().filter_map(|outbox| outbox.get().retry()).fold(due_in, Duration::min)
     }
 }
 

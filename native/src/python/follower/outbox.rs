@@ -16,13 +16,18 @@ use std::time::{Duration, Instant};
 const QUEUED_BYTES_MAX: usize = 8 << 20;
 /// It is also dropped after this long without progress. A driver evicts a stalled subscriber sooner.
 const STALL_TIMEOUT: Duration = Duration::from_secs(2);
+/// Nothing signals the end of back pressure, so queued packets are offered again: this many times within its duration,
+/// but not more often than the interval.
+const RETRIES_PER_STALL: u32 = 64;
+const RETRY_INTERVAL: Duration = Duration::from_micros(500);
 
 /// Sends messages, and queues them under back pressure. Without a subscriber it discards them.
 pub struct Outbox {
     publication: NativePublication,
     queue: VecDeque<Vec<u8>>,
     queued_bytes: usize,
-    progress_at: Instant,
+    /// The start of the present back pressure.
+    stalled_at: Option<Instant>,
     sent: usize,
     /// The value of `sent` when the subscribers were last woken.
     woken_for: usize,
@@ -37,17 +42,14 @@ impl Outbox {
         // SAFETY: the Python caller holds the publication, and so its gate, during this call.
         let publication = unsafe { NativePublication::new(gate_address) };
         let publication = publication.ok_or_else(|| PyValueError::new_err("expected a publication"))?;
-        let (queue, progress_at) = (VecDeque::new(), Instant::now());
-        Ok(Self { publication, queue, queued_bytes: 0, progress_at, sent: 0, woken_for: 0, dropped: 0, refusal: 0 })
+        let (queue, stalled_at) = (VecDeque::new(), None);
+        Ok(Self { publication, queue, queued_bytes: 0, stalled_at, sent: 0, woken_for: 0, dropped: 0, refusal: 0 })
     }
 
     /// Sends or queues a message. Call [`Outbox::flush`] after the last one.
     pub fn send(&mut self, message: &[u8]) {
-        if self.queue.is_empty() {
-            if self.offer(message) {
-                return;
-            }
-            self.progress_at = Instant::now();
+        if self.queue.is_empty() && self.offer(message) {
+            return;
         }
         self.queued_bytes += message.len();
         self.queue.push_back(message.to_vec());
@@ -60,7 +62,7 @@ impl Outbox {
                 self.queue.push_front(message);
                 break;
             }
-            (self.queued_bytes, self.progress_at) = (self.queued_bytes - message.len(), Instant::now());
+            self.queued_bytes -= message.len();
         }
         if std::mem::replace(&mut self.woken_for, self.sent) != self.sent {
             self.publication.wake();
@@ -77,11 +79,19 @@ impl Outbox {
     /// Returns false under back pressure.
     fn offer(&mut self, message: &[u8]) -> bool {
         match self.publication.offer(message) {
-            AERON_PUBLICATION_BACK_PRESSURED | AERON_PUBLICATION_ADMIN_ACTION => return false,
+            AERON_PUBLICATION_BACK_PRESSURED | AERON_PUBLICATION_ADMIN_ACTION => {
+                self.stalled_at.get_or_insert_with(Instant::now);
+                return false;
+            }
             0.. => self.sent += 1,
             code => self.refusal = code,
         }
+        self.stalled_at = None;
         true
+    }
+
+    fn stalled_for(&self) -> Duration {
+        self.stalled_at.map_or(Duration::ZERO, |at| at.elapsed())
     }
 }
 
@@ -98,6 +108,11 @@ impl OutboxHandle {
         packets.for_each(|packet| outbox.send(packet));
         outbox.flush();
     }
+
+    /// Sends queued packets. If some remain, returns the time until the next attempt.
+    pub fn retry(&self) -> Option<Duration> {
+        (!self.flush()).then(|| RETRY_INTERVAL.max(lock(&self.0).stalled_for() / RETRIES_PER_STALL))
+    }
 }
 
 #[pymethods]
@@ -112,9 +127,9 @@ impl OutboxHandle {
         py.detach(|| self.send_all(bounds.map(|(&offset, &length)| &data[offset as usize..][..length as usize])));
     }
 
-    pub fn flush(&self) -> bool {
+    fn flush(&self) -> bool {
         let mut outbox = lock(&self.0);
-        if !outbox.flush() && outbox.progress_at.elapsed() > STALL_TIMEOUT {
+        if !outbox.flush() && outbox.stalled_for() > STALL_TIMEOUT {
             outbox.dropped += outbox.take_queue().len();
         }
         outbox.queue.is_empty()
