@@ -76,6 +76,8 @@ def start_member(cluster: SupervisedCluster, member_id: int) -> SupervisedMember
     cluster.members.append(member)
     member.start()
     wait_for(lambda: member.counters().get("is voter"))
+    leader = LeaderClient(load_cluster(cluster.file), TIMEOUT_S)
+    wait_for(lambda: member_id in leader.status()["voters"])  # its report may be older than the member's
     return member
 
 
