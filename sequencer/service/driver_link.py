@@ -1,18 +1,16 @@
 """Keeps a service attached to the media driver across driver restarts."""
 
 import math
-import os
 import time
 from collections.abc import Callable
 from contextlib import ExitStack
-from pathlib import Path
 from typing import Generic, Protocol, TypeVar
 
 from seriatim._common.closeable import Closeable
 from seriatim._common.limits import DRIVER_TIMEOUT_MS
 from seriatim._common.throttled_log import ThrottledLog
 from seriatim._core.waiter import Waiter
-from seriatim._transport.drivers import CNC_FILE, is_driver_running
+from seriatim._transport.drivers import cnc_inode_of, is_driver_running
 from seriatim.aeron import Aeron, AeronError
 from seriatim.aeron._waiter import attach_waiter
 
@@ -89,8 +87,7 @@ class DriverLink(Closeable, Generic[S]):
             return otherwise
 
     def _check_driver(self) -> None:
-        """Detect a driver restart by the CnC file's inode, which changes long before Aeron's timeout."""
-        cnc_inode = _cnc_inode(self._aeron_dir)
+        cnc_inode = cnc_inode_of(self._aeron_dir)
         if self._connected_inode is not None and cnc_inode != self._connected_inode:
             self.disconnect("the media driver is gone")
         if self._connected_inode is None and cnc_inode is not None:
@@ -123,10 +120,3 @@ class DriverLink(Closeable, Generic[S]):
         self.check_at = math.inf
         self.service = None
         self._stack.close()
-
-
-def _cnc_inode(aeron_dir: str) -> int | None:
-    try:
-        return os.stat(Path(aeron_dir) / CNC_FILE).st_ino
-    except OSError:
-        return None

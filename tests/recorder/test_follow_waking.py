@@ -8,17 +8,19 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
 from pathlib import Path
-from unittest.mock import patch
+from unittest.mock import Mock, patch
 
 import pytest
 
-from seriatim._transport.recorder_connection import RecorderConnectionPool
+from seriatim._transport.recorder_connection import RecorderConnection, RecorderConnectionPool
 from seriatim.client.history import SessionHistory
 from seriatim.config import IPC, ClientConfig
+from seriatim.errors import Disconnected
 from seriatim.journal import JournalReader
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.recorder.follow import Follower, follow, ring
 from tests.bus.bus_help import flow, instrument, order, send_all
+from tests.driver_thread import embedded_driver
 from tests.recorder.recorder_help import node_without_ticks, recording, take_until
 from tests.recorder.tail_venue import TailVenue
 from tests.waiting import TIMEOUT_S, wait_for
@@ -147,3 +149,12 @@ def test_a_closed_remote_follower_needs_no_garbage_collection(tmp_path: Path, ae
             link = f"/proc/self/fd/{follower.fileno()}"
             assert "eventpoll" in os.path.realpath(link)
         assert "eventpoll" not in os.path.realpath(link)
+
+
+def test_connecting_ends_as_soon_as_its_driver_has_stopped():
+    with embedded_driver() as driver:
+        connection = RecorderConnection(driver.dir, IPC, None, Mock(), None)
+        steps = connection.connecting(b"", Mock())
+        assert all("no recorder serves" in next(steps) for _ in range(3))
+    with closing(connection), pytest.raises(Disconnected, match="has stopped"):
+        next(steps)

@@ -86,6 +86,14 @@ def is_driver_running(aeron_dir: str) -> bool:
         return False
 
 
+def cnc_inode_of(aeron_dir: str) -> int | None:
+    """Return the inode of the CnC file, if there is one. It shows a driver's restart long before Aeron's timeout."""
+    try:
+        return os.stat(Path(aeron_dir) / CNC_FILE).st_ino
+    except OSError:
+        return None
+
+
 def check_running(aeron_dir: str) -> None:
     """Raise ConfigError if no driver runs in `aeron_dir`, DriverDeniedError if this user may not use it."""
     if not is_driver_running(aeron_dir):

@@ -8,7 +8,7 @@ from contextlib import contextmanager, suppress
 
 from seriatim._common.limits import DRIVER_TIMEOUT_MS
 from seriatim._core.waiter import Waiter
-from seriatim._transport.drivers import check_accepted, is_driver_running
+from seriatim._transport.drivers import check_accepted, cnc_inode_of, is_driver_running
 from seriatim._transport.response_stream import Streams
 from seriatim.aeron import Aeron, AeronError, FragmentAssembler, Header
 from seriatim.aeron._waiter import attach_waiter
@@ -90,7 +90,13 @@ class RecorderConnection:
         self._began_at = time.monotonic()
         try:
             if not self._nonce:
-                yield from self._open(no_recorder)
+                while not is_driver_running(self._aeron_dir):
+                    yield f"no media driver in {self._aeron_dir}"
+                cnc_inode = cnc_inode_of(self._aeron_dir)
+                for timeout_message in self._open(no_recorder):
+                    yield timeout_message
+                    if cnc_inode_of(self._aeron_dir) != cnc_inode:
+                        raise Disconnected(f"the media driver in {self._aeron_dir} has stopped")
             streams = self._streams
             unsigned = request(streams.correlation_id, bytes(32))
             signed = request(streams.correlation_id, proof_of(key, self._nonce, unsigned)).encode() + trailer
@@ -101,8 +107,6 @@ class RecorderConnection:
 
     def _open(self, no_recorder: str) -> Iterator[str]:
         """Open both streams, and wait for the recorder's challenge."""
-        while not is_driver_running(self._aeron_dir):
-            yield f"no media driver in {self._aeron_dir}"
         self._aeron = aeron = Aeron(self._aeron_dir, name="seriatim-follower", driver_timeout_ms=DRIVER_TIMEOUT_MS)
         attach_waiter(aeron, self.waiter)
         yield no_recorder
