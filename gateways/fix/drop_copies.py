@@ -96,6 +96,7 @@ class DropCopies:
         self.close()
         if sessions and self._delivered != (sessions, config):
             self._deliver(sessions, config)
+            self._next_query_at = time.monotonic() + WATCH_INTERVAL_S  # leaves the connection to the events' query
 
     def _deliver(self, sessions: list[GatewaySession], config: FixConfig) -> None:
         self._delivered = sessions, config
