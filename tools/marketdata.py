@@ -146,7 +146,7 @@ def companion_config(text: str, recorder: RecorderConfig) -> PublisherConfig:
     with context:
         for parameter in command.params:
             if parameter.name in PROCESS_OPTIONS and is_given(parameter.name):
-                message = f"{parameter.opts[0]} applies to the whole process; give it to the recorder"
+                message = f"{parameter.opts[0]} applies to the whole process, not to the publisher alone"
                 raise click.BadParameter(message, param_hint="--marketdata")
         options = {name: value for name, value in context.params.items() if name not in PROCESS_OPTIONS}
         return publisher_config(key=recorder.key, **options)

@@ -73,7 +73,7 @@ def measure_system(name: str, system: System, rate: int, seconds: float) -> dict
         def behind_at(offered: int, duration_s: float) -> str | None:
             nonlocal last
             last = trials.run(flow, offered, duration_s)
-            verdict = f"{last.behind} fell behind" if last.behind else "sustained"
+            verdict = f"{last.behind} fell behind" if last.behind else "no reader fell behind"
             click.echo(f"{name}: {offered:,} orders/s for {duration_s:g} s: {verdict}", err=True)
             return last.behind
 
