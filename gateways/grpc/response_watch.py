@@ -4,9 +4,9 @@ import asyncio
 
 from seriatim._core.waiter import Waiter
 from seriatim.aeron import AeronError
+from seriatim.gateways.async_waiting import wait_for_event
 from seriatim.gateways.grpc.connection import VenueConnection
 from seriatim.gateways.grpc.routes import VenueRoutes
-from seriatim.gateways.waiting import wait_for_event
 
 LEADER_CHECK_S = 0.01
 """Interval at which a cluster's leader is checked while a call waits. One check serves all calls."""

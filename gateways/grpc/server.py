@@ -20,6 +20,7 @@ from seriatim._transport.grpc_framing import CARRIED_BYTES_MAX, METHOD, pack, un
 from seriatim.aeron import Aeron, AeronError
 from seriatim.aeron._waiter import attach_waiter
 from seriatim.errors import ConfigError, SeriatimError
+from seriatim.gateways.async_waiting import run_until
 from seriatim.gateways.grpc.connection import VenueConnection, is_heartbeat, read_connect
 from seriatim.gateways.grpc.credentials import CertificateRevoked, ServerCredentials
 from seriatim.gateways.grpc.quota import ConnectionQuota, QuotaExceeded
@@ -27,7 +28,6 @@ from seriatim.gateways.grpc.response_watch import LEADER_CHECK_S, ResponseWatch
 from seriatim.gateways.grpc.routes import VenueRoutes
 from seriatim.gateways.grpc.settings import RELOADABLE, GrpcConfig
 from seriatim.gateways.settings import address_of, check_gateway_reload
-from seriatim.gateways.waiting import run_until
 from seriatim.metrics.counters import Counts
 
 log, throttled_log = Log("seriatim.grpc"), ThrottledLog("seriatim.grpc")

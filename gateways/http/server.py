@@ -15,6 +15,7 @@ import uvloop
 from seriatim._common.log import Log
 from seriatim._transport.recorder_connection import recorder_channel
 from seriatim.errors import NoAnswer
+from seriatim.gateways.async_waiting import run_until
 from seriatim.gateways.http.app import make_app
 from seriatim.gateways.http.auth import Authenticator
 from seriatim.gateways.http.body import BYTES_MAX, BodyReader
@@ -26,7 +27,6 @@ from seriatim.gateways.http.session_reader import SessionReader
 from seriatim.gateways.http.settings import HttpConfig
 from seriatim.gateways.http.venue_link import VenueLink
 from seriatim.gateways.settings import address_of, open_listening_socket, outage_timeout
-from seriatim.gateways.waiting import run_until
 from seriatim.metrics.counters import Counts
 
 log = Log("seriatim.http")
