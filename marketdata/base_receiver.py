@@ -85,6 +85,7 @@ class BaseReceiver:
             log.info("the cluster's publishers have changed", channels=self._channel_names)
             self._link.attempt(lambda streams: streams.change_lines(channels), None)
         self._link.attempt(ReceiverStreams.open_lines, None)
+        self._link.attempt(ReceiverStreams.adjust_snapshots, None)
 
     def _until_due_s(self) -> float:
         """Return the time until the next poll is due, unless something arrives earlier."""

@@ -7,7 +7,7 @@ from contextlib import ExitStack
 from seriatim._common.log import Log
 from seriatim.aeron import Aeron, ClosedError
 from seriatim.errors import ServiceTaken
-from seriatim.marketdata.outbox import open_outbox
+from seriatim.marketdata.outbox import open_stream, outbox_of
 from seriatim.marketdata.price_history import HistorySender
 from seriatim.marketdata.replica import MarketReplica
 from seriatim.marketdata.request_service import RequestService
@@ -43,11 +43,11 @@ class Feed:
         sources: tuple[MarketReplica, PacketHistory],
     ) -> None:
         self._market, self._history = sources
-        self.outboxes = [open_outbox(aeron, stack, channel, MARKET_STREAM) for channel in config.channels]
+        self.outboxes = [outbox_of(open_stream(aeron, stack, channel, MARKET_STREAM)) for channel in config.channels]
         """The streams of public messages, on which the thread that executes the log sends."""
-        snapshots = [open_outbox(aeron, stack, channel, SNAPSHOT_STREAM) for channel in config.channels]
-        self._all_outboxes = self.outboxes + snapshots
-        self._snapshot_cycles = [SnapshotCycle(outbox, config.snapshot_interval_s) for outbox in snapshots]
+        snapshots = [open_stream(aeron, stack, channel, SNAPSHOT_STREAM) for channel in config.channels]
+        self._snapshot_cycles = [SnapshotCycle(stream, config.snapshot_interval_s) for stream in snapshots]
+        self._all_outboxes = self.outboxes + [cycle.outbox for cycle in self._snapshot_cycles]
         self._history_senders = [HistorySender(aeron, channel) for channel in config.channels]
         self._requests = RequestService(aeron, config)
         self.is_stalled = True

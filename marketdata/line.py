@@ -7,7 +7,7 @@ from contextlib import ExitStack, closing
 from seriatim._core.marketdata import LineReader
 from seriatim._core.route import response_channel
 from seriatim._transport.response_stream import subscribe_to_responses
-from seriatim.aeron import Aeron, Channel, ExclusivePublication, MessageBatch
+from seriatim.aeron import Aeron, Channel, ExclusivePublication, MessageBatch, Subscription
 from seriatim.marketdata.books import Books, Gap
 from seriatim.marketdata.outbox import with_eviction
 from seriatim.marketdata.settings import (
@@ -45,19 +45,22 @@ class Line:
         self._books, self._batch, self.channels = books, MessageBatch(), channels
         self._cycle_source, self._response_source = 2 * index, 2 * index + 1  # see `Books.take`
         self.channel = subscriber_channel(channels.channel)
+        self._aeron = aeron
+        self._snapshots: Subscription | None = None
         self._requests: ExclusivePublication | None = None
         with ExitStack() as stack:
             self._messages = stack.enter_context(closing(aeron.add_subscription(self.channel, MARKET_STREAM)))
-            self._snapshots = stack.enter_context(closing(aeron.add_subscription(self.channel, SNAPSHOT_STREAM)))
             if channels.requests is not None:
                 responses, self._response_stream = subscribe_to_responses(aeron, channels.requests, channels.response)
                 self._responses = stack.enter_context(closing(responses))
                 self._response_channel = responses.resolved_channel or responses.channel
                 channel = Channel.parse(channels.requests).with_defaults(term_length_bytes=TERM_BYTES)
                 self._requests = stack.enter_context(closing(aeron.add_exclusive_publication(channel, REQUEST_STREAM)))
+            response_poller = None if self._requests is None else self._responses._poller_address
+            self.reader = LineReader(self._messages._poller_address, response_poller)
+            self.join_snapshots()
+            stack.callback(self.leave_snapshots)
             self._stack = stack.pop_all()
-        response_poller = None if self._requests is None else self._responses._poller_address
-        self.reader = LineReader(self._messages._poller_address, self._snapshots._poller_address, response_poller)
         self._correlation_id = 0
         self._is_open = True
         self.has_refused = False
@@ -96,11 +99,24 @@ class Line:
             self.reader.note((batch.data, batch.offsets, batch.lengths), books.native().feed, time.monotonic())
         return True
 
+    def join_snapshots(self) -> None:
+        """Subscribe to the snapshot cycle, unless the line has it. May block."""
+        if self._snapshots is None:
+            self._snapshots = self._aeron.add_subscription(self.channel, SNAPSHOT_STREAM)
+            self.reader.set_snapshots(self._snapshots._poller_address)
+
+    def leave_snapshots(self) -> None:
+        """End the subscription to the snapshot cycle. May block."""
+        if (snapshots := self._snapshots) is not None:
+            self.reader.set_snapshots(None)
+            self._snapshots = None
+            snapshots.close()
+
     def poll_snapshots(self, *, are_needed: bool) -> bool:
         """Drain the snapshots to avoid eviction, and apply them if `are_needed`. Return True if some are left."""
         batch = self._batch
         for _ in range(POLLS_MAX):
-            if not self._snapshots.poll_batch(batch):
+            if self._snapshots is None or not self._snapshots.poll_batch(batch):
                 return False
             if are_needed:
                 self._books.take(batch.data, batch.offsets, batch.lengths, self._cycle_source)

@@ -7,7 +7,7 @@ channel only briefly: it is untethered, and Aeron evicts it.
 from contextlib import ExitStack, closing
 
 from seriatim._core.follower import Outbox
-from seriatim.aeron import Aeron, Channel
+from seriatim.aeron import Aeron, Channel, ExclusivePublication
 
 EVICTION_TIMEOUT_NS = 200_000_000
 """An untethered subscriber that has not read for this long is evicted at the driver's next timer check."""
@@ -40,7 +40,11 @@ def is_multicast(channel: Channel) -> bool:
     return (first_octet.isdigit() and 224 <= int(first_octet) <= 239) or host.lower().startswith("ff")
 
 
-def open_outbox(aeron: Aeron, stack: ExitStack, uri: str, stream: int) -> Outbox:
-    """Open a stream of packets that never waits for a subscriber, until `stack` closes. Raises Aeron's errors."""
-    publication = stack.enter_context(closing(aeron.add_exclusive_publication(publisher_channel(uri), stream)))
+def open_stream(aeron: Aeron, stack: ExitStack, uri: str, stream: int) -> ExclusivePublication:
+    """Open a publisher's stream, until `stack` closes. Raises Aeron's errors."""
+    return stack.enter_context(closing(aeron.add_exclusive_publication(publisher_channel(uri), stream)))
+
+
+def outbox_of(publication: ExclusivePublication) -> Outbox:
+    """Return a sender of packets that never waits for a subscriber."""
     return Outbox(publication._gate.address)

@@ -67,6 +67,17 @@ class ReceiverStreams:
         now = time.monotonic()
         self._reopen_at = now + max(REOPEN_S, REOPEN_FACTOR * (now - started_at))
 
+    def adjust_snapshots(self) -> None:
+        """Leave the snapshot cycles while the books are current, because they repeat every order. A line that cannot
+        request anything stays, so that it recovers quickly. May block.
+        """
+        for line in self.lines:
+            if self._books.is_all_current:
+                if line.has_request_channel:
+                    line.leave_snapshots()
+            elif line.is_live and self._books.feed_state.gap is None:
+                line.join_snapshots()
+
     def change_lines(self, channels: Sequence[ReceiverChannels]) -> None:
         """Close the lines that are not among `channels` and open the missing ones, which blocks."""
         self._readers = []

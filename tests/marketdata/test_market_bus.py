@@ -137,6 +137,34 @@ def test_the_snapshot_cycle_suffices_without_a_request_channel(tmp_path: Path, a
             assert receiver.requests_sent == 0
 
 
+@pytest.mark.system
+@pytest.mark.parametrize("uri", ["aeron:ipc", "aeron:udp?endpoint={}", "aeron:udp?control={}|control-mode=dynamic"])
+def test_a_current_receiver_leaves_the_snapshot_cycle_and_returns_if_its_requests_fail(
+    tmp_path: Path, aeron_dir: str, uri: str
+):
+    address, unserved = (f"127.0.0.1:{port}" for port in free_ports(2))
+    channel = uri.format(address)
+
+    def packets_per_s() -> float:
+        before, started_at = publisher_counters(aeron_dir)["packets sent"], time.monotonic()
+        wait_for(lambda: receiver.poll() is not None and time.monotonic() > started_at + 1.5)
+        return (publisher_counters(aeron_dir)["packets sent"] - before) / (time.monotonic() - started_at)
+
+    with (
+        market(tmp_path, aeron_dir, "--channel", channel, "--snapshot-interval", "0.02") as venue,
+        Receiver(channel, requests=f"aeron:udp?endpoint={unserved}", aeron_dir=aeron_dir) as receiver,
+    ):
+        venue.trade(3_000)
+        venue.check(receiver)
+        wait_for(lambda: packets_per_s() < 20)  # heartbeats
+        venue.trade(100, seed=2)
+        lost = []
+        messages = receiver._streams.lines[0]._messages
+        wait_for(lambda: messages.poll(lambda data, _: lost.append(len(data))) and max(lost) > 100)
+        venue.check(receiver)
+        assert receiver.feed_state.counts["skipped"] > 0
+
+
 @pytest.mark.smoke
 def test_a_publisher_that_is_killed_resumes_with_the_next_number(tmp_path: Path, aeron_dir: str):
     with market(tmp_path, aeron_dir) as venue, Receiver(aeron_dir=aeron_dir) as receiver:
@@ -201,9 +229,10 @@ def test_a_stalled_subscriber_is_evicted_and_rejoins_whatever_its_driver_s_timeo
         wait_for(lambda: send_and_read() > 0 and stalled.poll(lambda *_: None))
 
 
-def test_the_first_snapshot_cycle_runs_even_if_the_interval_exceeds_the_uptime():
-    cycle = SnapshotCycle(outbox=None, interval_s=2 * time.monotonic())
-    cycle.poll(SimpleNamespace(listed=0))
+def test_the_first_snapshot_cycle_runs_at_once_and_reads_no_book_without_a_subscriber(aeron_dir: str):
+    with Aeron(aeron_dir) as aeron:
+        cycle = SnapshotCycle(aeron.add_exclusive_publication("aeron:ipc?term-length=64k", 1), 2 * time.monotonic())
+        assert not cycle.poll(SimpleNamespace(listed=1))
     assert cycle.done == 1
 
 

@@ -38,7 +38,8 @@ class _Day(TypedDict):
 class LineReader:
     """The pollers of a receiver's line, by address, and the position of its publisher. The pollers must outlive it."""
 
-    def __new__(cls, messages: int, snapshots: int, responses: int | None) -> Self: ...
+    def __new__(cls, messages: int, responses: int | None) -> Self: ...
+    def set_snapshots(self, poller: int | None) -> None: ...
     def add_session(self, session_id: int) -> bool:
         """Let `poll_current` apply this Aeron session's packets. Return True if the session is new."""
     def note(self, packets: tuple[np.ndarray, np.ndarray, np.ndarray], feed: int | None, now: float) -> None:

@@ -14,7 +14,7 @@ const POLLS_MAX: usize = 16;
 pub struct LineReader {
     /// The addresses of the pollers of the line's subscriptions.
     messages: usize,
-    snapshots: usize,
+    snapshots: Mutex<Option<usize>>,
     responses: Option<usize>,
     publisher: Mutex<Publisher>,
 }
@@ -37,9 +37,13 @@ impl Publisher {
 #[pymethods]
 impl LineReader {
     #[new]
-    fn new(messages: usize, snapshots: usize, responses: Option<usize>) -> Self {
+    fn new(messages: usize, responses: Option<usize>) -> Self {
         let publisher = Mutex::new(Publisher { sessions: Vec::new(), next_number: 0, received_at: f64::NEG_INFINITY });
-        Self { messages, snapshots, responses, publisher }
+        Self { messages, snapshots: Mutex::default(), responses, publisher }
+    }
+
+    fn set_snapshots(&self, poller: Option<usize>) {
+        *lock(&self.snapshots) = poller;
     }
 
     fn add_session(&self, session_id: i32) -> bool {
@@ -86,7 +90,7 @@ pub fn poll_current(py: Python<'_>, books: &Books, lines: Vec<Py<LineReader>>, n
         let counts = feed.receiver.is_all_current().then(|| (feed.received, feed.receiver.counts().foreign))?;
         drop(feed);
         for line in lines.iter().map(Py::get) {
-            drain(|| poll(line.snapshots, |_, _| true))?;
+            lock(&line.snapshots).map_or(Some(0), |snapshots| drain(|| poll(snapshots, |_, _| true)))?;
             line.responses.map_or(Some(0), |responses| poll(responses, |_, _| false))?;
         }
         Some(counts)
