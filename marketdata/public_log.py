@@ -8,8 +8,7 @@ import numpy as np
 
 from seriatim._aliases import with_member_aliases
 from seriatim.marketdata.replica import Packets, find_packets
-from seriatim.recorder.event_log import EventLog
-from seriatim.recorder.event_log.reader import SEQ_MAX
+from seriatim.recorder.event_log.reader import SEQ_MAX, CommittedLog
 from seriatim.recorder.event_log.uncommitted import LogWithUncommitted
 from seriatim.schemas import MarketPacket
 
@@ -21,7 +20,7 @@ INDEX_SESSION = 0
 
 
 @with_member_aliases
-class PublicLog(EventLog):
+class PublicLog(CommittedLog):
     """Reader of a public log that a publisher may be writing. Not thread-safe; all results are copies.
 
     Raises `EventLogMismatch`; reading raises `EventLogDamaged`.

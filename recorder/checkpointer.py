@@ -6,13 +6,13 @@ from pathlib import Path
 from seriatim._common.log import Log
 from seriatim._core.ledger import SNAPSHOT_LOGIC_VERSION_MIN
 from seriatim.recorder.builder.snapshot_schedule import SnapshotSchedule
-from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.event_log.checkpoints import (
     Entry,
     VenueCheckpoint,
     last_segment_has_checkpoints,
     session_entries,
 )
+from seriatim.recorder.event_log.reader import CommittedLog
 from seriatim.recorder.ledger import LedgerReplica
 from seriatim.recorder.truncation.holds import Hold
 
@@ -39,7 +39,7 @@ class Checkpointer:
         self._needs_snapshot = replica.was_loaded_without_ledger
         self._awaited_seq = 0
         """The ledger is safe once a snapshot at or after this seq is stored."""
-        with EventLog(folder) as event_log:
+        with CommittedLog(folder) as event_log:
             self._ledger = replica.ledger or replica.rebuild_ledger(event_log, on_progress)
             needs_checkpoints = replica.state.seq > 0 and not last_segment_has_checkpoints(event_log)
         self.initial = self.take_all() if needs_checkpoints else []

@@ -59,11 +59,11 @@ def venue_state(log: EventLog, at_seq: int | None = None) -> VenueState:
     Raises PositionGone with the seq of that oldest state if `at_seq` precedes it, `EventLogDamaged`,
     `EventLogMismatch`, and `HistoryTruncated` if the log is truncated meanwhile.
     """
-    start = _checkpoint_for(log, at_seq)
+    end_seq, start = log.next_seq - 1, _checkpoint_for(log, at_seq)
     ledger = Ledger.decode(start.ledger) if start.seq else Ledger()
     if ledger is None:
         raise EventLogMismatch(f"the checkpoints in {log.folder} are from a later release; upgrade this program")
-    last_seq = start.seq if at_seq is None else at_seq
+    last_seq = start.seq if at_seq is None else min(at_seq, end_seq)
     seq, epoch, time_ns, terms = start.seq, start.epoch, start.time_ns, [start.terms]
     for record in apply_records(ledger, log, start.seq + 1, last_seq):
         rows, defined = record.events.rows, record.events.listings

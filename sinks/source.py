@@ -7,9 +7,10 @@ from typing import Protocol
 
 from seriatim._common.log import Log
 from seriatim.errors import ConfigError, PositionGone
-from seriatim.recorder.event_log import EventLog, Events
+from seriatim.recorder.event_log import Events
 from seriatim.recorder.event_log.claim import LogClaim
 from seriatim.recorder.event_log.layout import read_meta
+from seriatim.recorder.event_log.reader import CommittedLog
 from seriatim.sinks.baseline import common_baseline, oldest_baseline
 from seriatim.sinks.cursor import Cursor
 from seriatim.sinks.store import START, Checkpoint, Store
@@ -96,7 +97,7 @@ class LocalSource:
 
     def __init__(self, folder: Path, kind: str) -> None:
         self.journal, self._folder, self._kind = journal_id_of(folder), folder, kind
-        self._log = EventLog(folder)
+        self._log = CommittedLog(folder)
         self._claim: LogClaim | None = None
         self._cursor: Cursor | None = None
 

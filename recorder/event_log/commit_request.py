@@ -1,5 +1,5 @@
-"""A follower that cannot open the recorder's ring asks for frequent commits, with a shared lock on `log.json`. That
-needs only read access, works across containers, and ends with the follower's process.
+"""A reader that needs the newest records in the files asks for frequent commits, with a shared lock on `log.json`. That
+needs only read access, works across containers, and ends with the reader's process.
 """
 
 import fcntl
@@ -15,7 +15,7 @@ SPEED_UP = 20
 
 
 class CommitRequest:
-    """One follower's request to the recorder of the log in `folder`."""
+    """One reader's request to the recorder of the log in `folder`."""
 
     def __init__(self, folder: Path) -> None:
         self._path = folder / LOG_META_NAME
@@ -40,7 +40,7 @@ class CommitRequest:
 
 
 def is_commit_requested(folder: Path) -> bool:
-    """True if a follower of the log in `folder` holds a request."""
+    """True if a reader of the log in `folder` holds a request."""
     try:
         with (folder / LOG_META_NAME).open("rb") as file:
             fcntl.flock(file, fcntl.LOCK_EX | fcntl.LOCK_NB)

@@ -40,6 +40,7 @@ from seriatim.recorder.event_log.layout import (
 from seriatim.recorder.event_log.record import NO_EVENTS, Events, Record, check_record
 from seriatim.recorder.event_log.session_commands import answered_commands, unseal
 from seriatim.recorder.event_log.session_events import SessionEventBatch, session_events
+from seriatim.recorder.event_log.tail import Tail
 
 OPEN_SEGMENTS_MAX = 8
 LAST_READS_MAX = 1_024
@@ -62,6 +63,8 @@ class IndexEntry(NamedTuple):
 class EventLog(Closeable):
     """Reads an event log, which a recorder may be writing. Not thread-safe. All results are copies.
 
+    It has every event that a follower has received. A lookup among the newest may wait for the recorder's next commit.
+
     Raises `EventLogMismatch`; reading raises `EventLogDamaged`.
     """
 
@@ -69,6 +72,7 @@ class EventLog(Closeable):
     """The dtype of the records' rows."""
     service_name: ClassVar[str] = "recorder"
     """The name of the service that writes this kind of log."""
+    _reads_tail: ClassVar[bool] = True
 
     def __init__(self, folder: Path) -> None:
         self.folder = Path(folder)
@@ -82,6 +86,7 @@ class EventLog(Closeable):
         """Increases whenever this reader notices that files were added, removed or replaced."""
         self._idle_polls = 0
         self._closed = False
+        self._tail = Tail(self.folder)
         self._scan()
 
     @property
@@ -98,8 +103,17 @@ class EventLog(Closeable):
     @property
     def next_seq(self) -> int:
         """The seq after the last one that the log covers."""
+        self._await_commit()
+        return self._committed_next_seq()
+
+    def _committed_next_seq(self) -> int:
         last = self._last_record()
         return last.next_seq if last is not None else self.first_seq
+
+    def _await_commit(self, seq: int | None = None) -> bool:
+        """See `Tail.await_commit`."""
+        self._check_open()
+        return self._reads_tail and self._tail.await_commit(seq, self._committed_next_seq)
 
     def of_command(self, session: int, number: int) -> Events:
         """The events that a session's command caused, in order, including those for other sessions. Empty if it caused
@@ -125,14 +139,16 @@ class EventLog(Closeable):
 
     def _last_number(self, session: int) -> int:
         """The number of the session's last command that caused an event of its own; 0 if there is none."""
-        record = self.record_of_command(session, SEQ_MAX)
-        if record is None:
-            return 0
-        rows = record.events.rows
-        return int(rows["number"][rows["session"] == session].max(initial=0))
+        return _last_number_in(self._committed_record_of(session, SEQ_MAX), session)
 
     def record_of_command(self, session: int, number: int) -> Record | None:
         """The record that would hold a session's command, according to the index."""
+        record = self._committed_record_of(session, number)
+        if self._reads_tail and _last_number_in(record, session) < number and self._await_commit():
+            return self._committed_record_of(session, number)
+        return record
+
+    def _committed_record_of(self, session: int, number: int) -> Record | None:
         self._scan()
         for segment in reversed(self._first_seqs):
             entry = self._find_entry(segment, session_key(session, number), SESSIONS, session)
@@ -147,6 +163,11 @@ class EventLog(Closeable):
         Raises `HistoryTruncated` if the log begins later; its `first_index` is then the first available event number.
         """
         session, event = check_integer("session", session, 1, 2**32 - 1), check_integer("event", event, 1, SEQ_MAX)
+        if (batch := self._committed_events(session, event, at_once_bytes)) is None and self._await_commit():
+            return self._committed_events(session, event, at_once_bytes)
+        return batch
+
+    def _committed_events(self, session: int, event: int, at_once_bytes: int) -> SessionEventBatch | None:
         key = event_key(session, event)
         self._scan_if_changed()
         with contextlib.suppress(FileNotFoundError):  # deleted since the last scan
@@ -201,13 +222,13 @@ class EventLog(Closeable):
         """Like `at`. Also returns seq, session and number of the record's commands that no event refers to, and its
         commands with gateway fields.
         """
-        if (record := self.at(seq)) is None:
+        if (record := self._awaited_at(seq)) is None:
             return None
         return record, *self._commands(self._first_seqs[bisect.bisect_right(self._first_seqs, seq) - 1], record)
 
     def with_attribution(self, seq: int) -> Record | None:
         """Like `at`, with the `attribution` of the events. Records of earlier releases have none."""
-        while (record := self.at(seq)) is not None:
+        while (record := self._awaited_at(seq)) is not None:
             segment = self._first_seqs[bisect.bisect_right(self._first_seqs, seq) - 1]
             # If the segment was removed meanwhile, `at` reports it.
             with contextlib.suppress(FileNotFoundError), self._cursor(segment) as cursor, self._adding_rebuild_hint():
@@ -278,6 +299,15 @@ class EventLog(Closeable):
         """The record that covers `seq`, merged with some that follow; None if the log does not reach it (yet). Raises
         `HistoryTruncated`, and ValueError for an invalid seq.
         """
+        if (record := self._committed_at(seq)) is not None or not self._reads_tail:
+            return record
+        return self._tail.read(seq, READ_BATCH_BYTES) or self._awaited_at(seq)
+
+    def _awaited_at(self, seq: int) -> Record | None:
+        record = self._committed_at(seq)
+        return self._committed_at(seq) if record is None and self._await_commit(seq) else record
+
+    def _committed_at(self, seq: int) -> Record | None:
         seq = check_integer("seq", seq, 1, SEQ_MAX)
         try:
             record = self._at(seq)
@@ -309,6 +339,7 @@ class EventLog(Closeable):
 
     def first_after_epoch(self, epoch: int) -> int | None:
         """The first seq of the first epoch after `epoch`; None if there is none yet."""
+        self._await_commit()
         self._scan()
         for first in self._first_seqs:
             last = self._last_record_of(first)
@@ -447,8 +478,20 @@ class EventLog(Closeable):
     def close(self) -> None:
         """Close the reader. Idempotent."""
         self._closed = True
+        self._tail.close()
         while self._open_segments:
             self._open_segments.popitem()[1][1].close()
+
+
+class CommittedLog(EventLog):
+    """Reads only the files, and so never waits: for the recorder itself, and for readers with a tail of their own."""
+
+    _reads_tail = False
+
+
+def _last_number_in(record: Record | None, session: int) -> int:
+    rows = NO_EVENTS.rows if record is None else record.events.rows
+    return int(rows["number"][rows["session"] == session].max(initial=0))
 
 
 def _entries(cursor: Any, first: bytes, end: bytes) -> Iterator[tuple[bytes, Any]]:

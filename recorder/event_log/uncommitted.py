@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from seriatim.recorder.event_log.checkpoints import Entry
-from seriatim.recorder.event_log.reader import EventLog
+from seriatim.recorder.event_log.reader import CommittedLog
 
 
 class UncommittedRecord(NamedTuple):
@@ -87,7 +87,7 @@ class UncommittedSegment:
         return MemoryCursor(self._keys, self._values)
 
 
-class LogWithUncommitted(EventLog):
+class LogWithUncommitted(CommittedLog):
     """Reads a log's files, and after them `uncommitted`."""
 
     def __init__(self, folder: Path, uncommitted: UncommittedSegment) -> None:

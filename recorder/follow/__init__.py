@@ -12,8 +12,8 @@ from seriatim.auth._tls import resolve_ca
 from seriatim.auth.keys import resolve_key
 from seriatim.config import default_aeron_dir, driver_folder
 from seriatim.errors import ConfigError
-from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.event_log.position import LogPosition
+from seriatim.recorder.event_log.reader import CommittedLog
 from seriatim.recorder.follow.arguments import (
     SEQ_MAX,
     check_channels,
@@ -104,7 +104,7 @@ def follow(
             raise ConfigError("specify the journal to follow it on this host, or a recorder's channel")
         source = JournalSource(Path(journal), from_seq, to_verify, reconnect_s=reconnect_s)
     elif log is not None:
-        source = LogSource(EventLog(Path(log)), *position, owned=True)
+        source = LogSource(CommittedLog(Path(log)), *position, owned=True)
     elif journal is not None:
         source = ReplicaSource(Path(journal), *position, key=key, reconnect_s=reconnect_s)
     else:

@@ -5,17 +5,15 @@ events then lie in records with other boundaries.
 """
 
 import bisect
-import struct
 import time
 
 from seriatim.recorder.event_log import EventLog, Record
 from seriatim.recorder.event_log.commit_request import CommitRequest
 from seriatim.recorder.event_log.position import LogHistory, Span, span_of
 from seriatim.recorder.event_log.reader import READ_BATCH_BYTES
+from seriatim.recorder.event_log.tail import decode_tail
 from seriatim.recorder.follow.ring import Ring
 
-PREFIX = struct.Struct("<I4x")
-"""A message of the tail has the length of a record, the record, and its attribution. Its key is its last seq."""
 SCAN_INTERVAL_S = 1.0
 """Interval at which a reader of the tail closes the segments that were truncated."""
 
@@ -65,11 +63,7 @@ class LiveLog:
         return record
 
     def _decode(self, messages: list[bytes]) -> Record:
-        parts = [(message, PREFIX.size + PREFIX.unpack_from(message)[0]) for message in messages]
-        record = Record.decode(*[message[PREFIX.size : end] for message, end in parts])
-        if not self._attributed:
-            return record
-        return record.with_events(record.events.with_attribution(b"".join(message[end:] for message, end in parts)))
+        return decode_tail(messages, attributed=self._attributed)
 
     def journal_id(self) -> str:
         return self._stored.journal_id()

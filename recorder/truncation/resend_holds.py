@@ -7,9 +7,9 @@ from typing import NamedTuple
 
 from seriatim._common.log import Log
 from seriatim.journal import JournalError
-from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.event_log.checkpoints import checkpoint_seq
 from seriatim.recorder.event_log.layout import segments
+from seriatim.recorder.event_log.reader import CommittedLog
 from seriatim.recorder.event_log.segment_file import record_header
 from seriatim.recorder.truncation.holds import Hold
 
@@ -57,7 +57,7 @@ class ResendHolds:
 
     def _needed_seqs(self, sessions: list[UnconfirmedSession], since_ns: int) -> list[int]:
         keys = [(session.session, session.first_event) for session in sessions]
-        with EventLog(self._folder) as event_log:
+        with CommittedLog(self._folder) as event_log:
             self._seqs = {
                 (session, event): self._seqs.get((session, event)) or checkpoint_seq(event_log, session, event - 1)
                 for session, event in keys

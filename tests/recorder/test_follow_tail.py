@@ -11,9 +11,11 @@ import pytest
 from seriatim.config import IPC
 from seriatim.errors import LogRewound
 from seriatim.recorder import Recorder
-from seriatim.recorder.event_log import EventLog
+from seriatim.recorder.event_log import EventLog, tail
 from seriatim.recorder.event_log.commit_request import is_commit_requested
+from seriatim.recorder.event_log.reader import CommittedLog
 from seriatim.recorder.follow import follow, ring
+from tests.dataset.written_venue import OPERATOR
 from tests.recorder.recorder_help import recording, replayed_events, take_until
 from tests.recorder.tail_venue import LosingRecorder, TailVenue
 from tests.waiting import TIMEOUT_S, wait_for
@@ -33,7 +35,7 @@ def test_followers_ahead_of_a_lost_tail_wait_for_the_rebuild_and_continue_exactl
             rows = take_until(live, venue.seq, earlier=[rows])
             positions = [saving.position for _ in zip(rows, saving.objects(), strict=False)]
             venue.trade(3)
-        with EventLog(venue.log) as log:
+        with CommittedLog(venue.log) as log:
             assert log.next_seq == venue.stored_seq + 1
         resumed = [stack.enter_context(follow(**source, after=position)) for position in positions]
         assert (live.poll(), resumed[-1].poll()) == (None, None)
@@ -70,6 +72,36 @@ def test_a_restore_that_loses_only_the_tail_is_detected(tmp_path: Path, orders: 
             assert np.array_equal(take_until(behind, venue.seq, earlier=[rows]), replayed_events(venue.folder))
 
 
+@pytest.mark.parametrize(
+    "last_seq",
+    [
+        lambda log, _: log.next_seq - 1,
+        lambda log, venue: log.of_command(OPERATOR, venue._numbers[OPERATOR]).rows["seq"][-1],
+        lambda log, _: log.session_events(OPERATOR, log.session_events(OPERATOR, 1).next_event).rows["seq"][-1],
+        lambda log, venue: log.with_commands(venue.seq)[0].next_seq - 1,
+        lambda log, venue: log.with_attribution(venue.seq).next_seq - 1,
+    ],
+)
+def test_a_lookup_in_the_tail_waits_for_its_commit(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, last_seq):
+    monkeypatch.setattr("seriatim.recorder.recorder.SPEED_UP", 100 * LosingRecorder.commit_interval_s)
+    venue = TailVenue(tmp_path)
+    with venue.recorder() as recorder, venue.epoch(), EventLog(venue.log) as log, patch.object(tail, "time") as clock:
+        clock.monotonic, clock.sleep = lambda: 0, lambda _: recorder.do_work()
+        venue.trade(2, recorder)
+        assert last_seq(log, venue) == venue.seq
+
+
+def test_a_range_includes_the_tail_and_a_stuck_recorder_is_awaited_once(tmp_path: Path):
+    venue = TailVenue(tmp_path)
+    with venue.recorder() as recorder, venue.epoch(), EventLog(venue.log) as log, patch.object(tail, "time") as clock:
+        clock.monotonic.side_effect = range(0, 1_000, 10)
+        venue.trade(2, recorder)
+        rows = np.concatenate([events.rows for events in log.range(1, 10**9)])
+        assert np.array_equal(rows, replayed_events(venue.folder))
+        assert log.next_seq == log.next_seq == venue.stored_seq + 1
+        assert clock.sleep.call_count == 1
+
+
 def test_a_follower_without_the_ring_gets_early_commits(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr("seriatim.recorder.recorder.SPEED_UP", 100 * LosingRecorder.commit_interval_s)
     venue = TailVenue(tmp_path)
@@ -95,7 +127,7 @@ def test_remote_followers_continue_exactly_after_a_lost_tail(
             live = stack.enter_context(follow(**source))
             venue.trade(4)
             rows = take_until(live, venue.seq)
-        with EventLog(venue.log) as log:
+        with CommittedLog(venue.log) as log:
             assert log.next_seq == venue.stored_seq + 1
         venue.trade(3)
         expected = replayed_events(venue.folder)

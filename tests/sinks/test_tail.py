@@ -8,7 +8,8 @@ import pytest
 
 from seriatim.errors import ConfigError
 from seriatim.journal.storage.claims import readers
-from seriatim.recorder.event_log import EventLog, Events
+from seriatim.recorder.event_log import Events
+from seriatim.recorder.event_log.reader import CommittedLog
 from seriatim.recorder.follow.live_log import LiveLog
 from seriatim.sinks import exporter, history
 from seriatim.sinks.parquet import ParquetStore
@@ -95,11 +96,11 @@ def test_a_running_sink_batches_single_events_and_outlives_its_recorder(
 
 def test_names_survive_a_batch_whose_records_overlap_after_a_rebuild(tmp_path: Path):
     venue, records = TailVenue(tmp_path), []
-    with venue.recorder() as recorder, venue.epoch(), EventLog(venue.log) as log:
+    with venue.recorder() as recorder, venue.epoch(), CommittedLog(venue.log) as log:
         venue.trade(2, recorder)
         records.append(LiveLog(log, attributed=True).read(seq := venue.seq))
         venue.trade(4)
-    with venue.recorder() as recorder, EventLog(venue.log) as log:
+    with venue.recorder() as recorder, CommittedLog(venue.log) as log:
         recorder.catch_up()
         records.append(log.with_attribution(seq + 1))
     assert records[1].first_seq < records[0].first_seq
