@@ -39,7 +39,7 @@ def measure(nodes: int, rate: int, seconds: float, folder: Path) -> dict[str, An
     results = {}
     for name, run in (("venue", whole_venue), ("bare", bare_nodes)):
         click.echo(f"{name}: starting", err=True)
-        os.sync()  # the deletion of an earlier run's logs would stall this one's flushes
+        os.sync()  # so that an earlier run's writes do not count against this one
         with scratch_folder(PREFIX, folder.resolve()) as scratch, run(scratch, nodes) as system:
             results[name] = measure_system(name, system, rate, seconds)
     sustained, bare_sustained = (each["sustained_per_second"] for each in results.values())
