@@ -16,6 +16,7 @@ from seriatim.errors import ConfigError, LogonRefused, VenueRestored
 from seriatim.journal import JournalDamaged, JournalLocked, JournalReader
 from seriatim.journal.format.layout import scan, segment_path
 from seriatim.journal.maintenance.backup import backup
+from seriatim.journal.storage.bounds import journal_end
 from seriatim.journal.storage.claims import Claim
 from seriatim.journal.storage.meta import Meta
 from seriatim.journal.storage.tail import PAGE_BYTES
@@ -25,7 +26,7 @@ from seriatim.tools.journal.restore import restore
 from tests.bus.bus_help import instrument, order, replayed, run_command, small_config
 from tests.command_line import run_main
 from tests.golden.reference_replica import ReferenceReplica
-from tests.waiting import TIMEOUT_S
+from tests.waiting import TIMEOUT_S, wait_for
 
 
 @pytest.fixture
@@ -154,6 +155,7 @@ def test_restore_warns_of_a_backup_that_an_earlier_restore_has_undone(journal: P
 
     later = journal.with_name("later")
     with Node(small_config(journal, config.aeron_dir)):
+        wait_for(lambda: journal_end(journal) > journal_end(copy))  # a started node may not have written yet
         backup(journal, later)
     assert not warns(copy)
     with Node(small_config(journal, config.aeron_dir)):
