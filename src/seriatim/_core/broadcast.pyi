@@ -19,7 +19,7 @@ class Receiver:
 
     def last_key(self) -> int: ...
     def is_closed(self) -> bool:
-        """True if the writer has ended or was killed. It cancels a pending `interrupt`."""
+        """True if the writer has ended or was killed."""
 
     def wait(self, from_key: int, timeout_s: float) -> None:
         """Wait until the ring reaches this key or is closed, or for the finite timeout, an interrupt or a signal."""
