@@ -1,4 +1,4 @@
-"""Generated from seriatim.sbeir by `python -m seriatim.schemas.generate`; do not edit. Schema 5301, version 6."""
+"""Generated from seriatim.sbeir by `python -m seriatim.schemas.generate`; do not edit. Schema 5301, version 7."""
 
 import decimal
 from collections.abc import Mapping
@@ -156,6 +156,8 @@ __all__ = [
     "SetUserStatus",
     "Side",
     "SnapshotPacket",
+    "StateQuery",
+    "StateReport",
     "Statistics",
     "Tick",
     "TimeInForce",
@@ -184,7 +186,7 @@ class MessageHeader(Composite, block_length=8):
         self._build(block_length, template_id, schema_id, version)
 
 
-SCHEMA = Schema(id=5301, version=6, header=MessageHeader)
+SCHEMA = Schema(id=5301, version=7, header=MessageHeader)
 
 
 class EventFlags(IntFlag):
@@ -1008,7 +1010,7 @@ class Claim(Message, schema=SCHEMA, template_id=27, block_length=181):
         self._build(name, on_behalf_of, yields, tenant, client_tag, last_event, copies_seq, copies_count)
 
 
-class Leadership(Message, schema=SCHEMA, template_id=28, block_length=32):
+class Leadership(Message, schema=SCHEMA, template_id=28, block_length=33):
     """From every member of a cluster to its clients: when the leader changes, and five times a second."""
 
     __slots__ = ()
@@ -1017,9 +1019,11 @@ class Leadership(Message, schema=SCHEMA, template_id=28, block_length=32):
     term = Field(UINT64, at=8, id=10011)
     leader = Field(UINT64, at=16, id=10130)  # Id of a member of a cluster; 0 for none.
     seq = Field(UINT64, at=24, id=10005)  # the sender's last executed frame
+    # the leader asks each client for a presence logon
+    roll_call = Field(Enumeration(Boolean, UINT8), at=32, id=10410, since=7)
 
-    def __init__(self, *, member: int, term: int, leader: int, seq: int) -> None:
-        self._build(member, term, leader, seq)
+    def __init__(self, *, member: int, term: int, leader: int, seq: int, roll_call: Boolean = Boolean.FALSE) -> None:
+        self._build(member, term, leader, seq, roll_call)
 
 
 class Resend(Message, schema=SCHEMA, template_id=29, block_length=9):
@@ -2660,7 +2664,7 @@ class RaftMessage(Message, schema=SCHEMA, template_id=120, block_length=90):
         )
 
 
-class MemberStatus(Message, schema=SCHEMA, template_id=121, block_length=164):
+class MemberStatus(Message, schema=SCHEMA, template_id=121, block_length=239):
     """A member's periodic report of its progress and its state hash."""
 
     __slots__ = ()
@@ -2686,6 +2690,19 @@ class MemberStatus(Message, schema=SCHEMA, template_id=121, block_length=164):
     role = Field(Enumeration(MemberRole, UINT8), at=162, id=10134)
     # false while it is stopping or its disk is full or stalled
     healthy = Field(Enumeration(Boolean, UINT8), at=163, id=10135)
+    wall_time = Field(INT64, at=164, id=10411, since=7)  # by its own wall clock
+    durable_term = Field(UINT64, at=172, id=10412, since=7)  # the term on its disk
+    log_term = Field(UINT64, at=180, id=10124, since=7)  # term of the block at index
+    commit_term = Field(UINT64, at=188, id=10126, since=7)  # term of the block at commit
+    commit_hash = Field(UINT64, at=196, id=10413, since=7)  # the first bytes of that block's hash
+    lost_term = Field(UINT64, at=204, id=10414, since=7)  # the highest term that the block at lostIndex can have
+    # the last block that it may have acknowledged but cannot read; 0 for none
+    lost_index = Field(UINT64, at=212, id=10415, since=7)
+    forked = Field(Bytes(16), at=220, id=10416, since=7)  # the members whose committed blocks differ from its own
+    # number of hosts whose clients reach it, but not the leader
+    stranded_hosts = Field(UINT16, at=236, id=10417, since=7)
+    # true while it does not do its job, or has recently failed as the leader
+    impaired = Field(Enumeration(Boolean, UINT8), at=238, id=10418, since=7)
 
     def __init__(
         self,
@@ -2709,6 +2726,16 @@ class MemberStatus(Message, schema=SCHEMA, template_id=121, block_length=164):
         last_member: int,
         role: MemberRole,
         healthy: Boolean,
+        wall_time: int = 0,
+        durable_term: int = 0,
+        log_term: int = 0,
+        commit_term: int = 0,
+        commit_hash: int = 0,
+        lost_term: int = 0,
+        lost_index: int = 0,
+        forked: bytes = bytes(16),
+        stranded_hosts: int = 0,
+        impaired: Boolean = Boolean.FALSE,
     ) -> None:
         self._build(
             cluster,
@@ -2730,6 +2757,16 @@ class MemberStatus(Message, schema=SCHEMA, template_id=121, block_length=164):
             last_member,
             role,
             healthy,
+            wall_time,
+            durable_term,
+            log_term,
+            commit_term,
+            commit_hash,
+            lost_term,
+            lost_index,
+            forked,
+            stranded_hosts,
+            impaired,
         )
 
 
@@ -2796,6 +2833,31 @@ class FixSessionsRequest(Message, schema=SCHEMA, template_id=150, block_length=5
 
     def __init__(self, *, correlation_id: int, proof: bytes, user: str) -> None:
         self._build(correlation_id, proof, user)
+
+
+class StateQuery(Message, schema=SCHEMA, template_id=151, block_length=16):
+    """Follows a Logon in place of a Claim. Opens no session, and requests a StateReport."""
+
+    __slots__ = ()
+
+    symbol = Field(Text(16, "ascii"), at=0, id=55)  # the symbol to look up; empty for none
+
+    def __init__(self, *, symbol: str) -> None:
+        self._build(symbol)
+
+
+class StateReport(Message, schema=SCHEMA, template_id=152, block_length=24):
+    """The response to a StateQuery, sent once the node has confirmed that it leads."""
+
+    __slots__ = ()
+
+    correlation_id = Field(UINT64, at=0, id=10018)  # Chosen by the client and echoed in the response.
+    seq = Field(UINT64, at=8, id=10005)  # covers all that was acknowledged before the query
+    instrument = Field(UINT32, at=16, id=48)  # the first one with the symbol
+    count = Field(UINT32, at=20, id=10014)  # of the listed instruments with the symbol
+
+    def __init__(self, *, correlation_id: int, seq: int, instrument: int, count: int) -> None:
+        self._build(correlation_id, seq, instrument, count)
 
 
 TEMPLATES: Mapping[int, type[Message]] = {
@@ -2905,6 +2967,8 @@ TEMPLATES: Mapping[int, type[Message]] = {
     SetCalendar.TEMPLATE_ID: SetCalendar,
     AssignCalendar.TEMPLATE_ID: AssignCalendar,
     FixSessionsRequest.TEMPLATE_ID: FixSessionsRequest,
+    StateQuery.TEMPLATE_ID: StateQuery,
+    StateReport.TEMPLATE_ID: StateReport,
 }
 
 

@@ -6,7 +6,7 @@
      docs/reference/protocol.md describes their use. -->
 <sbe:messageSchema xmlns:sbe="http://fixprotocol.io/2016/sbe"
                    xmlns:xi="http://www.w3.org/2001/XInclude"
-                   package="seriatim" id="5301" version="6" semanticVersion="0.1" byteOrder="littleEndian"
+                   package="seriatim" id="5301" version="7" semanticVersion="0.1" byteOrder="littleEndian"
                    description="Messages of the bus: headers, orders, sessions, events, administration and journal blocks.">
     <xi:include href="types.xml"/>
 
@@ -203,10 +203,22 @@
         <field name="term" id="10011" type="uint64"/>
         <field name="leader" id="10130" type="MemberId"/>
         <field name="seq" id="10005" type="SequenceNumber" description="the sender's last executed frame"/>
+        <field name="rollCall" id="10410" type="Boolean" sinceVersion="7" description="the leader asks each client for a presence logon"/>
     </sbe:message>
     <sbe:message name="Resend" id="29" description="From a new leader: the session's events after the Claim's last one follow, and then its SessionOpened.">
         <field name="correlationId" id="10018" type="CorrelationId" description="of the logon"/>
         <field name="copies" id="10303" type="Boolean" description="all drop copies that the client lacks follow too"/>
+    </sbe:message>
+    <sbe:message name="StateQuery" id="151" sinceVersion="7"
+                 description="Follows a Logon in place of a Claim. Opens no session, and requests a StateReport.">
+        <field name="symbol" id="55" type="Symbol" description="the symbol to look up; empty for none"/>
+    </sbe:message>
+    <sbe:message name="StateReport" id="152" sinceVersion="7"
+                 description="The response to a StateQuery, sent once the node has confirmed that it leads.">
+        <field name="correlationId" id="10018" type="CorrelationId"/>
+        <field name="seq" id="10005" type="SequenceNumber" description="covers all that was acknowledged before the query"/>
+        <field name="instrument" id="48" type="InstrumentId" description="the first one with the symbol"/>
+        <field name="count" id="10014" type="uint32" description="of the listed instruments with the symbol"/>
     </sbe:message>
 
     <!-- Commands that the node itself appends to the log (session 0), except Logoff and QueryOutcome, which clients send. -->
@@ -832,5 +844,15 @@
         <field name="lastMember" id="10146" type="uint16" description="the highest id that a member has had"/>
         <field name="role" id="10134" type="MemberRole"/>
         <field name="healthy" id="10135" type="Boolean" description="false while it is stopping or its disk is full or stalled"/>
+        <field name="wallTime" id="10411" type="TimeNs" sinceVersion="7" description="by its own wall clock"/>
+        <field name="durableTerm" id="10412" type="uint64" sinceVersion="7" description="the term on its disk"/>
+        <field name="logTerm" id="10124" type="uint64" sinceVersion="7" description="term of the block at index"/>
+        <field name="commitTerm" id="10126" type="uint64" sinceVersion="7" description="term of the block at commit"/>
+        <field name="commitHash" id="10413" type="uint64" sinceVersion="7" description="the first bytes of that block's hash"/>
+        <field name="lostTerm" id="10414" type="uint64" sinceVersion="7" description="the highest term that the block at lostIndex can have"/>
+        <field name="lostIndex" id="10415" type="LogIndex" sinceVersion="7" description="the last block that it may have acknowledged but cannot read; 0 for none"/>
+        <field name="forked" id="10416" type="MemberSet" sinceVersion="7" description="the members whose committed blocks differ from its own"/>
+        <field name="strandedHosts" id="10417" type="uint16" sinceVersion="7" description="number of hosts whose clients reach it, but not the leader"/>
+        <field name="impaired" id="10418" type="Boolean" sinceVersion="7" description="true while it does not do its job, or has recently failed as the leader"/>
     </sbe:message>
 </sbe:messageSchema>

@@ -17,6 +17,8 @@ use sequencer::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
 pub const RAFT_BYTES: usize = MESSAGE_HEADER_BYTES + raft_message_codec::SBE_BLOCK_LENGTH as usize;
 /// Length of a status report.
 pub const STATUS_BYTES: usize = MESSAGE_HEADER_BYTES + member_status_codec::SBE_BLOCK_LENGTH as usize;
+/// Length of a status report before schema version 7.
+const STATUS_BYTES_MIN: usize = STATUS_BYTES - 75;
 /// Maximum length of a message.
 pub const MESSAGE_BYTES_MAX: usize = RAFT_BYTES + BLOCK_HEADER_BYTES + BLOCK_BODY_BYTES_MAX;
 
@@ -142,7 +144,9 @@ pub fn decode<'a>(cluster: &ClusterId, bytes: &'a [u8]) -> Result<Received<'a>, 
     let (root, block) = bytes.split_at_checked(root_bytes).ok_or(Rejection::Malformed)?;
     let (named_cluster, received) = match (header.template, root_bytes) {
         (raft_message_codec::SBE_TEMPLATE_ID, RAFT_BYTES..) => decode_raft(root, block).ok_or(Rejection::Malformed)?,
-        (member_status_codec::SBE_TEMPLATE_ID, STATUS_BYTES..) => decode_status(root).ok_or(Rejection::Malformed)?,
+        (member_status_codec::SBE_TEMPLATE_ID, STATUS_BYTES_MIN..) => {
+            decode_status(root).ok_or(Rejection::Malformed)?
+        }
         _ => return Err(Rejection::Malformed),
     };
     if named_cluster == *cluster { Ok(received) } else { Err(Rejection::WrongCluster) }

@@ -6,7 +6,7 @@ use sequencer::node::leadership::Leadership;
 use sequencer::session::drop_copies::CopyPosition;
 
 fn announce(wire: &SharedWire, member: u64, term: u64, leader: u64) {
-    let leadership = Leadership { member, term, leader, seq: 40 };
+    let leadership = Leadership { member, term, leader, seq: 40, is_roll_call: false };
     wire.borrow_mut().responses.push_back(encoded(64, |buffer| leadership.write(buffer)));
 }
 

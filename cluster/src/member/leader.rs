@@ -110,7 +110,7 @@ impl<A: ResponseStreams> Member<A> {
         let Role::Leader(mut leader) = std::mem::replace(&mut self.role, Role::Failed) else { return Ok(()) };
         // Subscribers learn how far their drop copies reach: if this member leads again, it has none to resend.
         let (member, seq) = (self.consensus.config().id, leader.node.sequencer.positions().executed);
-        leader.node.announce(&Leadership { member, term: leader.term, leader: member, seq });
+        leader.node.announce(&Leadership { member, term: leader.term, leader: member, seq, is_roll_call: false });
         let mut hashing = HashingObserver { hashes: &mut self.hashes, observer };
         let (replica, redirector) = leader.node.step_down(leader.released, &mut hashing)?;
         self.role = Role::Follower(Box::new(Follower { replica, redirector }));

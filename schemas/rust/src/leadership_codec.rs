@@ -7,7 +7,7 @@ pub use crate::SBE_SCHEMA_ID;
 pub use crate::SBE_SCHEMA_VERSION;
 pub use crate::SBE_SEMANTIC_VERSION;
 
-pub const SBE_BLOCK_LENGTH: u16 = 32;
+pub const SBE_BLOCK_LENGTH: u16 = 33;
 pub const SBE_TEMPLATE_ID: u16 = 28;
 
 pub mod encoder {
@@ -128,6 +128,14 @@ pub mod encoder {
             self.get_buf_mut().put_u64_at(offset, value);
             self
         }
+
+        /// REQUIRED enum
+        #[inline]
+        pub fn roll_call(&mut self, value: boolean::Boolean) -> &mut Self {
+            let offset = self.offset + 32;
+            self.get_buf_mut().put_u8_at(offset, value as u8);
+            self
+        }
     }
 } // end encoder
 
@@ -229,6 +237,16 @@ pub mod decoder {
         #[inline]
         pub fn seq(&self) -> u64 {
             self.get_buf().get_u64_at(self.offset + 24)
+        }
+
+        /// REQUIRED enum
+        #[inline]
+        pub fn roll_call(&self) -> boolean::Boolean {
+            if self.acting_version() < 7 {
+                return boolean::Boolean::default();
+            }
+
+            self.get_buf().get_u8_at(self.offset + 32).into()
         }
     }
 } // end decoder

@@ -134,6 +134,8 @@ pub mod set_position_codec;
 pub mod set_user_status_codec;
 pub mod side;
 pub mod snapshot_packet_codec;
+pub mod state_query_codec;
+pub mod state_report_codec;
 pub mod statistics_codec;
 pub mod tick_codec;
 pub mod time_in_force;
@@ -147,7 +149,7 @@ pub mod user_action;
 pub mod var_string_encoding_codec;
 
 pub const SBE_SCHEMA_ID: u16 = 5301;
-pub const SBE_SCHEMA_VERSION: u16 = 6;
+pub const SBE_SCHEMA_VERSION: u16 = 7;
 pub const SBE_SEMANTIC_VERSION: &str = "0.1";
 
 pub type SbeResult<T> = core::result::Result<T, SbeErr>;

@@ -7,7 +7,7 @@ pub use crate::SBE_SCHEMA_ID;
 pub use crate::SBE_SCHEMA_VERSION;
 pub use crate::SBE_SEMANTIC_VERSION;
 
-pub const SBE_BLOCK_LENGTH: u16 = 164;
+pub const SBE_BLOCK_LENGTH: u16 = 239;
 pub const SBE_TEMPLATE_ID: u16 = 121;
 
 pub mod encoder {
@@ -597,6 +597,207 @@ pub mod encoder {
             self.get_buf_mut().put_u8_at(offset, value as u8);
             self
         }
+
+        /// primitive field 'wallTime'
+        /// - min value: -9223372036854775807
+        /// - max value: 9223372036854775807
+        /// - null value: -9223372036854775808_i64
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 164
+        /// - encodedLength: 8
+        /// - version: 7
+        #[inline]
+        pub fn wall_time(&mut self, value: i64) -> &mut Self {
+            let offset = self.offset + 164;
+            self.get_buf_mut().put_i64_at(offset, value);
+            self
+        }
+
+        /// primitive field 'durableTerm'
+        /// - min value: 0
+        /// - max value: -2
+        /// - null value: 0xffffffffffffffff_u64
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 172
+        /// - encodedLength: 8
+        /// - version: 7
+        #[inline]
+        pub fn durable_term(&mut self, value: u64) -> &mut Self {
+            let offset = self.offset + 172;
+            self.get_buf_mut().put_u64_at(offset, value);
+            self
+        }
+
+        /// primitive field 'logTerm'
+        /// - min value: 0
+        /// - max value: -2
+        /// - null value: 0xffffffffffffffff_u64
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 180
+        /// - encodedLength: 8
+        /// - version: 7
+        #[inline]
+        pub fn log_term(&mut self, value: u64) -> &mut Self {
+            let offset = self.offset + 180;
+            self.get_buf_mut().put_u64_at(offset, value);
+            self
+        }
+
+        /// primitive field 'commitTerm'
+        /// - min value: 0
+        /// - max value: -2
+        /// - null value: 0xffffffffffffffff_u64
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 188
+        /// - encodedLength: 8
+        /// - version: 7
+        #[inline]
+        pub fn commit_term(&mut self, value: u64) -> &mut Self {
+            let offset = self.offset + 188;
+            self.get_buf_mut().put_u64_at(offset, value);
+            self
+        }
+
+        /// primitive field 'commitHash'
+        /// - min value: 0
+        /// - max value: -2
+        /// - null value: 0xffffffffffffffff_u64
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 196
+        /// - encodedLength: 8
+        /// - version: 7
+        #[inline]
+        pub fn commit_hash(&mut self, value: u64) -> &mut Self {
+            let offset = self.offset + 196;
+            self.get_buf_mut().put_u64_at(offset, value);
+            self
+        }
+
+        /// primitive field 'lostTerm'
+        /// - min value: 0
+        /// - max value: -2
+        /// - null value: 0xffffffffffffffff_u64
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 204
+        /// - encodedLength: 8
+        /// - version: 7
+        #[inline]
+        pub fn lost_term(&mut self, value: u64) -> &mut Self {
+            let offset = self.offset + 204;
+            self.get_buf_mut().put_u64_at(offset, value);
+            self
+        }
+
+        /// primitive field 'lostIndex'
+        /// - min value: 0
+        /// - max value: -2
+        /// - null value: 0xffffffffffffffff_u64
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 212
+        /// - encodedLength: 8
+        /// - version: 7
+        #[inline]
+        pub fn lost_index(&mut self, value: u64) -> &mut Self {
+            let offset = self.offset + 212;
+            self.get_buf_mut().put_u64_at(offset, value);
+            self
+        }
+
+        #[inline]
+        pub fn forked_at(&mut self, index: usize, value: u8) -> &mut Self {
+            let offset = self.offset + 220;
+            let buf = self.get_buf_mut();
+            buf.put_u8_at(offset + index, value);
+            self
+        }
+
+        /// primitive array field 'forked'
+        /// - min value: 0
+        /// - max value: 254
+        /// - null value: 0xff_u8
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 220
+        /// - encodedLength: 16
+        /// - version: 7
+        #[inline]
+        pub fn forked(&mut self, value: &[u8]) -> &mut Self {
+            debug_assert_eq!(16, value.len());
+            let offset = self.offset + 220;
+            let buf = self.get_buf_mut();
+            buf.put_slice_at(offset, value);
+            self
+        }
+
+        /// primitive array field 'forked' from an Iterator
+        /// - min value: 0
+        /// - max value: 254
+        /// - null value: 0xff_u8
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 220
+        /// - encodedLength: 16
+        /// - version: 7
+        #[inline]
+        pub fn forked_from_iter(&mut self, iter: impl Iterator<Item = u8>) -> &mut Self {
+            let offset = self.offset + 220;
+            let buf = self.get_buf_mut();
+            for (i, v) in iter.enumerate() {
+                buf.put_u8_at(offset + i, v);
+            }
+            self
+        }
+
+        /// primitive array field 'forked' with zero padding
+        /// - min value: 0
+        /// - max value: 254
+        /// - null value: 0xff_u8
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 220
+        /// - encodedLength: 16
+        /// - version: 7
+        #[inline]
+        pub fn forked_zero_padded(&mut self, value: &[u8]) -> &mut Self {
+            let iter = value
+                .iter()
+                .copied()
+                .chain(std::iter::repeat(0_u8))
+                .take(16);
+            self.forked_from_iter(iter);
+            self
+        }
+
+        /// primitive field 'strandedHosts'
+        /// - min value: 0
+        /// - max value: 65534
+        /// - null value: 0xffff_u16
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 236
+        /// - encodedLength: 2
+        /// - version: 7
+        #[inline]
+        pub fn stranded_hosts(&mut self, value: u16) -> &mut Self {
+            let offset = self.offset + 236;
+            self.get_buf_mut().put_u16_at(offset, value);
+            self
+        }
+
+        /// REQUIRED enum
+        #[inline]
+        pub fn impaired(&mut self, value: boolean::Boolean) -> &mut Self {
+            let offset = self.offset + 238;
+            self.get_buf_mut().put_u8_at(offset, value as u8);
+            self
+        }
     }
 } // end encoder
 
@@ -788,6 +989,106 @@ pub mod decoder {
         #[inline]
         pub fn healthy(&self) -> boolean::Boolean {
             self.get_buf().get_u8_at(self.offset + 163).into()
+        }
+
+        /// primitive field - 'REQUIRED'
+        #[inline]
+        pub fn wall_time(&self) -> i64 {
+            if self.acting_version() < 7 {
+                return -9223372036854775808_i64;
+            }
+
+            self.get_buf().get_i64_at(self.offset + 164)
+        }
+
+        /// primitive field - 'REQUIRED'
+        #[inline]
+        pub fn durable_term(&self) -> u64 {
+            if self.acting_version() < 7 {
+                return 0xffffffffffffffff_u64;
+            }
+
+            self.get_buf().get_u64_at(self.offset + 172)
+        }
+
+        /// primitive field - 'REQUIRED'
+        #[inline]
+        pub fn log_term(&self) -> u64 {
+            if self.acting_version() < 7 {
+                return 0xffffffffffffffff_u64;
+            }
+
+            self.get_buf().get_u64_at(self.offset + 180)
+        }
+
+        /// primitive field - 'REQUIRED'
+        #[inline]
+        pub fn commit_term(&self) -> u64 {
+            if self.acting_version() < 7 {
+                return 0xffffffffffffffff_u64;
+            }
+
+            self.get_buf().get_u64_at(self.offset + 188)
+        }
+
+        /// primitive field - 'REQUIRED'
+        #[inline]
+        pub fn commit_hash(&self) -> u64 {
+            if self.acting_version() < 7 {
+                return 0xffffffffffffffff_u64;
+            }
+
+            self.get_buf().get_u64_at(self.offset + 196)
+        }
+
+        /// primitive field - 'REQUIRED'
+        #[inline]
+        pub fn lost_term(&self) -> u64 {
+            if self.acting_version() < 7 {
+                return 0xffffffffffffffff_u64;
+            }
+
+            self.get_buf().get_u64_at(self.offset + 204)
+        }
+
+        /// primitive field - 'REQUIRED'
+        #[inline]
+        pub fn lost_index(&self) -> u64 {
+            if self.acting_version() < 7 {
+                return 0xffffffffffffffff_u64;
+            }
+
+            self.get_buf().get_u64_at(self.offset + 212)
+        }
+
+        #[inline]
+        pub fn forked(&self) -> [u8; 16] {
+            if self.acting_version() < 7 {
+                return [0xff_u8; 16];
+            }
+
+            let buf = self.get_buf();
+            ReadBuf::get_bytes_at(buf.data, self.offset + 220)
+        }
+
+        /// primitive field - 'REQUIRED'
+        #[inline]
+        pub fn stranded_hosts(&self) -> u16 {
+            if self.acting_version() < 7 {
+                return 0xffff_u16;
+            }
+
+            self.get_buf().get_u16_at(self.offset + 236)
+        }
+
+        /// REQUIRED enum
+        #[inline]
+        pub fn impaired(&self) -> boolean::Boolean {
+            if self.acting_version() < 7 {
+                return boolean::Boolean::default();
+            }
+
+            self.get_buf().get_u8_at(self.offset + 238).into()
         }
     }
 } // end decoder

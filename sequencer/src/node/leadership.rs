@@ -4,9 +4,12 @@ use super::responses::ResponseStreams;
 use super::streams::IngressStreams;
 use crate::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
 use engine::message;
+use messages::boolean::Boolean;
 use messages::{ReadBuf, leadership_codec};
 
 const LEADERSHIP_BYTES: usize = MESSAGE_HEADER_BYTES + leadership_codec::SBE_BLOCK_LENGTH as usize;
+/// Length before schema version 7, which added `rollCall`.
+const LEADERSHIP_BYTES_MIN: usize = LEADERSHIP_BYTES - 1;
 
 /// A member's view of the leadership.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -19,22 +22,35 @@ pub struct Leadership {
     pub leader: u64,
     /// Seq of the sender's last executed frame. A leader sends the events up to this seq before this message.
     pub seq: u64,
+    /// True if the leader asks each client for a presence logon.
+    pub is_roll_call: bool,
 }
 
 impl Leadership {
     /// Decodes the frame at the start of `bytes`, if it is a `Leadership` message.
     #[inline]
     pub fn read(bytes: &[u8]) -> Option<Self> {
-        MessageHeader::read(bytes).filter(|header| header.template == leadership_codec::SBE_TEMPLATE_ID)?;
-        let buffer = ReadBuf::new(bytes.get(..LEADERSHIP_BYTES)?);
-        let fields = leadership_codec::LeadershipDecoder::default().wrap(buffer, MESSAGE_HEADER_BYTES, 0, 0);
-        Some(Self { member: fields.member(), term: fields.term(), leader: fields.leader(), seq: fields.seq() })
+        let header =
+            MessageHeader::read(bytes).filter(|header| header.template == leadership_codec::SBE_TEMPLATE_ID)?;
+        let has_flag = header.block_length >= leadership_codec::SBE_BLOCK_LENGTH;
+        let buffer = ReadBuf::new(bytes.get(..if has_flag { LEADERSHIP_BYTES } else { LEADERSHIP_BYTES_MIN })?);
+        let fields =
+            leadership_codec::LeadershipDecoder::default().wrap(buffer, MESSAGE_HEADER_BYTES, 0, header.version);
+        let is_roll_call = has_flag && fields.roll_call() == Boolean::True;
+        Some(Self {
+            member: fields.member(),
+            term: fields.term(),
+            leader: fields.leader(),
+            seq: fields.seq(),
+            is_roll_call,
+        })
     }
 
     /// Encodes the message, and returns its length.
     pub fn write(&self, buffer: &mut [u8]) -> usize {
         message!(leadership_codec::LeadershipEncoder, buffer, |fields| {
-            fields.member(self.member).term(self.term).leader(self.leader).seq(self.seq)
+            fields.member(self.member).term(self.term).leader(self.leader).seq(self.seq);
+            fields.roll_call(if self.is_roll_call { Boolean::True } else { Boolean::False })
         })
     }
 
