@@ -112,6 +112,8 @@ void seriatim_agent_register(driver_agent_t *agent);
 void seriatim_agent_unregister(driver_agent_t *agent);
 /* resource_thread.c */
 void seriatim_resource_thread_wake(aeron_driver_t *driver);
+/* shared_sockets.c */
+int seriatim_share_sockets(aeron_driver_context_t *context);
 /* udp_offload.c */
 bool seriatim_udp_offloads_receive(const aeron_udp_channel_transport_t *transport);
 

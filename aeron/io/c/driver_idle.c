@@ -19,6 +19,7 @@
 #define PARKED_TYPE_ID 5306
 #define PARKED_LONG_TYPE_ID 5307
 #define WAKES_CLIENTS_TYPE_ID 5310
+#define SHARES_SOCKETS_TYPE_ID 5311
 /* Duty cycles between two looks at the sockets. */
 #define CYCLES_MAX 4
 #define PATH_BYTES (AERON_MAX_PATH + sizeof(FIFO_NAME))
@@ -192,8 +193,9 @@ int seriatim_driver_conductor_init(aeron_driver_conductor_t *conductor, aeron_dr
     create_fifo(context);
     bool is_added = add_counter(conductor, PARKED_TYPE_ID, "sender parked") &&
         add_counter(conductor, PARKED_LONG_TYPE_ID, "conductor parked") &&
-        add_counter(conductor, WAKES_CLIENTS_TYPE_ID, "wakes clients");
-    return is_added ? 0 : -1;
+        add_counter(conductor, WAKES_CLIENTS_TYPE_ID, "wakes clients") &&
+        add_counter(conductor, SHARES_SOCKETS_TYPE_ID, "shares sockets");
+    return is_added ? seriatim_share_sockets(context) : -1;
 }
 
 int seriatim_driver_install_parking(aeron_driver_t *driver, bool parks)

@@ -90,11 +90,13 @@ static size_t run_length(const struct iovec *iov, size_t count)
     return length;
 }
 
-static ssize_t send_run(int fd, struct iovec *iov, size_t count)
+static ssize_t send_run(int fd, struct sockaddr_storage *address, struct iovec *iov, size_t count)
 {
     control_t control = { 0 };
     uint16_t segment_bytes = (uint16_t)iov[0].iov_len;
     struct msghdr message = {
+        .msg_name = address,
+        .msg_namelen = NULL == address ? 0 : AERON_ADDR_LEN(address),
         .msg_iov = iov,
         .msg_iovlen = count,
         .msg_control = control.bytes,
@@ -121,7 +123,8 @@ static int transport_send(
     while (count - sent > 1 && OFFLOAD_SEGMENT == offload_of(transport))
     {
         size_t length = run_length(iov + sent, count - sent);
-        ssize_t bytes = send_run(transport->fd, iov + sent, length);
+        bool is_connected = NULL != transport->connected_address; /* see shared_sockets.c */
+        ssize_t bytes = send_run(transport->fd, is_connected ? NULL : address, iov + sent, length);
         if (bytes < 0)
         {
             /* The device cannot checksum the segments, or they exceed the path's MTU. */
