@@ -2,12 +2,14 @@
 
 import os
 import time
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, suppress
 
 from seriatim._core.marketdata import LineReader
 from seriatim._core.route import response_channel
+from seriatim._transport.lookup import Lookup
 from seriatim._transport.response_stream import subscribe_to_responses
-from seriatim.aeron import Aeron, Channel, ExclusivePublication, MessageBatch, Subscription
+from seriatim.aeron import Aeron, Channel, ExclusivePublication, MessageBatch, RegistrationError, Subscription
+from seriatim.config import IPC
 from seriatim.marketdata.books import Books, Gap
 from seriatim.marketdata.outbox import with_eviction
 from seriatim.marketdata.settings import (
@@ -38,26 +40,31 @@ def subscriber_channel(uri: str) -> Channel:
     return channel
 
 
+class LineLookups:
+    """The name lookups that precede the opening of a line."""
+
+    def __init__(self, channels: ReceiverChannels) -> None:
+        self.channels, self.feed = channels, Lookup(channels.channel)
+        self.requests = None if channels.requests is None else Lookup(channels.requests)
+        self.all = [lookup for lookup in (self.feed, self.requests) if lookup is not None]
+
+
 class Line:
     """The streams between a receiver and one publisher. `index` is unique per receiver. Raises Aeron's errors."""
 
-    def __init__(self, aeron: Aeron, books: Books, channels: ReceiverChannels, index: int) -> None:
-        self._books, self._batch, self.channels = books, MessageBatch(), channels
+    def __init__(self, aeron: Aeron, books: Books, lookups: LineLookups, index: int) -> None:
+        self._books, self._batch, self.channels, self._lookups = books, MessageBatch(), lookups.channels, lookups
         self._cycle_source, self._response_source = 2 * index, 2 * index + 1  # see `Books.take`
-        self.channel = subscriber_channel(channels.channel)
+        self.channel = subscriber_channel(lookups.feed.route.channel)
         self._aeron = aeron
         self._snapshots: Subscription | None = None
         self._requests: ExclusivePublication | None = None
         with ExitStack() as stack:
             self._messages = stack.enter_context(closing(aeron.add_subscription(self.channel, MARKET_STREAM)))
-            if channels.requests is not None:
-                responses, self._response_stream = subscribe_to_responses(aeron, channels.requests, channels.response)
-                self._responses = stack.enter_context(closing(responses))
-                self._response_channel = responses.resolved_channel or responses.channel
-                channel = Channel.parse(channels.requests).with_defaults(term_length_bytes=TERM_BYTES)
-                self._requests = stack.enter_context(closing(aeron.add_exclusive_publication(channel, REQUEST_STREAM)))
-            response_poller = None if self._requests is None else self._responses._poller_address
-            self.reader = LineReader(self._messages._poller_address, response_poller)
+            self.reader = LineReader(self._messages._poller_address)
+            self._request_stack = stack.enter_context(ExitStack())
+            if lookups.requests is not None:
+                self._open_requests(lookups.requests)
             self.join_snapshots()
             stack.callback(self.leave_snapshots)
             self._stack = stack.pop_all()
@@ -65,6 +72,38 @@ class Line:
         self._is_open = True
         self.has_refused = False
         """True if the publisher cannot retransmit what was requested last."""
+
+    def _open_requests(self, lookup: Lookup) -> None:
+        """Open the streams of requests and responses, in place of any earlier ones."""
+        with ExitStack() as stack:
+            responses, channel = subscribe_to_responses(self._aeron, lookup, self.channels.response)
+            stack.callback(responses.close)
+            channel = channel.with_defaults(term_length_bytes=TERM_BYTES)
+            self._requests = self._aeron.add_exclusive_publication(channel, REQUEST_STREAM)
+            stack.callback(self._requests.close)
+            self.reader.set_responses(responses._poller_address)
+            self._responses, self._response_channel = responses, responses.resolved_channel or responses.channel
+            self._had_requests = False
+            self._request_stack.close()
+            self._request_stack.push(stack.pop_all())
+
+    def check_flows(self) -> bool:
+        """Replace a lost request flow. Return False if the whole line must be replaced, because an address has changed
+        or the feed's flow is lost. A driver keeps sending to a flow's first address, which a NAT may have dropped.
+        """
+        lookup = self._lookups.requests
+        if lookup is not None and self._requests is not None and not lookup.channel.startswith(IPC):
+            if self._requests.is_connected:
+                self._had_requests = True
+            elif lookup.has_changed():
+                return False
+            elif self._had_requests:
+                with suppress(RegistrationError):  # as while this host has no route; the next check tries again
+                    self._open_requests(lookup)
+        if self.is_live or self._messages.is_connected:
+            return True
+        has_lost_flow = self.next_number > 0 and "control" in self.channel.parameters
+        return not (has_lost_flow or self._lookups.feed.has_changed())
 
     @property
     def next_number(self) -> int:
@@ -139,13 +178,14 @@ class Line:
             from_number=gap.from_number,
             count=gap.count,
             instrument=None,
-            response_stream=self._response_stream,
+            response_stream=self._responses.stream_id,
             protocol_version=PROTOCOL_VERSION,
             kind=kind,
             response_channel=self._response_channel,
         )
         if self._requests is None or self._requests.offer(request.encode()) < 0:
             return False
+        self._had_requests = True
         if kind is MarketRequestKind.MESSAGES:
             self._correlation_id = correlation_id
         return True

@@ -83,6 +83,8 @@ class HistorySubscriber:
 
     def poll(self) -> bytearray | None:
         """Subscribe to the most advanced publisher if necessary, and return the history once a copy is complete."""
+        if not self._lines:
+            return None
         best = max(self._lines, key=lambda line: (line.is_live, line.next_number))
         if best.is_live and not self._line.is_live:
             self.unsubscribe()

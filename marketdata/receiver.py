@@ -19,7 +19,7 @@ class Receiver(BaseReceiver, Closeable):
 
     `channel` is the channel on which to subscribe to the feed. `requests` is the publisher's request channel, by
     default IPC if `channel` is IPC. Without one, or if `asks` is false, a gap invalidates all books until the next
-    snapshots. Responses arrive on `response_channel`, by default at the local address that routes to the publisher.
+    snapshots. Responses arrive on `response_channel`, by default on the flow of the requests, also through NAT.
     `books` can be a subclass of `Books` that observes the packets.
 
     For redundant publishers, pass `cluster` (a cluster file) or `publishers` (a list) in place of `channel` and

@@ -12,7 +12,7 @@ from seriatim.marketdata.replica import MarketReplica
 from seriatim.marketdata.requester import PacketHistory, Requester
 from seriatim.marketdata.settings import REQUEST_STREAM, PublisherConfig
 from seriatim.schemas import CodecError, MarketRequest, decode
-from seriatim.sequencer.service.response_channel import response_channel_for
+from seriatim.sequencer.service.response_channel import channel_to_peer
 
 REQUESTS_PER_POLL = 16
 TIME_SLICE_S = 0.002
@@ -86,7 +86,9 @@ class RequestService:
             return None
         try:
             beyond_loopback = self._config.listen_beyond_loopback
-            channel = response_channel_for(request.response_channel, TERM_BYTES, beyond_loopback=beyond_loopback)
+            channel = channel_to_peer(
+                self._subscriptions, session_id, request.response_channel, TERM_BYTES, beyond_loopback=beyond_loopback
+            )
             publication = self._aeron.add_exclusive_publication(channel, request.response_stream)
         except AeronError as error:
             event = "a requester's channel cannot be opened"

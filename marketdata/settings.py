@@ -77,7 +77,7 @@ class ReceiverChannels:
     requests: str | None = None
     """The publisher's request channel; None to send no requests."""
     response: str | None = None
-    """The channel for responses; None for the local address that routes to the publisher."""
+    """The channel for responses; None for the flow of the requests."""
 
     def __post_init__(self) -> None:
         check_fixed_port_channel("channel", self.channel)

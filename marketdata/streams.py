@@ -7,10 +7,11 @@ from itertools import count
 
 from seriatim._common.log import Log
 from seriatim._core.marketdata import LineReader, poll_current
+from seriatim._transport.lookup import LOOKUP_CHECK_S
 from seriatim.aeron import Aeron, ConfigurationError, RegistrationError, StorageSpaceError
 from seriatim.errors import FeedChanged
 from seriatim.marketdata.books import Books
-from seriatim.marketdata.line import SILENCE_S, Line
+from seriatim.marketdata.line import SILENCE_S, Line, LineLookups
 from seriatim.marketdata.recovery import GapRecovery
 from seriatim.marketdata.settings import ReceiverChannels
 
@@ -18,15 +19,13 @@ log = Log("seriatim.receiver")
 
 RECOVERY_CHECK_S = 0.01
 """The interval at which requests are checked and retried while a live feed is incomplete."""
-REOPEN_S, REOPEN_FACTOR = 5.0, 20
-"""A line that the driver refused is retried after `REOPEN_S`, or `REOPEN_FACTOR` times the duration of the last attempt
-if that is longer. An attempt blocks the other lines, and a name lookup can be slow.
-"""
+REOPEN_S = 1.0
+"""A line whose name is unknown, or that the driver has refused, is retried after this long."""
 
 
 class ReceiverStreams:
     """A receiver's streams on one media driver. `requests_sent` is the number of requests sent earlier. Raises Aeron's
-    errors. A channel that the driver refuses is skipped, as long as another line is open.
+    errors. A line that cannot be opened yet is skipped, as long as another is open.
     """
 
     def __init__(self, aeron: Aeron, books: Books, channels: Sequence[ReceiverChannels], requests_sent: int) -> None:
@@ -37,35 +36,52 @@ class ReceiverStreams:
         """The readers of all lines, while native code can do a whole duty cycle."""
         self.due_at = 0.0
         """The time at which `do_work` is due, unless something arrives earlier."""
-        self._unopened, self._indices = list(channels), count()
+        self._unopened, self._indices = [LineLookups(each) for each in channels], count()
+        self._refusals: dict[ReceiverChannels, Exception] = {}
         self._reopen_at = 0.0
-        self.open_lines()
+        self._open_first_lines()
         self._recovery = GapRecovery(books, self.lines, requests_sent)
         self._received, self._foreign = books.received_counts  # messages of this feed, and of others
         self._received_at = time.monotonic()
         self._has_received = False
 
+    def _open_first_lines(self) -> None:
+        """Block until a line is open and only slow lookups remain. Raises an error if no line can be opened."""
+        self._open_resolved()
+        while any(not (self.lines and any(lookup.is_slow for lookup in each.all)) for each in self._unopened):
+            time.sleep(LOOKUP_CHECK_S)
+            self._open_resolved()
+        if not self.lines:
+            raise next(iter(self._refusals.values()))
+
     def open_lines(self) -> None:
-        """Open the lines that are not open yet, if an attempt is due. May block."""
-        if not self._unopened or (started_at := time.monotonic()) < self._reopen_at:
-            return
-        self._readers = []
-        refusals: dict[str, Exception] = {}
-        for channels in list(self._unopened):
+        """Open the missing lines, and replace the outdated ones. Waits for the driver, but for no name lookup."""
+        working = [line.channels for line in self.lines if line.check_flows()]
+        if time.monotonic() >= self._reopen_at:
+            covered = working + [each.channels for each in self._unopened]
+            self._unopened += [LineLookups(each) for each in self._channels if each not in covered]
+        self._open_resolved()
+
+    def _open_resolved(self) -> None:
+        for lookups in [each for each in self._unopened if all(lookup.is_done for lookup in each.all)]:
+            self._unopened.remove(lookups)
+            channels = lookups.channels
+            self._close_lines([line for line in self.lines if line.channels == channels])
             try:
-                self.lines.append(Line(self._aeron, self._books, channels, next(self._indices)))
-                self._unopened.remove(channels)
+                self.lines.append(Line(self._aeron, self._books, lookups, next(self._indices)))
+                self._refusals.pop(channels, None)
             except StorageSpaceError:
                 raise
             except (RegistrationError, ConfigurationError) as error:
-                refusals[channels.channel] = error
-        for channel, error in refusals.items():
-            if not self.lines:
-                raise error
-            if not self._reopen_at:
-                log.warning("publisher skipped until its channel opens", channel=channel, error=str(error))
-        now = time.monotonic()
-        self._reopen_at = now + max(REOPEN_S, REOPEN_FACTOR * (now - started_at))
+                if channels not in self._refusals and (self.lines or self._unopened):
+                    log.warning("publisher skipped until its channel opens", channel=channels.channel, error=str(error))
+                self._refusals[channels], self._reopen_at = error, time.monotonic() + REOPEN_S
+
+    def _close_lines(self, lines: list[Line]) -> None:
+        self._readers = []
+        for line in lines:
+            self.lines.remove(line)
+            line.close()
 
     def adjust_snapshots(self) -> None:
         """Leave the snapshot cycles while the books are current, because they repeat every order. A line that cannot
@@ -79,12 +95,9 @@ class ReceiverStreams:
                 line.join_snapshots()
 
     def change_lines(self, channels: Sequence[ReceiverChannels]) -> None:
-        """Close the lines that are not among `channels` and open the missing ones, which blocks."""
-        self._readers = []
-        for line in [line for line in self.lines if line.channels not in channels]:
-            self.lines.remove(line)
-            line.close()
-        self._unopened = [each for each in channels if all(line.channels != each for line in self.lines)]
+        """Close the lines that are not among `channels`, and begin to open the missing ones."""
+        self._close_lines([line for line in self.lines if line.channels not in channels])
+        self._unopened = []
         self._channels, self._reopen_at = channels, 0.0
         self.open_lines()
 

@@ -321,7 +321,6 @@ class FixGateway:
             case Request.VenueUnreachable(reason):
                 self._status.venue = f"not reached: {reason}"
                 log.warning("waiting for the venue", error=reason)
-                self._update_routes()
 
     def _update_routes(self) -> None:
         self._gateway.update_routes(link_settings(self._venue, is_shared=True))

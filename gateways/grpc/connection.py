@@ -3,8 +3,9 @@
 from collections.abc import Iterable
 from typing import get_args
 
+from seriatim._transport.lookup import Lookup
 from seriatim._transport.response_stream import Streams
-from seriatim.aeron import Aeron, MessageBatch
+from seriatim.aeron import Aeron, MessageBatch, UnknownHostError
 from seriatim.auth._follow_proof import PROTOCOL_VERSION as FOLLOW_VERSION
 from seriatim.auth._follow_proof import Request
 from seriatim.config import FOLLOW_STREAM, INGRESS_STREAM
@@ -78,7 +79,7 @@ class VenueConnection:
         )
         if not self.channel:
             raise BadMessage("this gateway has no recorder configured")
-        self._streams = Streams(aeron, self.channel, stream, routes.venue.egress, routes.venue.tls_ca)
+        self._aeron, self._stream_id, self._lookup, self._is_open = aeron, stream, Lookup(self.channel), False
         self._batch = MessageBatch(RESPONSE_BUFFER_BYTES, 1_024)
         self._has_batch = False
         self.is_logged_on = False
@@ -86,6 +87,18 @@ class VenueConnection:
         self.logons = OutstandingLogons()
         self._awaits_challenge = True
         self._awaits_recorder = False
+
+    def try_connect(self) -> bool:
+        """Open the streams once the venue's address is known, and return `is_connected`. Raises AeronError."""
+        if not self._is_open and self._lookup.is_done:
+            venue = self._routes.venue
+            try:
+                self._streams = Streams(self._aeron, self._lookup, self._stream_id, venue.egress, venue.tls_ca)
+            except UnknownHostError:
+                self._routes.skip_recorder(self.channel)
+                raise
+            self._is_open = True
+        return self._is_open and self.is_connected
 
     @property
     def has_pending_responses(self) -> bool:
@@ -158,5 +171,5 @@ class VenueConnection:
     def close(self) -> None:
         """Close the connection, which ends its logons."""
         self._quota.release(self)
-        self._streams.publication.close()
-        self._streams.subscription.close()
+        if self._is_open:
+            self._streams.close()

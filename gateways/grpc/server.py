@@ -235,7 +235,7 @@ def check_leader(connection: VenueConnection) -> None:
 async def wait_connected(connection: VenueConnection, routes: VenueRoutes) -> None:
     """Wait until the venue has subscribed. Raises VenueUnavailable."""
     deadline = time.monotonic() + CONNECT_TIMEOUT_S
-    while not connection.is_connected:
+    while not connection.try_connect():
         check_leader(connection)
         if time.monotonic() > deadline:
             if connection.is_to_recorder:

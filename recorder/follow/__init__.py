@@ -69,7 +69,7 @@ def follow(
     are read from the event log if given, and otherwise computed by a private engine. On other hosts pass the `channel`
     of a recorder's replay service, or those of a cluster's recorders: it fails over if one is unreachable, makes no
     progress or lacks the position. `recorders_of` in `seriatim.cluster.clients` keeps them in step with a cluster file.
-    The stream arrives on `response_channel`, by default at the local address that routes to the recorder.
+    The stream arrives on `response_channel`, by default on the flow of the request, also through NAT.
 
     `key_file` (or `key`, as bytes) holds the operator's key, or the key of a `user` with the role `observe`. The replay
     service requires it, and a journal's overrides are authenticated with the operator's key. `tls_ca_file` holds the

@@ -13,6 +13,7 @@ from typing import Any
 from seriatim._common.limits import NODE_SILENCE_S, RECORDER_LAG_S
 from seriatim._common.log import Log
 from seriatim._core.waiter import Waiter
+from seriatim._transport.lookup import LOOKUP_CHECK_S, Lookup, first_usable
 from seriatim._transport.recorder_connection import RecorderConnection
 from seriatim.aeron import AeronError
 from seriatim.auth._follow_proof import NO_CLUSTER
@@ -166,8 +167,8 @@ class RemoteSource:
         """The time until the next poll is due, if nothing arrives."""
         if self._batches:
             return 0.0
-        if self._connect_steps is not None and self._connection is not None:
-            return self._connection.step_s
+        if self._connect_steps is not None:
+            return LOOKUP_CHECK_S if self._connection is None else self._connection.step_s
         if self._lost_reason is not None:
             return max(self._retry_at - time.monotonic(), 0.0)
         with suppress(AeronError):
@@ -336,7 +337,10 @@ class RemoteSource:
         self._attribution_messages, self._attribution, self._records = [], b"", []
         channels = list(self._channels)
         index = channels.index(self._channel) + 1 if self._channel in channels else 0
-        self._channel = channels[index % len(channels)]
+        lookups = [Lookup(channel) for channel in channels[index:] + channels[:index]]
+        while not (lookup := first_usable(lookups)).is_done:
+            yield lookup.timeout_message
+        self._channel = lookup.channel
         self._connection = RecorderConnection(
             self._aeron_dir, self._channel, self._response_channel, self._on_message, self._tls_ca, waiter=self._waiter
         )

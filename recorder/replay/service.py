@@ -60,7 +60,7 @@ from seriatim.schemas import (
     decode,
 )
 from seriatim.sequencer.service.admission import has_slot_for
-from seriatim.sequencer.service.response_channel import response_channel_for
+from seriatim.sequencer.service.response_channel import channel_to_peer
 
 log = Log("seriatim.recorder")
 
@@ -285,7 +285,9 @@ class ReplayService(Closeable):
             return  # slots free up as unauthenticated peers time out
         try:
             beyond_loopback = self._config.listen_beyond_loopback
-            channel = response_channel_for(uri, FOLLOWER_TERM_BYTES, beyond_loopback=beyond_loopback)
+            channel = channel_to_peer(
+                self._subscriptions, session_id, uri, FOLLOWER_TERM_BYTES, beyond_loopback=beyond_loopback
+            )
             publication = self._aeron.add_exclusive_publication(channel, stream_id)
         except AeronError as error:
             event = "a follower's channel cannot be opened"

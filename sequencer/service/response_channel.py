@@ -1,7 +1,27 @@
 """Validates the response channel that a possibly unauthenticated peer asks a service to open."""
 
+from collections.abc import Iterable
+from contextlib import closing
+
 from seriatim._core.node import is_allowed_response_channel
-from seriatim.aeron import Channel, ConfigurationError
+from seriatim._core.route import channel_to_source
+from seriatim.aeron import Channel, ConfigurationError, Subscription
+
+
+def channel_to_peer(
+    subscriptions: Iterable[Subscription], session_id: int, uri: str, term_bytes: int, *, beyond_loopback: bool
+) -> Channel:
+    """Like `response_channel_for`, but on the flow of the peer's requests if `uri` asks for that. They have arrived in
+    this session of one of the `subscriptions`.
+    """
+    for subscription in subscriptions:
+        if (image := subscription.image(session_id)) is not None:
+            with closing(image):
+                source = channel_to_source(uri, image.source_identity)
+            if source is not None:
+                channel = response_channel_for(source, term_bytes, beyond_loopback=beyond_loopback)
+                return channel.replace(response_correlation_id=subscription.registration_id)
+    return response_channel_for(uri, term_bytes, beyond_loopback=beyond_loopback)
 
 
 def response_channel_for(uri: str, term_bytes: int, *, beyond_loopback: bool) -> Channel:

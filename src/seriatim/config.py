@@ -261,7 +261,7 @@ class ClientConfig:
     Attributes:
         aeron_dir: Directory of the media driver.
         ingress: Aeron channel on which the node receives commands.
-        egress: Aeron channel for responses; by default IPC for IPC, or else the local address that routes to the node.
+        egress: Aeron channel for responses; by default they return the way that requests go, also through NAT.
         key: Key shared with the node, which authenticates logons.
         key_file: File that holds the key, as `seriatim keygen` writes it, in place of `key`.
         user: Owner of that key; empty for the operator.

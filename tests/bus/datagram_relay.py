@@ -29,6 +29,8 @@ class Direction:
         self.relay = Relay(target_port, self._tamper)
         self.channel = udp(self.relay.port)
         self.captured = bytearray()
+        self.returned_types: set[int] = set()
+        """The types of the frames that the target has sent back."""
         self.alter: Alteration | None = None
         """Applied to new frames, and cleared once it has altered one."""
         self.substitution = b"", b""
@@ -37,6 +39,8 @@ class Direction:
 
     def _tamper(self, datagram: bytes, is_to_target: bool) -> bytes:
         self.captured += datagram
+        if not is_to_target:
+            self.returned_types.add(FRAME.unpack_from(datagram)[-1])
         return self._altered(datagram).replace(*self.substitution) if is_to_target else datagram
 
     def _altered(self, datagram: bytes) -> bytes:

@@ -3,11 +3,13 @@
 
 pub mod conductor;
 mod counters;
+pub mod flow;
 pub mod idle;
 pub mod images;
 pub mod invoker;
 pub mod parking;
 pub mod publication_waker;
+pub mod resolver;
 pub mod route;
 pub mod sender_parking;
 pub mod sys;

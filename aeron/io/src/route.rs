@@ -1,29 +1,80 @@
-//! The default response channel of a client: an address of this host that the server can reach.
+//! A client's route to a server: the server's address, and the address of this host that faces it.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs, UdpSocket};
 use std::{iter, ptr};
 
 const LOOPBACK: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
 
-/// Returns the channel on which to receive the responses to requests that are sent on `request_channel`.
-///
-/// IPC requests get IPC responses. For UDP the result is an ephemeral port on the requests' source address: the
-/// channel's `interface` if set, or else the address that the kernel would use to reach `endpoint`. Nothing is sent,
-/// but a host name is looked up, which can block. If there is no such address the result is on loopback, and the driver
-/// then reports why the request channel is unusable.
-pub fn response_channel(request_channel: &str) -> String {
-    let (media, query) = request_channel.split_once('?').unwrap_or((request_channel, ""));
-    if media == "aeron:ipc" {
-        return media.to_owned();
+/// The parameters that hold a `host:port`.
+const ADDRESS_PARAMETERS: [&str; 2] = ["endpoint", "control"];
+/// The parameters with which a publication keeps a socket of its own.
+const OWN_SOCKET_PARAMETERS: [&str; 5] = ["control", "control-mode", "tags", "session-id", "response-correlation-id"];
+
+/// A server's channel after the lookup of its names.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Route {
+    /// The channel with addresses in place of host names, so that the driver has nothing to look up.
+    pub channel: String,
+    /// The default channel for responses: IPC for IPC, or else an ephemeral port on the requests' source address. That
+    /// is the channel's `interface` if set, or else the address that the kernel routes from. Without either it is
+    /// loopback, and the driver reports why the channel is unusable.
+    pub responses: String,
+    /// True if requests may be sent from the socket of `responses`; see [`crate::flow`].
+    pub can_share_socket: bool,
+}
+
+impl Route {
+    /// Finds the route of a channel. Nothing is sent to the server, but this can block if the channel [`has_names`].
+    pub fn find(channel: &str) -> Result<Self, String> {
+        let mut channel = channel.to_owned();
+        if channel.starts_with("aeron:ipc") {
+            return Ok(Self { channel, responses: "aeron:ipc".into(), can_share_socket: false });
+        }
+        for key in ADDRESS_PARAMETERS {
+            if let Some(name) = parameter(&channel, key).filter(|address| is_name(address)) {
+                let address = resolve(name).ok_or_else(|| format!("cannot resolve {name}; check the host name"))?;
+                channel = channel.replace(&format!("{key}={name}"), &format!("{key}={address}"));
+            }
+        }
+        let server = ADDRESS_PARAMETERS.iter().find_map(|key| parameter(&channel, key)).and_then(resolve);
+        let routed = server.and_then(source_towards);
+        let interface = parameter(&channel, "interface").map(parse_interface);
+        let chosen = interface.flatten().and_then(|(network, prefix_bits)| {
+            let mut candidates = routed.into_iter().chain(local_addresses());
+            candidates.find(|address| is_in_network(address.ip(), network.ip(), prefix_bits))
+        });
+        let honours_interface = interface.is_none_or(|interface| {
+            interface
+                .is_some_and(|(network, _)| network.port() == 0 && (chosen.is_some() || network.ip().is_unspecified()))
+        });
+        let can_share_socket = honours_interface
+            && server.is_some_and(is_routable_unicast)
+            && chosen.or(routed).is_some_and(is_routable_unicast)
+            && OWN_SOCKET_PARAMETERS.iter().all(|key| parameter(&channel, key).is_none());
+        let responses = format!("aeron:udp?endpoint={}", chosen.or(routed).unwrap_or(LOOPBACK));
+        Ok(Self { channel, responses, can_share_socket })
     }
-    let parameter = |name: &str| query.split('|').find_map(|pair| pair.strip_prefix(name)?.strip_prefix('='));
-    let routed = parameter("endpoint").or_else(|| parameter("control")).and_then(resolve).and_then(source_towards);
-    let chosen = parameter("interface").and_then(|interface| {
-        let (network, prefix_bits) = parse_interface(interface)?;
-        let mut candidates = routed.into_iter().chain(local_addresses());
-        candidates.find(|address| is_in_network(address.ip(), network, prefix_bits))
-    });
-    format!("aeron:udp?endpoint={}", chosen.or(routed).unwrap_or(LOOPBACK))
+}
+
+/// Returns the value of one of a channel's parameters.
+pub fn parameter<'a>(channel: &'a str, key: &str) -> Option<&'a str> {
+    channel.split_once('?')?.1.split('|').find_map(|pair| pair.strip_prefix(key)?.strip_prefix('='))
+}
+
+/// Returns true if finding the channel's route needs a name lookup.
+pub fn has_names(channel: &str) -> bool {
+    ADDRESS_PARAMETERS.iter().chain(&["interface"]).filter_map(|key| parameter(channel, key)).any(is_name)
+}
+
+/// Returns true if `host[:port][/prefix]` begins with a host name.
+fn is_name(address: &str) -> bool {
+    let host = address.split([':', '/']).next().unwrap_or_default();
+    !host.is_empty() && !host.starts_with('[') && host.parse::<Ipv4Addr>().is_err()
+}
+
+/// Link-local addresses do not count, because Aeron's source identities lack their scope.
+fn is_routable_unicast(address: SocketAddr) -> bool {
+    !address.ip().is_multicast() && !matches!(address.ip(), IpAddr::V6(ip) if ip.is_unicast_link_local())
 }
 
 /// Resolves `host:port`. Like the driver, it prefers a name's IPv4 address.
@@ -44,10 +95,10 @@ fn source_towards(peer: SocketAddr) -> Option<SocketAddr> {
 }
 
 /// Parses Aeron's `host[:port][/prefix]`.
-fn parse_interface(interface: &str) -> Option<(IpAddr, u32)> {
+fn parse_interface(interface: &str) -> Option<(SocketAddr, u32)> {
     let (address, prefix) = interface.split_once('/').map_or((interface, None), |parts| (parts.0, Some(parts.1)));
     let has_port = !address.ends_with(']') && address.contains(':');
-    let network = if has_port { resolve(address) } else { resolve(&format!("{address}:0")) }?.ip();
+    let network = if has_port { resolve(address) } else { resolve(&format!("{address}:0")) }?;
     Some((network, prefix.map_or(Some(u32::MAX), |bits| bits.parse().ok())?))
 }
 
@@ -87,8 +138,12 @@ fn local_addresses() -> Vec<SocketAddr> {
 
 #[cfg(test)]
 mod tests {
-    use super::{is_in_network, local_addresses, parse_interface, response_channel};
+    use super::{Route, is_in_network, local_addresses, parse_interface};
     use std::net::Ipv6Addr;
+
+    fn response_channel(channel: &str) -> String {
+        Route::find(channel).expect(channel).responses
+    }
 
     #[test]
     fn a_server_on_this_host_responds_over_ipc_or_loopback() {
@@ -127,7 +182,7 @@ mod tests {
         ] {
             let (network, prefix_bits) = parse_interface(interface).expect(interface);
             let address = address.parse().expect(address);
-            assert_eq!(is_in_network(address, network, prefix_bits), expected, "{address} in {interface}");
+            assert_eq!(is_in_network(address, network.ip(), prefix_bits), expected, "{address} in {interface}");
         }
     }
 }

@@ -86,6 +86,16 @@ pub struct aeron_publication_constants_t {
     pub channel_status_indicator_id: i32,
 }
 
+#[repr(C)]
+pub struct aeron_subscription_constants_t {
+    pub channel: *const c_char,
+    pub on_available_image: aeron_on_image_t,
+    pub on_unavailable_image: aeron_on_image_t,
+    pub registration_id: i64,
+    pub stream_id: i32,
+    pub channel_status_indicator_id: i32,
+}
+
 #[repr(C, packed(4))]
 pub struct aeron_publication_error_values_t {
     pub registration_id: i64,
@@ -183,6 +193,8 @@ unsafe extern "C" {
     pub fn aeron_async_add_exclusive_publication_poll(publication: *mut *mut aeron_exclusive_publication_t, adding: *mut aeron_async_add_exclusive_publication_t) -> c_int;
     pub fn aeron_async_add_exclusive_publication_cancel(client: *mut aeron_t, adding: *mut aeron_async_add_exclusive_publication_t) -> c_int;
     pub fn aeron_async_add_subscription(adding: *mut *mut aeron_async_add_subscription_t, client: *mut aeron_t, uri: *const c_char, stream_id: i32, on_available: aeron_on_image_t, available_clientd: *mut c_void, on_unavailable: aeron_on_image_t, unavailable_clientd: *mut c_void) -> c_int;
+    pub fn aeron_async_add_subscription_get_registration_id(adding: *mut aeron_async_add_subscription_t) -> i64;
+    pub fn aeron_subscription_constants(subscription: *mut aeron_subscription_t, constants: *mut aeron_subscription_constants_t) -> c_int;
     pub fn aeron_async_add_subscription_poll(subscription: *mut *mut aeron_subscription_t, adding: *mut aeron_async_add_subscription_t) -> c_int;
     pub fn aeron_exclusive_publication_constants(publication: *mut aeron_exclusive_publication_t, constants: *mut aeron_publication_constants_t) -> c_int;
     pub fn aeron_subscription_for_each_image(subscription: *mut aeron_subscription_t, handler: unsafe extern "C" fn(*mut aeron_image_t, *mut c_void), clientd: *mut c_void);

@@ -412,7 +412,7 @@ typedef struct SeriatimConfig {
     const char *ingress;
     // For a cluster, in place of `ingress`: one ingress channel of each member, in the order of their ids.
     const char *const *members;
-    // Aeron channel for responses; by default IPC for IPC, or else the local address that routes to the node.
+    // Aeron channel for responses; by default they return the way that requests go, also through NAT.
     const char *egress;
     // Channels of the recorders from which missed events are replayed. By default a local client tries `aeron:ipc`.
     const char *const *recorders;

@@ -17,7 +17,7 @@ pub struct SeriatimConfig {
     pub ingress: *const c_char,
     /// For a cluster, in place of `ingress`: one ingress channel of each member, in the order of their ids.
     pub members: *const *const c_char,
-    /// Aeron channel for responses; by default IPC for IPC, or else the local address that routes to the node.
+    /// Aeron channel for responses; by default they return the way that requests go, also through NAT.
     pub egress: *const c_char,
     /// Channels of the recorders from which missed events are replayed. By default a local client tries `aeron:ipc`.
     pub recorders: *const *const c_char,

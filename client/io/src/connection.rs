@@ -1,7 +1,9 @@
 //! A connection as two Aeron streams: an exclusive publication for requests, and a subscription for responses.
 
 use crate::aeron_client::{AeronClient, last_error};
-use crate::transport::{Driver, Route};
+use crate::transport::{Driver, Server};
+use aeron_io::flow;
+use aeron_io::route::{Route, parameter};
 use aeron_io::sys::*;
 use aeron_tls::settings::Authorities;
 use aeron_tls::tunnel::Tunnel;
@@ -15,6 +17,7 @@ use std::ffi::{CStr, CString, c_int, c_void};
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::ptr::null_mut;
 use std::rc::Rc;
+use std::time::{Duration, Instant};
 
 /// The term length of a request stream, unless its channel names one. A stream takes three terms of shared memory.
 const TERM_BYTES: usize = 1 << 20;
@@ -22,12 +25,14 @@ const FRAGMENTS_PER_POLL: usize = 64;
 /// Unsent bytes after which a server that does not read counts as lost.
 const BACKLOG_BYTES_MAX: usize = 64 * 1024 * 1024;
 const URI_BYTES_MAX: usize = 4_096;
+/// Time after which a request stream that has lost its subscriber is replaced. A rejection's reason arrives earlier.
+const REOPEN_DELAY: Duration = Duration::from_secs(1);
 
 /// A connection to a node or a recorder.
 pub struct AeronConnection {
     driver: Rc<Driver>,
     /// `None` for the route through the relay.
-    route: Option<Route>,
+    server: Option<Server>,
     /// Held so that the transport's reference count shows that the relay is needed.
     _relay: Option<Rc<RefCell<Option<String>>>>,
     stream_id: i32,
@@ -55,12 +60,19 @@ struct Streams {
     /// The publication's registration id, session id and stream id.
     ids: (i64, i32, i32),
     received_bytes: u64,
+    /// `None` if the lookup was left to the driver.
+    route: Option<Route>,
+    /// The last time at which only the request stream was connected.
+    sending_at: Option<Instant>,
 }
 
 impl AeronConnection {
-    pub(crate) fn new(driver: Rc<Driver>, route: Option<Route>, stream_id: i32, response_stream: i32) -> Self {
-        let _relay = route.is_none().then(|| Rc::clone(&driver.relay));
-        Self { driver, route, _relay, stream_id, response_stream, streams: None, failure: None }
+    pub(crate) fn new(driver: Rc<Driver>, server: Option<Server>, stream_id: i32, response_stream: i32) -> Self {
+        if let Some(server) = &server {
+            server.resolver.refresh();
+        }
+        let _relay = server.is_none().then(|| Rc::clone(&driver.relay));
+        Self { driver, server, _relay, stream_id, response_stream, streams: None, failure: None }
     }
 
     #[inline]
@@ -75,30 +87,65 @@ impl AeronConnection {
             Ok(_) => return Ok(Status::Unconnected),
             Err(reason) => return Ok(Status::Unavailable(reason.clone())),
         };
-        if let Some(route) = self.route.clone().or_else(|| self.driver.relay_route()) {
-            let streams = self.streams.insert(Streams::add(client, &route, self.stream_id, self.response_stream)?);
-            streams.authorities = self.driver.authorities.borrow().clone().filter(|_| route.uses_udp);
-        }
+        let Some(server) = self.server.clone().or_else(|| self.driver.relay_server()) else {
+            return Ok(Status::Unconnected);
+        };
+        let Server { resolver, egress } = &server;
+        let route = match resolver.route() {
+            None if resolver.is_slow() => {
+                return Ok(Status::Unavailable(format!("the name lookup for {} has not finished", resolver.channel())));
+            }
+            None => return Ok(Status::Unconnected),
+            Some(route) => route,
+        };
+        // SAFETY: the client is open.
+        let shares_sockets = unsafe { flow::driver_shares_sockets(client.raw) };
+        let (requests, responses, is_one_flow) = match (&route, egress.clone()) {
+            (Ok(route), None) if route.can_share_socket && shares_sockets => {
+                (route.channel.as_str(), flow::on_same_flow(&route.responses), true)
+            }
+            (Ok(route), egress) => (route.channel.as_str(), egress.unwrap_or_else(|| route.responses.clone()), false),
+            // The driver may have another name service, as in another container.
+            (Err(_), Some(egress)) => (resolver.channel(), egress, false),
+            (Err(error), None) => return Err(error.clone()),
+        };
+        let mut streams = Streams::subscribe(client, &responses, self.response_stream)?;
+        streams.publish(requests, self.stream_id, is_one_flow)?;
+        streams.authorities = self.driver.authorities.borrow().clone().filter(|_| server.uses_udp());
+        streams.route = route.ok();
+        self.streams = Some(streams);
         Ok(Status::Unconnected)
+    }
+
+    /// Starts over if the server's address has changed, or a handshake has lost its request stream. A driver keeps
+    /// responding to a stream's first source address, which a NAT may have dropped.
+    #[cold]
+    fn check_route(&mut self, status: &Status) {
+        let (Some(server), Some(streams)) =
+            (self.server.as_ref().filter(|server| server.uses_udp()), &mut self.streams)
+        else {
+            return;
+        };
+        if *status == Status::Sending {
+            streams.sending_at = Some(Instant::now());
+        } else if *status == Status::Unconnected
+            && (streams.sending_at.is_some_and(|at| at.elapsed() > REOPEN_DELAY)
+                || server.resolver.has_changed(streams.route.as_ref()))
+        {
+            self.streams = None;
+        }
     }
 }
 
+fn c_channel(channel: &str) -> Result<CString, String> {
+    let valid = CString::new(channel).ok().filter(|_| channel.len() < URI_BYTES_MAX);
+    valid.ok_or_else(|| format!("{channel:?} is not an Aeron channel"))
+}
+
 impl Streams {
-    fn add(client: Rc<AeronClient>, route: &Route, stream_id: i32, response_stream: i32) -> Result<Self, String> {
-        let parameters = route.requests.split_once('?').map_or("", |(_, parameters)| parameters);
-        let parameter = |name| parameters.split('|').find_map(|pair| pair.strip_prefix(name));
-        let stream_id = parameter("stream-id=").and_then(|id| id.parse().ok()).unwrap_or(stream_id);
-        let requests = match parameter("term-length=") {
-            Some(_) => route.requests.clone(),
-            None => {
-                format!("{}{}term-length={TERM_BYTES}", route.requests, if parameters.is_empty() { '?' } else { '|' })
-            }
-        };
-        let [requests, responses] = [&requests, &route.responses].map(|channel| {
-            let valid = CString::new(channel.as_str()).ok().filter(|_| channel.len() < URI_BYTES_MAX);
-            valid.ok_or_else(|| format!("{channel:?} is not an Aeron channel"))
-        });
-        let (requests, responses, raw) = (requests?, responses?, client.raw);
+    /// Begins to add the subscription.
+    fn subscribe(client: Rc<AeronClient>, responses: &str, response_stream: i32) -> Result<Self, String> {
+        let (responses, raw) = (c_channel(responses)?, client.raw);
         let mut streams = Self {
             client,
             adding_subscription: null_mut(),
@@ -113,10 +160,12 @@ impl Streams {
             response_channel: String::new(),
             ids: (0, 0, 0),
             received_bytes: 0,
+            route: None,
+            sending_at: None,
         };
-        let Self { adding_subscription, adding_publication, assembler, poll, .. } = &mut streams;
+        let Self { adding_subscription, assembler, poll, .. } = &mut streams;
         let (none, poll) = (null_mut(), (&raw mut **poll).cast());
-        // SAFETY: the client is open, Aeron copies the channels, and `drop` deletes the assembler before the box.
+        // SAFETY: the client is open, Aeron copies the channel, and `drop` deletes the assembler before the box.
         let is_adding = unsafe {
             aeron_controlled_fragment_assembler_create(assembler, on_message, poll) >= 0
                 && aeron_async_add_subscription(
@@ -129,9 +178,27 @@ impl Streams {
                     None,
                     none,
                 ) >= 0
-                && aeron_async_add_exclusive_publication(adding_publication, raw, requests.as_ptr(), stream_id) >= 0
         };
         if is_adding { Ok(streams) } else { Err(last_error()) }
+    }
+
+    /// Begins to add the publication, directly after [`Self::subscribe`]. The driver executes both commands in order.
+    fn publish(&mut self, requests: &str, stream_id: i32, is_one_flow: bool) -> Result<(), String> {
+        let stream_id = parameter(requests, "stream-id").and_then(|id| id.parse().ok()).unwrap_or(stream_id);
+        let mut channel = match parameter(requests, "term-length") {
+            Some(_) => requests.to_owned(),
+            None => format!("{requests}{}term-length={TERM_BYTES}", if requests.contains('?') { '|' } else { '?' }),
+        };
+        if is_one_flow {
+            // SAFETY: the registration has not been polled, so it is allocated.
+            let subscription_id = unsafe { aeron_async_add_subscription_get_registration_id(self.adding_subscription) };
+            channel = flow::from_socket_of(&channel, subscription_id);
+        }
+        let (adding, channel) = (&raw mut self.adding_publication, c_channel(&channel)?);
+        // SAFETY: the client is open, and Aeron copies the channel.
+        let result =
+            unsafe { aeron_async_add_exclusive_publication(adding, self.client.raw, channel.as_ptr(), stream_id) };
+        if result >= 0 { Ok(()) } else { Err(last_error()) }
     }
 
     fn has_old_authorities(&self, driver: &Driver) -> bool {
@@ -260,10 +327,12 @@ impl Connection for AeronConnection {
             (_, Some(streams)) => streams.status(self.response_stream),
             (_, None) => self.begin(),
         };
-        if !matches!(status, Ok(Status::Connected)) {
+        let status = status.unwrap_or_else(|failure| Status::Failed(self.failure.insert(failure).clone()));
+        if !matches!(status, Status::Connected) {
             self.driver.needs_liveness_check.set(true);
+            self.check_route(&status);
         }
-        status.unwrap_or_else(|failure| Status::Failed(self.failure.insert(failure).clone()))
+        status
     }
 
     fn response_stream(&self) -> (&str, i32) {

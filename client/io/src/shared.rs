@@ -118,8 +118,7 @@ impl SharedLink {
 
     /// Begins to connect, and starts the conductor thread. Returns false if the link is open already.
     pub fn open(&self) -> Result<bool, Error> {
-        let channels = self.lock()?.0.channels.clone();
-        let (routes, mut link) = (channels.routes(), self.lock()?);
+        let mut link = self.lock()?;
         if link.is_open() {
             return Ok(false);
         }
@@ -127,17 +126,18 @@ impl SharedLink {
         let conductor = std::thread::Builder::new().name("seriatim-client".into());
         let spawned = conductor.spawn(move || run_conductor(&shared, generation));
         spawned.map_err(|error| Error::System(format!("cannot start the client's thread: {error}")))?;
-        link.transport.set_routes(routes);
+        let channels = link.0.channels.clone();
+        link.transport.set_channels(&channels);
         link.open(self.now_ns());
         link.do_work(self.now_ns());
         Ok(true)
     }
 
-    /// Adds members and recorders; see [`Link::add_members`]. May block on host name resolution.
+    /// Adds members and recorders; see [`Link::add_members`].
     pub fn add_members(&self, config: Config, channels: Channels) -> Result<(), Error> {
-        let (routes, mut link) = (channels.routes(), self.lock()?);
+        let mut link = self.lock()?;
         link.add_members(config)?;
-        link.transport.set_routes(routes);
+        link.transport.set_channels(&channels);
         link.0.channels = channels;
         Ok(())
     }

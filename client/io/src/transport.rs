@@ -3,7 +3,7 @@
 use crate::aeron_client::AeronClient;
 use crate::connection::AeronConnection;
 use aeron_io::invoker::SocketParker;
-use aeron_io::route::response_channel;
+use aeron_io::resolver::Resolver;
 use aeron_io::wakeup_fd::WakeupFd;
 use aeron_tls::settings::Authorities;
 use client::config::MS_NS;
@@ -34,42 +34,23 @@ pub struct Channels {
     pub members: Vec<String>,
     /// The channels of the recorders.
     pub recorders: Vec<String>,
-    /// The channel for responses; by default a free port on the local address that routes to the server.
+    /// The channel for responses; by default they return on the flow of the requests.
     pub egress: Option<String>,
     /// The trusted certificate authorities. If set, every connection that uses UDP is encrypted.
     pub authorities: Option<Authorities>,
 }
 
-/// A server's request channel and response channel.
+/// A server's request channel, and the configured channel for its responses.
 #[derive(Clone)]
-pub(crate) struct Route {
-    pub requests: String,
-    pub responses: String,
-    /// False if both channels are IPC, which is never encrypted.
-    pub uses_udp: bool,
+pub(crate) struct Server {
+    pub resolver: Resolver,
+    pub egress: Option<String>,
 }
 
-/// The routes to all endpoints. Computing them may block, because it looks host names up.
-pub struct Routes {
-    members: Vec<Route>,
-    recorders: Vec<Route>,
-    authorities: Option<Authorities>,
-}
-
-impl Channels {
-    /// Resolves the channels to routes.
-    pub fn routes(&self) -> Routes {
-        let route = |requests: &String, egress: Option<&String>| {
-            let responses = egress.cloned().unwrap_or_else(|| response_channel(requests));
-            let is_local = requests.starts_with(IPC) && responses.starts_with(IPC);
-            Route { requests: requests.clone(), responses, uses_udp: !is_local }
-        };
-        let to_recorder = |channel: &String| route(channel, self.egress.as_ref().filter(|_| !channel.starts_with(IPC)));
-        Routes {
-            members: self.members.iter().map(|channel| route(channel, self.egress.as_ref())).collect(),
-            recorders: self.recorders.iter().map(to_recorder).collect(),
-            authorities: self.authorities.clone(),
-        }
+impl Server {
+    /// Returns false if both channels are IPC, which is never encrypted.
+    pub fn uses_udp(&self) -> bool {
+        !(self.resolver.channel().starts_with(IPC) && self.egress.as_ref().is_none_or(|egress| egress.starts_with(IPC)))
     }
 }
 
@@ -88,15 +69,16 @@ pub(crate) struct Driver {
 }
 
 impl Driver {
-    pub fn relay_route(&self) -> Option<Route> {
-        self.relay.borrow().clone().map(|requests| Route { requests, responses: IPC.into(), uses_udp: false })
+    pub fn relay_server(&self) -> Option<Server> {
+        self.relay.borrow().as_ref().map(|channel| Server { resolver: Resolver::new(channel), egress: None })
     }
 }
 
 /// Opens [`AeronConnection`]s.
 pub struct AeronTransport {
     aeron_dir: PathBuf,
-    routes: Routes,
+    members: Vec<Server>,
+    recorders: Vec<Server>,
     driver: Rc<Driver>,
     last_check_ns: i64,
     pub(crate) wakeup: Option<WakeupFd>,
@@ -105,20 +87,26 @@ pub struct AeronTransport {
 }
 
 impl AeronTransport {
-    /// Creates a transport that has no routes until [`AeronTransport::set_routes`].
+    /// Creates a transport that has no servers until [`AeronTransport::set_channels`].
     pub fn new(aeron_dir: PathBuf) -> Self {
         let (client, needs_liveness_check, relay) = (RefCell::new(Err(String::new())), Cell::default(), Rc::default());
-        let routes = Routes { members: Vec::new(), recorders: Vec::new(), authorities: None };
-        let (has_received, authorities) = Default::default();
+        let (members, recorders, has_received, authorities) = Default::default();
         let driver = Rc::new(Driver { client, needs_liveness_check, has_received, relay, authorities });
-        Self { aeron_dir, routes, driver, last_check_ns: 0, wakeup: None, is_attached: false }
+        Self { aeron_dir, members, recorders, driver, last_check_ns: 0, wakeup: None, is_attached: false }
     }
 
-    /// Sets the routes of the connections that are opened from now on. The new certificate authorities also apply to
+    /// Sets the channels of the connections that are opened from now on. The new certificate authorities also apply to
     /// open connections whose server has not responded yet.
-    pub fn set_routes(&mut self, routes: Routes) {
-        self.driver.authorities.replace(routes.authorities.clone());
-        self.routes = routes;
+    pub fn set_channels(&mut self, channels: &Channels) {
+        self.driver.authorities.replace(channels.authorities.clone());
+        let known: Vec<_> = self.members.drain(..).chain(self.recorders.drain(..)).map(|old| old.resolver).collect();
+        let server = |channel: &str, uses_egress: bool| {
+            let resolver = known.iter().find(|resolver| resolver.channel() == channel).cloned();
+            let egress = channels.egress.clone().filter(|_| uses_egress);
+            Server { resolver: resolver.unwrap_or_else(|| Resolver::new(channel)), egress }
+        };
+        self.members.extend(channels.members.iter().map(|channel| server(channel, true)));
+        self.recorders.extend(channels.recorders.iter().map(|channel| server(channel, !channel.starts_with(IPC))));
     }
 
     /// Disconnects from the driver, once the last connection is closed.
@@ -206,14 +194,14 @@ impl Transport for AeronTransport {
     type Connection = AeronConnection;
 
     fn open(&mut self, endpoint: Endpoint) -> AeronConnection {
-        let (route, stream_id) = match endpoint {
-            Endpoint::Member(index) => (Some(self.routes.members[index].clone()), INGRESS_STREAM),
-            Endpoint::Recorder(index) => (Some(self.routes.recorders[index].clone()), RECORDER_STREAM),
+        let (server, stream_id) = match endpoint {
+            Endpoint::Member(index) => (Some(self.members[index].clone()), INGRESS_STREAM),
+            Endpoint::Recorder(index) => (Some(self.recorders[index].clone()), RECORDER_STREAM),
             Endpoint::FallbackNode => (None, INGRESS_STREAM),
             Endpoint::FallbackRecorder => (None, RECORDER_STREAM),
         };
         let response_stream = RESPONSE_STREAM_MIN + (self.random() % (i32::MAX - RESPONSE_STREAM_MIN) as u64) as i32;
-        AeronConnection::new(Rc::clone(&self.driver), route, stream_id, response_stream)
+        AeronConnection::new(Rc::clone(&self.driver), server, stream_id, response_stream)
     }
 
     fn random(&mut self) -> u64 {

@@ -20,7 +20,7 @@ pub struct Config {
     pub ingress: Option<String>,
     /// For a cluster, in place of `ingress`: one ingress channel of each member, in the order of their ids.
     pub members: Vec<String>,
-    /// Aeron channel for responses; by default IPC for IPC, or else the local address that routes to the node.
+    /// Aeron channel for responses; by default they return the way that requests go, also through NAT.
     pub egress: Option<String>,
     /// Channels of the recorders from which missed events are replayed. By default a local client tries `aeron:ipc`.
     pub recorders: Option<Vec<String>>,

@@ -47,7 +47,7 @@ class Gateway:
         """Serve clients over the connection of a `Request.VenueConnected`."""
 
     def update_routes(self, venue: tuple[Any, ...]) -> None:
-        """Resolve the venue's host names again, and adopt the members that `venue` adds to the previous settings."""
+        """Adopt the certificate authorities of `venue`, and the members that it adds to the previous settings."""
 
     def log_on(self, client: int, admission: Any, claim: Any) -> None: ...
     def renumber(self, claim: Any, next_in: int | None, next_out: int | None) -> None:

@@ -9,6 +9,7 @@ from contextlib import contextmanager, suppress
 from seriatim._common.limits import DRIVER_TIMEOUT_MS
 from seriatim._core.waiter import Waiter
 from seriatim._transport.drivers import check_accepted, cnc_inode_of, is_driver_running
+from seriatim._transport.lookup import Lookup
 from seriatim._transport.response_stream import Streams
 from seriatim.aeron import Aeron, AeronError, FragmentAssembler, Header
 from seriatim.aeron._waiter import attach_waiter
@@ -43,7 +44,7 @@ def recorder_channel(config: ClientConfig) -> str:
 class RecorderConnection:
     """A connection to one recorder. `connecting` sends a request, and `poll` passes each message of the response to
     `on_message`, which may raise. After a complete response, `connecting` can send another request over the same
-    streams. `response_channel` defaults to the medium of `channel`, on a free port. `tls_ca` encrypts UDP.
+    streams. Responses return on the same flow, or on `response_channel`. `tls_ca` encrypts UDP.
     `waiter` is woken when a response arrives.
     """
 
@@ -107,12 +108,20 @@ class RecorderConnection:
 
     def _open(self, no_recorder: str) -> Iterator[str]:
         """Open both streams, and wait for the recorder's challenge."""
+        lookup = Lookup(self.channel)
         self._aeron = aeron = Aeron(self._aeron_dir, name="seriatim-follower", driver_timeout_ms=DRIVER_TIMEOUT_MS)
         attach_waiter(aeron, self.waiter)
         yield no_recorder
-        self._streams = streams = Streams(aeron, self.channel, FOLLOW_STREAM, self._response_channel, self._tls_ca)
-        while not streams.publication.is_connected:
-            yield no_recorder
+        while True:
+            while not lookup.is_done:
+                yield lookup.timeout_message
+            self._streams = streams = Streams(aeron, lookup, FOLLOW_STREAM, self._response_channel, self._tls_ca)
+            while not (streams.publication.is_connected or lookup.has_changed()):
+                yield no_recorder
+            if streams.publication.is_connected:
+                break
+            streams.close()
+            lookup = Lookup(self.channel)
         self.is_reached = True
         connect = streams.connect(PROTOCOL_VERSION)
         resend_at = 0.0

@@ -5,9 +5,10 @@ and the server responds with a challenge.
 import os
 from functools import cached_property
 
-from seriatim._core.route import response_channel
+from seriatim._core.route import SHARES_SOCKETS_TYPE_ID, on_same_flow
 from seriatim._core.tls import Tunnel
 from seriatim._transport.drivers import with_small_terms
+from seriatim._transport.lookup import Lookup
 from seriatim._transport.tunnel import TunnelEnd
 from seriatim.aeron import Aeron, Channel, Subscription
 from seriatim.config import IPC
@@ -17,19 +18,20 @@ STREAM_IDS = range(1_000, 2**31 - 1)
 
 
 class Streams:
-    """A client's request and response streams. A stream id in the channel `requests` overrides `stream_id`. With
-    `tls_ca` they are encrypted, unless both use IPC.
+    """A client's request and response streams, once the lookup `requests` is done. A stream id in its channel overrides
+    `stream_id`. With `tls_ca` they are encrypted, unless both use IPC.
     """
 
     def __init__(
-        self, aeron: Aeron, requests: str, stream_id: int, responses: str | None, tls_ca: bytes | None
+        self, aeron: Aeron, requests: Lookup, stream_id: int, responses: str | None, tls_ca: bytes | None
     ) -> None:
-        self.subscription, self._stream = subscribe_to_responses(aeron, requests, responses)
-        stream_id = Channel.parse(requests).parameters.get("stream_id", stream_id)
-        self.publication = aeron.add_exclusive_publication(with_small_terms(requests), stream_id)
+        self.subscription, channel = subscribe_to_responses(aeron, requests, responses)
+        self._stream = self.subscription.stream_id
+        stream_id = channel.parameters.get("stream_id", stream_id)
+        self.publication = aeron.add_exclusive_publication(with_small_terms(str(channel)), stream_id)
         self.correlation_id = new_correlation_id()
         """The correlation id of the `Connect` and of its response."""
-        self._tls_ca = None if requests.startswith(IPC) and self.subscription.channel.startswith(IPC) else tls_ca
+        self._tls_ca = None if channel.media == "ipc" and self.subscription.channel.startswith(IPC) else tls_ca
 
     @property
     def _responses(self) -> str:
@@ -63,14 +65,24 @@ class Streams:
             response_channel=self._responses,
         ).encode()
 
+    def close(self) -> None:
+        """Close both streams."""
+        self.publication.close()
+        self.subscription.close()
 
-def subscribe_to_responses(aeron: Aeron, requests: str, responses: str | None) -> tuple[Subscription, int]:
-    """Subscribe to the responses of the server on the channel `requests`, and return the subscription and its stream
-    id. The channel `responses` defaults to IPC for IPC, and otherwise to the local address that routes to the server.
+
+def subscribe_to_responses(aeron: Aeron, requests: Lookup, responses: str | None) -> tuple[Subscription, Channel]:
+    """Subscribe to a server's responses, and return the subscription and the channel on which to publish requests.
+    Without a channel in `responses`, both share one UDP flow if they can. Raises Aeron's errors.
     """
-    stream = new_stream_id()
-    channel = responses or response_channel(requests)
-    return aeron.add_subscription(channel, stream), stream
+    if responses and requests.has_failed:  # the driver may have another name service, as in another container
+        return aeron.add_subscription(responses, new_stream_id()), Channel.parse(requests.channel)
+    route = requests.route
+    channel = Channel.parse(route.channel)
+    if responses or not route.can_share_socket or not aeron.counters.find(SHARES_SOCKETS_TYPE_ID):
+        return aeron.add_subscription(responses or route.responses, new_stream_id()), channel
+    subscription = aeron.add_subscription(on_same_flow(route.responses), new_stream_id())
+    return subscription, channel.replace(response_correlation_id=subscription.registration_id)
 
 
 def new_stream_id() -> int:

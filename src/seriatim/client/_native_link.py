@@ -90,7 +90,7 @@ class NativeLink:
         return True
 
     def add_members(self) -> None:
-        """Adopt the members and recorders that have joined. It may block, because it resolves host names."""
+        """Adopt the members and recorders that have joined."""
         if (config := self.config.current()) is not self.config:
             self.config = config  # first, because the link may change to a new member at once
             self.core.add_members(link_settings(config, is_shared=False))

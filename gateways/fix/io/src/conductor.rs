@@ -4,7 +4,7 @@
 use aeron_io::wakeup_fd::WakeupFd;
 use client::config::{Claim, Config};
 use client::error::Error;
-use client_io::transport::Routes;
+use client_io::transport::Channels;
 use engine::command::{Instrument, TradingPhase};
 use fix::client::drop_copy::SourceList;
 use fix::client::{Profile, RecordedEvents, Renumbering, SessionOptions, SessionState};
@@ -97,7 +97,7 @@ pub enum ConductorRequest {
     },
     /// Reports that the connection to the venue has ended.
     VenueLost,
-    /// Reports why there is no connection, once a second, and requests [`OrderMessage::Routes`].
+    /// Reports why there is no connection, once a second.
     VenueUnreachable(Error),
     /// Requests authentication of an order entry client's `Logon`.
     Admit {
@@ -170,8 +170,8 @@ pub enum ConductorRequest {
 pub enum OrderMessage {
     /// Allows clients to be served over the connection with this number. The instruments have been supplied.
     Serve(u64),
-    /// Supplies the current routes to the venue, and the link's settings, which may list more members than before.
-    Routes(Routes, Config),
+    /// Supplies the venue's channels, and the link's settings, which may list more members than before.
+    Channels(Box<Channels>, Config),
     /// Admits a client, and logs its session on at the venue.
     LogOn {
         /// The connection.

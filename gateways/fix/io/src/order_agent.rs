@@ -181,7 +181,7 @@ impl OrderAgent {
                     schedule(&mut self.ready_queue, *id, connection);
                 }
             }
-            OrderMessage::Routes(routes, config) => self.shared.venue.set_routes(routes, config),
+            OrderMessage::Channels(channels, config) => self.shared.venue.set_channels(&channels, config),
             OrderMessage::LogOn { client, admission, claim } => {
                 if let Some(connection) = self.connections.get_mut(&client)
                     && let Some(slot) = connection.log_on(&mut self.shared, &admission, *claim, now_ns)

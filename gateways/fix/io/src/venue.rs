@@ -4,7 +4,7 @@ use crate::conductor::{ConductorProxy, ConductorRequest};
 use client::config::{Config, SECOND_NS};
 use client::link::{Link, QUIET_INTERVAL_NS};
 use client::transport::Endpoint;
-use client_io::transport::{AeronTransport, Channels, Routes};
+use client_io::transport::{AeronTransport, Channels};
 
 /// Interval between reports to the conductor while there is no connection.
 const REPORT_INTERVAL_NS: i64 = SECOND_NS;
@@ -22,20 +22,20 @@ pub struct VenueLink {
 }
 
 impl VenueLink {
-    /// Begins to connect. May block on host name resolution.
+    /// Begins to connect.
     pub fn open(config: Config, channels: &Channels, now_ns: i64) -> Self {
         // The link never gives up reconnecting, because FIX clients have their own timeouts.
         let config = Config { is_shared: true, has_fallback: false, reconnect_ns: i64::MAX, ..config };
         let mut link = Link::new(config, AeronTransport::new(channels.aeron_dir.clone()));
-        link.transport.set_routes(channels.routes());
+        link.transport.set_channels(channels);
         link.open(now_ns);
         Self { link, reported: None, released: 0, next_work_ns: now_ns, next_report_ns: now_ns + REPORT_INTERVAL_NS }
     }
 
-    /// Adopts new routes, and any members that `config` adds.
-    pub fn set_routes(&mut self, routes: Routes, config: Config) {
+    /// Adopts new channels, and any members that `config` adds.
+    pub fn set_channels(&mut self, channels: &Channels, config: Config) {
         if self.link.add_members(config).is_ok() {
-            self.link.transport.set_routes(routes);
+            self.link.transport.set_channels(channels);
         }
     }
 

@@ -217,9 +217,9 @@ impl Gateway {
         self.send_to_orders(OrderMessage::Serve(connection));
     }
 
-    fn update_routes(&self, py: Python, venue: Settings) -> PyResult<()> {
+    fn update_routes(&self, venue: Settings) -> PyResult<()> {
         let (config, channels) = venue.split()?;
-        self.send_to_orders(OrderMessage::Routes(py.detach(|| channels.routes()), config));
+        self.send_to_orders(OrderMessage::Channels(channels.into(), config));
         Ok(())
     }
 

@@ -15,7 +15,7 @@ pub struct LineReader {
     /// The addresses of the pollers of the line's subscriptions.
     messages: usize,
     snapshots: Mutex<Option<usize>>,
-    responses: Option<usize>,
+    responses: Mutex<Option<usize>>,
     publisher: Mutex<Publisher>,
 }
 
@@ -37,13 +37,17 @@ impl Publisher {
 #[pymethods]
 impl LineReader {
     #[new]
-    fn new(messages: usize, responses: Option<usize>) -> Self {
+    fn new(messages: usize) -> Self {
         let publisher = Mutex::new(Publisher { sessions: Vec::new(), next_number: 0, received_at: f64::NEG_INFINITY });
-        Self { messages, snapshots: Mutex::default(), responses, publisher }
+        Self { messages, snapshots: Mutex::default(), responses: Mutex::default(), publisher }
     }
 
     fn set_snapshots(&self, poller: Option<usize>) {
         *lock(&self.snapshots) = poller;
+    }
+
+    fn set_responses(&self, poller: Option<usize>) {
+        *lock(&self.responses) = poller;
     }
 
     fn add_session(&self, session_id: i32) -> bool {
@@ -91,7 +95,7 @@ pub fn poll_current(py: Python<'_>, books: &Books, lines: Vec<Py<LineReader>>, n
         drop(feed);
         for line in lines.iter().map(Py::get) {
             lock(&line.snapshots).map_or(Some(0), |snapshots| drain(|| poll(snapshots, |_, _| true)))?;
-            line.responses.map_or(Some(0), |responses| poll(responses, |_, _| false))?;
+            lock(&line.responses).map_or(Some(0), |responses| poll(responses, |_, _| false))?;
         }
         Some(counts)
     })

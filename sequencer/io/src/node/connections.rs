@@ -2,12 +2,13 @@
 //! outbox.
 
 use super::ingress::Ingress;
-use super::response_channel::is_allowed_response_channel;
+use super::response_channel::{channel_to_open, is_allowed_response_channel};
 use super::response_stream::{Publication, StreamRequest, start_async_add};
 use super::users::{Credentials, Revocations, Users};
 use crate::error::{Code, Error};
 use crate::outbox::{Outbox, SharedTunnel};
 use aeron_io::conductor::wake_conductor;
+use aeron_io::flow::is_on_same_flow;
 use aeron_io::sender_parking::SenderWaker;
 use aeron_io::sys::{
     aeron_async_add_exclusive_publication_cancel, aeron_async_add_exclusive_publication_poll,
@@ -51,6 +52,8 @@ const STORAGE_SPACE: i32 = -12;
 enum State {
     /// The client has not named a response channel.
     Unconnected,
+    /// The client has named one. Its source address cannot be looked up while its image is being polled.
+    Requested(StreamRequest),
     /// Aeron is adding the response publication.
     Adding {
         async_add: *mut aeron_async_add_exclusive_publication_t,
@@ -129,7 +132,7 @@ impl Connections {
         }
     }
 
-    /// Rejects the images of unreachable clients, and completes new response publications. Returns the number
+    /// Rejects the images of unreachable clients, and adds response publications. Returns the number
     /// completed. Fails if Aeron has closed the node's client.
     pub fn maintain(&mut self, ingress: &mut Ingress, now_ns: i64) -> Result<usize, Error> {
         // SAFETY: the owner keeps the client allocated while the node lives.
@@ -149,7 +152,9 @@ impl Connections {
         if has_rejected {
             self.wake_conductor();
         }
-        Ok(self.complete_publications())
+        let completed = self.complete_publications();
+        self.start_publications(ingress);
+        Ok(completed)
     }
 
     /// Wakes the Aeron client's conductor, which passes requests on to the driver.
@@ -175,7 +180,7 @@ impl Connections {
     pub fn must_poll(&self) -> bool {
         self.slots.iter().flatten().any(|connection| match &connection.state {
             State::Unconnected => connection.rejection.is_some(),
-            State::Adding { .. } | State::Handshaking { .. } => true,
+            State::Requested(_) | State::Adding { .. } | State::Handshaking { .. } => true,
             State::Open { outbox, .. } => outbox.queued_bytes() > 0,
         })
     }
@@ -208,26 +213,38 @@ impl Connections {
     }
 
     fn request_if_allowed(&mut self, connection: ConnectionId, request: &Connect) -> bool {
-        is_allowed_response_channel(request.channel, self.responds_beyond_loopback)
+        // The address that replaces such a channel's endpoint is checked in `start_publications`.
+        let is_replaced = std::str::from_utf8(request.channel).is_ok_and(is_on_same_flow);
+        is_allowed_response_channel(request.channel, self.responds_beyond_loopback || is_replaced)
             && StreamRequest::new(request).is_some_and(|request| self.request_stream(connection, request))
     }
 
-    /// Requests a response publication; false if Aeron refuses at once. Only the latest of several pending requests is
+    /// Requests a response publication; false for an unknown connection. Only the latest of several pending requests is
     /// served, so a flood of them costs the driver nothing.
     fn request_stream(&mut self, connection: ConnectionId, request: StreamRequest) -> bool {
-        let client = self.client;
         let Some(connection) = self.get_mut(connection) else { return false };
-        if let State::Adding { next, .. } = &mut connection.state {
-            *next = Some(request);
-            return true;
+        match &mut connection.state {
+            State::Adding { next, .. } => *next = Some(request),
+            state => *state = State::Requested(request),
         }
-        let async_add = start_async_add(client, &request);
-        if async_add.is_null() {
-            return false;
-        }
-        connection.state = State::Adding { async_add, request, next: None };
-        self.wake_conductor();
         true
+    }
+
+    /// Asks Aeron to add the requested publications.
+    fn start_publications(&mut self, ingress: &mut Ingress) {
+        for index in 0..self.slots.len() {
+            let Some(Connection { image, state: state @ State::Requested(_), .. }) = &mut self.slots[index] else {
+                continue;
+            };
+            let State::Requested(request) = std::mem::replace(state, State::Unconnected) else { continue };
+            let Some((source, subscription_id)) = ingress.origin(*image) else { continue };
+            let channel = channel_to_open(&request.channel, &source, subscription_id, self.responds_beyond_loopback);
+            match channel.map(|channel| start_async_add(self.client, &channel, request.stream_id)) {
+                Some(async_add) if !async_add.is_null() => *state = State::Adding { async_add, request, next: None },
+                _ => self.refused += 1,
+            }
+            self.wake_conductor();
+        }
     }
 
     /// Completes the publications that Aeron has added, and challenges their clients. Returns how many.

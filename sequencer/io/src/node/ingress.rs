@@ -7,7 +7,8 @@ use aeron_io::sys::{
     aeron_image_constants_t, aeron_image_controlled_fragment_assembler_create,
     aeron_image_controlled_fragment_assembler_delete, aeron_image_controlled_fragment_assembler_handler,
     aeron_image_controlled_fragment_assembler_t, aeron_image_controlled_poll, aeron_image_reject, aeron_image_t,
-    aeron_subscription_for_each_image, aeron_subscription_t,
+    aeron_subscription_constants, aeron_subscription_constants_t, aeron_subscription_for_each_image,
+    aeron_subscription_t,
 };
 use sequencer::node::ingress::{self, PollAction};
 use std::ffi::{CStr, c_int, c_void};
@@ -64,6 +65,20 @@ impl Ingress {
         self.list_images();
         let image = self.images.iter().find(|image| registration_id(**image) == registration);
         image.map_or([0; 64], |image| source_of(*image))
+    }
+
+    /// Returns an image's source identity and the registration id of its subscription; `None` if the image is gone.
+    #[cold]
+    pub fn origin(&mut self, registration: i64) -> Option<(String, i64)> {
+        self.list_images();
+        let image =
+            self.images.iter().map(|image| constants(*image)).find(|image| image.correlation_id == registration)?;
+        // SAFETY: the image was just listed, so it and its subscription are alive. All-zero bytes are valid constants.
+        unsafe {
+            let mut subscription: aeron_subscription_constants_t = std::mem::zeroed();
+            aeron_subscription_constants(image.subscription, &raw mut subscription);
+            Some((CStr::from_ptr(image.source_identity).to_string_lossy().into(), subscription.registration_id))
+        }
     }
 
     fn list_images(&mut self) {

@@ -1,6 +1,7 @@
 //! Validation of response channels. A node opens a channel that an unauthenticated peer names, so it accepts few
 //! parameters, and sends nothing off this machine unless configured to.
 
+use aeron_io::flow;
 use std::ffi::{CStr, CString};
 use std::net::SocketAddr;
 
@@ -22,6 +23,17 @@ pub fn with_term_length(channel: &CStr) -> CString {
         Some(_) => b"|",
     };
     CString::new([channel, separator, TERM_LENGTH].concat()).expect("no part contains a NUL")
+}
+
+/// Returns the channel to open for a client that has named `requested`, if responses may go there. Its requests come
+/// from `source`, to the subscription with this id.
+pub fn channel_to_open(requested: &CStr, source: &str, subscription_id: i64, beyond_loopback: bool) -> Option<CString> {
+    match flow::channel_to_source(requested.to_str().ok()?, source) {
+        Some(channel) => CString::new(flow::from_socket_of(&channel, subscription_id))
+            .ok()
+            .filter(|_| is_allowed_response_channel(channel.as_bytes(), beyond_loopback)),
+        None => is_allowed_response_channel(requested.to_bytes(), beyond_loopback).then(|| requested.into()),
+    }
 }
 
 /// Returns true if a client may name this as its response channel.
@@ -52,7 +64,7 @@ fn is_loopback(endpoint: &str) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::{is_allowed_response_channel, with_term_length};
+    use super::{channel_to_open, is_allowed_response_channel, with_term_length};
 
     #[test]
     fn every_response_channel_is_opened_with_small_terms() {
@@ -77,6 +89,18 @@ mod tests {
             assert!(!is_allowed_response_channel(channel.as_bytes(), false), "{remote}");
             assert!(is_allowed_response_channel(channel.as_bytes(), true), "{remote}");
         }
+    }
+
+    #[test]
+    fn the_source_of_the_requests_replaces_the_endpoint_and_obeys_the_same_rule() {
+        let open = |requested, source| channel_to_open(requested, source, 7, false);
+        let (remote, ipc) = (c"aeron:udp?endpoint=192.0.2.1:9|alias=same-flow", c"aeron:ipc?alias=same-flow");
+        for source in ["127.0.0.1:5", "[::ffff:127.0.0.1]:5"] {
+            assert_eq!(open(remote, source), Some(c"aeron:udp?endpoint=127.0.0.1:5|response-correlation-id=7".into()));
+        }
+        assert_eq!(open(remote, "192.0.2.2:5"), None);
+        assert_eq!(open(remote, "aeron:ipc"), None);
+        assert_eq!(open(ipc, "127.0.0.1:5"), Some(ipc.into()));
     }
 
     #[test]

@@ -6,13 +6,13 @@ use aeron_io::sys::{
     aeron_exclusive_publication_is_connected, aeron_exclusive_publication_t, aeron_t,
 };
 use sequencer::node::responses::Connect;
-use std::ffi::CString;
+use std::ffi::{CStr, CString};
 use std::ptr;
 
 /// The contents of a `Connect` message.
 pub struct StreamRequest {
     pub channel: CString,
-    stream_id: i32,
+    pub stream_id: i32,
     /// The client's id for the request, echoed in the response.
     pub correlation_id: u64,
     /// True if the client uses this node's protocol version.
@@ -54,11 +54,14 @@ impl Drop for Publication {
 }
 
 /// Starts adding the publication. Returns null if Aeron refuses at once.
-pub fn start_async_add(client: *mut aeron_t, request: &StreamRequest) -> *mut aeron_async_add_exclusive_publication_t {
+pub fn start_async_add(
+    client: *mut aeron_t,
+    channel: &CStr,
+    stream_id: i32,
+) -> *mut aeron_async_add_exclusive_publication_t {
     let mut async_add = ptr::null_mut();
-    let uri = with_term_length(&request.channel);
+    let uri = with_term_length(channel);
     // SAFETY: the client is open while the node lives, and Aeron copies the URI.
-    let added =
-        unsafe { aeron_async_add_exclusive_publication(&raw mut async_add, client, uri.as_ptr(), request.stream_id) };
+    let added = unsafe { aeron_async_add_exclusive_publication(&raw mut async_add, client, uri.as_ptr(), stream_id) };
     if added < 0 { ptr::null_mut() } else { async_add }
 }
