@@ -75,7 +75,7 @@ class MemberRun(Closeable):
             self._resources = NodeResources(stack, config, cluster.cluster_id, certificate)
             retention = start_retention(stack, config, log)
             self._watchdog = self._resources.watchdog(self._writer, self._set_moved, retention)
-            self._reports = MemberReports(self._resources.aeron, cluster.cluster_id, member_id)
+            self._reports = MemberReports(self._resources.aeron, cluster.cluster_id, member_id, self._writer.folder)
             self._native = _create(self._resources, config, cluster, member_id, writer=self._writer, replica=replica)
             stack.callback(self.release_replica)
             detector = FailureDetector(cluster, member_id, self._native.suspect, self._native.prober())

@@ -1,11 +1,15 @@
 """Turns a native member's progress into log lines, Aeron counters and the status that `cluster status` shows."""
 
+from contextlib import suppress
+from pathlib import Path
 from typing import Any
 
 from seriatim._common.log import Log
 from seriatim._core.member import Member
 from seriatim.aeron import Aeron, Counter
 from seriatim.cluster.peer_addresses import FILE_LACKS_MEMBERS
+from seriatim.journal import JournalError
+from seriatim.journal.storage.recent import published_index
 from seriatim.metrics.counters import NODE, NODE_PARTS
 from seriatim.schemas import MemberRole
 
@@ -39,7 +43,8 @@ PEER_FIELDS = ("id", "connected", "healthy", "checkpointed", "logic_version_max"
 class MemberReports:
     """Publishes the log events, counters and status of one run of a member."""
 
-    def __init__(self, aeron: Aeron, cluster_id: bytes, member_id: int) -> None:
+    def __init__(self, aeron: Aeron, cluster_id: bytes, member_id: int, journal: Path) -> None:
+        self._journal, self._published = journal, 0
         self._aeron, self._cluster_id, self._member_id = aeron, cluster_id, member_id
         self._own_counters = aeron.add_counters(NODE, list(OWN_COUNTERS), cluster_id)
         self._peer_counters: dict[int, list[Counter]] = {}
@@ -47,7 +52,7 @@ class MemberReports:
         self._unlisted: list[int] = []
         self._leader_commit: int | None = None
         self.is_in_sync = False
-        """True if, at the last `publish`, the member led or had reached a commit index that its leader reported."""
+        """True if, at the last `publish`, the journal's readers could see a commit that the leader had reported."""
 
     def publish(self, native: Member) -> dict[str, Any]:
         """Log the member's events, update the counters, and return its status."""
@@ -56,7 +61,7 @@ class MemberReports:
         own, members = progress["own"], {*progress["voters"], *progress["learners"]}
         peers = [peer for peer in progress["peers"] if peer["id"] in members]
         role = self._role(progress)
-        self.is_in_sync = (self._has_reached_leader(own, peers) and role != "removed") or progress["serving"]
+        self.is_in_sync = self._has_reached(own if progress["serving"] else _leader(own, peers)) and role != "removed"
         self._log_membership(progress, role, sorted(members - {self._member_id, *(peer["id"] for peer in peers)}))
         self._set_counters(progress, peers)
         status = {name: own[name] for name in OWN_FIELDS} | {name: progress[name] for name in CLUSTER_FIELDS}
@@ -104,20 +109,25 @@ class MemberReports:
             connected, commit = self._peer_counters[peer["id"]]
             connected.value, commit.value = int(peer["connected"]), peer["commit"]
 
-    def _has_reached_leader(self, own: dict[str, Any], peers: list[dict[str, Any]]) -> bool:
-        """True if this member has reached a commit index that its leader reported. It compares with an earlier report,
-        because under load a follower is always a little behind the latest.
+    def _has_reached(self, leader: dict[str, Any] | None) -> bool:
+        """True if the journal shows a commit that the leader reported. Raft's commit index will not do: it advances
+        while the disk hangs. It compares with an earlier report, because under load a journal trails the latest.
         """
-        leader = next(
-            (peer for peer in peers if peer["connected"] and peer["id"] == peer["leader"] == own["leader"]), None
-        )
         if leader is None:
             self._leader_commit = None
             return False
-        has_reached = own["commit"] >= (leader["commit"] if self._leader_commit is None else self._leader_commit)
+        commit = leader["commit"] if self._leader_commit is None else self._leader_commit
+        if self._published < commit:
+            with suppress(JournalError, OSError):
+                self._published = published_index(self._journal)
+        has_reached = self._published >= commit
         if has_reached or self._leader_commit is None:
             self._leader_commit = leader["commit"]
         return has_reached
+
+
+def _leader(own: dict[str, Any], peers: list[dict[str, Any]]) -> dict[str, Any] | None:
+    return next((peer for peer in peers if peer["connected"] and peer["id"] == peer["leader"] == own["leader"]), None)
 
 
 def _log_events(native: Member) -> None:

@@ -76,7 +76,7 @@ class RetirementWatch:
     def _query(self, pool: RecorderConnectionPool) -> float:
         """Query once, and return the pause until the next query."""
         try:
-            terms = query_instruments(self._config(), pool, self._check_running)
+            terms = query_instruments(self._config(), pool, self._check_running, is_current=not self.has_resumed)
         except SeriatimError:
             return RETRY_S  # the gateway reports a missing recorder when a client needs one
         if (retired := retirements(terms)) != self._retired:

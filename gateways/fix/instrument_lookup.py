@@ -83,7 +83,12 @@ class InstrumentLookup:
         now = time.monotonic()
         if self._query is None and (self._is_requested or self._is_unavailable) and now >= self._next_query_at:
             self._query = RecorderQuery(
-                self._config, "the instruments", self._build_request, self._config.timeout_s, self._pool
+                self._config,
+                "the instruments",
+                self._build_request,
+                self._config.timeout_s,
+                self._pool,
+                is_current=True,
             )
         try:
             rows = None if self._query is None else self._receive(self._query)

@@ -10,6 +10,7 @@ from seriatim._transport.recorder_query import FINAL_REASONS, RecorderQuery
 from seriatim.client._named_sessions import (
     FIX_SESSION,
     GATEWAY_SESSION,
+    GATEWAYS_TRAILER,
     GatewaySession,
     decode_sessions,
     watch_trailer,
@@ -39,7 +40,15 @@ class SessionListQuery:
     def __init__(self, config: ClientConfig, pool: RecorderConnectionPool, timeout_s: float, trailer: bytes) -> None:
         self._user = config.user
         self._rows, self._row_type = bytearray(), GATEWAY_SESSION
-        self._query = RecorderQuery(config, "the FIX sessions", self._request, timeout_s, pool, trailer=trailer)
+        self._query = RecorderQuery(
+            config,
+            "the FIX sessions",
+            self._request,
+            timeout_s,
+            pool,
+            trailer=trailer,
+            is_current=trailer == GATEWAYS_TRAILER,
+        )
 
     @property
     def watch_trailer(self) -> bytes:

@@ -1,6 +1,7 @@
 """The venue's instruments, as a recorder reports them: periodically while in use, and for an unknown symbol."""
 
 import asyncio
+import math
 import time
 from collections.abc import Callable
 from dataclasses import replace
@@ -33,6 +34,8 @@ class InstrumentDirectory:
         """The last response; None if the instruments are not loaded."""
         self._expected_until = 0.0
         self._used_at = 0.0
+        self._requested_at = -math.inf
+        """The last time that a request needed the current instruments. Periodic queries need not be current."""
         self._polling: asyncio.Task[None] | None = None
         self._resumed = asyncio.Event()
 
@@ -66,11 +69,13 @@ class InstrumentDirectory:
 
     async def load(self) -> None:
         """Fetch the current instruments. Raises SeriatimError."""
-        await self._query.refresh(time.monotonic())
+        self._requested_at = time.monotonic()
+        await self._query.refresh(self._requested_at)
 
     async def look_up(self) -> bool:
         """Fetch the instruments. Return False if the recorder is away. Raises SeriatimError only if none are loaded."""
         query, now = self._query, time.monotonic()
+        self._requested_at = now
         while query.as_of < now:
             if self._terms is None:
                 await self.load()
@@ -95,8 +100,9 @@ class InstrumentDirectory:
         return self._by_symbol[symbol]
 
     async def listed(self) -> list[Instrument]:
-        """Return the current instruments, sorted by symbol."""
-        await self.look_up()
+        """Return the current instruments, sorted by symbol. Raises HttpError."""
+        if not await self.look_up():
+            raise HttpError(503, "venue_away", "no recorder has the current instruments; try again", retry_after_s=1.0)
         return sorted(self._by_symbol.values(), key=lambda instrument: instrument.symbol)
 
     async def with_terms(self, call: Callable[[], T | None]) -> T:
@@ -132,7 +138,7 @@ class InstrumentDirectory:
         config = self._config()
         if self._terms is not None and not config.recorders and (channel := recorder_channel(config)):
             config = replace(config, recorder=channel)  # await its return on one connection, instead of giving up
-        return query_instruments(config, pool, check)
+        return query_instruments(config, pool, check, is_current=self._query.as_of < self._requested_at)
 
     def _add(self, terms: np.ndarray) -> None:
         """Merge a recorder's instruments into the table. That recorder may lag behind the one queried last."""

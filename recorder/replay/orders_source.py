@@ -15,12 +15,15 @@ from seriatim.schemas import OrdersRequest, SessionOrders
 
 
 class OrdersSource(SessionResponse):
-    """A session's live orders, as soon as the replica has caught up with the client's last event."""
+    """A session's live orders, as soon as the replica has caught up with the client's last event and `seq`."""
 
-    def __init__(self, context: RecorderContext, request: OrdersRequest, is_allowed: Callable[[], bool | None]) -> None:
+    def __init__(
+        self, context: RecorderContext, request: OrdersRequest, is_allowed: Callable[[], bool | None], seq: int
+    ) -> None:
         super().__init__(request.session, is_allowed)
         self._replica, self._follower = context.replica, context.follower
         self._client_event, self._epoch = request.last_event, request.epoch
+        self._seq = seq
         self._is_sent = False
 
     @property
@@ -28,7 +31,7 @@ class OrdersSource(SessionResponse):
         return self._is_sent
 
     def _read(self, rows_max: int) -> list[bytes]:
-        if self._is_sent or self._is_behind_client():
+        if self._is_sent or self._replica.state.seq < self._seq or self._is_behind_client():
             return []
         self._is_sent = True
         ledger = self._replica.ledger

@@ -24,6 +24,7 @@ from seriatim._common.limits import FOLLOWER_TERM_BYTES
 from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
 from seriatim._core import tls
+from seriatim._transport.recorder_query import split_seq
 from seriatim._transport.tunnel import TunnelBroken, TunnelEnd
 from seriatim.aeron import Aeron, AeronError, Header, StorageSpaceError
 from seriatim.auth._follow_proof import NO_CLUSTER, PROTOCOL_VERSION, has_valid_proof
@@ -253,12 +254,12 @@ class ReplayService(Closeable):
         elif isinstance(message, FollowRequest) and self._admit(follower, message):
             self._start_stream(follower, message, attributed=data[len(message.encode()) :] == MARK)
         elif isinstance(message, Query) and self._admit(follower, message):
-            response = self._response(message, data[len(message.encode()) :])
+            response = self._response(message, *split_seq(data[len(message.encode()) :]))
             follower.respond(response, message.user or "", self._cluster_id)
 
-    def _response(self, request: Query, trailer: bytes) -> Response:
+    def _response(self, request: Query, seq: int, trailer: bytes) -> Response:
         replica = self._replica
-        table = partial(TableSource, self._config.journal, replica, may_be_stale=self._may_be_stale)
+        table = partial(TableSource, self._config.journal, replica, may_be_stale=self._may_be_stale, seq=seq)
         if isinstance(request, InstrumentsRequest):
             return table(replica.linked_listings if trailer == LINKS_TRAILER else replica.listings, Instruments)
         name = request.user or ""
@@ -269,10 +270,11 @@ class ReplayService(Closeable):
         if isinstance(request, FixSessionsRequest):
             sessions = replica.gateway_sessions if trailer.startswith(GATEWAYS_TRAILER) else replica.fix_sessions
             read = partial(sessions, name, is_gateway=is_gateway)
-            return table(read, NamedSessions, has_rows=lambda rows: trailer == watch_trailer(rows))
+            has_rows = (lambda rows: trailer == watch_trailer(rows)) if len(trailer) > len(GATEWAYS_TRAILER) else None
+            return table(read, NamedSessions, has_rows=has_rows)
         is_allowed = partial(self._replica.may_log_on, name, request.session, is_gateway=is_gateway)
         if isinstance(request, OrdersRequest):
-            return OrdersSource(self._context, request, is_allowed)
+            return OrdersSource(self._context, request, is_allowed, seq)
         if isinstance(request, CheckpointRequest):
             return CheckpointSource(self._event_log, self._context, request, is_allowed)
         return SessionSource(self._event_log, self._replica, request, is_allowed)

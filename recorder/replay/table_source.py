@@ -1,5 +1,6 @@
 """Responds to a query for a table of the recorder's replica: the instruments, or a user's named sessions."""
 
+import math
 import time
 from collections.abc import Callable
 from pathlib import Path
@@ -13,14 +14,14 @@ from seriatim.schemas import Message
 from seriatim.sequencer.replica import Replica
 
 STALE_DELAY_S = RECORDER_LAG_S + 1.0
-"""Delay before a possibly outdated table is sent, so that a client with other recorders fails over first."""
+"""Delay before a watch gets a possibly outdated table, so that a client with other recorders fails over first."""
 
 
 class TableSource(Response):
-    """The rows that `read` returns, in chunks that each have a `header`. Waits until the replica has executed all that
-    was in the journal at the time of the query, so a client sees an instrument that it has just defined.
+    """The rows that `read` returns, in chunks that each have a `header`. Waits until the replica has executed `seq`.
+    If that is 0, it waits for all that the journal holds once it can no longer be stale.
 
-    If the client `has_rows` already, the response also waits for the next command, but at most `RECORDER_HOLD_S`.
+    A watch passes `has_rows`. If that is true, it also waits for the next command, but at most `RECORDER_HOLD_S`.
     """
 
     def __init__(
@@ -31,14 +32,16 @@ class TableSource(Response):
         header: type[Message],
         may_be_stale: Callable[[], bool],
         *,
-        has_rows: Callable[[np.ndarray], bool] = lambda _: False,
+        seq: int,
+        has_rows: Callable[[np.ndarray], bool] | None = None,
     ) -> None:
         self._has_rows, self._held_until = has_rows, time.monotonic() + RECORDER_HOLD_S
         self._held_seq: int | None = None
-        self._may_be_stale, self._stale_response_at = may_be_stale, time.monotonic() + STALE_DELAY_S
+        self._may_be_stale = may_be_stale
+        self._stale_response_at = math.inf if has_rows is None else time.monotonic() + STALE_DELAY_S
         self._journal, self._replica = journal, replica
         self._read, self._header = read, header
-        self._end_seq: int | None = None
+        self._end_seq = seq or None
         self._is_sent = False
 
     @property
@@ -48,15 +51,15 @@ class TableSource(Response):
     def messages(self, rows_max: int, last_index: int | None = None) -> list[bytes]:
         del last_index  # the table reflects only executed commands
         if self._end_seq is None:
+            if time.monotonic() < self._stale_response_at and self._may_be_stale():
+                return []
             self._end_seq = journal_end(self._journal)
         if self._is_sent or (seq := self._replica.state.seq) < self._end_seq:
-            return []
-        if time.monotonic() < self._stale_response_at and self._may_be_stale():
             return []
         if seq == self._held_seq and time.monotonic() < self._held_until:
             return []
         rows = self._read()
-        if self._held_seq is None and self._has_rows(rows):
+        if self._held_seq is None and self._has_rows is not None and self._has_rows(rows):
             self._held_seq = seq
             return []
         self._is_sent = True

@@ -7,6 +7,7 @@ pub mod ingress;
 pub mod leadership;
 pub mod redirector;
 pub mod responses;
+mod state_query;
 pub mod steady_time;
 pub mod streams;
 

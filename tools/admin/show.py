@@ -9,7 +9,9 @@ import click
 from seriatim.auth.keys import read_key
 from seriatim.dataset.times import Moment
 from seriatim.errors import ConfigError
+from seriatim.journal import Meta
 from seriatim.journal.storage.lock import is_locked
+from seriatim.journal.storage.sync_marker import is_in_sync
 from seriatim.sequencer.settings import VenueSettings, venue_settings
 from seriatim.tools.admin.instrument_names import InstrumentName, resolve_history
 from seriatim.tools.admin.owner_names import OwnerNames
@@ -68,6 +70,7 @@ def command(
     """
     if at is None:
         settings = read_settings(folder, snapshot, read_key(key_file))
+        _warn_if_stale(folder)
     else:
         with replica_at(folder, key_file, at, snapshot) as replica:
             settings = venue_settings(replica)
@@ -83,6 +86,12 @@ def command(
             console.print(table)
     if missing := list(unknown_id_errors(settings, selection)):
         raise ConfigError("; ".join(missing))
+
+
+def _warn_if_stale(folder: Path) -> None:
+    with Meta(folder) as meta:
+        if meta.is_member and not (is_locked(folder) and is_in_sync(folder)):
+            click.echo("Warning: this member is down or behind, so the cluster may have newer settings.", err=True)
 
 
 def read_settings(folder: Path, snapshot: Path | None, key: bytes) -> VenueSettings:

@@ -8,6 +8,11 @@ use crate::protocol::event::{Event, InstrumentDefined, RejectReason};
 use crate::rules::check;
 
 impl Engine {
+    /// Returns the ids of the listed instruments with this symbol. Only early logic versions allow several.
+    pub fn instruments_with_symbol(&self, symbol: [u8; 16]) -> impl Iterator<Item = u32> {
+        self.books.with_symbol(symbol)
+    }
+
     pub(crate) fn define_instrument(
         &mut self,
         session: u32,

@@ -1,10 +1,11 @@
-//! In a cluster, delays two responses until leadership is confirmed: a refusal that makes a client give up, and the
-//! move of a logon to another connection. A leader may have been deposed without knowing it, and would then respond
-//! from stale state: a session that it does not know may exist, and one that it knows may have advanced. A frame that
-//! is stamped after the request and then committed proves that this node was still the leader.
+//! In a cluster, delays three responses until leadership is confirmed: a refusal that makes a client give up, a state
+//! report, and the move of a logon to another connection. A leader may have been deposed without knowing it, and would
+//! then respond from stale state: a session that it does not know may exist, and one that it knows may have advanced. A
+//! frame that is stamped after the request and then committed proves that this node was still the leader.
 
 use super::Node;
 use super::responses::ResponseStreams;
+use super::state_query::{REPORT_BYTES, StateReport};
 use crate::egress::PendingLogon;
 use crate::egress::refusal::Refusal;
 use crate::ingress::intake::ConnectionId;
@@ -13,16 +14,21 @@ use messages::durability::Durability;
 use messages::refusal_reason::RefusalReason;
 use std::collections::VecDeque;
 
-struct HeldRefusal {
-    /// Seq of the frame that must be executed before the refusal is sent.
-    seq: u64,
-    connection: ConnectionId,
-    refusal: Refusal,
+enum Response {
+    Refusal(Refusal),
+    Report(StateReport),
 }
 
-/// The refusals that wait for a commit, oldest first.
+struct Held {
+    /// Seq of the frame that must be executed before the response is sent.
+    seq: u64,
+    connection: ConnectionId,
+    response: Response,
+}
+
+/// The refusals and reports that wait for a commit, oldest first.
 #[derive(Default)]
-pub(super) struct HeldRefusals(VecDeque<HeldRefusal>);
+pub(super) struct HeldRefusals(VecDeque<Held>);
 
 impl HeldRefusals {
     #[inline]
@@ -56,10 +62,24 @@ impl<A: ResponseStreams> Node<A> {
         if self.sequencer.durability() != Durability::Quorum || !is_final(refusal.reason) {
             return self.egress.refuse(connection, refusal);
         }
+        self.hold(connection, Response::Refusal(refusal))
+    }
+
+    /// Sends a report, now or after the next commit. If it cannot be sent, its query times out.
+    #[cold]
+    pub(super) fn report_or_hold(&mut self, connection: ConnectionId, report: StateReport) {
+        if self.sequencer.durability() == Durability::Quorum {
+            self.hold(connection, Response::Report(report));
+        } else {
+            self.egress.connections.push(connection, REPORT_BYTES, |buffer| report.write(buffer));
+        }
+    }
+
+    fn hold(&mut self, connection: ConnectionId, response: Response) -> bool {
         let has_space = self.held_refusals.0.len() < HELD_REFUSALS_MAX;
         if has_space {
             let seq = self.sequencer.positions().stamped + 1;
-            self.held_refusals.0.push_back(HeldRefusal { seq, connection, refusal });
+            self.held_refusals.0.push_back(Held { seq, connection, response });
         }
         has_space
     }
@@ -79,9 +99,16 @@ impl<A: ResponseStreams> Node<A> {
     pub(super) fn release_refusals(&mut self) -> usize {
         let positions = self.sequencer.positions();
         let due = self.held_refusals.0.partition_point(|held| held.seq <= positions.executed);
-        for HeldRefusal { connection, refusal, .. } in self.held_refusals.0.drain(..due) {
-            if !self.egress.refuse(connection, refusal) {
-                self.sequencer.mark_refusal_unsent(refusal.session);
+        for Held { connection, response, .. } in self.held_refusals.0.drain(..due) {
+            match response {
+                Response::Refusal(refusal) => {
+                    if !self.egress.refuse(connection, refusal) {
+                        self.sequencer.mark_refusal_unsent(refusal.session);
+                    }
+                }
+                Response::Report(report) => {
+                    self.egress.connections.push(connection, REPORT_BYTES, |buffer| report.write(buffer));
+                }
             }
         }
         if self.held_refusals.0.front().is_some_and(|held| held.seq > positions.stamped) {

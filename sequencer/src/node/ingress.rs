@@ -1,6 +1,7 @@
 //! Polls the clients' streams fairly, and reads no more than there is capacity to stamp.
 
 use super::responses::{Connect, ResponseStreams};
+use super::state_query::{self, StateReport};
 use super::{Node, NodeObserver, REFUSAL_REASONS_MAX};
 use crate::egress::PendingLogon;
 use crate::egress::recent::ResendFrom;
@@ -227,7 +228,7 @@ impl<A: ResponseStreams> Node<A> {
         };
         self.streams.set_user(connection, authenticated.name);
         let ClaimFields { name, yields, on_behalf_of, tenant, tag, last_event, copies } =
-            ClaimFields::read(trailer).ok_or(RefusalReason::BadFrame)?;
+            ClaimFields::read(ClaimFields::find_in(trailer)).ok_or(RefusalReason::BadFrame)?;
         let user = match on_behalf_of {
             OPERATOR => authenticated,
             other => {
@@ -240,11 +241,28 @@ impl<A: ResponseStreams> Node<A> {
         Ok(Claim { session, instance, resumes, name, yields, user, authenticated, tenant, tag, last_event, copies })
     }
 
+    /// Responds to a `StateQuery` of anyone who may log on.
+    #[cold]
+    fn query_state(&mut self, connection: ConnectionId, logon: &LogonDecoder, query: &[u8]) {
+        let number = logon.correlation_id();
+        let report = self.claim(connection, logon, query).and_then(|claim| {
+            self.sequencer.check_access(&claim)?;
+            StateReport::of(self.sequencer.replica(), number, query).ok_or(RefusalReason::BadFrame)
+        });
+        match report {
+            Ok(report) => self.report_or_hold(connection, report),
+            Err(reason) => self.refuse(connection, Refusal { number, expected: 0, session: 0, reason }),
+        }
+    }
+
     #[cold]
     fn log_on(&mut self, poll: &StreamPoll, message: &[u8], observer: &mut impl NodeObserver) {
         let connection = poll.connection;
         let root_end = MESSAGE_HEADER_BYTES + logon_codec::SBE_BLOCK_LENGTH as usize;
         let Some(fields) = read_logon(message) else { return self.bad_frame(connection, FrameError::Short) };
+        if state_query::is_query(&message[root_end..]) {
+            return self.query_state(connection, &fields, &message[root_end..]);
+        }
         let (number, session) = (fields.correlation_id(), fields.session());
         let claimed = self.claim(connection, &fields, ClaimFields::find_in(&message[root_end..]));
         if let Some(expected) = claimed.ok().and_then(|claim| self.sequencer.lost_position(&claim)) {

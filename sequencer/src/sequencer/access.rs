@@ -103,7 +103,7 @@ impl Sequencer {
         }
     }
 
-    pub(super) fn check_access(&self, claim: &Claim) -> Result<(), RefusalReason> {
+    pub(crate) fn check_access(&self, claim: &Claim) -> Result<(), RefusalReason> {
         let user = claim.user.name;
         if claim.principals().iter().any(|name| self.is_disabled(name)) {
             Err(RefusalReason::UserDisabled)

@@ -11,10 +11,18 @@ STEP_MAX_S = 0.05
 
 _preferred: dict[tuple[str, ...], str] = {}
 """Maps each list of recorders to the recorder to ask first, so that queries do not keep waiting for a dead recorder."""
+_leaders: dict[tuple[str, ...], str] = {}
+"""Maps each list of members to the last known leader."""
+
+
+def known_leader(config: ClientConfig) -> str | None:
+    """The channel that was last passed to `prefer_recorder_of` for these members."""
+    return _leaders.get(config.members)
 
 
 def prefer_recorder_of(config: ClientConfig, leader_channel: str) -> None:
     """Ask the leader's recorder first from now on: it lags least, and the old leader's may be stuck."""
+    _leaders[config.members] = leader_channel
     if config.members and len(config.recorders) == len(config.members):
         _preferred[config.recorders] = config.recorders[config.members.index(leader_channel)]
 

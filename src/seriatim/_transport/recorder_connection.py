@@ -41,12 +41,19 @@ def recorder_channel(config: ClientConfig) -> str:
     return config.ingress if config.ingress.startswith(IPC) and not config.members else ""
 
 
+def signed_request(key: bytes, request: MakeRequest, correlation_id: int, nonce: bytes) -> bytes:
+    """Encode a request with its proof."""
+    return request(correlation_id, proof_of(key, nonce, request(correlation_id, bytes(32)))).encode()
+
+
 class RecorderConnection:
     """A connection to one recorder. `connecting` sends a request, and `poll` passes each message of the response to
     `on_message`, which may raise. After a complete response, `connecting` can send another request over the same
     streams. Responses return on the same flow, or on `response_channel`. `tls_ca` encrypts UDP.
     `waiter` is woken when a response arrives.
     """
+
+    stream_id, protocol_version = FOLLOW_STREAM, PROTOCOL_VERSION
 
     def __init__(
         self,
@@ -87,6 +94,10 @@ class RecorderConnection:
         """Connect if necessary, and send the signed request. Whenever it must wait, it yields the message to report if
         that wait times out. Raises Disconnected, and any error of `on_message`.
         """
+        return self.sending(lambda correlation_id, nonce: signed_request(key, request, correlation_id, nonce) + trailer)
+
+    def sending(self, encode: Callable[[int, bytes], bytes]) -> Iterator[str]:
+        """Like `connecting`, for the message that `encode` makes of the correlation id and the challenge's nonce."""
         no_recorder = f"no recorder serves followers on {self.channel}"
         self._began_at = time.monotonic()
         try:
@@ -99,8 +110,7 @@ class RecorderConnection:
                     if cnc_inode_of(self._aeron_dir) != cnc_inode:
                         raise Disconnected(f"the media driver in {self._aeron_dir} has stopped")
             streams = self._streams
-            unsigned = request(streams.correlation_id, bytes(32))
-            signed = request(streams.correlation_id, proof_of(key, self._nonce, unsigned)).encode() + trailer
+            signed = encode(streams.correlation_id, self._nonce)
             while not streams.offer(signed):
                 yield no_recorder
         except AeronError as error:
@@ -115,7 +125,7 @@ class RecorderConnection:
         while True:
             while not lookup.is_done:
                 yield lookup.timeout_message
-            self._streams = streams = Streams(aeron, lookup, FOLLOW_STREAM, self._response_channel, self._tls_ca)
+            self._streams = streams = Streams(aeron, lookup, self.stream_id, self._response_channel, self._tls_ca)
             while not (streams.publication.is_connected or lookup.has_changed()):
                 yield no_recorder
             if streams.publication.is_connected:
@@ -123,7 +133,7 @@ class RecorderConnection:
             streams.close()
             lookup = Lookup(self.channel)
         self.is_reached = True
-        connect = streams.connect(PROTOCOL_VERSION)
+        connect = streams.connect(self.protocol_version)
         resend_at = 0.0
         while not self._nonce:
             # Resend the Connect, because the recorder that read it may have died.
@@ -203,12 +213,16 @@ class RecorderConnectionPool:
         for connection in connections:
             connection.waiter.clear()
 
-    def acquire(self, channel: str) -> RecorderConnection | None:
-        """Return an idle connection to the recorder on `channel`, or None. Closes the unusable ones that it finds."""
+    def acquire(self, channel: str, stream_id: int = FOLLOW_STREAM) -> RecorderConnection | None:
+        """Return an idle connection to the server on `channel`, or None. Closes the unusable ones that it finds."""
         while True:
             with self._lock:
                 expired_at = time.monotonic() - IDLE_TIMEOUT_S
-                candidates = [(at, idle) for at, idle in self._idle if idle.channel == channel or at <= expired_at]
+                candidates = [
+                    (at, idle)
+                    for at, idle in self._idle
+                    if (idle.channel, idle.stream_id) == (channel, stream_id) or at <= expired_at
+                ]
                 if not candidates:
                     return None  # other queries may still use the connections to other recorders
                 since, connection = candidates[-1]

@@ -1,5 +1,6 @@
 """A query to a recorder, which is resent whenever its connection is lost."""
 
+import struct
 import time
 from collections.abc import Callable, Iterator
 from typing import Any
@@ -14,16 +15,27 @@ from seriatim._transport.recorder_connection import (
     MakeRequest,
     RecorderConnection,
     RecorderConnectionPool,
+    signed_request,
 )
+from seriatim._transport.state_query import SCHEMA_VERSION_MIN, NodeQuery
 from seriatim.aeron import AeronError
 from seriatim.auth._follow_proof import Request
 from seriatim.config import ClientConfig
-from seriatim.errors import Disconnected, FollowRefused, NoAnswer, NoRecorder
-from seriatim.schemas import CodecError, FollowEnd, FollowEnded, FollowPosition, decode
+from seriatim.errors import Disconnected, FollowRefused, LogonRefused, NoAnswer, NoRecorder
+from seriatim.schemas import CodecError, FollowEnd, FollowEnded, FollowPosition, RefusalReason, decode
 
 RETRY_PAUSE_S = 0.05
 FINAL_REASONS = {FollowEnd.DENIED, FollowEnd.NOT_ALLOWED, FollowEnd.UNSUPPORTED_VERSION, FollowEnd.FAILED}
 """The end reasons for which a retry would get the same response."""
+SEQ_TRAILER, SEQ_MARK = struct.Struct("<8sQ"), b"reflects"
+"""Names the seq that a response must reflect. It precedes a request's other trailer."""
+
+
+def split_seq(trailer: bytes) -> tuple[int, bytes]:
+    """Return the seq that a request's trailer names, or 0, and the rest of the trailer."""
+    if trailer.startswith(SEQ_MARK) and len(trailer) >= SEQ_TRAILER.size:
+        return SEQ_TRAILER.unpack_from(trailer)[1], trailer[SEQ_TRAILER.size :]
+    return 0, trailer
 
 
 class RecorderQuery:
@@ -34,6 +46,9 @@ class RecorderQuery:
     With a `pool`, the query borrows a connection until the response is complete.
 
     It fails over to the next recorder when one is unreachable, lacks the data, or lags because its member is down.
+
+    A query that `is_current` reflects all that a cluster has acknowledged before it began: it first asks the leader for
+    its seq. That takes a commit, so periodic queries do without it.
     """
 
     def __init__(
@@ -45,7 +60,16 @@ class RecorderQuery:
         pool: RecorderConnectionPool | None = None,
         *,
         trailer: bytes = b"",
+        is_current: bool = False,
     ) -> None:
+        has_recorder = config.recorder or config.current().recorders
+        self._leader = NodeQuery(config, pool) if is_current and config.members and has_recorder else None
+        self._seq = 0
+        """The seq that the response must reflect."""
+        self._end_seq: int | None = None
+        """The end of the recorder's journal when the request reached it."""
+        self._is_lagging = False
+        """True if a recorder has taken the request, and was left because it had no current response."""
         self._pool, self._trailer = pool, trailer
         self._config, self._what, self._request, self._timeout_s = config, what, request, timeout_s
         self._responses: list[tuple[Any, memoryview]] = []
@@ -76,10 +100,10 @@ class RecorderQuery:
 
     def poll(self) -> list[tuple[Any, memoryview]]:
         """Advance without blocking, and return the messages that have arrived, each with its payload. A FollowEnded is
-        the last message of a response; a poll after it resends the request. Raises NoRecorder.
+        the last message of a response; a poll after it resends the request. Raises NoAnswer and FollowRefused.
         """
         now = time.monotonic()
-        if now < self._retry_at:
+        if now < self._retry_at or not self._has_seq(now):
             return []
         try:
             if self._connection is None or self._connecting is not None:
@@ -87,8 +111,10 @@ class RecorderQuery:
             elif self._connection.poll():
                 self._received_at = now
             elif now - self._received_at > NODE_SILENCE_S or not self._connection.is_connected:
+                self._is_lagging = self._connection.is_connected
                 self.retry("the connection was lost")
             if self._connection is not None and self._choice.is_overdue(now, is_reached=self._connection.is_reached):
+                self._is_lagging |= self.is_in_flight
                 if not self.is_in_flight:
                     self._slow_channels.add(self._connection.channel)
                 self.retry(
@@ -103,9 +129,27 @@ class RecorderQuery:
         responses, self._responses = self._responses, []
         return responses
 
+    def _has_seq(self, now: float) -> bool:
+        """Advance the query to the leader. Return True once a recorder can be asked."""
+        if self._leader is None:
+            return True
+        try:
+            state = self._leader.poll()
+        except LogonRefused as error:
+            self.close()
+            is_denied = error.reason == RefusalReason.LOGON_DENIED
+            raise FollowRefused(str(error), FollowEnd.DENIED if is_denied else FollowEnd.NOT_ALLOWED) from None
+        if state is not None:
+            self._leader, self._seq, self._choice = None, state.seq, RecorderChoice(self._config)
+        elif now > self._deadline:
+            raise self.timeout_error()
+        return state is not None
+
     def wait(self) -> None:
         """Block until the next poll is due, for at most 50 ms."""
-        if self._connection is None:
+        if self._leader is not None:
+            self._leader.wait()
+        elif self._connection is None:
             time.sleep(max(self._retry_at - time.monotonic(), 0.0))
         else:
             self._connection.waiter.wait(STEP_MAX_S if self.is_in_flight else self._connection.step_s)
@@ -128,8 +172,13 @@ class RecorderQuery:
         self._connection = connection
         if self._pool is not None:
             self._pool.in_use.add(connection)
-        self._connecting = connection.connecting(self._config.key, self._request, self._trailer)
+        self._connecting = connection.sending(self._encode)
         return self._connecting
+
+    def _encode(self, correlation_id: int, nonce: bytes) -> bytes:
+        self._end_seq = None
+        seq = SEQ_TRAILER.pack(SEQ_MARK, self._seq) if self._seq and self.schema_version >= SCHEMA_VERSION_MIN else b""
+        return signed_request(self._config.key, self._request, correlation_id, nonce) + seq + self._trailer
 
     def _connect(self, now: float) -> None:
         if self._pool is not None:
@@ -161,6 +210,13 @@ class RecorderQuery:
             return
         self._deadline = time.monotonic() + self._timeout_s  # the recorder is alive, though it may lag
         if isinstance(message, FollowPosition):
+            self._end_seq = message.end_seq if self._end_seq is None else self._end_seq
+            return
+        # An older recorder cannot wait for a seq, but it does wait for the end of its journal.
+        is_stale = self.schema_version < SCHEMA_VERSION_MIN and (self._end_seq or 0) < self._seq
+        if is_stale and not isinstance(message, FollowEnded):
+            self._is_lagging = True
+            self.retry(f"the recorder on {self._connection.channel} is lagging")
             return
         lacks_data = isinstance(message, FollowEnded) and message.reason in (FollowEnd.GONE, FollowEnd.FAILED)
         if lacks_data and self._choice.should_ask_others(self._connection.channel):
@@ -195,9 +251,15 @@ class RecorderQuery:
 
     def timeout_error(self) -> NoAnswer:
         """Return the error to raise when the query has timed out."""
+        needed = f" as of seq {self._seq}" if self._seq else ""
+        lag = f"the recorder has not caught up enough to serve {self._what}{needed}; check it and its node"
         if self.is_in_flight:
-            return NoAnswer(f"the recorder has not caught up enough to serve {self._what}")
+            return NoAnswer(lag)
         self.close()
+        if self._leader is not None:
+            return self._leader.timeout_error(self._what)
+        if self._is_lagging:
+            return NoRecorder(lag)
         return NoRecorder(f"a recorder is needed for {self._what}, but {self._failure}. Start one: seriatim recorder")
 
     def refusal_error(self, reason: FollowEnd) -> FollowRefused:
@@ -207,6 +269,8 @@ class RecorderQuery:
     def close(self) -> None:
         """Disconnect from the recorder. A later `poll` reconnects."""
         self._connecting = None
+        if self._leader is not None:
+            self._leader.close()
         if self._connection is not None:
             if self._pool is not None:
                 self._pool.in_use.discard(self._connection)
@@ -222,6 +286,7 @@ def query_rows(
     pool: RecorderConnectionPool | None = None,
     trailer: bytes = b"",
     check: Callable[[], None] = lambda: None,
+    is_current: bool = True,
 ) -> tuple[Any, np.ndarray]:
     """Run a query, blocking until all chunks have arrived. Return the last chunk's header, and all rows, in
     that one of the `layouts` which the recorder has sent.
@@ -234,7 +299,7 @@ def query_rows(
         chunks.clear()  # a new connection delivers all of them again
         return request(correlation_id, proof)
 
-    query = RecorderQuery(config, what, build_request, config.timeout_s, pool, trailer=trailer)
+    query = RecorderQuery(config, what, build_request, config.timeout_s, pool, trailer=trailer, is_current=is_current)
     deadline, result = time.monotonic() + config.timeout_s, None
     try:
         while True:

@@ -6,7 +6,8 @@ from seriatim.engine import InstrumentTable
 
 
 def fetch_instruments(config: ClientConfig) -> InstrumentTable:
-    """Return the currently defined instruments. This queries a recorder, and blocks until it responds.
+    """Return the currently defined instruments. This queries a recorder, and blocks until it responds. In a
+    cluster the leader first confirms what is current.
 
     Raises NoRecorder, NoAnswer or FollowRefused.
     """

@@ -21,7 +21,11 @@ def instruments(config: ClientConfig) -> np.ndarray:
 
 
 def query_instruments(
-    config: ClientConfig, pool: RecorderConnectionPool | None = None, check: Callable[[], None] = lambda: None
+    config: ClientConfig,
+    pool: RecorderConnectionPool | None = None,
+    check: Callable[[], None] = lambda: None,
+    *,
+    is_current: bool = True,
 ) -> np.ndarray:
     """Like `instruments`, as a LINKED_LISTING array and with the options of `query_rows`."""
 
@@ -29,7 +33,16 @@ def query_instruments(
         return InstrumentsRequest(correlation_id=correlation_id, proof=proof, user=config.user)
 
     layouts = LINKED_LISTING, LISTING
-    _, rows = query_rows(config, "the instruments", request, *layouts, pool=pool, trailer=LINKS_TRAILER, check=check)
+    _, rows = query_rows(
+        config,
+        "the instruments",
+        request,
+        *layouts,
+        pool=pool,
+        trailer=LINKS_TRAILER,
+        check=check,
+        is_current=is_current,
+    )
     if rows.dtype == LISTING:  # a recorder of 0.3.0 sorts its rows by id, so the successors are unknown
         return np.array([(*row, 0, 0) for row in rows.tolist()], LINKED_LISTING)
     return rows

@@ -96,7 +96,16 @@ def gateway_rows(
         return FixSessionsRequest(correlation_id=correlation_id, proof=proof, user=config.user)
 
     layouts = GATEWAY_SESSION, FIX_SESSION
-    _, rows = query_rows(config, "the sessions", request, *layouts, pool=pool, trailer=trailer, check=check)
+    _, rows = query_rows(
+        config,
+        "the sessions",
+        request,
+        *layouts,
+        pool=pool,
+        trailer=trailer,
+        check=check,
+        is_current=trailer == GATEWAYS_TRAILER,
+    )
     return rows if rows.dtype == GATEWAY_SESSION else np.empty(0, GATEWAY_SESSION)
 
 
