@@ -72,7 +72,7 @@ def make_app(
     app.include_router(StreamRoutes(auth, venue, reader).router)
     app.include_router(OrderEntryRoutes(auth, venue).router)
     app.include_router(HistoryRoutes(auth, venue, reader).router, dependencies=input_checks)
-    app.include_router(AdministrationRoutes(auth, venue, reader, bodies).router, dependencies=input_checks)
+    app.include_router(AdministrationRoutes(auth, venue, bodies).router, dependencies=input_checks)
     operations = OperationRoutes(auth, config.venue)
     app.include_router(operations.router, dependencies=input_checks)
     app.include_router(PageRoutes(market.address).router)

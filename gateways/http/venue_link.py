@@ -273,12 +273,25 @@ class VenueLink:
         connection = self._checked_connection
         if not owner.user or self._accepted_on.get(owner) == connection:
             return
+        await self._probe_logon(owner)
+        self._accepted_on[owner] = connection
+
+    async def check_enabled(self, owner: Owner) -> None:
+        """Raise HttpError if the owner is disabled, or refused otherwise. This asks the node, not a recorder."""
+        if await self.held(owner) is None:
+            await self.ensure_reachable()
+            name = await self.session_name(owner)
+            await self._check_predecessor(owner)
+            await self._probe_logon(owner, "" if owner.user else name)
+
+    async def _probe_logon(self, owner: Owner, tenant: str = "") -> None:
         await self._pause_if_refused(owner)
         try:
-            await self._run_blocking(lambda: self._link.session(NO_SESSION, on_behalf_of=owner.user).close())
+            await self._run_blocking(
+                lambda: self._link.session(NO_SESSION, on_behalf_of=owner.user, tenant=tenant).close()
+            )
         except LogonRefused as refusal:
             self._check_forbidden(owner, refusal)
-        self._accepted_on[owner] = connection
 
     async def _pause_if_refused(self, owner: Owner) -> None:
         if (refused_at := self._refused_at.pop(owner, None)) is not None:

@@ -98,10 +98,11 @@ def sends_command(build_command: Callable[..., Command | Action]) -> Callable[..
 
 def execute(config: ClientConfig, command: Command, as_json: bool) -> None:
     """Send the command in the shared operator session and print the result."""
-    command = resolve_symbol(command, config)
     try:
-        with operator_client(config) as client, warn_on_interrupt():
-            rows = administer(client, command)
+        with operator_client(config) as client:
+            command = resolve_symbol(command, config)
+            with warn_on_interrupt():
+                rows = administer(client, command)
     except OutcomeUnknown as error:
         raise NoAnswer(f"no response within {config.timeout_s:g} s: {OUTCOME_UNKNOWN}") from error
     except CommandRejected as error:

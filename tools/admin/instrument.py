@@ -27,8 +27,7 @@ DAY_NS, WEEK_NS = 24 * HOUR_NS, 168 * HOUR_NS
 def command() -> None:
     """List, amend and delist instruments, and set their rules, phases and schedules.
 
-    Name an instrument by its ID or, if a recorder is running, by its symbol. Write a symbol that consists of digits as
-    symbol:7203.
+    Name an instrument by its ID or by its symbol. Write a symbol that consists of digits as symbol:7203.
 
     \b
     Examples:

@@ -1,20 +1,24 @@
 """Instruments on the command line, named by ID or by symbol."""
 
 from collections.abc import Iterable
+from contextlib import suppress
 from dataclasses import replace
 from typing import Any, Self
 
 import click
 
+from seriatim._transport.state_query import look_up_symbol
 from seriatim.client import fetch_instruments
 from seriatim.config import ClientConfig
 from seriatim.engine import Command, Instrument, InstrumentTable
-from seriatim.errors import ConfigError, NoRecorder
+from seriatim.errors import ConfigError, FollowRefused, NoAnswer, NoRecorder
 from seriatim.tools.admin.param_types import ID
 from seriatim.venue.values import Symbol
 
 LISTED_MAX = 8
 """Maximum number of symbols or IDs in an error message."""
+HINT_TIMEOUT_S = 2.0
+"""Time to wait for a recorder that is only needed for a better error message."""
 
 
 class BySymbol(int):
@@ -80,12 +84,25 @@ def abbreviate(names: list[Any]) -> str:
 
 
 def resolve_symbol(command: Command, config: ClientConfig) -> Command:
-    """The command with its symbol resolved to an ID by a recorder. Raises ConfigError or NoRecorder."""
+    """The command with its symbol resolved to an ID by the node. Raises ConfigError or NoAnswer."""
     instrument = getattr(command, "instrument", None)
     if not isinstance(instrument, BySymbol):
         return command
+    found = look_up_symbol(config, instrument.symbol)
+    if found.matches == 1:
+        return replace(command, instrument=found.instrument)
+    if found.matches is None:
+        return replace(command, instrument=_resolve_by_recorder(instrument, config))
+    with suppress(NoAnswer, FollowRefused):  # its error names the other symbols, or a renaming
+        _resolve_by_recorder(instrument, replace(config, timeout_s=min(config.timeout_s, HINT_TIMEOUT_S)))
+    if found.matches:
+        raise ConfigError(f"{found.matches} instruments have the symbol {instrument.symbol}; name one by its ID")
+    raise ConfigError(f"no instrument has the symbol {instrument.symbol}; `seriatim admin show` lists them")
+
+
+def _resolve_by_recorder(instrument: BySymbol, config: ClientConfig) -> int:
     try:
         table = fetch_instruments(config)
     except NoRecorder as error:
         raise NoRecorder(f"{error}, or name the instrument by its ID instead of {instrument.symbol}") from error
-    return replace(command, instrument=resolve_terms(instrument, table).id)
+    return resolve_terms(instrument, table).id

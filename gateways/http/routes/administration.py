@@ -1,12 +1,14 @@
 """Routes under /admin: halt and resume trading, and disable and enable a user."""
 
 import asyncio
+from contextlib import suppress
 from typing import TypeVar
 
 from fastapi import APIRouter, Request, Response
 from pydantic import ValidationError
 
 from seriatim._common.log import Log
+from seriatim._transport.state_query import look_up_symbol
 from seriatim.client import Client, administer
 from seriatim.engine import EventArray, EventKind, SetHalt, SetUserStatus, UserAction
 from seriatim.errors import CommandRejected, OutcomeUnknown
@@ -16,9 +18,8 @@ from seriatim.gateways.http.body import BodyReader
 from seriatim.gateways.http.errors import HttpError, rejected
 from seriatim.gateways.http.keys import Scope
 from seriatim.gateways.http.responses import JsonResponse, documented
-from seriatim.gateways.http.session_reader import SessionReader
 from seriatim.gateways.http.venue_link import VenueLink
-from seriatim.schemas import RejectReason
+from seriatim.schemas import CodecError, RejectReason
 
 Body = TypeVar("Body", bound=schema.RequestBody)
 log = Log("seriatim.http")
@@ -33,8 +34,8 @@ PROBLEMS = 404, 408, 409, 413, 504
 class AdministrationRoutes:
     """The request handlers under /admin."""
 
-    def __init__(self, auth: Authenticator, venue: VenueLink, reader: SessionReader, bodies: BodyReader) -> None:
-        self._auth, self._venue, self._reader, self._bodies = auth, venue, reader, bodies
+    def __init__(self, auth: Authenticator, venue: VenueLink, bodies: BodyReader) -> None:
+        self._auth, self._venue, self._bodies = auth, venue, bodies
         self._session_lock = asyncio.Lock()
         self.router = router = APIRouter(prefix="/admin", tags=["operation"])
         for handler in (self.halt, self.resume):
@@ -60,9 +61,16 @@ class AdministrationRoutes:
 
     async def _set_halt(self, request: Request, *, on: bool) -> Response:
         caller, target = await self._read(request, schema.HaltTarget)
-        instrument = None if target.instrument is None else (await self._venue.instruments.find(target.instrument)).id
+        instrument = None if target.instrument is None else await self._resolve(target.instrument)
         events = await self._execute(caller, SetHalt(instrument, on))
         return JsonResponse({"seq": int(events[0]["seq"])})
+
+    async def _resolve(self, symbol: str) -> int:
+        """Ask the node for a symbol's id, so that a halt needs no recorder."""
+        with suppress(CodecError):  # it does not fit a symbol's field
+            if (found := await asyncio.to_thread(look_up_symbol, self._venue.config, symbol)).matches:
+                return found.instrument
+        return (await self._venue.instruments.find(symbol)).id
 
     async def _set_status(self, request: Request, action: UserAction) -> Response:
         caller, target = await self._read(request, schema.UserTarget)
@@ -89,7 +97,7 @@ class AdministrationRoutes:
             raise HttpError(422, "invalid_request", ": ".join([*map(str, first["loc"][:1]), first["msg"]])) from None
         if len(target.model_fields_set) != 1 or not target.model_dump(exclude_none=True):
             raise HttpError(422, "invalid_request", f"send exactly one of {' and '.join(model.model_fields)}")
-        await self._reader.find(caller.owner)  # refuses a caller that is itself disabled
+        await self._venue.check_enabled(caller.owner)
         await self._venue.ensure_reachable()
         return caller, target
 

@@ -366,6 +366,11 @@ def test_a_missing_recorder_is_reported_and_the_gateway_recovers(crashing: tuple
     for refused in (web.order("buy", 1, "50.00", instrument="ELM"), web.request("GET", "/orders", who="admin")):
         assert (refused.status, refused.body["error"]) == (503, "venue_away")
         assert "recorder" in refused.body["message"]
+    assert web.request("GET", "/instruments").status == 503
+    for action in ("halt", "resume"):
+        assert web.request("POST", f"/admin/{action}", {"instrument": "ELM"}, who="admin").status == 200
+    for symbol in ("X" * 40, "É", "ELM\0"):
+        assert web.request("POST", "/admin/halt", {"instrument": symbol}, who="admin").status in (422, 503)
     assert web.order("buy", 1, "50.00").status == 201
     deployment.recorder.start()
     assert web.request("GET", "/orders", who="admin").status == 200

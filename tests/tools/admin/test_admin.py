@@ -222,15 +222,16 @@ def test_a_halt_stops_one_instrument_or_all_until_it_is_resumed(admin: Admin, oa
 
 
 @pytest.mark.system
-def test_with_a_recorder_an_instrument_can_be_named_by_its_symbol(setup: VenueWithUsers, admin: Admin, tmp_path: Path):
+def test_an_instrument_can_be_named_by_its_symbol(setup: VenueWithUsers, admin: Admin, tmp_path: Path):
     admin("instrument define 20 TEAK --tick-size 1 --lot-size 1")
-    assert "by its ID" in " ".join(admin("halt TEAK", code=1).split())
+    assert admin("halt TEAK") == "instrument 20 is in phase halt\n"
+    assert admin("halt TEAK --resume") == "instrument 20 is in phase continuous\n"
+    assert "symbol TAEK" in admin("halt TAEK", code=1)
+    assert "2 instruments" in admin("halt TWIN", code=1)
     recorder = RecorderProcess(setup.venue.journal, tmp_path / "log", aeron_dir=setup.venue.aeron_dir)
     recorder.command += ["--key-file", str(setup.keys / "venue.key"), "--users", str(setup.keys / "users.toml")]
     with recorder:
         wait_for(lambda: 20 in fetch_instruments(setup.venue.client_config(key_file=setup.keys / "venue.key")))
-        assert admin("halt TEAK") == "instrument 20 is in phase halt\n"
-        assert admin("halt TEAK --resume") == "instrument 20 is in phase continuous\n"
         assert admin("instrument phase TEAK pre-open") == "instrument 20 is in phase pre-open\n"
         assert admin("instrument rules TEAK --none") == "rules of instrument 20: none\n"
         assert admin("instrument schedule TEAK --clear") == "the schedule of instrument 20 is cleared\n"

@@ -1,0 +1,142 @@
+"""A query reflects all that was acknowledged before it began, or is refused, also right after a fault."""
+
+import itertools
+from collections.abc import Iterator
+from contextlib import ExitStack, closing
+from dataclasses import replace
+from typing import NamedTuple
+
+import pytest
+
+from seriatim._transport import recorder_query, state_query
+from seriatim._transport.recorder_connection import RecorderConnectionPool
+from seriatim.client import Client, administer, fetch_instruments
+from seriatim.client._instruments import query_instruments
+from seriatim.client._named_sessions import named_sessions
+from seriatim.client._session import LastEvent
+from seriatim.client._session_orders import live_orders
+from seriatim.cluster.clients import client_config
+from seriatim.config import ClientConfig
+from seriatim.engine import RejectReason
+from seriatim.errors import FollowRefused, NoAnswer
+from seriatim.journal.storage.bounds import journal_end
+from seriatim.journal.storage.sync_marker import is_in_sync
+from seriatim.schemas import FollowEnd
+from seriatim.venue.supervisor.cluster import SupervisedCluster
+from seriatim.venue.supervisor.process import SupervisedProcess
+from seriatim.venue.supervisor.services import SMALL_LOG
+from seriatim.venue.supervisor.venue import SupervisedVenue
+from tests.bus.bus_help import instrument, order, suspended
+from tests.bus.failing_disk import failing_disk
+from tests.cluster.cluster_help import STABLE_TIMEOUT_MS, followers, new_cluster
+from tests.cluster.test_disk_stalls import hanging
+from tests.command_line import output_of, run_main
+from tests.waiting import TIMEOUT_S, wait_for
+
+pytestmark = pytest.mark.system
+
+IDS = itertools.count(1)
+REFUSAL_S = 1.0
+"""Timeout of a query that must not get a response."""
+
+
+class Venue(NamedTuple):
+    cluster: SupervisedCluster
+    config: ClientConfig
+    recorders: list[SupervisedProcess]
+
+
+@pytest.fixture(scope="module")
+def running(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Venue]:
+    with SupervisedVenue(folder := tmp_path_factory.mktemp("queries")) as venue:
+        venue.add_driver()
+        cluster = venue.add_cluster(new_cluster(folder, with_recorders=True, election_timeout_ms=STABLE_TIMEOUT_MS))
+        for member in cluster.members:
+            environment = failing_disk(member.journal, member.journal.with_name("hang"))
+            member.command[:0] = ["env", *map("=".join, environment.items())]
+        recorders = venue.add_recorders(*SMALL_LOG)
+        venue.start()
+        config = client_config(cluster.config, aeron_dir=venue.aeron_dir, key=cluster.key, timeout_s=TIMEOUT_S)
+        yield Venue(cluster, config, recorders)
+
+
+@pytest.fixture
+def venue(running: Venue) -> Venue:
+    wait_for(lambda: all(is_in_sync(member.journal) for member in running.cluster.members))
+    return running
+
+
+@pytest.mark.parametrize(
+    ("subject", "is_older"), [("instruments", False), ("sessions", False), ("orders", False), ("instruments", True)]
+)
+def test_a_query_leaves_a_recorder_whose_members_disk_has_just_hung(
+    venue: Venue, monkeypatch: pytest.MonkeyPatch, subject: str, is_older: bool
+):
+    """With `is_older`, the client sends only what an earlier release understands."""
+    for module in (recorder_query, state_query) if is_older else ():
+        monkeypatch.setattr(module, "SCHEMA_VERSION_MIN", 1_000)
+    number, (faulty, healthy) = next(IDS), followers(venue.cluster)
+    stale, current = (venue.config.recorders[member.id - 1] for member in (faulty, healthy))
+    config = replace(venue.config, recorders=(stale, f"{current}|alias=q{number}"))  # a new list has no preferred one
+    with Client(venue.config) as client:
+        seq = administer(client, instrument(number))["seq"][0]
+        wait_for(lambda: journal_end(faulty.journal) >= seq)
+        with hanging(faulty):
+            if subject == "instruments":
+                administer(client, instrument(added := next(IDS)))
+                assert added in fetch_instruments(config)
+            elif subject == "sessions":
+                with Client(venue.config, name="new"):
+                    assert "new" in [session.name for session in named_sessions(config)]
+            else:
+                client.call(order(1, instrument=number))
+                assert len(live_orders(config, client.session, LastEvent(0)).orders) == 1
+
+
+def test_a_recorder_beside_a_hung_disk_serves_no_table(venue: Venue):
+    faulty = followers(venue.cluster)[0]
+    config = replace(venue.config, recorders=(venue.config.recorders[faulty.id - 1],), timeout_s=5 * REFUSAL_S)
+    with Client(venue.config) as client, hanging(faulty):
+        administer(client, instrument(next(IDS)))
+        with pytest.raises(NoAnswer):
+            fetch_instruments(config)
+        wait_for(lambda: not is_in_sync(faulty.journal))
+        with pytest.raises(NoAnswer):
+            fetch_instruments(replace(config, members=()))
+        assert "behind" in run_main("admin", "show", faulty.journal).stderr
+
+
+def test_a_leader_confirms_nothing_without_its_majority(venue: Venue):
+    """It cannot tell whether the others have elected a successor."""
+    with closing(RecorderConnectionPool()) as pool, ExitStack() as stack:
+        query_instruments(venue.config, pool)
+        for member in followers(venue.cluster):
+            stack.enter_context(suspended(member))
+        with pytest.raises(NoAnswer, match="leader"):
+            query_instruments(replace(venue.config, timeout_s=REFUSAL_S), pool)
+
+
+def test_the_leader_refuses_a_query_with_a_wrong_key(venue: Venue):
+    with pytest.raises(FollowRefused, match="node") as refused:
+        fetch_instruments(replace(venue.config, key=b"another key"))
+    assert refused.value.reason == FollowEnd.DENIED
+
+
+def test_an_operator_stops_trading_with_every_recorder_down(venue: Venue):
+    cluster, config, recorders = venue
+    where = "--cluster", cluster.file, "--key-file", cluster.key_file, "--aeron-dir", config.aeron_dir
+    with Client(config) as client, ExitStack() as stack:
+        for recorder in recorders:
+            stack.enter_context(suspended(recorder))
+        administer(client, instrument(number := next(IDS), "ELM"))
+        for command in ("halt --all", "halt ELM --resume", "account kill 7", "session kill 999", "halt ELM"):
+            output_of("admin", *command.split(), *where, "--timeout", TIMEOUT_S)
+        assert client.call(order(1, instrument=number))["reason"][0] == RejectReason.HALTED
+
+
+def test_a_query_follows_a_paused_leaders_successor(venue: Venue):
+    with Client(venue.config) as client:
+        administer(client, instrument(number := next(IDS)))
+    fetch_instruments(venue.config)
+    with suspended(venue.cluster.leader()):
+        assert number in fetch_instruments(venue.config)
