@@ -11,6 +11,8 @@ from pathlib import Path
 import lmdb
 
 from seriatim.journal.errors import JournalError
+from seriatim.journal.format.block import Block
+from seriatim.journal.format.packing import restored
 from seriatim.journal.format.position import START, Position
 from seriatim.journal.maintenance.recovery import recover
 from seriatim.journal.storage.bounds import last_block
@@ -23,10 +25,21 @@ from seriatim.journal.writer import JournalWriter, journal_error
 
 def whole_log_end(folder: Path) -> Position:
     """The end of a journal, including a member's uncommitted blocks. Changes nothing. Raises `JournalError`."""
+    end, blocks = _unpublished(folder)
+    return Position.after_stored(blocks[-1]) if blocks else end
+
+
+def uncommitted_blocks(folder: Path, committed_index: int) -> Iterator[Block]:
+    """The blocks in a member's write-ahead log after the last one that a reader has got. Raises `JournalError`."""
+    blocks = (Block(restored(value)) for value in _unpublished(folder)[1])
+    return (block for block in blocks if block.index > committed_index)
+
+
+def _unpublished(folder: Path) -> tuple[Position, list[bytes]]:
+    """The end of the published blocks, and a member's stored blocks after it."""
     with Meta(folder) as meta:
         end = START if (last := last_block(folder)) is None else Position.after(last)
-        blocks = logged_blocks(folder, end) if meta.is_member else []
-    return Position.after_stored(blocks[-1]) if blocks else end
+        return end, logged_blocks(folder, end) if meta.is_member else []
 
 
 def commit_whole_log(writer: JournalWriter, reason: str) -> None:

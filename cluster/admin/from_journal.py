@@ -1,7 +1,7 @@
 """Creates a cluster that continues a journal. Its first member is the only voter, and uses that journal in place;
 the others are learners with empty journals.
 
-1. The cluster's files are written to a staging directory, from which nothing can start.
+1. The cluster's files are written to a staging directory, from which nothing can start. The journal is checked.
 2. One transaction turns the journal into the first member's, and notes the digest of the staged cluster file.
 3. The files are moved into place, the cluster file last.
 
@@ -26,10 +26,11 @@ from seriatim.cluster.admin import init
 from seriatim.cluster.admin.addresses import AddressPlan
 from seriatim.cluster.admin.file_edit import load_draft, locked_folder
 from seriatim.cluster.admin.generation import open_generation
+from seriatim.cluster.admin.preflight import check_convertible
 from seriatim.cluster.config import check_size
 from seriatim.cluster.peer_service.peer_claims import claim_for
 from seriatim.errors import ConfigError
-from seriatim.journal import Meta
+from seriatim.journal import JournalDamaged, Meta
 from seriatim.journal.conversion import convert_to_member, whole_log_end
 from seriatim.journal.format.layout import sync_folder
 from seriatim.journal.maintenance.inventory import check_complete
@@ -68,6 +69,9 @@ def init_from_journal(
             is_backup = meta.is_backup(whole_log_end(conversion.journal).index)
         init.check_absent(file.parent, [file.name, init.CA_FILE, init.CA_KEY_FILE])
         conversion.stage(1, timeouts_ms, wal_bytes)
+        driver_folder = conversion.driver_folder if is_backup else None
+        if damage := check_convertible(conversion.journal, conversion.old_key, wal_bytes, driver_folder):
+            raise JournalDamaged(f"{journal} is damaged: {damage[0]}. Restore that file, or truncate the journal")
         if is_backup:
             open_generation(conversion.journal, conversion.old_key, conversion.driver_folder, halt=False)
         conversion.commit({}, skips_terms=is_backup)
@@ -127,7 +131,7 @@ class Conversion:
     def _is_committed(self) -> bool:
         return self._draft.exists() and self.note().get("file_sha256") == _sha256(self._draft)
 
-    def resume(self) -> dict[str, Any] | None:
+    def resume(self, *, dry_run: bool = False) -> dict[str, Any] | None:
         """Complete an attempt that was interrupted after its `commit` had changed the journal, and return its result.
         Return None if there was no such attempt.
         """
@@ -138,7 +142,8 @@ class Conversion:
             raise ConfigError(
                 f"an interrupted attempt already chose the addresses in {self._draft}; retry with the same options"
             )
-        self._publish()
+        if not dry_run:
+            self._publish()
         return note["result"]
 
     def stage(

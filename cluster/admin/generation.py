@@ -1,7 +1,9 @@
 """Opens a generation in a journal before a cluster continues it, so that no election or crash can come in between."""
 
+import tempfile
 from pathlib import Path
 
+from seriatim._common.limits import NODE_SEGMENT_BYTES_MIN
 from seriatim._core.node import Node as NativeNode
 from seriatim.client import Client, administer
 from seriatim.config import ClientConfig, NodeConfig
@@ -50,12 +52,25 @@ def open_generation(journal: Path, key: bytes, aeron_dir: Path, *, halt: bool) -
         session_expiry_ns=0,
         logic_version=max(state.logic_version, GENERATIONS) if state.logic_version else None,
     )
+    return _run_node(config, instruments if halt else ())
+
+
+def rehearse_generation(key: bytes, aeron_dir: Path) -> None:
+    """Run the node of `open_generation` on a temporary journal beside `aeron_dir`, and raise its errors."""
+    with tempfile.TemporaryDirectory(prefix="rehearsal-", dir=aeron_dir.parent) as folder:
+        config = NodeConfig(
+            journal=Path(folder), aeron_dir=str(aeron_dir), key=key, segment_bytes=NODE_SEGMENT_BYTES_MIN
+        )
+        _run_node(config, ())
+
+
+def _run_node(config: NodeConfig, to_halt: tuple[InstrumentSettings, ...]) -> State:
     node = _NodeWithoutTimers(config)
     node.start()
     try:
-        with Client(ClientConfig(aeron_dir=config.aeron_dir, key=key, timeout_s=TIMEOUT_S)) as operator:
+        with Client(ClientConfig(aeron_dir=config.aeron_dir, key=config.key, timeout_s=TIMEOUT_S)) as operator:
             # One by one, because a halt of all instruments may still be in progress after its response.
-            for instrument in instruments if halt else ():
+            for instrument in to_halt:
                 if instrument.under_halt is None:
                     administer(operator, SetHalt(instrument.terms.id, on=True))
     finally:

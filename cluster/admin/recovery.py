@@ -17,6 +17,7 @@ from seriatim.cluster.admin.addresses import AddressPlan
 from seriatim.cluster.admin.from_journal import Conversion
 from seriatim.cluster.admin.generation import open_generation, replayed_instruments
 from seriatim.cluster.admin.init import OPERATOR_KEY_FILE
+from seriatim.cluster.admin.preflight import check_convertible
 from seriatim.cluster.certificates import tls_context
 from seriatim.cluster.config import ClusterConfig, MemberConfig, StandbyConfig, check_size, load_cluster
 from seriatim.cluster.peer_service.protocol import PeerError
@@ -34,7 +35,7 @@ INTERRUPTED = "`seriatim cluster recover` was interrupted; run it again"
 
 
 class RecoveryRefused(SeriatimError):
-    """The old cluster may still be able to run, or another survivor has a longer log."""
+    """The old cluster may still be able to run, another survivor has a longer log, or the recovery would fail."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -63,8 +64,9 @@ def recover_cluster(
     """Replace the cluster in `file` by one whose first member continues the journal of the stopped member or standby
     `survivor_id`, by default the one on this machine. Return the log ends of all survivors.
 
-    The new cluster has recorders and publishers if the old one had. `force` overrides the objections; `dry_run` only
-    returns them. Raises RecoveryRefused, ConfigError, `JournalError` and the errors of `Node`; a retry is safe.
+    The new cluster has recorders and publishers if the old one had. `force` overrides the objections, unless the
+    recovery `would_fail`. `dry_run` makes the same checks, and only returns their result. Raises RecoveryRefused,
+    ConfigError, `JournalError` and the errors of `Node`; a retry is safe.
     """
     file = Path(file).expanduser().absolute()
     check_size(plan.nodes)
@@ -76,25 +78,39 @@ def recover_cluster(
         with_publishers=any(member.market_channel for member in old.members),
     )
     with Conversion.open(file, own.journal, plan, key_file or file.with_name(OPERATOR_KEY_FILE)) as conversion:
-        if not dry_run and (result := conversion.resume()) is not None:
-            return result
+        if (result := conversion.resume(dry_run=dry_run)) is not None:
+            return result | {"objections": [], "would_fail": False} if dry_run else result
         is_member, can_vote = _check_survivor(old, own)
         kept = None if is_member else conversion.note().get("kept")
         end = Position(**kept["end"]) if kept else whole_log_end(own.journal)
         result = _survey(old, own, end, can_vote=can_vote, timeout_s=timeout_s)
+        if dry_run or force or not result["objections"]:
+            objections, result["would_fail"] = _prepare(conversion, old, plan.nodes, wal_bytes)
+            result["objections"] += objections
         if dry_run:
-            plan.settings(old.addresses())
             return result
-        if result["objections"] and not force:
-            raise RecoveryRefused(f"{'; '.join(result['objections'])}. Nothing was changed; --force overrides this")
-        timeouts_ms = old.election_timeout_ns // 1_000_000, old.stall_timeout_ns // 1_000_000
-        conversion.stage(_first_id(old, plan.nodes), timeouts_ms, wal_bytes, old.addresses())
+        if result["would_fail"] or (result["objections"] and not force):
+            advice = "" if result["would_fail"] else "; --force overrides this"
+            raise RecoveryRefused(f"{'; '.join(result['objections'])}. Nothing was changed{advice}")
         kept = kept or _make_backup_in_place(own.journal, conversion.old_key, is_member=is_member)
         state = open_generation(own.journal, conversion.old_key, conversion.driver_folder, halt=True)
         result |= _end_fields(Position(**kept["end"]))
         result |= {"generation": state.generation, "halted_before": kept["halted"]}
         conversion.commit(result, skips_terms=True)
     return result
+
+
+def _prepare(conversion: Conversion, old: ClusterConfig, nodes: int, wal_bytes: int) -> tuple[list[str], bool]:
+    """Take every step that leaves the journal unchanged. Return the objections, and whether a recovery would fail."""
+    timeouts_ms = old.election_timeout_ns // 1_000_000, old.stall_timeout_ns // 1_000_000
+    try:
+        conversion.stage(_first_id(old, nodes), timeouts_ms, wal_bytes, old.addresses())
+        damage = check_convertible(conversion.journal, conversion.old_key, wal_bytes, conversion.driver_folder)
+    except ConfigError:
+        raise
+    except (SeriatimError, OSError) as error:
+        return [f"the recovery would fail: {error}"], True
+    return [f"the history before its snapshot is damaged: {problem}" for problem in damage], False
 
 
 def _local_node(cluster: ClusterConfig) -> MemberConfig | StandbyConfig:
@@ -128,6 +144,7 @@ def _survey(
         "others": [{"name": each.name} | _end_fields(each.end) for each in survivors if each.end is not None],
         "unreachable": [_name(node) for node, response in zip(others, responses, strict=True) if response is None],
         "objections": objections or list(_log_objections(survivors, end)),
+        "would_fail": False,
     }
 
 

@@ -14,9 +14,11 @@ from seriatim.cluster.admin.from_journal import init_from_journal
 from seriatim.cluster.config import load_cluster
 from seriatim.cluster.status import cluster_status
 from seriatim.config import ClientConfig, NodeConfig
-from seriatim.journal import JournalReader, Meta
+from seriatim.journal import JournalDamaged, JournalReader, Meta
 from seriatim.journal.format.block import crc32c
+from seriatim.journal.format.layout import segment_path
 from seriatim.journal.maintenance.backup import backup
+from seriatim.journal.member import read_stored
 from seriatim.journal.storage.bounds import journal_start
 from seriatim.journal.storage.claims import Claim
 from seriatim.sequencer.node import Node
@@ -129,6 +131,22 @@ def test_skips_that_had_no_key_are_signed_with_the_new_one(tmp_path: Path):
     with Meta(journal) as meta:
         assert [each.seq for each in authenticated_skips(meta, key)] == [seq]
     assert journal_state(journal, key=key)["state_hash"] == before["state_hash"]
+
+
+def damage_first_block(journal: Path) -> None:
+    """Flip a bit in each stored copy of a journal's first block."""
+    stored, path = read_stored(journal, 1, 1)[0], segment_path(journal, 1)
+    path.write_bytes(path.read_bytes().replace(stored, stored[:-1] + bytes([stored[-1] ^ 1])))
+
+
+def test_a_journal_with_a_bad_block_is_not_converted(tmp_path: Path):
+    run_node(journal := tmp_path / "journal")
+    damage_first_block(journal)
+    with pytest.raises(JournalDamaged):
+        cluster_from_journal(tmp_path / "cluster", journal)
+    with Meta(journal) as meta:
+        assert not meta.is_member
+    assert not (tmp_path / "cluster").exists()
 
 
 def skip(journal: Path, seq: int, key: bytes) -> None:

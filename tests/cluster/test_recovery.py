@@ -1,7 +1,10 @@
 """`seriatim cluster recover` on the journals left behind by real clusters."""
 
 import json
+import os
 import shutil
+import subprocess
+import sys
 import time
 from contextlib import closing, suppress
 from dataclasses import dataclass
@@ -19,8 +22,9 @@ from seriatim.cluster.status import cluster_status
 from seriatim.config import ClientConfig, NodeConfig
 from seriatim.engine import EventKind, RejectReason, SchedulePhase, SetHalt, SetPhase, Side, TradingPhase
 from seriatim.errors import ConfigError, OutcomeUnknown
-from seriatim.journal import Block
+from seriatim.journal import Block, Meta
 from seriatim.journal.conversion import whole_log_end
+from seriatim.journal.format.layout import segment_path
 from seriatim.journal.format.packing import restored
 from seriatim.journal.format.position import Position
 from seriatim.journal.maintenance.backup import backup
@@ -42,8 +46,8 @@ from tests.cluster.cluster_help import (
     wait_executed,
     wait_queried,
 )
-from tests.cluster.test_from_journal import crash_at_each_step, wait_all_vote
-from tests.command_line import error_of, output_of, run_main
+from tests.cluster.test_from_journal import ROOT, crash_at_each_step, damage_first_block, wait_all_vote
+from tests.command_line import error_of, output_of, run_main, run_process
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.system
@@ -209,6 +213,57 @@ def test_a_survivors_last_known_leader_blocks_recovery_only_while_connected(lost
                 )
 
             wait_queried(lambda expected=is_connected: has_leader() == expected)
+
+
+def check_would_fail(lost_cluster: LostCluster, survivor: int, cause: str, **process_options: object) -> str:
+    """Assert that a forced recovery and its dry run both name `cause`, and change nothing. Return the error."""
+
+    def contents() -> object:
+        with Meta(journal := lost_cluster.journal(survivor)) as meta:
+            files = [*journal.glob("0*.lmdb"), journal / "wal", lost_cluster.file]
+            return meta.entries(), {it: hash(it.read_bytes()) for it in files}, set(lost_cluster.file.parent.iterdir())
+
+    before, words = contents(), ("cluster", "recover", lost_cluster.file, "--from", survivor, "--force")
+    dry, real = run_process(*words, "--dry-run", **process_options), run_process(*words, **process_options)
+    assert (dry.returncode, real.returncode) == (3, 1), dry.stderr + real.stderr
+    assert cause in dry.stdout
+    assert cause in real.stderr
+    assert contents() == before
+    return real.stderr
+
+
+def test_a_standby_with_a_bad_block_is_left_unchanged(lost_cluster: LostCluster):
+    damage_first_block(lost_cluster.journal(101))
+    check_would_fail(lost_cluster, 101, segment_path(lost_cluster.journal(101), 1).name)
+
+
+def test_damage_that_a_snapshot_covers_needs_force(lost_cluster: LostCluster):
+    output_of("journal", "snapshot", lost_cluster.journal(101))
+    damage_first_block(lost_cluster.journal(101))
+    with pytest.raises(RecoveryRefused, match="--force"):
+        recover(lost_cluster, 101)
+    assert recover(lost_cluster, 101, force=True)["generation"] > 1
+
+
+def test_a_survivor_whose_uncommitted_command_is_poison_is_left_unchanged_until_it_is_skipped(
+    lost_cluster: LostCluster,
+):
+    env, file, survivor = os.environ | {"SERIATIM_PLANT_PANIC": "1001"}, lost_cluster.file, lost_cluster.leader
+    seq = check_would_fail(lost_cluster, survivor, "journal skip", env=env).partition("journal skip ")[2].split()[0]
+    skip = "journal", "skip", seq, lost_cluster.journal(survivor), "--key-file", file.with_name("operator.key")
+    for words in (skip, ("cluster", "recover", file, "--from", survivor)):
+        done = run_process(*words, env=env)
+        assert done.returncode == 0, done.stderr
+
+
+@pytest.mark.skipif(os.geteuid() != 0, reason="mounting needs root")
+def test_a_survivor_on_a_full_disk_is_left_unchanged(lost_cluster: LostCluster, tmp_path: Path):
+    journal = lost_cluster.journal(lost_cluster.follower)
+    copy = shutil.copytree(journal, tmp_path / "journal")
+    mount = f'mount -t tmpfs -o size={3 * WAL_BYTES} tmpfs "$0" && cp -a "$1/." "$0" && shift && exec "$@"'
+    check = f"from {__name__} import *; check_would_fail({lost_cluster!r}, {lost_cluster.follower}, 'MiB')"
+    python = sys.executable, "-c", f"from pathlib import PosixPath; {check}"
+    subprocess.run(["unshare", "-m", "sh", "-c", mount, journal, copy, *python], cwd=ROOT, check=True)
 
 
 def stop_in_an_auction(journal: Path, remaining_ns: int) -> int | None:

@@ -32,9 +32,11 @@ WOULD_REFUSE = 3
 )
 @address_options
 @key_file_option(f"Operator's key, which the new cluster keeps. [default: {OPERATOR_KEY_FILE} beside FILE]")
-@option("--dry-run", is_flag=True, help="Only report what would be kept. Exits with 3 if the command would refuse.")
+@option("--dry-run", is_flag=True, help="Only check, and report the loss. Exits with 3 if the command would refuse.")
 @option(
-    "--force", is_flag=True, help="Recover although the old cluster could run, or another survivor has a newer log."
+    "--force",
+    is_flag=True,
+    help="Recover although the old cluster could run, another log is newer, or old history is damaged.",
 )
 @option(
     "--timeout",
@@ -81,7 +83,7 @@ def recover_command(
         print_loss(result)
         if not dry_run:
             print_next_steps(result, file)
-    if dry_run and result["objections"] and not force:
+    if dry_run and (result["would_fail"] or (result["objections"] and not force)):
         sys.exit(WOULD_REFUSE)
 
 
