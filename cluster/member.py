@@ -24,8 +24,9 @@ from seriatim.cluster.config import ClusterConfig
 from seriatim.cluster.identity import check_identity
 from seriatim.cluster.member_run import MemberRun
 from seriatim.cluster.peer_service.service import PeerService
+from seriatim.cluster.skips import SkipSearch
 from seriatim.config import NodeConfig, check_settings
-from seriatim.errors import ConfigError, NodeFailed
+from seriatim.errors import ConfigError, NodeFailed, PoisonMessage
 from seriatim.journal import JournalDamaged, JournalFull
 from seriatim.journal.storage.lock import check_unlocked
 from seriatim.journal.system.disk_space import NO_SPACE
@@ -91,7 +92,7 @@ class ClusterMember(NodeLifecycle):
             check_driver(stack, self.config)
             start_embedded_driver(stack, self.config)
             self._service = stack.enter_context(PeerService(self.cluster, self.member_id))
-            with suppress(JournalDamaged):  # the supervisor repairs it, which may have to wait for other members
+            with suppress(JournalDamaged, PoisonMessage):  # the supervisor asks the other members, and may wait
                 self._run = MemberRun(
                     self.config, self.cluster, self.member_id, self._certificate, on_replay=self._on_replay
                 )
@@ -157,23 +158,26 @@ class ClusterMember(NodeLifecycle):
 
     def _supervise(self) -> None:
         try:
-            run, self._run = self._run or self._wait_for_space(partial(self._reopen, None)), None
-            while run is not None:
-                with run:
-                    with self._activated(run):
-                        through_index = run.run(self._stopping, partial(self._report, run))
-                    self._state = run.state()
-                    replica = run.release_replica()
-                if not through_index:
-                    return
-                log.info("catching up from another member", index=self._state.index, through_index=through_index)
-                self._wait_for_space(partial(self._catch_up, through_index, run.status))
-                run = self._wait_for_space(partial(self._reopen, replica))
+            SkipSearch(self._service, self.member_id, lambda: self.config, self._stopping).run(self._take_part)
         except Exception as error:
             self._failure = error
             log.error("node failed", error=str(error), kind=type(error).__name__)
         finally:
             self._ended.set()
+
+    def _take_part(self) -> None:
+        run, self._run = self._run or self._wait_for_space(partial(self._reopen, None)), None
+        while run is not None:
+            with run:
+                with self._activated(run):
+                    through_index = run.run(self._stopping, partial(self._report, run))
+                self._state = run.state()
+                replica = run.release_replica()
+            if not through_index:
+                return
+            log.info("catching up from another member", index=self._state.index, through_index=through_index)
+            self._wait_for_space(partial(self._catch_up, through_index, run.status))
+            run = self._wait_for_space(partial(self._reopen, replica))
 
     def _report(self, run: MemberRun, status: dict[str, Any]) -> None:
         self._service.set_status(status, run.operate)

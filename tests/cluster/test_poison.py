@@ -1,18 +1,25 @@
 """The manual's procedure for a poison command, on real members."""
 
 import re
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
+from seriatim.client import Client
+from seriatim.cluster.clients import client_config
+from seriatim.engine import RejectReason
 from seriatim.errors import OutcomeUnknown
 from seriatim.recorder.event_log import EventLog
 from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
+from seriatim.venue.supervisor.driver import supervised_driver
 from seriatim.venue.supervisor.process import start_together
 from tests.bus.bus_help import order, popen
 from tests.cluster.cluster_help import (
     STABLE_TIMEOUT_MS,
+    check_journals_agree,
     client_of,
     followers,
     new_cluster,
@@ -20,8 +27,9 @@ from tests.cluster.cluster_help import (
     trade,
     wait_executed,
     wait_logged,
+    wait_shown,
 )
-from tests.command_line import error_of
+from tests.command_line import error_of, output_of
 from tests.recorder.recorder_help import WatchedRecorder
 from tests.waiting import TIMEOUT_S, wait_for
 
@@ -38,9 +46,7 @@ def skip(cluster: SupervisedCluster, member: SupervisedMember) -> None:
 
 
 @pytest.mark.system
-def test_each_member_that_stops_can_skip_the_command_and_an_absent_one_copies_the_skip(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-):
+def test_one_skip_reaches_the_members_that_have_exited_or_were_absent(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setenv("SERIATIM_PLANT_PANIC", str(POISON_ID))
     with new_cluster(tmp_path, election_timeout_ms=STABLE_TIMEOUT_MS) as cluster:
         follower, absent = followers(cluster)
@@ -51,9 +57,11 @@ def test_each_member_that_stops_can_skip_the_command_and_an_absent_one_copies_th
             client.call(order(10_000))
             client.submit(order(POISON_ID))
             skip(cluster, leader)
-        leader.start()  # the follower may learn of the commit only now
-        skip(cluster, follower)
-        leader.stop()  # so that the command is only in segments
+        follower.kill()
+        start_together([follower, leader])
+        wait_logged(follower, "skip found")
+        trade(cluster, 15_000)
+        cluster.stop()  # so that the command is only in segments
         start_together([leader, follower])
         seq = trade(cluster, 20_000)
         options = "--key-file", str(cluster.key_file)
@@ -65,6 +73,28 @@ def test_each_member_that_stops_can_skip_the_command_and_an_absent_one_copies_th
             with EventLog(recorder.log_folder) as events:
                 wait_for(lambda: events.next_seq > seq or recorder.process.poll())
             assert recorder.stop()["seq"] >= seq
+
+
+@pytest.mark.system
+def test_one_skip_resumes_members_that_are_being_restarted(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setenv("SERIATIM_PLANT_PANIC", str(POISON_ID))
+    with new_cluster(tmp_path) as cluster, supervised_driver() as aeron_dir:
+        config = client_config(cluster.config, aeron_dir=aeron_dir, key=cluster.key, reconnect_s=TIMEOUT_S)
+        trade(cluster, 1, 10)
+        leader = cluster.leader()
+        with Client(replace(config, timeout_s=TIMEOUT_S)) as client, ThreadPoolExecutor(1) as pool:
+            response = pool.submit(client.call, order(POISON_ID))
+            seq = int(wait_logged(leader, "journal skip").partition("journal skip ")[2].split()[0])
+            wait_shown(cluster, f"cannot execute seq {seq}")
+            leader.kill()
+            leader.start()
+            assert seriatim("journal", "skip", seq, leader.journal, "--key-file", cluster.key_file).returncode == 0
+            wait_for(
+                lambda: cluster.start() or all(it.counters().get("executed seq", 0) >= seq for it in cluster.members)
+            )
+            assert response.result()["reason"].tolist() == [RejectReason.SKIPPED]
+        output_of("journal", "skip", seq, followers(cluster)[0].journal, "--key-file", cluster.key_file)
+        check_journals_agree(cluster, trade(cluster, 100, 10))
 
 
 def test_skip_advises_a_restart_if_the_journal_lacks_the_command(tmp_path: Path):

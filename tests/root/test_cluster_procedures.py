@@ -164,16 +164,18 @@ def repair_a_segment(operator: Operator, venue: ClusterVenue) -> None:
 def skip_a_poison_command(operator: Operator, venue: ClusterVenue) -> None:
     """A member stops once it learns that the command is committed, which may take another member's restart."""
     with operator.under_load(), operator.drill.replacing_journal(operator.drill.oracle.catch_up()):
-        seq = operator.send_poison(venue.machines[settled_status(venue)["leader"]].member)
+        leader = venue.machines[settled_status(venue)["leader"]]
+        seq = operator.send_poison(leader.member)
         skip, steps = operator.read("cluster", "A poison command")
         operator.follow(skip), operator.follow(steps)
+        done = run_process(
+            *skip.replace("4711 member-2/journal", f"{seq} {leader.journal}").split()[1:], env=operator.environment
+        )
+        assert done.returncode == 0, done.stderr
 
         def is_skipped_everywhere() -> bool:
             for machine in (machine for machine in venue.machines.values() if not machine.member.is_running):
-                words = skip.replace("4711 member-2/journal", f"{seq} {machine.journal}").split()[1:]
-                done = run_process(*words, env=operator.environment)
-                assert done.returncode == 0 or "stops again" in done.stderr, done.stderr
-                with suppress(NodeFailed):  # its recovery may find the command
+                with suppress(NodeFailed):  # it may have found no skip
                     machine.member.start()
             return all(member.get("seq", 0) >= seq for member in status()["members"])
 

@@ -55,27 +55,31 @@ def show_status(status: Status) -> None:
         table.add_row(str(member["id"]), member.get("state", "no response"), member.get("role", ""), *numbers)
     console.print(table)
     for member in status["members"]:
-        name = f"Member {member['id']}"
-        if not member["responds"]:
-            print_line(f"{name} at {member['peer']} is not responding: {member['error']}")
-        elif member["state"] == "stalled":
-            print_line(f"{name} is paused or hung: its status is {member['age_ms'] / 1e3:.0f} s old.")
-        elif member["state"] == "repairing":
-            step = f"fetching block {member['needs_index']:,}" if "needs_index" in member else "verifying its segments"
-            print_line(f"{name} does not vote until its journal is repaired; it is {step}.")
-        elif member["state"] == "disk full":
-            print_line(f"{name} does not vote until its disk has space for the missing blocks.")
-        elif member["state"] == "running":
-            if not member["healthy"]:
-                print_line(
-                    f"{name} cannot lead: it is stopping, its disk is full or stalled, or its journal was moved."
-                )
-            if absent := [str(peer["id"]) for peer in member["peers"] if not peer["connected"]]:
-                print_line(f"{name} has no connection to {', '.join(absent)}.")
+        _show_problems(member)
     _show_membership(status)
     _show_standbys(status["standbys"])
     leader = status["leader"]
     print_line("There is no leader." if leader is None else f"Member {leader} leads in term {status['term']}.")
+
+
+def _show_problems(member: Status) -> None:
+    name = f"Member {member['id']}"
+    if not member["responds"]:
+        print_line(f"{name} at {member['peer']} is not responding: {member['error']}")
+    elif member["state"] == "stalled":
+        print_line(f"{name} is paused or hung: its status is {member['age_ms'] / 1e3:.0f} s old.")
+    elif member["state"] == "repairing":
+        step = f"fetching block {member['needs_index']:,}" if "needs_index" in member else "verifying its segments"
+        print_line(f"{name} does not vote until its journal is repaired; it is {step}.")
+    elif member["state"] == "needs a skip":
+        print_line(f"{name} cannot execute seq {member['needs_seq']}; see `seriatim journal skip --help`.")
+    elif member["state"] == "disk full":
+        print_line(f"{name} does not vote until its disk has space for the missing blocks.")
+    elif member["state"] == "running":
+        if not member["healthy"]:
+            print_line(f"{name} cannot lead: it is stopping, its disk is full or stalled, or its journal was moved.")
+        if absent := [str(peer["id"]) for peer in member["peers"] if not peer["connected"]]:
+            print_line(f"{name} has no connection to {', '.join(absent)}.")
 
 
 def _show_membership(status: Status) -> None:

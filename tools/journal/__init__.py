@@ -143,7 +143,7 @@ def skip_command(seq: int, folder: Path, key_file: Path | None, old_key_file: Pa
     """Mark the command SEQ in JOURNAL to be rejected instead of executed.
 
     Use this when a node has stopped with PoisonMessage: the engine failed on SEQ and would fail again at every start.
-    Report the bug before you skip the command.
+    Report the bug before you skip the command. In a cluster, run it for one member; the others copy the skip.
 
     The journal is replayed first. Only a command that fails in the replay can be skipped, because clients may have seen
     the events of any other. The command's client receives a reject with the reason `skipped`. The override is
