@@ -89,7 +89,7 @@ class JournalDamaged(JournalError):
 
 
 class EventLogDamaged(JournalError):
-    """A record of the event log is corrupt or missing. The recorder rebuilds it at its next start."""
+    """Part of an event log or a public log is corrupt or missing. Its recorder or publisher rebuilds it."""
 
 
 class EventLogMismatch(JournalError):

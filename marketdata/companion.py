@@ -12,6 +12,7 @@ from seriatim.journal import JournalFull
 from seriatim.marketdata.publisher import Publisher
 from seriatim.marketdata.settings import PublisherConfig
 from seriatim.recorder.builder.committer import FULL_RETRY_S
+from seriatim.recorder.builder.damage_watch import RebuildDue
 from seriatim.recorder.builder.log_builder import LogBuilder
 
 RESTART_DELAY_S = 2.0
@@ -44,6 +45,8 @@ class CompanionPublisher:
         while not self._stopping.is_set():
             try:
                 self._publish()
+            except RebuildDue:
+                self.publisher = Publisher(self.publisher.config, stopped=self._stopping.is_set)
             except (SeriatimError, OSError) as error:
                 if not self._has_served or self._stopping.is_set():
                     raise

@@ -29,7 +29,7 @@ from seriatim.journal.errors import EventLogDamaged, EventLogMismatch
 from seriatim.journal.format.layout import scan
 from seriatim.journal.format.run import Run
 from seriatim.marketdata.feed import Feed, FeedOpener
-from seriatim.marketdata.public_log import WORD, PublicLog, ServedPublicLog
+from seriatim.marketdata.public_log import INDEX_SESSION, WORD, PublicLog, ServedPublicLog
 from seriatim.marketdata.replica import MarketReplica, Packets
 from seriatim.marketdata.settings import PublisherConfig, feed_of
 from seriatim.marketdata.sharing import ReplicaSharing
@@ -37,6 +37,7 @@ from seriatim.marketdata.state_transfer import StateTransfer
 from seriatim.recorder.builder.log_builder import LogBuilder, OnProgress, Stopped
 from seriatim.recorder.event_log import SegmentEnd
 from seriatim.recorder.event_log.layout import segments, write_start
+from seriatim.recorder.event_log.reader import SEQ_MAX
 from seriatim.sequencer.recovery.overrides import OverrideWatcher
 from seriatim.sequencer.recovery.snapshot_store import load_newest_snapshot, replica_for_full_replay, store_snapshot
 from seriatim.sequencer.replica import Replica
@@ -167,7 +168,9 @@ class Publisher(LogBuilder[Feed]):
     def _logged_number(self) -> int:
         """The number after the log's last message; 0 if there is none, or if the end of the log is damaged."""
         with suppress(EventLogDamaged), PublicLog(self.config.log) as public_log:
-            return public_log.next_number
+            last = public_log.record_of_command(INDEX_SESSION, SEQ_MAX)
+            if last is not None and last.next_seq <= public_log.next_seq:  # else a new segment has superseded it
+                return public_log.next_number
         return 0
 
     def _needed_from(self) -> int:

@@ -9,7 +9,7 @@ from seriatim._common.log import Log
 from seriatim.errors import ConfigError, PositionGone
 from seriatim.recorder.event_log import Events
 from seriatim.recorder.event_log.claim import LogClaim
-from seriatim.recorder.event_log.layout import read_meta
+from seriatim.recorder.event_log.layout import checked_meta
 from seriatim.recorder.event_log.reader import CommittedLog
 from seriatim.sinks.baseline import common_baseline, oldest_baseline
 from seriatim.sinks.cursor import Cursor
@@ -86,7 +86,7 @@ class EventSource(Protocol):
 
 def journal_id_of(folder: Path) -> str:
     """Return the id of the journal that an event log was recorded from. Raises ConfigError."""
-    cluster_id = (read_meta(folder) or {}).get("cluster")
+    cluster_id = (checked_meta(folder) or {}).get("cluster")
     if not isinstance(cluster_id, str):
         raise ConfigError(f"there is no event log in {folder}; create one with `seriatim recorder`")
     return cluster_id

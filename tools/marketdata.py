@@ -16,6 +16,7 @@ from seriatim.journal import Meta
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.marketdata import Publisher, PublisherConfig
 from seriatim.marketdata.settings import NO_PUBLISHER
+from seriatim.recorder.builder.damage_watch import rebuilding
 from seriatim.tools.options.param_types import Integer, NonEmptyPath, Number
 from seriatim.tools.options.retention import retention_options
 from seriatim.tools.options.service import service
@@ -93,23 +94,24 @@ def command(*, key_file: Path | None, once: bool, parent_exited: Callable[[], bo
     """
     config = publisher_config(key=read_key(key_file), **options)
     with stop_signals() as stopped:
-        end_seq = journal_end(config.journal)
+        return rebuilding(lambda: publish(config, lambda: stopped.is_set() or parent_exited(), once=once))
 
-        def should_stop() -> bool:
-            return stopped.is_set() or parent_exited()
 
-        with ExitStack() as stack:
-            with progress("catching up", end_seq) as advance_to:
-                publisher = stack.enter_context(Publisher(config, on_progress=advance_to, stopped=should_stop))
-                poll = notifying_when(lambda: publisher.is_serving, should_stop)
-                publisher.catch_up(poll)
-            if once:
-                publisher.truncate_log()
-            else:
-                notify_ready()
-                stack.enter_context(on_stop(publisher._wake))
-                publisher.run(poll)
-            return {**publisher.state.as_dict(), "messages_public": publisher.next_number - 1}
+def publish(config: PublisherConfig, should_stop: Callable[[], bool], *, once: bool) -> dict[str, Any]:
+    """Run a publisher until it is stopped or, with `once`, until it has caught up. Return its final state."""
+    with ExitStack() as stack:
+        with progress("catching up", journal_end(config.journal)) as advance_to:
+            publisher = stack.enter_context(Publisher(config, on_progress=advance_to, stopped=should_stop))
+            poll = notifying_when(lambda: publisher.is_serving, should_stop)
+            publisher.catch_up(poll)
+        if once:
+            publisher._finish_examination(poll)
+            publisher.truncate_log()
+        else:
+            notify_ready()
+            stack.enter_context(on_stop(publisher._wake))
+            publisher.run(poll)
+        return {**publisher.state.as_dict(), "messages_public": publisher.next_number - 1}
 
 
 def publisher_config(

@@ -17,8 +17,9 @@ from seriatim.errors import ConfigError
 from seriatim.journal import Meta
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.marketdata.companion import CompanionPublisher
+from seriatim.marketdata.settings import PublisherConfig
 from seriatim.recorder import Recorder
-from seriatim.recorder.event_log.examination import spare_examiners
+from seriatim.recorder.builder.damage_watch import rebuilding
 from seriatim.tools.marketdata import companion_config
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
 from seriatim.tools.options.retention import fix_hold_option, retention_options
@@ -115,9 +116,10 @@ def command(
     if once and marketdata is not None:
         raise click.UsageError("--once publishes nothing; run `seriatim marketdata --once` for the public log")
     public = None if marketdata is None else companion_config(marketdata, config)
-    with spare_examiners(config.log, *([public.log] if public else [])), stop_signals() as stopped:
-        companion = None if public is None else CompanionPublisher(public)
-        return record(config, companion, files, once=once, stopped=stopped, parent_exited=parent_exited)
+    with stop_signals() as stopped:
+        return rebuilding(
+            lambda: record(config, public, files, once=once, stopped=stopped, parent_exited=parent_exited)
+        )
 
 
 def member_endpoints(file: Path, journal: Path, serve: tuple[str, ...], aeron_dir: str) -> tuple[tuple[str, ...], str]:
@@ -143,7 +145,7 @@ def member_endpoints(file: Path, journal: Path, serve: tuple[str, ...], aeron_di
 
 def record(
     config: RecorderConfig,
-    companion: CompanionPublisher | None,
+    public: PublisherConfig | None,
     files: dict[str, Path | None],
     *,
     once: bool,
@@ -151,6 +153,7 @@ def record(
     parent_exited: Callable[[], bool],
 ) -> dict[str, Any]:
     """Run a recorder until it is stopped or, with `once`, until it has caught up. Return its statistics."""
+    companion = None if public is None else CompanionPublisher(public)
 
     def should_stop() -> bool:
         if companion is not None:
@@ -184,6 +187,7 @@ def record(
             "commands_per_second": recorder.recorded / elapsed_s,
         }
         if once:
+            recorder._finish_examination(poll)
             recorder.truncate_log()
         else:
             notify_ready()

@@ -2,7 +2,7 @@
 
 LMDB's locks belong to the process, so a second environment on the same file would share and then drop them. Opening a
 file again therefore returns the existing environment. LMDB also trusts its pages: a damaged one, or a file shorter
-than its meta page states, kills the process. So the length is checked first, and the journal is read through `pages`.
+than its meta page states, kills the process. So the length is checked first, and all data is read through `pages`.
 
 Each reader of a file that is being written takes a slot in LMDB's lock file, which keeps its pages from being reused.
 Slots are limited, so one is held only while data is copied out.
@@ -65,7 +65,7 @@ class Environment:
         pid_lock: PidLock | None,
     ) -> None:
         self.path = path
-        self._pages = pages
+        self.page_file = pages
         self._writable = writable
         self._pid_lock = pid_lock
         self.references = 1
@@ -103,8 +103,10 @@ class Environment:
         """
         with self._holding_pid_lock():
             try:
+                if not self.page_file.has_meta_pages():  # LMDB reads them through its map
+                    raise JournalDamaged("the file was cut short", self.path)
                 with self._begin(False):
-                    yield self._pages
+                    yield self.page_file
             except (lmdb.Error, OSError) as error:
                 problem = error.strerror if isinstance(error, OSError) else error
                 raise JournalDamaged(f"its pages are damaged: {problem}", self.path) from error
@@ -166,7 +168,7 @@ class Environment:
         del _open_environments[self.key]
         handle, self._handle = self._handle, None
         handle.close()
-        self._pages.close()
+        self.page_file.close()
         if self._pid_lock is not None:
             self._pid_lock.close()
 

@@ -7,7 +7,7 @@ The caller's thread recovers, serves requests and supervises. Other threads exec
 import select
 import time
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import ExitStack, closing, contextmanager, suppress
 from pathlib import Path
 from typing import Any, ClassVar, Generic, Protocol, Self
@@ -30,12 +30,15 @@ from seriatim.journal.storage.lock import is_end_known, is_locked
 from seriatim.journal.storage.sync_marker import is_in_sync
 from seriatim.journal.system.inotify import DirectoryWatch
 from seriatim.recorder.builder.committer import FULL_RETRY_S, Committer
+from seriatim.recorder.builder.damage_watch import DamageWatch, RebuildDue, first_rebuildable_seq
 from seriatim.recorder.builder.divergence import first_lost_record
 from seriatim.recorder.builder.journal_follower import JournalFollower
 from seriatim.recorder.builder.live_node import LiveNode
 from seriatim.recorder.builder.snapshot_schedule import SnapshotSchedule
-from seriatim.recorder.event_log import EventLogWriter, Examination, SegmentEnd, examine
+from seriatim.recorder.event_log import EventLogWriter, SegmentEnd, examine
+from seriatim.recorder.event_log.examination import examine_segments
 from seriatim.recorder.event_log.layout import read_start, segments
+from seriatim.recorder.event_log.segment_file import SEQ_END
 from seriatim.recorder.truncation.holds import Hold
 from seriatim.recorder.truncation.log_retention import LogRetention, LogSettings
 from seriatim.sequencer.replica import Replica, State
@@ -83,7 +86,7 @@ class LogBuilder(ABC, Generic[S]):
     RecorderFailed if `stopped()` becomes true meanwhile.
 
     Raises the journal's errors, `JournalLocked` and `EventLogMismatch` for the log, and PositionGone if the journal was
-    truncated too far.
+    truncated too far. After `EventLogDamaged`, the next start rebuilds the log.
     """
 
     service_name: ClassVar[str]
@@ -114,6 +117,8 @@ class LogBuilder(ABC, Generic[S]):
         self._stop_descriptor = -1
         """If not -1, `run` checks its stop condition as soon as this is readable."""
         self._start_seq: int | None = None
+        self._lasting_damage: set[int] = set()
+        """The first seq of each damaged part that cannot be rebuilt."""
 
     def start(self) -> None:
         """Recover the log: check it, replay the blocks that it covers, and set aside what is damaged or diverges from
@@ -147,10 +152,7 @@ class LogBuilder(ABC, Generic[S]):
             self._end_seq = journal_end(config.journal)
             while not self._restore_and_replay():
                 self._replica.close()
-            snapshot_seq = self._snapshot_seq
-            self._examination = self._stack.enter_context(
-                Examination(config.log, snapshot_seq + 1, row_bytes=self.row.itemsize)
-            )
+            self._damage_watch = self._stack.enter_context(DamageWatch(self._writer, self._snapshot_seq))
             self._writer.enter()
             self.live = self._stack.enter_context(closing(LiveNode(config.aeron_dir, cluster_id)))
             self._journal_watch = self._stack.enter_context(DirectoryWatch(config.journal))
@@ -163,7 +165,8 @@ class LogBuilder(ABC, Generic[S]):
                 self._retention = self._stack.enter_context(retention)
             self._check_member()
             self._begin_following()
-            self._begin_serving(cluster_id)
+            with self._locating_damage():
+                self._begin_serving(cluster_id)
         except BaseException:
             self._stack.close()
             raise
@@ -330,7 +333,7 @@ class LogBuilder(ABC, Generic[S]):
         folder, is_untruncated = self._settings.log, self._reader.first_index == 1
         first_seqs = segments(folder)
         if first_seqs and first_seqs[0] > read_start(folder) and is_untruncated:
-            self._set_aside_damaged(0, "its beginning is missing")
+            self._quarantine(0, "damaged", "its beginning is missing")
             first_seqs = []
         last_index = None
         while True:
@@ -339,15 +342,28 @@ class LogBuilder(ABC, Generic[S]):
             )
             state = self._replica.state
             self._snapshot_seq = state.seq
-            ends = examine(folder, from_seq=state.seq, row_bytes=self.row.itemsize)
-            if ends and ends[-1].problem:
-                damaged = ends.pop()
-                self._set_aside_damaged(damaged.first_seq, damaged.problem or "")
+            ends = self._valid_segments(state.seq)
+            if first_seqs and not (first_seqs := segments(folder)):
+                self._replica.close()
+                continue
             log_end_seq = max((end.next_seq or end.first_seq for end in ends), default=0) - 1
             if not (state.index and first_seqs) or log_end_seq >= state.seq:
                 return ends
             last_index = state.index - 1
             self._replica.close()
+
+    def _valid_segments(self, seq: int) -> list[SegmentEnd]:
+        """The segments from `seq` on, or from the end of damage that cannot be rebuilt. Sets other damage aside."""
+        while (ends := examine(self._settings.log, from_seq=seq, row_bytes=self.row.itemsize)) and ends[-1].problem:
+            damaged = ends.pop()
+            first_seq, rebuild_seq, end_seq = self._assess(damaged)
+            if rebuild_seq < end_seq:
+                self._set_aside_damaged(damaged, first_seq, rebuild_seq)
+            if rebuild_seq > first_seq:
+                seq = min(rebuild_seq, end_seq)
+            elif ends:
+                break
+        return ends
 
     def _restore_for_new_log(self) -> Replica:
         """Start as early as the journal allows: at block 1, or else at the oldest snapshot that loads."""
@@ -395,24 +411,81 @@ class LogBuilder(ABC, Generic[S]):
             return False
         return True
 
-    def _set_aside_damaged(self, first_seq: int, problem: str) -> None:
-        """Set the log aside from a damaged segment on. Raises `EventLogDamaged` if the journal begins too late for a
-        rebuild.
+    def _assess(self, damaged: SegmentEnd) -> tuple[int, int, int]:
+        """The first seq of a damaged segment or a gap, the seq from which it can be rebuilt, and its exclusive end.
+        Logs the part that cannot be rebuilt. Raises `EventLogDamaged` if the log cannot even be continued.
         """
-        folder, journal_seq = self._settings.log, journal_start(self._settings.journal)
-        if max(first_seq, 1) < journal_seq:
+        config, first_seq = self._settings, damaged.next_seq or damaged.first_seq
+        end_seq = next((seq for seq in segments(config.log) if seq > first_seq), SEQ_END)
+        seq = first_rebuildable_seq(config.journal, self._snapshot_folder, config.key, type(self._replica), self.log)
+        if seq is None and end_seq == SEQ_END:
             raise EventLogDamaged(
-                f"the {self.log_name} in {folder} is damaged from seq {first_seq} on ({problem}), and the "
-                f"journal, which begins with seq {journal_seq}, no longer has the blocks to rebuild it: restore "
-                "that segment from a backup, or specify a new directory to continue in"
+                f"the {self.log_name} in {config.log} is damaged from seq {first_seq} on ({damaged.problem}), and "
+                "there is no snapshot from which the truncated journal can rebuild it: restore that segment from a "
+                "backup, or specify a new directory to continue in"
             )
-        self._quarantine(first_seq, "damaged", problem)
+        rebuild_seq = max(first_seq, seq or end_seq)
+        if rebuild_seq > first_seq and first_seq not in self._lasting_damage:
+            self._lasting_damage.add(first_seq)
+            self.log.error(
+                f"damage in the {self.log_name} is kept, because the journal and its snapshots begin too late to "
+                "rebuild it: restore that segment from a backup",
+                from_seq=first_seq,
+                to_seq=min(rebuild_seq, end_seq) - 1,
+                problem=damaged.problem,
+            )
+        return first_seq, rebuild_seq, end_seq
 
-    def _quarantine(self, first_seq: int, condition: str, problem: str) -> None:
+    def _set_aside_damaged(self, damaged: SegmentEnd, first_seq: int, rebuild_seq: int) -> None:
+        """Make the log end before `rebuild_seq`. A damaged segment that begins earlier stays, for its older records."""
+        problem = damaged.problem or ""
+        if rebuild_seq == first_seq:
+            self._quarantine(damaged.first_seq, "damaged", problem)
+        else:
+            self._writer._continue_at(rebuild_seq)
+            self._quarantine(rebuild_seq, "damaged", problem, keeps_segment=True)
+
+    def _repair(self, ends: Iterable[SegmentEnd]) -> None:
+        """Set aside the first damage that can be rebuilt, and raise `RebuildDue`. Return if there is none."""
+        for damaged in (end for end in ends if end.problem):
+            first_seq, rebuild_seq, end_seq = self._assess(damaged)
+            if rebuild_seq < end_seq:
+                if self._retention is not None:
+                    self._retention.close()
+                self._committer.close()
+                self._set_aside_damaged(damaged, first_seq, rebuild_seq)
+                raise RebuildDue(
+                    f"the {self.log_name} in {self._settings.log} was damaged: restart the {self.service_name}, "
+                    f"which rebuilds it from seq {rebuild_seq} on"
+                )
+
+    @contextmanager
+    def _locating_damage(self) -> Iterator[None]:
+        """Find and set aside the damage that has stopped this service. It is most likely in the last segment."""
+        try:
+            yield
+        except RebuildDue:
+            raise
+        except EventLogDamaged:
+            self._writer.check_location()  # a reader may notice a move first, but this error names the cause
+            if self._retention is not None:
+                self._retention.close()
+            first_seqs = segments(folder) if (folder := self._settings.log).is_dir() else []
+            for part in first_seqs[-1:], first_seqs:
+                self._repair(examine_segments(folder, part, self.row.itemsize))
+            raise
+
+    def _finish_examination(self, stopped: Stopped) -> None:
+        """Wait for the examination of the older segments. Raises as `_repair`."""
+        while self._damage_watch.is_examining and not stopped():
+            time.sleep(IDLE_MAX_S)
+            self._repair(self._damage_watch.poll())
+
+    def _quarantine(self, first_seq: int, condition: str, problem: str, *, keeps_segment: bool = False) -> None:
         """Set the log aside from `first_seq` on, to be rebuilt. Nothing is deleted: these records may be the last trace
-        of blocks lost in a restore.
+        of blocks lost in a restore. With `keeps_segment`, the empty segment that begins there stays.
         """
-        if (quarantine := self._writer.set_aside(first_seq)) is not None:
+        if (quarantine := self._writer.set_aside(first_seq + keeps_segment)) is not None:
             self.log.warning(
                 f"part of the {self.log_name} set aside: the journal may not have it", folder=str(quarantine)
             )
@@ -423,7 +496,7 @@ class LogBuilder(ABC, Generic[S]):
     def truncate_log(self) -> None:
         """Apply the retention policy now, before closing. `run` does so periodically."""
         if self._retention is not None:
-            self._examination.close()
+            self._damage_watch.close()
             self._retention.truncate()
 
     def run(self, stopped: Callable[[], bool]) -> None:
@@ -497,8 +570,8 @@ class LogBuilder(ABC, Generic[S]):
         try:
             return self._duty_cycle()
         except EventLogDamaged:
-            self._writer.check_location()  # a reader may notice a move first, but this error names the cause
-            raise
+            with self._locating_damage():
+                raise
         except FileNotFoundError as error:
             missing = next(
                 (folder for folder in (self._settings.journal, self._settings.log) if not folder.is_dir()), None
@@ -540,7 +613,8 @@ class LogBuilder(ABC, Generic[S]):
     def _try_to_commit(self) -> bool:
         """Commit all records, and wait for it. Return False after a pause if the disk is full."""
         try:
-            self._committer.commit()
+            with self._locating_damage():
+                self._committer.commit()
         except JournalFull:
             time.sleep(FULL_RETRY_S)
             return False
@@ -557,15 +631,7 @@ class LogBuilder(ABC, Generic[S]):
         self._settings.journal.stat()  # the ring does not show that it was moved
         if self._is_member_journal or not self._caught_up:
             self.live.poll(self._follower.on_ring_since)
-        if (damaged := self._examination.poll()) is not None:
-            if self._retention is not None:
-                self._retention.close()
-            self._committer.finish()
-            self._set_aside_damaged(damaged.first_seq, damaged.problem or "")
-            raise EventLogDamaged(
-                f"the {self.log_name} in {self._settings.log} was damaged: restart the {self.service_name}, "
-                f"which rebuilds it from seq {damaged.first_seq} on"
-            )
+        self._repair(self._damage_watch.poll())
         self._check_member()
         self._advance_claim()
         if self._retention is not None:

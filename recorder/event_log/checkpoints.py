@@ -8,6 +8,9 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from seriatim.engine import LISTING
+from seriatim.journal.errors import EventLogDamaged
+from seriatim.recorder.event_log.damage_report import report_damage
+from seriatim.recorder.event_log.entries import Entry
 from seriatim.recorder.event_log.layout import (
     CHECKPOINTS,
     SEQ,
@@ -20,9 +23,6 @@ from seriatim.recorder.event_log.layout import (
 )
 from seriatim.recorder.event_log.reader import SEQ_MAX, EventLog, IndexEntry
 from seriatim.recorder.event_log.session_commands import seal, unseal
-
-Entry = tuple[bytes, bytes]
-"""A key and its value."""
 
 _VENUE_HEADER = struct.Struct("<qII")
 """Time, epoch and number of instruments."""
@@ -68,6 +68,13 @@ def payload_of(value: Any) -> bytes:
     return unseal(value[SEQ.size :], "a checkpoint")
 
 
+def _stored_payload(log: EventLog, entry: IndexEntry) -> bytes:
+    try:
+        return payload_of(entry.value)
+    except EventLogDamaged as error:
+        raise report_damage(log.folder, f"{error} (in {log.folder})") from None
+
+
 def session_checkpoint(log: EventLog, session: int, event: int) -> StoredCheckpoint | None:
     """The newest checkpoint at or before `event`. Falls back to the empty checkpoint if the log has the session's
     first event, then to the oldest checkpoint, then to None. Raises `EventLogDamaged`.
@@ -75,7 +82,7 @@ def session_checkpoint(log: EventLog, session: int, event: int) -> StoredCheckpo
     if (found := _replay_start(log, session, event)) is None:
         return None
     entry = entry_of(found.key, CHECKPOINTS)
-    return BEFORE_FIRST_EVENT if entry is None else StoredCheckpoint(entry[1], payload_of(found.value))
+    return BEFORE_FIRST_EVENT if entry is None else StoredCheckpoint(entry[1], _stored_payload(log, found))
 
 
 def checkpoint_seq(log: EventLog, session: int, event: int) -> int:
@@ -103,7 +110,7 @@ def venue_checkpoint(log: EventLog, seq: int | None) -> VenueCheckpoint | None:
         found = log.last_entry(first, venue_checkpoint_key(seq))
     if found is None:
         return None
-    payload = payload_of(found.value)
+    payload = _stored_payload(log, found)
     time_ns, epoch, count = _VENUE_HEADER.unpack_from(payload)
     terms = np.frombuffer(payload, LISTING, count, _VENUE_HEADER.size).copy()
     ledger = payload[_VENUE_HEADER.size + terms.nbytes :]
@@ -112,5 +119,7 @@ def venue_checkpoint(log: EventLog, seq: int | None) -> VenueCheckpoint | None:
 
 def last_segment_has_checkpoints(log: EventLog) -> bool:
     """True if the last segment has a venue checkpoint, so that readers need no earlier segment."""
-    found = log.last_entry(venue_checkpoint_key(0), venue_checkpoint_key(SEQ_MAX))
-    return found is not None and found.segment == max(segments(log.folder))
+    for first_seq in segments(log.folder)[-1:]:
+        with log._reading(first_seq) as entries:
+            return entries.last(venue_checkpoint_key(0), venue_checkpoint_key(SEQ_MAX)) is not None
+    return False

@@ -1,4 +1,4 @@
-"""Checks an event log record by record, in a child process because a corrupt page may crash the reader."""
+"""Checks an event log record by record, at once or in the background."""
 
 import bisect
 import json
@@ -6,19 +6,25 @@ import os
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
 from tempfile import TemporaryFile
-from threading import Timer
 
 from seriatim._common.closeable import Closeable
-from seriatim._common.spares import spare, start_process
 from seriatim.engine import EVENT
+from seriatim.journal.errors import EventLogDamaged, JournalError
+from seriatim.journal.format.layout import segment_path
 from seriatim.journal.storage.lock import preventing_truncation
-from seriatim.recorder.event_log.layout import segments
+from seriatim.recorder.event_log.checkpoints import payload_of
+from seriatim.recorder.event_log.entries import SegmentFile, scan_entries
+from seriatim.recorder.event_log.layout import ATTRIBUTIONS, CHECKPOINTS, CHECKSUMS, RECORDS, SESSIONS, segments
+from seriatim.recorder.event_log.layout import row_bytes as stored_row_bytes
+from seriatim.recorder.event_log.record import check_record
+from seriatim.recorder.event_log.session_commands import unseal
 
-SEGMENT_TIMEOUT_S = 120.0
+CACHED_PAGES = 4_096
+"""Enough for a segment's checksum entries, which are looked up in no order."""
 WORKER_MODULE = "seriatim.recorder.event_log.examination_worker"
 NICENESS = 10
 """Niceness of a background examination."""
@@ -33,6 +39,7 @@ class SegmentEnd:
     index: int = 0
     """The index of the last block whose record the segment holds."""
     next_seq: int = 0
+    """The seq after its last record. If the problem is a gap before the segment, the first seq that is missing."""
     state_hash: int = 0
     """The state hash after that block."""
 
@@ -54,71 +61,74 @@ def examine(
     first_seqs, ends = segments(folder), []
     end = len(first_seqs) if to_seq is None else bisect.bisect_right(first_seqs, to_seq)
     first_seqs = first_seqs[max(bisect.bisect_right(first_seqs, from_seq) - 1, 0) : end]
-    while len(ends) < len(first_seqs) and not (ends and ends[-1].problem):
-        ends += _examine_in_child(folder, first_seqs[len(ends) :], on_segment, row_bytes)
+    for result in examine_segments(folder, first_seqs, row_bytes):
+        ends.append(result)
+        on_segment(result.next_seq)
+        if result.problem:
+            break
     return ends
 
 
-@contextmanager
-def spare_examiners(*folders: Path) -> Iterator[None]:
-    """Fork a `spare` for the first `examine` of each log that has segments."""
-    with ExitStack() as stack:
-        for folder in folders:
-            if os.path.isdir(folder) and os.access(folder, os.R_OK) and segments(folder):
-                stack.enter_context(spare(WORKER_MODULE, stdout=subprocess.PIPE, text=True))
-        yield
-
-
-def _examine_in_child(
-    folder: Path, first_seqs: list[int], on_segment: Callable[[int], None], row_bytes: int
-) -> list[SegmentEnd]:
-    """Run one child. Return at least one result; the last has a problem if the child did not finish."""
-    ends: list[SegmentEnd] = []
-    with start_process(_command(folder, first_seqs, row_bytes), stdout=subprocess.PIPE, text=True) as child:
-        assert child.stdout is not None
+def examine_segments(folder: Path, first_seqs: list[int], row_bytes: int, end_seq: int = 0) -> Iterator[SegmentEnd]:
+    """A result for each of these consecutive segments, and for each gap between them or before `end_seq`."""
+    row_bytes = stored_row_bytes(folder, row_bytes)
+    for first, following in zip(first_seqs, [*first_seqs[1:], end_seq], strict=False):
         try:
-            timer = _start_kill_timer(child)
-            for line in child.stdout:
-                timer.cancel()
-                ends.append(SegmentEnd(**json.loads(line)))
-                on_segment(ends[-1].next_seq)
-                timer = _start_kill_timer(child)
-            timer.cancel()
-        except BaseException:
-            child.kill()
-            raise
-    if len(ends) < len(first_seqs) and not (ends and ends[-1].problem):
-        ends.append(_crashed(first_seqs[len(ends)], child.returncode))
-    return ends
+            end = _examine_segment(folder, first, row_bytes)
+        except (JournalError, OSError) as error:
+            end = SegmentEnd(first, str(error))
+        yield end
+        if not end.problem and (seq := end.next_seq or first) < following:
+            yield SegmentEnd(following, f"the events of seq {seq} to {following - 1} are missing before it", 0, seq)
+
+
+def _examine_segment(folder: Path, first_seq: int, row_bytes: int) -> SegmentEnd:
+    end = SegmentEnd(first_seq)
+    with SegmentFile(segment_path(folder, first_seq), CACHED_PAGES) as file, file.reading() as stored:
+        for _, value in scan_entries(stored, RECORDS, SESSIONS):
+            header = check_record(memoryview(value), row_bytes)
+            if header.first_seq != (end.next_seq or first_seq):
+                raise EventLogDamaged(f"the record of block {header.block} is out of sequence")
+            end = SegmentEnd(first_seq, None, header.block, header.next_seq, header.state_hash)
+        for key, value in scan_entries(stored, ATTRIBUTIONS, CHECKSUMS):
+            (unseal if key < CHECKPOINTS else payload_of)(value)  # raises on a checksum mismatch
+        stored.check_entries()
+        stored.check_allocation()
+    return end
 
 
 class Examination(Closeable):
-    """Examines the segments before the one that holds `until_seq`, in the background, and prevents their truncation
-    meanwhile. A context manager.
+    """Examines the segments before the one that holds `until_seq`, or all with None, in a child process of low
+    priority, and prevents their truncation meanwhile. A context manager.
     """
 
-    def __init__(self, folder: Path, until_seq: int, *, row_bytes: int = EVENT.itemsize) -> None:
-        first_seqs = segments(folder)
-        self._first_seqs = first_seqs[: max(bisect.bisect_right(first_seqs, until_seq) - 1, 0)]
+    def __init__(self, folder: Path, until_seq: int | None, *, row_bytes: int = EVENT.itemsize) -> None:
         self._output = TemporaryFile("w+")  # noqa: SIM115 - closed by `close`
         self._child: subprocess.Popen[bytes] | None = None
+        self._damaged: list[SegmentEnd] = []
         self._lock = ExitStack()
-        if self._first_seqs:
-            self._lock.enter_context(preventing_truncation(folder))
-            self._child = subprocess.Popen(_command(folder, self._first_seqs, row_bytes), stdout=self._output)
-            os.setpriority(os.PRIO_PROCESS, self._child.pid, NICENESS)
+        with ExitStack() as lock:
+            lock.enter_context(preventing_truncation(folder))
+            seqs = segments(folder)
+            seqs = [*seqs, 0] if until_seq is None else seqs[: bisect.bisect_right(seqs, until_seq)]
+            if len(seqs) > 1:
+                arguments = map(str, (folder, row_bytes, seqs[-1], *seqs[:-1]))
+                self._child = subprocess.Popen([sys.executable, "-m", WORKER_MODULE, *arguments], stdout=self._output)
+                os.setpriority(os.PRIO_PROCESS, self._child.pid, NICENESS)
+                self._lock = lock.pop_all()
+
+    @property
+    def _is_running(self) -> bool:
+        return self._child is not None
 
     def poll(self) -> SegmentEnd | None:
-        """Return the first corrupt segment, if any, on the first call after the examination ends. Never blocks."""
-        if self._child is None or self._child.poll() is None:
-            return None
-        exit_code, self._child = self._child.returncode, None
-        self._lock.close()
-        self._output.seek(0)
-        ends = [SegmentEnd(**json.loads(line)) for line in self._output if line.endswith("\n")]
-        if ends and ends[-1].problem:
-            return ends[-1]
-        return _crashed(self._first_seqs[len(ends)], exit_code) if len(ends) < len(self._first_seqs) else None
+        """Once the examination has ended, return the next corrupt segment, if any. Never blocks."""
+        if self._child is not None and self._child.poll() is not None:
+            self._child = None
+            self._lock.close()
+            self._output.seek(0)
+            self._damaged = [SegmentEnd(**json.loads(line)) for line in self._output if line.endswith("\n")]
+        return self._damaged.pop(0) if self._damaged else None
 
     def close(self) -> None:
         """Stop the examination, finished or not."""
@@ -128,18 +138,3 @@ class Examination(Closeable):
             self._child = None
         self._lock.close()
         self._output.close()
-
-
-def _command(folder: Path, first_seqs: list[int], row_bytes: int) -> list[str]:
-    return [sys.executable, "-m", WORKER_MODULE, str(folder), str(row_bytes), *map(str, first_seqs)]
-
-
-def _crashed(first_seq: int, exit_code: int) -> SegmentEnd:
-    return SegmentEnd(first_seq, f"the process reading it exited with code {exit_code}")
-
-
-def _start_kill_timer(child: "subprocess.Popen[str]") -> Timer:
-    timer = Timer(SEGMENT_TIMEOUT_S, child.kill)
-    timer.daemon = True
-    timer.start()
-    return timer

@@ -19,6 +19,7 @@ In a segment, one unnamed LMDB database holds the records and their indexes:
     'w' seq                      the commands with gateway fields, of the record with that first seq
     'x' session event            a named session's checkpoint after that event
     'y' seq                      the venue's checkpoint after that seq
+    'z' seq group                checksums of that seq's keys and index entries (see journal/io/src/derived.rs)
 
 't', 'u' and 'w' exist from logic version 6 on, which introduced event numbers.
 """
@@ -45,13 +46,14 @@ from seriatim.journal.format.layout import (
     unfinished_path,
 )
 from seriatim.journal.system.permissions import file_mode, open_new
+from seriatim.recorder.event_log.damage_report import report_damage
 
 FORMAT = 1
 START_PREFIX = "start-"
 
 SEQ = struct.Struct(">Q")
 RECORDS, SESSIONS, EVENTS, EVENTLESS, COMMANDS = b"r", b"s", b"t", b"u", b"w"
-ATTRIBUTIONS, CHECKPOINTS, VENUE_CHECKPOINTS = b"v", b"x", b"y"
+ATTRIBUTIONS, CHECKPOINTS, VENUE_CHECKPOINTS, CHECKSUMS = b"v", b"x", b"y", b"z"
 COMMAND = struct.Struct(">IQ")
 """The value of an `EVENTLESS` entry: session and command number."""
 _UNFINISHED = re.compile(r"(\d{20}\.lmdb|\d{20}\.snapshot\.\d+|log\.json)\.new")
@@ -92,6 +94,10 @@ def checkpoint_key(session: int, event: int) -> bytes:
 
 def venue_checkpoint_key(seq: int) -> bytes:
     return _RECORD_KEY.pack(VENUE_CHECKPOINTS, seq)
+
+
+def checksums_key(seq: int) -> bytes:
+    return _RECORD_KEY.pack(CHECKSUMS, seq)
 
 
 def seq_of(key: bytes) -> int:
@@ -198,9 +204,31 @@ def read_meta(folder: Path) -> dict[str, object] | None:
     return meta if isinstance(meta, dict) else None
 
 
-def check_readable(folder: Path, row: np.dtype = EVENT) -> None:
-    """Raise `EventLogMismatch` unless the directory holds a log with this row format."""
+def has_damaged_meta(folder: Path, cluster_id: bytes, row: np.dtype) -> bool:
+    """True if `log.json` differs from this log's in a single byte, other than by naming a later format. No other
+    journal or release is that similar.
+    """
+    meta, expected = read_meta(folder), json.dumps(describe(cluster_id, row))
+    if meta is None or meta.get("format", 0) not in (0, FORMAT):
+        return False
+    stored = json.dumps(meta, ensure_ascii=False)
+    return len(stored) == len(expected) and sum(map(str.__ne__, stored, expected)) == 1
+
+
+def checked_meta(folder: Path, service: str = "recorder") -> dict[str, object] | None:
+    """Like `read_meta`, but raises `EventLogDamaged` if the file is malformed."""
+    exists = os.path.isfile(folder / META_NAME)
     meta = read_meta(folder)
+    if exists and not re.fullmatch("([0-9a-f]{2})*", str((meta or {}).get("cluster"))):
+        raise report_damage(folder, f"{folder / META_NAME} is damaged", service)
+    return meta
+
+
+def check_readable(folder: Path, row: np.dtype = EVENT, service: str = "recorder") -> None:
+    """Raise `EventLogMismatch` unless the directory holds a log with this row format, or `EventLogDamaged`."""
+    meta = checked_meta(folder, service)
+    if meta is not None and has_damaged_meta(folder, bytes.fromhex(str(meta["cluster"])), row):
+        raise report_damage(folder, f"{folder / META_NAME} is damaged", service)
     if meta is None:
         raise EventLogMismatch(f"there is no event log in {folder}; `seriatim recorder` creates one")
     if is_other_kind(meta, row):

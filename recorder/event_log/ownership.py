@@ -10,7 +10,15 @@ from seriatim.journal.format.layout import segment_path
 from seriatim.journal.storage.preallocation import discard
 from seriatim.journal.system.disk_space import reserve_lock_file
 from seriatim.recorder.event_log.examination import examine
-from seriatim.recorder.event_log.layout import LogContents, describe, is_other_kind, read_meta, scan_log, write_meta
+from seriatim.recorder.event_log.layout import (
+    LogContents,
+    describe,
+    has_damaged_meta,
+    is_other_kind,
+    read_meta,
+    scan_log,
+    write_meta,
+)
 from seriatim.recorder.event_log.quarantine import set_aside
 
 
@@ -22,6 +30,8 @@ def check_ownership(folder: Path, cluster_id: bytes, row: np.dtype = EVENT) -> L
     if contents.foreign:
         name = contents.foreign[0].name
         raise EventLogMismatch(f"{folder} holds {name!r}, which is not part of an event log; specify a new directory")
+    if has_damaged_meta(folder, cluster_id, row):
+        return contents
     meta = read_meta(folder)
     if meta is not None and meta.get("cluster") != describe(cluster_id)["cluster"]:
         raise EventLogMismatch(f"{folder} holds the event log of another journal; specify a new directory")
@@ -46,7 +56,8 @@ def take_ownership(folder: Path, cluster_id: bytes, row: np.dtype = EVENT, *, ca
     contents = check_ownership(folder, cluster_id, row)
     for path in contents.unfinished:
         discard(path)
-    meta, expected_meta = read_meta(folder), describe(cluster_id, row)
+    meta = None if has_damaged_meta(folder, cluster_id, row) else read_meta(folder)
+    expected_meta = describe(cluster_id, row)
     is_other_format = bool(contents.segments) and meta not in (None, expected_meta)
     if is_other_format and not can_remake:
         raise EventLogMismatch(

@@ -13,7 +13,7 @@ import numpy as np
 from seriatim.engine import EventArray
 from seriatim.errors import FollowRefused, LogRewound, PositionGone
 from seriatim.journal.errors import HistoryTruncated
-from seriatim.recorder.event_log.layout import read_meta
+from seriatim.recorder.event_log.layout import checked_meta
 from seriatim.recorder.event_log.reader import EventLog
 from seriatim.recorder.event_log.record import Events, Record
 from seriatim.schemas import FollowEnd
@@ -70,7 +70,7 @@ class LogHistory:
         self._log = log
 
     def journal_id(self) -> str:
-        return str((read_meta(self._log.folder) or {}).get("cluster", ""))
+        return str((checked_meta(self._log.folder) or {}).get("cluster", ""))
 
     def seqs(self) -> range:
         return range(self._log.first_seq, self._log.next_seq)

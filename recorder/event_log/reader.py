@@ -4,32 +4,31 @@ import bisect
 import contextlib
 import operator
 import os
+import sys
 import warnings
 from collections import OrderedDict
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from pathlib import Path
 from typing import Any, ClassVar, NamedTuple, SupportsIndex
 
-import lmdb
 import numpy as np
 
 from seriatim._aliases import with_member_aliases
 from seriatim._common.closeable import Closeable
-from seriatim.engine import EVENT
+from seriatim.engine import EVENT, EventArray
 from seriatim.journal.errors import EventLogDamaged, HistoryTruncated, JournalClosed
 from seriatim.journal.format.layout import segment_path
-from seriatim.journal.storage.environment import Environment, open_environment
+from seriatim.recorder.event_log.damage_report import report_damage
+from seriatim.recorder.event_log.entries import Entries, Entry, SegmentFile, scan_entries
 from seriatim.recorder.event_log.layout import (
     COMMAND,
-    EVENTS,
     RECORDS,
     SEQ,
-    SESSIONS,
     attribution_key,
     check_readable,
+    checksums_key,
     commands_key,
-    entry_of,
     event_key,
     eventless_key,
     record_key,
@@ -46,6 +45,8 @@ OPEN_SEGMENTS_MAX = 8
 LAST_READS_MAX = 1_024
 READ_BATCH_BYTES = 256 << 10
 """Consecutive small records are merged into one read of up to this size."""
+INDEX_STEP_BYTES = 32 * SEQ.size
+"""Index entries are read in steps of this size, because their records may soon fill a batch."""
 SEQ_MAX = 2**64 - 1
 # Forces a periodic scan, because a directory's mtime can miss the second of two changes within one clock tick.
 _POLLS_PER_SCAN = 64
@@ -76,8 +77,8 @@ class EventLog(Closeable):
 
     def __init__(self, folder: Path) -> None:
         self.folder = Path(folder)
-        check_readable(self.folder, self.row)
-        self._open_segments: OrderedDict[int, tuple[int, Environment]] = OrderedDict()
+        check_readable(self.folder, self.row, self.service_name)
+        self._open_segments: OrderedDict[int, tuple[int, SegmentFile]] = OrderedDict()
         self._file_seqs: list[int] = []
         self._last_reads: OrderedDict[int, tuple[int, int]] = OrderedDict()
         """The first event number and the segment of each session's last read."""
@@ -107,8 +108,12 @@ class EventLog(Closeable):
         return self._committed_next_seq()
 
     def _committed_next_seq(self) -> int:
-        last = self._last_record()
-        return last.next_seq if last is not None else self.first_seq
+        self._scan()
+        for first in reversed(self._first_seqs):
+            with contextlib.suppress(FileNotFoundError):  # set aside since the scan
+                last = self._read_record(first, SEQ_MAX)
+                return first if last is None else last.next_seq
+        return self.first_seq
 
     def _await_commit(self, seq: int | None = None) -> bool:
         """See `Tail.await_commit`."""
@@ -151,7 +156,7 @@ class EventLog(Closeable):
     def _committed_record_of(self, session: int, number: int) -> Record | None:
         self._scan()
         for segment in reversed(self._first_seqs):
-            entry = self._find_entry(segment, session_key(session, number), SESSIONS, session)
+            entry = self._find_entry(segment, session_key(session, number))
             if entry is not None:
                 return self._indexed_record(segment, entry[1])
         return None
@@ -172,13 +177,13 @@ class EventLog(Closeable):
         self._scan_if_changed()
         with contextlib.suppress(FileNotFoundError):  # deleted since the last scan
             for segment in self._segments_from_last_read(session, event):
-                entry = self._find_entry(segment, key, EVENTS, session)
+                entry = self._find_entry(segment, key)
                 batch = None if entry is None else self._session_events(segment, session, entry[0], at_once_bytes)
                 if batch is not None and event < batch.next_event:
                     return batch
         self._scan()
         for segment in reversed(self._first_seqs):
-            entry = self._find_entry(segment, key, EVENTS, session)
+            entry = self._find_entry(segment, key)
             if entry is not None:
                 batch = self._session_events(segment, session, entry[0], at_once_bytes)
                 return batch if event < batch.next_event else None
@@ -199,12 +204,14 @@ class EventLog(Closeable):
         return self._first_seqs[slot:] if event >= first_event else self._first_seqs[slot::-1]
 
     def _session_events(self, segment: int, session: int, first_event: int, batch_bytes: int) -> SessionEventBatch:
-        with self._cursor(segment) as cursor, self._adding_rebuild_hint():
-            records = _session_records(cursor, session, first_event, batch_bytes)
+        with self._reading(segment) as stored:
+            records = _session_records(stored, session, first_event, batch_bytes)
             record = Record.decode(*records.values(), with_gaps=True)
-            eventless = _eventless(cursor, record)
-            sealed = (cursor.get(commands_key(seq)) for seq in records if seq < record.next_seq)
-            bodies = b"".join(unseal(value) for value in sealed if value is not None)
+            eventless = _eventless(stored, record)
+            has_commands = stored.last(commands_key(record.first_seq), commands_key(record.next_seq - 1))
+            keys = [commands_key(seq) for seq in records if seq < record.next_seq] if has_commands else []
+            sealed = map(stored.last, keys, keys)
+            bodies = b"".join(unseal(entry[1]) for entry in sealed if entry is not None)
         rows = session_events(record.events.rows, eventless, session)
         self._last_reads[session] = first_event, segment
         self._last_reads.move_to_end(session)
@@ -213,10 +220,10 @@ class EventLog(Closeable):
         return SessionEventBatch(first_event, record.epoch, rows, answered_commands(bodies, rows)[1])
 
     def _commands(self, segment: int, record: Record) -> tuple[list[tuple[int, int, int]], bytes]:
-        with self._cursor(segment) as cursor, self._adding_rebuild_hint():
-            eventless = _eventless(cursor, record)
-            entries = _entries(cursor, commands_key(record.first_seq), commands_key(record.next_seq))
-            return eventless, b"".join(unseal(value) for _, value in entries)
+        with self._reading(segment) as stored:
+            eventless = _eventless(stored, record)
+            sealed = _of_record(stored, commands_key, record)
+            return eventless, b"".join(unseal(value) for _, value in sealed)
 
     def with_commands(self, seq: int) -> tuple[Record, list[tuple[int, int, int]], bytes] | None:
         """Like `at`. Also returns seq, session and number of the record's commands that no event refers to, and its
@@ -231,9 +238,9 @@ class EventLog(Closeable):
         while (record := self._awaited_at(seq)) is not None:
             segment = self._first_seqs[bisect.bisect_right(self._first_seqs, seq) - 1]
             # If the segment was removed meanwhile, `at` reports it.
-            with contextlib.suppress(FileNotFoundError), self._cursor(segment) as cursor, self._adding_rebuild_hint():
-                entries = _entries(cursor, attribution_key(record.first_seq), attribution_key(record.next_seq))
-                attribution = b"".join(unseal(value, "the attribution of a record") for _, value in entries)
+            with contextlib.suppress(FileNotFoundError), self._reading(segment) as stored:
+                sealed = _of_record(stored, attribution_key, record)
+                attribution = b"".join(unseal(value, "the attribution of a record") for _, value in sealed)
                 return record.with_events(record.events.with_attribution(attribution))
         return None
 
@@ -241,35 +248,30 @@ class EventLog(Closeable):
         """The first entry with a key in this inclusive range, in the oldest segment that has one."""
         self._scan()
         for segment in self._first_seqs:
-            with contextlib.suppress(FileNotFoundError), self._cursor(segment) as cursor:  # truncated since the scan
-                if cursor.set_range(first_key) and bytes(cursor.key()) <= last_key:
-                    return IndexEntry(segment, bytes(cursor.key()), bytes(cursor.value()))
+            with contextlib.suppress(FileNotFoundError), self._reading(segment) as stored:  # truncated since the scan
+                if found := stored.entries(first_key, last_key, 0):
+                    return IndexEntry(segment, *found[0])
         return None
 
     def last_entry(self, first_key: bytes, last_key: bytes) -> IndexEntry | None:
         """The last entry with a key in this inclusive range, in the newest segment that has one."""
         self._scan()
         for segment in reversed(self._first_seqs):
-            with contextlib.suppress(FileNotFoundError), self._cursor(segment) as cursor:
-                has_entry = cursor.prev() if cursor.set_range(last_key + b"\0") else cursor.last()
-                if has_entry and bytes(cursor.key()) >= first_key:
-                    return IndexEntry(segment, bytes(cursor.key()), bytes(cursor.value()))
+            with contextlib.suppress(FileNotFoundError), self._reading(segment) as stored:
+                if found := stored.last(first_key, last_key):
+                    return IndexEntry(segment, *found)
         return None
 
     def _first_event(self, session: int) -> int | None:
         """Number of a session's first event in the log."""
-        for segment in self._first_seqs:
-            with contextlib.suppress(FileNotFoundError), self._cursor(segment) as cursor:  # truncated since the scan
-                entry = entry_of(bytes(cursor.key()), EVENTS) if cursor.set_range(event_key(session, 0)) else None
-                if entry is not None and entry[0] == session:
-                    return entry[1]
-        return None
+        found = self.first_entry(event_key(session, 0), event_key(session, SEQ_MAX))
+        return None if found is None else _number_in(found.key)
 
     def _indexed_record(self, segment: int, first_seq: int) -> Record:
         """The record that an index entry refers to."""
         record = self._read_record(segment, first_seq)
         if record is None:
-            raise EventLogDamaged(f"the record of seq {first_seq} is missing from {self.folder}")
+            raise self._damaged(f"the record of seq {first_seq} is missing from {self.folder}")
         return record
 
     def range(self, from_seq: int, to_seq: int) -> Iterator[Events]:
@@ -279,8 +281,7 @@ class EventLog(Closeable):
         """
         from_seq, to_seq = check_integer("from_seq", from_seq, 1, SEQ_MAX), check_integer("to_seq", to_seq, 0, SEQ_MAX)
         while from_seq <= to_seq and (record := self.at(from_seq)) is not None:
-            seqs = record.events.rows["seq"]
-            yield record.events.where((seqs >= from_seq) & (seqs <= to_seq))
+            yield _between(record, from_seq, to_seq)
             from_seq = record.next_seq
 
     def follow(self, from_seq: int, idle: Callable[[], Any]) -> Iterator[Events]:
@@ -292,7 +293,7 @@ class EventLog(Closeable):
             if record is None:
                 idle()
                 continue
-            yield record.events.where(record.events.rows["seq"] >= from_seq)
+            yield _between(record, from_seq, SEQ_MAX)
             from_seq = record.next_seq
 
     def at(self, seq: int) -> Record | None:
@@ -334,7 +335,7 @@ class EventLog(Closeable):
         if record is not None and record.next_seq > seq:
             return record
         if slot + 1 < len(self._first_seqs):
-            raise EventLogDamaged(f"the events of seq {seq} are missing from {self.folder}")
+            raise self._damaged(f"the events of seq {seq} are missing from {self.folder}")
         return None
 
     def first_after_epoch(self, epoch: int) -> int | None:
@@ -348,93 +349,70 @@ class EventLog(Closeable):
         return None
 
     def _first_after_epoch(self, segment: int, epoch: int) -> int | None:
-        with self._cursor(segment) as cursor:
-            has_entry = cursor.set_range(RECORDS)
-            while has_entry and bytes(cursor.key()[:1]) == RECORDS:
-                header = check_record(cursor.value(), self.row.itemsize)
+        with self._reading(segment) as stored:
+            for _, value in scan_entries(stored, RECORDS, record_key(SEQ_MAX)):
+                header = check_record(memoryview(value), self.row.itemsize)
                 if header.epoch > epoch:
                     return header.first_seq
-                has_entry = cursor.next()
         return None
 
     def _read_record(self, segment: int, seq: int, batch_bytes: int = 0) -> Record | None:
         """A segment's last record that begins at or before `seq`, merged with later ones up to `batch_bytes`."""
-        with self._cursor(segment) as cursor:
-            key = record_key(seq)
-            # Without an exact match, take the entry before the next key, which may belong to a record or to an index.
-            has_entry = (cursor.set_range(key) and cursor.key() == key) or (
-                cursor.prev() if cursor.key() else cursor.last()
-            )
-            return self._decode(cursor, batch_bytes) if has_entry else None
-
-    def _last_record(self) -> Record | None:
-        self._scan()
-        for first in reversed(self._first_seqs):
-            last = self._last_record_of(first)
-            if last is not None:
-                return last
-        return None
+        with self._reading(segment) as stored:
+            key, record, last_key = record_key(seq), None, record_key(SEQ_MAX)
+            if (first := stored.last(RECORDS, key)) is not None:
+                values = [first[1]]
+                if (rest_bytes := batch_bytes - len(first[1])) > len(first[1]) // 2:
+                    with contextlib.suppress(OSError):  # the read that needs them reports their damage
+                        later = stored.entries(key + b"\0", last_key, rest_bytes)
+                        values += [value for _, value in later if len(value) <= rest_bytes]
+                record = Record.decode(*map(memoryview, values), row=self.row)
+            end_seq = segment if record is None else record.next_seq
+            if end_seq <= seq and _continues_at(stored, end_seq):
+                raise EventLogDamaged(f"the events of seq {end_seq} are missing")
+            return record
 
     def _last_record_of(self, segment: int) -> Record | None:
         with contextlib.suppress(FileNotFoundError):  # truncated since the scan
             return self._read_record(segment, SEQ_MAX)
         return None
 
-    def _decode(self, cursor: Any, batch_bytes: int) -> Record:
-        records = []
-        for key, value in cursor:
-            batch_bytes -= len(value)
-            if records and (key[:1] != RECORDS or batch_bytes < 0):
-                break
-            records.append(value)
-        with self._adding_rebuild_hint():
-            return Record.decode(*records, row=self.row)
-
-    @contextmanager
-    def _adding_rebuild_hint(self) -> Iterator[None]:
-        try:
-            yield
-        except EventLogDamaged as error:
-            raise EventLogDamaged(f"{error} (in {self.folder}); {self._rebuild_hint}") from None
-
-    def _find_entry(self, segment: int, key: bytes, kind: bytes, session: int) -> tuple[int, int] | None:
-        """A session's last entry at or before `key` in the index `kind`: its number, and its record's first seq."""
-        with contextlib.suppress(FileNotFoundError), self._cursor(segment) as cursor:  # truncated since the scan
-            exact = cursor.set_range(key) and bytes(cursor.key()) == key
-            if not exact and not (cursor.prev() if cursor.key() else cursor.last()):
-                return None
-            entry = entry_of(bytes(cursor.key()), kind)
-            if entry is None or entry[0] != session:
-                return None
-            return entry[1], SEQ.unpack(bytes(cursor.value()))[0]
+    def _find_entry(self, segment: int, key: bytes) -> tuple[int, int] | None:
+        """A session's last index entry at or before `key`: its number, and its record's first seq."""
+        with contextlib.suppress(FileNotFoundError), self._reading(segment) as stored:  # truncated since the scan
+            if found := stored.last(key[: -SEQ.size], key):
+                return _number_in(found[0]), int.from_bytes(found[1])
         return None
 
-    @contextmanager
-    def _cursor(self, segment: int) -> Iterator[Any]:
-        """A cursor on a segment that reports any LMDB error as `EventLogDamaged`."""
-        environment = self._environment(segment)
-        try:
-            with environment.reading(buffers=True) as transaction, transaction.cursor() as cursor:
-                yield cursor
-        except lmdb.Error as error:
-            path = environment.path
-            raise EventLogDamaged(f"its pages are damaged: {error} (in {path}); {self._rebuild_hint}") from error
+    def _reading(self, segment: int) -> AbstractContextManager[Entries]:
+        """The entries of a segment. Any damage that is met within the context is reported."""
+        return self._reading_file(segment)
 
-    def _environment(self, segment: int) -> Environment:
-        path = segment_path(self.folder, segment)
+    @contextmanager
+    def _reading_file(self, segment: int) -> Iterator[Entries]:
+        try:
+            with self._file(segment).reading() as entries:
+                yield entries
+        except EventLogDamaged as error:
+            if segment in self._open_segments:  # the next read may find it rebuilt
+                self._open_segments.pop(segment)[1].close()
+            raise self._damaged(error) from None
+
+    def _file(self, segment: int) -> SegmentFile:
         if segment in self._open_segments:
             self._open_segments.move_to_end(segment)
         else:
+            path = segment_path(self.folder, segment)
             # Read the inode first, so that the next scan notices if the file is replaced meanwhile.
             inode = path.stat().st_ino
-            self._open_segments[segment] = (inode, open_environment(path))
+            self._open_segments[segment] = (inode, SegmentFile(path))
             if len(self._open_segments) > OPEN_SEGMENTS_MAX:
                 self._open_segments.popitem(last=False)[1][1].close()
         return self._open_segments[segment][1]
 
-    @property
-    def _rebuild_hint(self) -> str:
-        return f"restart the {self.service_name}, which rebuilds it"
+    def _damaged(self, problem: object) -> EventLogDamaged:
+        self._scan()
+        return report_damage(self.folder, problem, self.service_name)
 
     def close_removed_segments(self) -> None:
         """Free the disk space of truncated segments that are still open. Reading does this too."""
@@ -461,13 +439,13 @@ class EventLog(Closeable):
             raise EventLogDamaged(
                 f"the log's directory {self.folder} is missing; restore it, or restart the {self.service_name}"
             ) from None
-        for first, (inode, environment) in list(self._open_segments.items()):
+        for first, (inode, file) in list(self._open_segments.items()):
             try:
                 is_same_file = segment_path(self.folder, first).stat().st_ino == inode
             except FileNotFoundError:
                 is_same_file = False
             if not is_same_file:
-                environment.close()
+                file.close()
                 del self._open_segments[first]
                 self.changes += 1
 
@@ -489,40 +467,54 @@ class CommittedLog(EventLog):
     _reads_tail = False
 
 
+def _between(record: Record, from_seq: int, to_seq: int) -> Events:
+    """A record's events from `from_seq` to `to_seq` inclusive. A whole record is not copied again."""
+    events, seqs = record.events, record.events.rows["seq"]
+    if from_seq <= record.first_seq and record.next_seq - 1 <= to_seq:
+        return Events(events.rows.view(EventArray), events.listings, events.attribution)
+    return events.where((seqs >= from_seq) & (seqs <= to_seq))
+
+
 def _last_number_in(record: Record | None, session: int) -> int:
     rows = NO_EVENTS.rows if record is None else record.events.rows
     return int(rows["number"][rows["session"] == session].max(initial=0))
 
 
-def _entries(cursor: Any, first: bytes, end: bytes) -> Iterator[tuple[bytes, Any]]:
-    """The entries with keys from `first` up to `end`, exclusive."""
-    has_entry = cursor.set_range(first)
-    while has_entry and (key := bytes(cursor.key())) < end:
-        yield key, cursor.value()
-        has_entry = cursor.next()
+def _number_in(key: bytes) -> int:
+    """The command number or event number in an index key."""
+    return int.from_bytes(key[-SEQ.size :])
 
 
-def _session_records(cursor: Any, session: int, event: int, batch_bytes: int) -> dict[int, Any]:
+def _continues_at(stored: Entries, seq: int) -> bool:
+    """True if a segment has a record or a checksum at or after `seq`. A lost write can leave only the checksum."""
+    return any(stored.entries(key(seq), key(SEQ_MAX), 0) for key in (record_key, checksums_key))
+
+
+def _of_record(stored: Entries, key: Callable[[int], bytes], record: Record) -> list[Entry]:
+    """The entries of one kind that belong to a record's seqs."""
+    return stored.entries(key(record.first_seq), key(record.next_seq - 1), sys.maxsize)
+
+
+def _session_records(stored: Entries, session: int, event: int, batch_bytes: int) -> dict[int, memoryview]:
     """The records that hold a session's events from `event` on, up to `batch_bytes`, keyed by their first seq.
     The index skips the records of other sessions, which are most of the log if the session is quiet.
     """
-    records: dict[int, Any] = {}
-    key, end = event_key(session, event), event_key(session, SEQ_MAX)
-    while cursor.set_range(key) and (key := bytes(cursor.key())) < end:
-        (seq,) = SEQ.unpack(cursor.value())
-        record = cursor.get(record_key(seq))
-        if record is None or ((batch_bytes := batch_bytes - len(record)) < 0 and records):
+    records: dict[int, memoryview] = {}
+    for _, location in scan_entries(stored, event_key(session, event), event_key(session, SEQ_MAX), INDEX_STEP_BYTES):
+        found = stored.last(key := RECORDS + location, key)
+        if found is None or ((batch_bytes := batch_bytes - len(found[1])) < 0 and records):
             break
-        records[seq], key = record, key + b"\0"
+        records[int.from_bytes(location)] = memoryview(found[1])
+        if batch_bytes <= 0:
+            break
     if not records:
         raise EventLogDamaged(f"the record with event {event} of session {session} is missing")
     return records
 
 
-def _eventless(cursor: Any, record: Record) -> list[tuple[int, int, int]]:
+def _eventless(stored: Entries, record: Record) -> list[tuple[int, int, int]]:
     """Seq, session and number of a record's commands that no event refers to."""
-    entries = _entries(cursor, eventless_key(record.first_seq), eventless_key(record.next_seq))
-    return [(seq_of(key), *COMMAND.unpack(value)) for key, value in entries]
+    return [(seq_of(key), *COMMAND.unpack(value)) for key, value in _of_record(stored, eventless_key, record)]
 
 
 def check_integer(name: str, value: SupportsIndex, minimum: int, maximum: int) -> int:

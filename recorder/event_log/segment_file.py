@@ -2,18 +2,17 @@
 
 import os
 from collections.abc import Iterator
-from contextlib import closing, contextmanager
 from itertools import islice
 from pathlib import Path
-from typing import Any
 
 import lmdb
 
-from seriatim.journal.errors import EventLogDamaged, JournalFailed
+from seriatim.journal.errors import JournalFailed
 from seriatim.journal.format.layout import segment_path, unfinished_path
-from seriatim.journal.storage.environment import create_environment, open_environment
+from seriatim.journal.storage.environment import create_environment
 from seriatim.journal.storage.meta_pages import used_bytes
 from seriatim.journal.storage.preallocation import adopt, discard
+from seriatim.recorder.event_log.entries import LAST_KEY, SegmentFile, scan_entries
 from seriatim.recorder.event_log.layout import RECORDS, record_key, row_bytes, seq_of_entry
 from seriatim.recorder.event_log.record import RecordHeader, check_record
 
@@ -26,9 +25,9 @@ def record_header(folder: Path, segment: int, seq: int = SEQ_END - 1) -> RecordH
     """The header of a segment's last record that begins at or before `seq`; None if there is none. Raises
     `JournalError`, OSError.
     """
-    with _cursor(segment_path(folder, segment)) as cursor:
-        has_entry = cursor.prev() if cursor.set_range(record_key(seq + 1)) else cursor.last()
-        return check_record(cursor.value(), row_bytes(folder)) if has_entry and cursor.key()[:1] == RECORDS else None
+    with SegmentFile(segment_path(folder, segment)) as file, file.reading() as stored:
+        found = stored.last(RECORDS, record_key(seq))
+    return None if found is None else check_record(memoryview(found[1]), row_bytes(folder))
 
 
 def copy_part(source: Path, target: Path, first_seq: int, end_seq: int) -> None:
@@ -37,8 +36,9 @@ def copy_part(source: Path, target: Path, first_seq: int, end_seq: int) -> None:
     """
     unfinished, size_bytes = unfinished_path(target), source.stat().st_size
     discard(unfinished)
-    with _cursor(source) as cursor:
-        _write(unfinished, 2 * size_bytes, (entry for entry in cursor if first_seq <= seq_of_entry(*entry) < end_seq))
+    with SegmentFile(source) as file, file.reading() as stored:
+        entries = scan_entries(stored, b"", LAST_KEY)
+        _write(unfinished, 2 * size_bytes, (entry for entry in entries if first_seq <= seq_of_entry(*entry) < end_seq))
     with unfinished.open("r+b") as file:
         file.truncate(max(size_bytes, used_bytes(unfinished)))  # sparse; a writer's map is as large as the file
         os.fsync(file.fileno())
@@ -55,12 +55,3 @@ def _write(path: Path, map_bytes: int, entries: Iterator[tuple[bytes, bytes]]) -
     except lmdb.Error as error:
         discard(path)
         raise JournalFailed(f"cannot write {path}: {error}; check the disk and its free space") from error
-
-
-@contextmanager
-def _cursor(path: Path) -> Iterator[Any]:
-    try:
-        with closing(open_environment(path)) as environment, environment.reading() as transaction:
-            yield transaction.cursor()
-    except lmdb.Error as error:
-        raise EventLogDamaged(f"its pages are damaged: {error} (in {path})") from error

@@ -1,12 +1,11 @@
 """Lets the process that writes a log read its uncommitted records too, as a further segment in memory."""
 
 import bisect
-from collections.abc import Iterator
-from contextlib import contextmanager, nullcontext
+from contextlib import AbstractContextManager, nullcontext
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
-from seriatim.recorder.event_log.checkpoints import Entry
+from seriatim.recorder.event_log.entries import Entries, Entry
 from seriatim.recorder.event_log.reader import CommittedLog
 
 
@@ -18,43 +17,6 @@ class UncommittedRecord(NamedTuple):
     """The index of its last block."""
     backlog_bytes: int
     entries: list[Entry]
-
-
-class MemoryCursor:
-    """The methods of py-lmdb's cursor that `EventLog` uses, over sorted keys."""
-
-    def __init__(self, keys: list[bytes], values: dict[bytes, bytes]) -> None:
-        self._keys, self._values, self._slot = keys, values, -1
-
-    def _move(self, slot: int) -> bool:
-        self._slot = slot if slot < len(self._keys) else -1
-        return self._slot >= 0
-
-    def set_range(self, key: bytes) -> bool:
-        return self._move(bisect.bisect_left(self._keys, key))
-
-    def next(self) -> bool:
-        return self._move(self._slot + 1)
-
-    def prev(self) -> bool:
-        return self._move(self._slot - 1)
-
-    def last(self) -> bool:
-        return self._move(len(self._keys) - 1)
-
-    def key(self) -> bytes:
-        return self._keys[self._slot] if self._slot >= 0 else b""
-
-    def value(self) -> memoryview:
-        return memoryview(self._values[self.key()])
-
-    def get(self, key: bytes) -> memoryview | None:
-        return self.value() if self.set_range(key) and self.key() == key else None
-
-    def __iter__(self) -> Iterator[tuple[bytes, memoryview]]:
-        while self._slot >= 0:
-            yield self.key(), self.value()
-            self.next()
 
 
 class UncommittedSegment:
@@ -77,14 +39,32 @@ class UncommittedSegment:
         self._keys, self._values, self._indexed = [], {}, 0
         return removed
 
-    def cursor(self) -> MemoryCursor:
-        """A cursor on all entries. They are indexed only now, because most are committed without being read."""
+    def entries(self, first: bytes, last: bytes, bytes_max: int) -> list[Entry]:
+        """See `Entries`."""
+        entries: list[Entry] = []
+        for slot in self._slots(first, last):
+            value = self._values[key := self._keys[slot]]
+            if (bytes_max := bytes_max - len(value)) < 0 and entries:
+                break
+            entries.append((key, value))
+        return entries
+
+    def last(self, first: bytes, last: bytes) -> Entry | None:
+        """See `Entries`."""
+        slots = self._slots(first, last)
+        return (key := self._keys[slots[-1]], self._values[key]) if slots else None
+
+    def _slots(self, first: bytes, last: bytes) -> range:
+        return range(bisect.bisect_left(self._keys, first), bisect.bisect_right(self._keys, last))
+
+    def indexed(self) -> Entries:
+        """All entries. They are indexed only now, because most are committed without being read."""
         if added := self.records[self._indexed :]:
             values = {key: value for record in added for key, value in record.entries}
             self._keys = sorted(self._keys + [key for key in values if key not in self._values])
             self._values |= values
             self._indexed += len(added)
-        return MemoryCursor(self._keys, self._values)
+        return self
 
 
 class LogWithUncommitted(CommittedLog):
@@ -106,8 +86,6 @@ class LogWithUncommitted(CommittedLog):
             return self._file_seqs
         return [*self._file_seqs[: bisect.bisect_left(self._file_seqs, first_seq)], first_seq]
 
-    @contextmanager
-    def _cursor(self, segment: int) -> Iterator[Any]:
+    def _reading(self, segment: int) -> AbstractContextManager[Entries]:
         is_in_memory = segment == self._uncommitted_seq
-        with nullcontext(self._uncommitted.cursor()) if is_in_memory else super()._cursor(segment) as cursor:
-            yield cursor
+        return nullcontext(self._uncommitted.indexed()) if is_in_memory else super()._reading(segment)

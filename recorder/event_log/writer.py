@@ -25,23 +25,27 @@ from seriatim.journal.errors import (
     JournalReadOnly,
 )
 from seriatim.journal.format.layout import check_utf8_path, segment_path, sync_folder
-from seriatim.journal.storage.environment import Environment, is_in_place, open_environment
+from seriatim.journal.storage.environment import is_in_place
 from seriatim.journal.storage.lock import WriterLock
 from seriatim.journal.storage.preallocation import discard, make_segment_file
 from seriatim.journal.system.disk_space import NO_SPACE
 from seriatim.journal.system.permissions import make_folder
 from seriatim.journal.system.write_back import write_back
+from seriatim.recorder.event_log.entries import SegmentFile
 from seriatim.recorder.event_log.layout import (
     COMMAND,
     SEQ,
     attribution_key,
     commands_key,
+    describe,
     event_key,
     eventless_key,
+    read_meta,
     record_key,
     segments,
     session_key,
     start_markers,
+    write_meta,
 )
 from seriatim.recorder.event_log.ownership import check_ownership, take_ownership
 from seriatim.recorder.event_log.quarantine import set_aside
@@ -90,7 +94,8 @@ class EventLogWriter(Closeable):
         self._batch_bytes = min(BATCH_BYTES, segment_bytes // SPACE_FACTOR)
         self._service = who
         self._log_name = what
-        self._environment: Environment | None = None
+        self._identity = cluster_id, row
+        self._segment: SegmentFile | None = None
         self._open_file: tuple[Path, tuple[int, int]] | None = None
         self._pending: list[tuple[int, list[tuple[bytes, bytes]]]] = []
         self.pending_bytes = 0
@@ -157,7 +162,7 @@ class EventLogWriter(Closeable):
         - `checkpoints`: the keys and values of checkpoints as of this record or the previous one
         """
         entries = record_entries(first_seq, record, sessions, told, answered, commands=kept, attribution=attribution)
-        self._append_entries(first_seq, [*entries, *checkpoints])
+        self._append_entries(first_seq, [(bytes(key), bytes(value)) for key, value in (*entries, *checkpoints)])
 
     def _append_entries(self, first_seq: int, entries: list[tuple[bytes, bytes]]) -> None:
         self._pending.append((first_seq, entries))
@@ -167,7 +172,7 @@ class EventLogWriter(Closeable):
         """Write the pending records in one transaction.
 
         Raises `JournalFull` if there is no space: the records stay pending, so try again. Raises `JournalFailed` for
-        any other disk error.
+        any other disk error, and `EventLogDamaged`.
         """
         if self._pending:
             self._commit(attempts_left=COMMIT_ATTEMPTS)
@@ -215,15 +220,15 @@ class EventLogWriter(Closeable):
             )
 
     def _write(self) -> None:
-        assert self._environment is not None
-        with self._environment.writing(self._needed_bytes) as transaction, transaction.cursor() as cursor:
-            for _, entries in self._pending:
-                cursor.putmulti(entries)
-            cursor.putmulti(self._checkpoints)
+        assert self._segment is not None
+        entries = [entry for _, entries in self._pending for entry in entries] + self._checkpoints
+        entries += self._segment.checksum_entries(entries)
+        with self._segment.environment.writing(self._needed_bytes) as transaction, transaction.cursor() as cursor:
+            cursor.putmulti(entries)
 
     def enter(self) -> None:
         """Open the last segment for writing, so `check_location` detects a move. Raises `JournalError`, OSError."""
-        if self._environment is not None:
+        if self._segment is not None:
             return
         first_seqs = segments(self.folder)
         if first_seqs:
@@ -237,8 +242,20 @@ class EventLogWriter(Closeable):
             self._start_segment()
 
     def _open_segment(self, path: Path) -> None:
-        self._environment = open_environment(path)
-        self._open_file = path, self._environment.key
+        with SegmentFile(path) as file, file.reading() as stored:
+            stored.check_allocation()
+        self._segment = SegmentFile(path)
+        self._open_file = path, self._segment.environment.key
+
+    def _continue_at(self, seq: int) -> None:
+        """Begin an empty segment at `seq`. It supersedes what the previous segment holds from there on."""
+        self._close_segment()
+        make_segment_file(segment_path(self.folder, seq), self._segment_bytes, _extend_sparse)
+
+    def _restore_meta(self) -> None:
+        """Rewrite `log.json` if it is damaged. Any thread may call this."""
+        if read_meta(self.folder) != describe(*self._identity):
+            write_meta(self.folder, *self._identity)
 
     def _start_segment(self) -> None:
         """Start a segment at the first pending record, large enough for all of them."""
@@ -250,9 +267,9 @@ class EventLogWriter(Closeable):
         self._open_segment(path)
 
     def _close_segment(self) -> None:
-        if self._environment is not None:
-            self._environment.close()
-            self._environment = None
+        if self._segment is not None:
+            self._segment.close()
+            self._segment = None
 
     def close(self) -> None:
         """Close without writing pending records: `commit` first."""

@@ -84,7 +84,7 @@ def test_a_follower_does_not_switch_to_another_journal(recorded: Path, tmp_path:
                 assert take_until(follow, end)["seq"][-1] <= end  # the original recorder is back
 
 
-def test_a_recorder_logs_why_it_cannot_serve_a_follower(copied: Path, aeron_dir: str):
+def test_a_recorder_logs_why_it_cannot_serve_a_follower_and_rebuilds_its_log(copied: Path, aeron_dir: str):
     log = copied / "log"
     with caught_up(copied / "journal", log, aeron_dir) as recorder:
         damage_segment(log, segments(log)[1])
@@ -96,7 +96,10 @@ def test_a_recorder_logs_why_it_cannot_serve_a_follower(copied: Path, aeron_dir:
         assert refused.value.reason == FollowEnd.FAILED
         log_line = recorder.wait_for("follower disconnected: cannot read the log or journal")
         assert "checksum" in log_line["error"]
-        assert recorder.process.poll() is None
+        wait_for(lambda: len(recorder.logged("caught up")) == 2)
+        end = journal_end(copied / "journal")
+        with seriatim.follow(1, "events", channel=IPC, aeron_dir=aeron_dir) as follow:
+            assert np.array_equal(take_until(follow, end), replayed_events(copied / "journal"))
 
 
 def test_a_follower_beyond_the_end_learns_the_end_seq(recorded: Path, tmp_path: Path, aeron_dir: str):

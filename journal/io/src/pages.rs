@@ -4,6 +4,10 @@
 //! page is copied and validated, and damage is an error. LMDB still writes the file, and the caller holds one of its
 //! read transactions, which keeps the pages of its own and all later trees from being reused.
 
+mod allocation;
+pub mod cursor;
+
+use std::borrow::Cow;
 use std::fs::File;
 use std::io;
 use std::ops::{ControlFlow, Range};
@@ -19,19 +23,59 @@ const LEAF: usize = 2;
 const OVERFLOW: usize = 4;
 /// The flag of a node whose value is in overflow pages.
 const BIG_VALUE: usize = 1;
-/// Offset in a meta page of the unnamed database's number of entries. Its root, the last used page and the
-/// transaction id follow.
-const ENTRIES_OFFSET: u64 = 120;
+/// Offset in a meta page of its two databases, of six words each. The last used page and the transaction id follow.
+const DATABASES_OFFSET: u64 = 40;
 const NO_PAGE: u64 = u64::MAX;
 /// Maximum depth of a tree, as in LMDB.
 const DEPTH_MAX: usize = 32;
+
+/// A database, as a meta page describes it.
+#[derive(Clone, Copy, PartialEq)]
+struct Database {
+    flags: usize,
+    depth: usize,
+    entries: u64,
+    root: u64,
+}
+
+/// The content of a meta page.
+#[derive(Clone, Copy, PartialEq)]
+struct Commit {
+    free: Database,
+    main: Database,
+    last_page: u64,
+    id: u64,
+}
+
+impl Commit {
+    /// Returns the older and the newer meta page.
+    fn read_both(file: &File, page_bytes: usize) -> io::Result<[Self; 2]> {
+        let read = || io::Result::Ok([Self::read(file, 0)?, Self::read(file, page_bytes)?]);
+        // A read that overlaps a commit is torn. A commit overwrites the older page, and writes the id last.
+        let mut pages = read()?;
+        while std::mem::replace(&mut pages, read()?) != pages {}
+        Ok(if pages[0].id < pages[1].id { pages } else { [pages[1], pages[0]] })
+    }
+
+    fn read(file: &File, start: usize) -> io::Result<Self> {
+        let mut words = [[0; 8]; 14];
+        file.read_exact_at(words.as_flattened_mut(), start as u64 + DATABASES_OFFSET)?;
+        let word = |slot: usize| u64::from_le_bytes(words[slot]);
+        let database = |slot: usize| Database {
+            flags: u16_at(&words[slot], 4),
+            depth: u16_at(&words[slot], 6),
+            entries: word(slot + 4),
+            root: word(slot + 5),
+        };
+        Ok(Self { free: database(0), main: database(6), last_page: word(12), id: word(13) })
+    }
+}
 
 /// The unnamed database, as of one transaction.
 pub struct Tree<'a> {
     file: &'a File,
     page_bytes: usize,
-    root: u64,
-    last_page: u64,
+    commit: Commit,
     /// Number of entries, according to the meta page.
     pub entries: u64,
 }
@@ -44,6 +88,15 @@ pub enum Value<'a> {
     Overflow(u64, usize),
 }
 
+impl Value<'_> {
+    pub(crate) fn size_bytes(&self) -> usize {
+        match self {
+            Self::Inline(bytes) => bytes.len(),
+            Self::Overflow(_, size_bytes) => *size_bytes,
+        }
+    }
+}
+
 /// The range of keys that a page may hold: an inclusive lower and an exclusive upper bound.
 type Bounds<'a> = (&'a [u8], Option<&'a [u8]>);
 /// Receives an entry, and decides whether the walk continues.
@@ -54,22 +107,16 @@ impl<'a> Tree<'a> {
     /// overwritten by now. The transaction id in LMDB's lock file is not used: it trails the meta pages, and could
     /// select an older tree than the previous call did.
     pub fn open(file: &'a File, page_bytes: usize) -> io::Result<Self> {
-        let read_page = |start: usize| {
-            let mut fields = [[0; 8]; 4];
-            file.read_exact_at(fields.as_flattened_mut(), start as u64 + ENTRIES_OFFSET)?;
-            io::Result::Ok(fields.map(u64::from_le_bytes))
-        };
-        let read = || io::Result::Ok([read_page(0)?, read_page(page_bytes)?]);
-        // A read that overlaps a commit is torn. A commit overwrites the older page, and writes the id last.
-        let mut pages = read()?;
-        while std::mem::replace(&mut pages, read()?) != pages {}
-        let [entries, root, last_page, _] = pages[usize::from(pages[0][3] < pages[1][3])];
-        Ok(Self { file, page_bytes, root, last_page, entries })
+        Ok(Self::of(file, page_bytes, Commit::read_both(file, page_bytes)?[1]))
+    }
+
+    fn of(file: &'a File, page_bytes: usize, commit: Commit) -> Self {
+        Self { file, page_bytes, commit, entries: commit.main.entries }
     }
 
     /// Visits the entries in order, from the first whose key is at least `from`. A key below `lowest` is damage.
     pub fn walk(&self, lowest: &[u8], from: &[u8], visit: &mut Visitor<'_>) -> io::Result<()> {
-        match self.root {
+        match self.commit.main.root {
             NO_PAGE => Ok(()),
             root => self.walk_page(root, (lowest, None), DEPTH_MAX, from, visit).map(drop),
         }
@@ -87,11 +134,7 @@ impl<'a> Tree<'a> {
             true => Ok(page),
             false => Err(damaged(number, "has keys that are out of order")),
         })?;
-        let first = match page.is_leaf {
-            true => page.keys.partition_point(|key| &page.bytes[key.clone()] < from),
-            false => page.keys[1..].partition_point(|key| &page.bytes[key.clone()] <= from),
-        };
-        for slot in first..page.keys.len() {
+        for slot in page.slot_of(from)..page.keys.len() {
             let flow = if page.is_leaf {
                 visit(page.key(slot), page.value(slot).ok_or_else(|| damaged(number, "has an invalid node"))?)?
             } else {
@@ -108,7 +151,7 @@ impl<'a> Tree<'a> {
 
     /// Returns the greatest key, or `None` if the tree is empty.
     pub fn last_key(&self) -> io::Result<Option<Vec<u8>>> {
-        let mut number = self.root;
+        let mut number = self.commit.main.root;
         if number == NO_PAGE {
             return Ok(None);
         }
@@ -132,12 +175,25 @@ impl<'a> Tree<'a> {
         let mut header = [0; PAGE_HEADER_BYTES];
         self.read(number, 0, &mut header)?;
         let is_valid = has_number(&header, number) && u16_at(&header, 10) == OVERFLOW && u32_at(&header, 12) >= pages;
-        if !is_valid || pages as u64 - 1 > self.last_page - number {
+        if !is_valid || pages as u64 - 1 > self.commit.last_page - number {
             return Err(damaged(number, "is not an overflow page of the expected size"));
         }
         let mut bytes = vec![0; size_bytes];
         self.read(number, PAGE_HEADER_BYTES, &mut bytes)?;
         Ok(bytes)
+    }
+
+    /// Returns the first `bytes_max` of a value, which must be less than a page.
+    pub(crate) fn head<'v>(&self, value: Value<'v>, bytes_max: usize) -> io::Result<Cow<'v, [u8]>> {
+        let length = value.size_bytes().min(bytes_max);
+        match value {
+            Value::Inline(bytes) => Ok(bytes[..length].into()),
+            Value::Overflow(number, _) => {
+                let mut bytes = vec![0; length];
+                self.read(number, PAGE_HEADER_BYTES, &mut bytes)?;
+                Ok(bytes.into())
+            }
+        }
     }
 
     fn page(&self, number: u64) -> io::Result<Page> {
@@ -147,7 +203,7 @@ impl<'a> Tree<'a> {
     }
 
     fn read(&self, number: u64, offset: usize, buffer: &mut [u8]) -> io::Result<()> {
-        let start = number.checked_mul(self.page_bytes as u64).filter(|_| number <= self.last_page);
+        let start = number.checked_mul(self.page_bytes as u64).filter(|_| number <= self.commit.last_page);
         let start = start.ok_or_else(|| damaged(number, "does not exist"))?;
         let result = self.file.read_exact_at(buffer, start + offset as u64);
         result.map_err(|error| damaged(number, &format!("cannot be read: {error}")))
@@ -176,6 +232,32 @@ impl Page {
 
     fn key(&self, slot: usize) -> &[u8] {
         &self.bytes[self.keys[slot].clone()]
+    }
+
+    /// Returns a leaf's first slot whose key is at least `key`, or the slot of the child that would hold it.
+    fn slot_of(&self, key: &[u8]) -> usize {
+        match self.is_leaf {
+            true => self.keys.partition_point(|other| &self.bytes[other.clone()] < key),
+            false => self.keys[1..].partition_point(|other| &self.bytes[other.clone()] <= key),
+        }
+    }
+
+    /// Returns true if the nodes are valid, and fill the page from the end of its free space, as LMDB keeps them.
+    fn is_complete(&self) -> bool {
+        let (lower, upper) = (u16_at(&self.bytes, 12), u16_at(&self.bytes, 14));
+        // Each node begins where another ends, so that all offsets but the outer two cancel out.
+        let (mut offsets, mut total_bytes) = (upper ^ self.bytes.len(), upper);
+        for (slot, key) in self.keys.iter().enumerate() {
+            let value_bytes = match self.is_leaf.then(|| self.value(slot)) {
+                None => 0,
+                Some(Some(Value::Inline(bytes))) => bytes.len(),
+                Some(Some(Value::Overflow(..))) => size_of::<u64>(),
+                Some(None) => return false,
+            };
+            let (start, end) = (key.start - NODE_HEADER_BYTES, (key.end + value_bytes).next_multiple_of(2));
+            (offsets, total_bytes) = (offsets ^ start ^ end, total_bytes + end - start);
+        }
+        lower.is_multiple_of(2) && lower <= upper && offsets == 0 && total_bytes == self.bytes.len()
     }
 
     /// Returns true if the keys ascend within the bounds. A branch's first key has no meaning.

@@ -1,17 +1,21 @@
-//! `seriatim._core.pages`: checked reads of the journal's LMDB files, and raw scans of damaged files.
+//! `seriatim._core.pages`: checked reads of LMDB files, and raw scans of damaged files.
 
-use super::call::Shared;
+use super::call::{Shared, lock};
 use super::journal::file_call;
+use journal_io::derived::{DerivedSegment, Entry};
 use journal_io::pages::Tree;
+use journal_io::pages::cursor::PageCache;
 use journal_io::scan::{FoundBlock, NeighbourHashes, scan_segment};
 use journal_io::segment::{RunBuffer, stored_blocks};
 use pyo3::prelude::*;
+use pyo3::types::PyBytes;
 use sequencer::log::block::HeaderHash;
 use std::ffi::OsString;
 use std::fs::File;
 use std::io;
 use std::ops::{ControlFlow, Range};
 use std::os::unix::fs::FileExt;
+use std::sync::Mutex;
 
 #[pyclass(frozen, module = "seriatim._core.pages")]
 pub struct PageFile {
@@ -45,6 +49,10 @@ impl PageFile {
             }
             Ok(entries)
         })
+    }
+
+    fn has_meta_pages(&self, py: Python<'_>) -> PyResult<bool> {
+        Ok(self.file.get(py)?.metadata()?.len() >= 2 * self.page_bytes as u64)
     }
 
     fn extent(&self, py: Python<'_>) -> PyResult<(u64, Option<Vec<u8>>)> {
@@ -88,6 +96,58 @@ impl PageFile {
     fn close(&self, py: Python<'_>) {
         let file = self.file.close(py);
         py.detach(|| drop(file));
+    }
+}
+
+#[pyclass(frozen, name = "DerivedSegment", module = "seriatim._core.pages")]
+pub struct DerivedSegmentHandle {
+    file: Py<PageFile>,
+    cache: Mutex<PageCache>,
+}
+
+impl DerivedSegmentHandle {
+    fn read<T: Send>(
+        &self,
+        py: Python<'_>,
+        read: impl FnOnce(DerivedSegment<'_>) -> io::Result<T> + Send,
+    ) -> PyResult<T> {
+        let (file, page_bytes) = (self.file.get().file.get(py)?, self.file.get().page_bytes);
+        file_call(py, || read(DerivedSegment(lock(&self.cache).tree(&file, page_bytes))))
+    }
+}
+
+#[pymethods]
+impl DerivedSegmentHandle {
+    #[new]
+    fn new(file: Py<PageFile>, cached_pages: usize) -> Self {
+        Self { file, cache: Mutex::new(PageCache::new(cached_pages)) }
+    }
+
+    fn refresh(&self, py: Python<'_>) -> PyResult<()> {
+        let (file, page_bytes) = (self.file.get().file.get(py)?, self.file.get().page_bytes);
+        file_call(py, || lock(&self.cache).refresh(&file, page_bytes))
+    }
+
+    fn entries(&self, py: Python<'_>, first: &[u8], last: &[u8], bytes_max: usize) -> PyResult<Vec<Entry>> {
+        self.read(py, |segment| segment.entries(first, last, bytes_max))
+    }
+
+    fn last(&self, py: Python<'_>, first: &[u8], last: &[u8]) -> PyResult<Option<Entry>> {
+        self.read(py, |segment| segment.last(first, last))
+    }
+
+    fn check_allocation(&self, py: Python<'_>) -> PyResult<()> {
+        self.read(py, |segment| segment.check_allocation())
+    }
+
+    fn check_entries(&self, py: Python<'_>) -> PyResult<()> {
+        self.read(py, |segment| segment.check_entries())
+    }
+
+    fn prepare(&self, py: Python<'_>, entries: Vec<(Bound<'_, PyBytes>, Bound<'_, PyBytes>)>) -> PyResult<Vec<Entry>> {
+        let entries: Vec<_> = entries.iter().map(|(key, value)| (key.as_bytes(), value.as_bytes())).collect();
+        self.refresh(py)?;
+        self.read(py, |segment| segment.prepare(&entries))
     }
 }
 
@@ -149,7 +209,7 @@ pub mod pages {
     use super::*;
 
     #[pymodule_export]
-    use super::{PageFile, SegmentScan};
+    use super::{DerivedSegmentHandle, PageFile, SegmentScan};
 
     #[pyfunction]
     fn scan_wal(py: Python<'_>, folder: OsString) -> PyResult<Vec<Vec<u8>>> {

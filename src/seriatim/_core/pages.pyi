@@ -1,6 +1,6 @@
 from typing import Self, final
 
-__all__ = ["PageFile", "SegmentScan", "scan_wal"]
+__all__ = ["DerivedSegment", "PageFile", "SegmentScan", "scan_wal"]
 
 @final
 class PageFile:
@@ -14,6 +14,9 @@ class PageFile:
     def entries(self, start: bytes, count: int) -> list[tuple[bytes, bytes]]:
         """Up to `count` keys and values, from the first key that is at least `start`."""
 
+    def has_meta_pages(self) -> bool:
+        """False if the file has been cut within its first two pages. Needs no transaction."""
+
     def extent(self) -> tuple[int, bytes | None]:
         """The number of entries according to the meta page, and the last key."""
 
@@ -24,6 +27,30 @@ class PageFile:
         """Like `stored`, but unpacked and concatenated. True marks a single large or invalid block, left as stored."""
 
     def close(self) -> None: ...
+
+@final
+class DerivedSegment:
+    """A segment of an event log or a public log. Damaged pages, keys and index entries raise OSError.
+
+    Calls read the commit that `refresh` has found in the same read transaction. Ranges of keys are inclusive.
+    """
+
+    def __new__(cls, file: PageFile, cached_pages: int) -> Self: ...
+    def refresh(self) -> None: ...
+    def entries(self, first: bytes, last: bytes, bytes_max: int) -> list[tuple[bytes, bytes]]:
+        """The first entries of a range: as many as have `bytes_max` of values, but at least one if there is any."""
+
+    def last(self, first: bytes, last: bytes) -> tuple[bytes, bytes] | None:
+        """The last entry of a range."""
+
+    def check_allocation(self) -> None:
+        """Check that the tree has all its entries, and that no page has two uses."""
+
+    def check_entries(self) -> None:
+        """Check every key and index entry."""
+
+    def prepare(self, entries: list[tuple[bytes, bytes]]) -> list[tuple[bytes, bytes]]:
+        """Refresh, validate the pages that LMDB reads to commit `entries`, and return their checksum entries."""
 
 @final
 class SegmentScan:
