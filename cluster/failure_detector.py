@@ -3,9 +3,13 @@
 A member keeps a TCP connection to each peer's process, and sends a byte on it at short intervals. The peer's kernel
 closes the connection at once if the process dies, and acknowledges the bytes however slow the process is. If it does
 neither, the machine or the link is dead. Raft uses this only to begin an election early.
+
+A proxy or a firewall can close the connection too. Raft therefore probes the peer over UDP, and waits for its response
+unless the peer's kernel reports that the UDP port is closed as well.
 """
 
 import socket
+import struct
 import threading
 from collections.abc import Callable
 from contextlib import suppress
@@ -25,6 +29,12 @@ RECONNECT_PROBES = 40
 """Unacknowledged probes after which the connection is replaced, because TCP backs off exponentially."""
 SETTLE_NS = 2_000_000
 """Silence after which the last messages of a dead process are taken to have arrived."""
+RESPONSE_INTERVALS = 3
+"""Probe intervals, beyond two round trips, for which Raft waits for a peer whose connection was closed."""
+PORT_TIMEOUTS_S = (0.001, 0.002, 0.004, 0.008, 0.016, 0.032)
+"""Waits for the report of a closed UDP port. A dying process closes its sockets one after another."""
+MIN_RTT_US = struct.Struct("148xI")
+"""`tcpi_min_rtt` in Linux's `tcp_info`. The smoothed round trip includes delayed ACKs."""
 CONNECT_TIMEOUT_S = 2.0
 RESPONSE_TIMEOUT_S = 30.0
 """Time to wait for a peer service, which has low priority. Retried handshakes would add to a busy peer's load."""
@@ -83,10 +93,17 @@ class FailureDetector(Closeable):
         """Probe until the connection ends. Probes are counted, not timed, so that a pause of this process cannot make
         the peer look dead.
         """
+        address, info = (
+            connection.getpeername(),
+            connection.getsockopt(socket.SOL_TCP, socket.TCP_INFO, MIN_RTT_US.size),
+        )
+        round_trip_ns = 1_000 * MIN_RTT_US.unpack(info.ljust(MIN_RTT_US.size, b"\0"))[0]
         while not stop.is_set():
             unacknowledged = self._prober.probe(connection.fileno(), peer, self._interval_ns // 1_000_000)
             if unacknowledged is None:
-                self._report(peer, SETTLE_NS, stop)
+                self._report(peer, RESPONSE_INTERVALS * self._interval_ns + 2 * round_trip_ns, stop)
+                if _is_udp_port_closed(connection.family, address):
+                    self._report(peer, SETTLE_NS, stop)
                 return
             if unacknowledged >= RECONNECT_PROBES:
                 return
@@ -97,3 +114,18 @@ class FailureDetector(Closeable):
         with self._lock:
             if not stop.is_set():
                 self._suspect(peer, silence_ns)
+
+
+def _is_udp_port_closed(family: int, address: tuple[str, int]) -> bool:
+    """True if an empty datagram, which a media driver ignores, is refused. Raises OSError."""
+    with socket.socket(family, socket.SOCK_DGRAM) as probe:
+        probe.connect(address)
+        try:
+            for timeout_s in PORT_TIMEOUTS_S:
+                probe.settimeout(timeout_s)
+                with suppress(TimeoutError):
+                    probe.send(b"")
+                    probe.recv(1)
+        except ConnectionRefusedError:
+            return True
+    return False

@@ -15,13 +15,13 @@ from seriatim.cluster.certificates import MemberCredentials, read_pem
 from seriatim.cluster.config import ClusterConfig
 from seriatim.cluster.failure_detector import FailureDetector
 from seriatim.cluster.reports import MemberReports
+from seriatim.cluster.wal_rebuild import open_member_writer
 from seriatim.config import NodeConfig
 from seriatim.errors import ConfigError, MemberUnfit
 from seriatim.journal import HistoryTruncated, JournalFull, JournalReader, JournalWriter
 from seriatim.journal.storage.sync_marker import SyncMarker
-from seriatim.journal.storage.wal import CANNOT_REJOIN, WalDamaged
 from seriatim.schemas import AssignedKind
-from seriatim.sequencer.node.conductor import open_writer, recover_replica
+from seriatim.sequencer.node.conductor import recover_replica
 from seriatim.sequencer.node.notices import log_notices
 from seriatim.sequencer.node.resources import NodeResources, native_users
 from seriatim.sequencer.node.retention import start_retention
@@ -68,7 +68,7 @@ class MemberRun(Closeable):
         self.status: dict[str, Any] = {}
         """The last status that was reported."""
         with ExitStack() as stack:
-            self._writer = stack.enter_context(_open_writer(config))
+            self._writer = stack.enter_context(open_member_writer(config))
             if replica is None or not _continue_replay(replica, config, self._writer.position.index):
                 replica, _ = recover_replica(config, on_replay)
             _check_logic_version(config, replica)
@@ -201,14 +201,6 @@ class _AgentThread(threading.Thread):
             self.error = error
 
 
-def _open_writer(config: NodeConfig) -> JournalWriter:
-    """Open the journal. Raises MemberUnfit for a damaged write-ahead log, which may have lost a vote."""
-    try:
-        return open_writer(config)
-    except WalDamaged as damage:
-        raise MemberUnfit(f"{damage.detail} (file {damage.path}). {CANNOT_REJOIN}") from damage
-
-
 def _continue_replay(replica: Replica, config: NodeConfig, last_index: int) -> bool:
     """Apply the blocks that a catch-up has added. Return False if the journal must be recovered from a snapshot or its
     start: the blocks in between were truncated, or the replica is ahead of the segments.
@@ -265,6 +257,7 @@ def _create(
         "certificate_pem": read_pem(own.certificate),
         "key_pem": read_pem(own.key),
         "checkpointed": writer.position,
+        "lost_blocks": writer.meta.lost_blocks,
         "election_timeout_ns": cluster.election_timeout_ns,
         "stall_timeout_ns": cluster.stall_timeout_ns,
         "retained_bytes": RETAINED_BYTES,

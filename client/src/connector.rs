@@ -244,6 +244,13 @@ impl<C: Connection> Connector<C> {
         }
     }
 
+    /// Iterates over the connections to members that follow a leader, unless they have unsent frames.
+    pub fn followers(&mut self) -> impl Iterator<Item = &mut Peer<C>> {
+        let followers =
+            self.candidates.iter_mut().filter(|candidate| candidate.follows.is_some_and(|leader| leader != 0));
+        followers.filter_map(|candidate| candidate.peer.as_mut()).filter(|peer| peer.connection.queued_bytes() == 0)
+    }
+
     /// Returns true if a handshake is likely to advance soon.
     pub fn expects_response(&self, now_ns: i64) -> bool {
         self.candidates

@@ -45,6 +45,8 @@ pub struct Handshake {
     pub term: u64,
     /// The last frame that the member has announced as executed.
     pub seq: u64,
+    /// True from a roll call until the link responds to it.
+    pub is_roll_called: bool,
     /// Time of the last `Connect`, new or repeated.
     repeated_ns: i64,
     /// Time of the opening, or of the last new `Connect`.
@@ -62,6 +64,7 @@ impl<C: Connection> Peer<C> {
             silent_ns: 0,
             term: 0,
             seq: 0,
+            is_roll_called: false,
             repeated_ns: now_ns,
             requested_ns: now_ns,
             resend_interval_ns: 0,
@@ -137,6 +140,7 @@ impl Handshake {
     /// Reads a member's announcement. Returns the member's leader (0 if unknown), or `None` if it is the leader.
     #[cold]
     pub fn on_leadership(&mut self, leadership: &Leadership) -> Option<u64> {
+        self.is_roll_called |= leadership.is_roll_call;
         if leadership.leader != 0 {
             (self.term, self.seq) = (leadership.term, leadership.seq);
         }

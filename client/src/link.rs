@@ -8,6 +8,7 @@ mod events;
 mod idling;
 mod ingress;
 mod logons;
+mod presence;
 
 use crate::catch_up::{Context, Recorders};
 use crate::config::{Claim, Config, EVENTS_PER_POLL, MS_NS};
@@ -93,6 +94,7 @@ pub struct Link<T: Transport> {
     has_traffic: bool,
     /// Time of the last tick that found traffic, or a command without a response.
     last_traffic_ns: i64,
+    leader_wait: presence::LeaderWait,
 }
 
 /// The sessions, and the indexes that route frames to them.
@@ -215,6 +217,7 @@ impl<T: Transport> Link<T> {
             is_busy: false,
             has_traffic: false,
             last_traffic_ns: 0,
+            leader_wait: presence::LeaderWait::default(),
         }
     }
 
@@ -495,10 +498,14 @@ impl<T: Transport> Link<T> {
     fn tick(&mut self, now_ns: i64) {
         (self.last_tick_ns, self.sessions.unread_bytes) = (now_ns, 0);
         self.recorders.close_idle(now_ns);
+        let (mut awaits_ack, mut acked) = (false, 0_u64);
         for slot in 0..self.sessions.all.len() {
             let Some(session) = &mut self.sessions.all[slot] else { continue };
             self.sessions.unread_bytes += session.inbox.len_bytes();
-            self.has_traffic |= session.is_logged_on() && session.pending().is_some();
+            let is_pending = session.is_logged_on() && session.pending().is_some();
+            self.has_traffic |= is_pending;
+            awaits_ack |= is_pending && session.is_caught_up();
+            acked = acked.wrapping_add(session.protocol.as_ref().map_or(0, |protocol| protocol.acked_through()));
             if session.is_logged_on()
                 && session.is_caught_up()
                 && let (Some(protocol), Some(peer)) = (&mut session.protocol, &mut self.active)
@@ -512,6 +519,7 @@ impl<T: Transport> Link<T> {
         if std::mem::take(&mut self.has_traffic) {
             self.last_traffic_ns = now_ns;
         }
+        self.show_presence(awaits_ack, acked, now_ns);
     }
 
     fn notice(&mut self, notice: Notice) {

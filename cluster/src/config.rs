@@ -14,6 +14,9 @@ pub(crate) const ELECTION_TICKS: usize = 10;
 /// Raft ticks between two heartbeats, and between two status reports.
 pub(crate) const HEARTBEAT_TICKS: usize = 2;
 
+/// [`ClusterConfig::presence_timeout_ns`] for clients in real time, which repeat their presence logons every 200 ms.
+pub const PRESENCE_TIMEOUT_NS: i64 = 500_000_000;
+
 /// Settings of the replication.
 #[derive(Clone, Debug)]
 pub struct ClusterConfig {
@@ -30,6 +33,9 @@ pub struct ClusterConfig {
     pub election_timeout_ns: i64,
     /// Time for which a write may be outstanding before a leader hands over.
     pub stall_timeout_ns: i64,
+    /// Time for which a follower counts a client's presence logon. The times in which a member must do its job are
+    /// multiples of it.
+    pub presence_timeout_ns: i64,
     /// Memory for recent blocks. A follower that is further behind must copy segments.
     pub retained_bytes: usize,
     /// Digest of the settings that must be equal on all members, such as the users.

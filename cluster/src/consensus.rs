@@ -1,7 +1,10 @@
 //! Raft, connected to the write-ahead log and the peers. It orders blocks, and does not look inside them.
 
 mod commit_notice;
+pub(crate) mod duty;
+mod forks;
 mod log;
+mod lost_blocks;
 mod membership;
 mod participants;
 mod persistence;
@@ -16,10 +19,13 @@ use crate::error::MemberError;
 use crate::ports::{Now, Peers, Storage};
 use crate::wire::{Rejection, Status};
 use commit_notice::CommitNotice;
-use journal::membership::{MemberSet, Membership};
+use duty::Duty;
+use journal::membership::{MEMBERS_MAX, MemberSet, Membership};
+use journal::rebuild::LostBlocks;
 use journal::record::HardState;
 use journal::recovery::Recovered;
 use log::BlockLog;
+use lost_blocks::LogRank;
 use messages::member_role::MemberRole;
 use persistence::Persistence;
 use raft::{RawNode, StateRole};
@@ -34,8 +40,8 @@ const UNACKNOWLEDGED_BLOCKS_MAX: usize = 256;
 const COMMIT_RECORD_TICKS: i64 = 2;
 /// Ticks by which each voter campaigns later than the one with the next lower id, so that their votes do not split.
 const RANK_DELAY_TICKS: usize = 2;
-/// Ticks by which a member with an unhealthy disk delays its campaign, so that a healthy member can win first. It must
-/// campaign eventually: if it has the longest log of the remaining majority, no one else can win.
+/// Ticks by which a member with an unhealthy disk, or on probation, delays its campaign, so that a healthy one can win
+/// first. It must campaign eventually: if it has the longest log of the remaining majority, no one else can win.
 const UNHEALTHY_DELAY_TICKS: usize = 3 * ELECTION_TICKS;
 
 /// The durable state from which a member starts.
@@ -46,6 +52,8 @@ pub struct StoredLog<'a> {
     pub file: &'a [u8],
     /// The result of recovering `file` after that checkpoint.
     pub wal: Recovered,
+    /// The blocks that rebuilds of the write-ahead log have lost.
+    pub lost: LostBlocks,
 }
 
 /// The last report of another member.
@@ -85,8 +93,14 @@ pub struct Consensus {
     commit_notice: CommitNotice,
     /// Ticks for which this leader has committed nothing, although a peer could.
     stuck_ticks: usize,
+    pub(crate) duty: Duty,
+    lost: Option<LostBlocks>,
+    /// While blocks are lost: the shortest log for which this member votes.
+    vote_floor: LogRank,
+    /// The peers whose committed blocks differ.
+    forked: MemberSet,
     started_ns: i64,
-    now: Now,
+    pub(crate) now: Now,
     pub(crate) next_tick_ns: i64,
     /// The term in which this member started, until it has seen a leader or an election.
     start_term: Option<u64>,
@@ -106,7 +120,7 @@ pub struct Consensus {
 impl Consensus {
     /// Starts as a follower.
     pub(crate) fn new(config: ClusterConfig, stored: StoredLog, now: Now) -> Self {
-        let StoredLog { checkpointed, file, wal } = stored;
+        let StoredLog { checkpointed, file, wal, lost } = stored;
         let membership =
             if wal.state.membership.version.number == 0 { config.first_membership } else { wal.state.membership };
         let mut log = BlockLog::new(checkpointed, &membership);
@@ -125,7 +139,7 @@ impl Consensus {
         let persistence = Persistence::new(wal.ring, wal.state, &log, checkpointed.index, now.steady_ns);
         let logger = slog::Logger::root(slog::Discard, slog::o!());
         let raft = RawNode::new(&raft_config(&config, checkpointed.index), log, &logger);
-        Self {
+        let mut consensus = Self {
             raft: raft.expect("the configuration is valid"),
             persistence,
             clock: LogClock::new(now),
@@ -136,6 +150,10 @@ impl Consensus {
             recent_commits: [u64::MAX; HEARTBEAT_TICKS],
             commit_notice: CommitNotice::default(),
             stuck_ticks: 0,
+            duty: Duty::default(),
+            lost: Some(lost),
+            vote_floor: (lost.term, lost.index),
+            forked: MemberSet::default(),
             started_ns: now.steady_ns,
             now,
             next_tick_ns: now.steady_ns + config.tick_ns(),
@@ -148,7 +166,9 @@ impl Consensus {
             counts: ConsensusCounts::default(),
             rejection: None,
             config,
-        }
+        };
+        consensus.check_lost_blocks();
+        consensus
     }
 
     /// Returns the settings.
@@ -267,9 +287,23 @@ impl Consensus {
         self.is_disk_healthy
     }
 
-    /// Returns how far the wall clock was ahead of the log's time, when this member last led or knew no leader.
+    /// Returns how far this member's wall clock is ahead of the log's time.
     pub fn wall_ahead_ns(&self) -> i64 {
-        self.clock.wall_ahead_ns
+        self.now.wall_ns - self.time_ns(self.now)
+    }
+
+    /// Passes the voters' wall clocks to the log's clock. A peer of an earlier release sends none, and counts as
+    /// agreeing with this member.
+    pub(crate) fn read_wall_clocks(&mut self) {
+        let (mut offsets_ns, mut count) = ([0; MEMBERS_MAX], 0);
+        for id in self.membership.voters.iter().filter(|id| self.is_connected(*id)) {
+            offsets_ns[count] = match self.report(id).and_then(|report| report.status) {
+                Some((status, received_ns)) if status.wall_ns > 0 => status.wall_ns - received_ns,
+                _ => self.now.wall_ns - self.now.steady_ns,
+            };
+            count += 1;
+        }
+        self.clock.set_wall_clocks(&mut offsets_ns[..count], self.membership.majority());
     }
 
     /// Returns the log's time at `now`.
@@ -283,14 +317,23 @@ impl Consensus {
         self.role() == MemberRole::Leader && self.term() == term
     }
 
-    /// Returns true if this member may lead: its disk is healthy, and it is not stopping.
-    pub(crate) fn is_eligible(&self) -> bool {
+    /// Returns true if this member stores blocks: its disk is healthy, and it is not stopping.
+    pub(crate) fn is_healthy(&self) -> bool {
         self.is_disk_healthy && !self.is_stopping
+    }
+
+    /// Returns true if this member may lead.
+    pub(crate) fn is_eligible(&self) -> bool {
+        self.is_healthy() && self.is_log_complete()
     }
 
     /// Stops campaigning and accepting blocks, and writes the commit index without delay.
     pub(crate) fn begin_stop(&mut self) {
         self.is_stopping = true;
+    }
+
+    pub(crate) fn durable_term(&self) -> u64 {
+        self.persistence.durable_state.term
     }
 
     /// Returns true if all of Raft's state is durable.
@@ -313,17 +356,19 @@ impl Consensus {
         self.join_if_new();
         let is_stalled = |since_ns| now.steady_ns - since_ns > self.config.stall_timeout_ns;
         self.is_disk_healthy = !storage.is_full() && !self.persistence.waiting_since_ns().is_some_and(is_stalled);
-        self.check_suspicion();
+        self.check_suspicion(peers);
         // The clock slews in every cycle. Doing so once per Raft tick would set it back in steps, and freeze the
         // timestamps after each.
         if self.role() == MemberRole::Leader || self.leader() == 0 {
-            self.clock.follow_wall(now);
+            self.clock.follow_majority(now);
         }
         if now.steady_ns >= self.next_tick_ns {
             self.tick();
         }
         self.broadcast_commit_if_due();
-        Ok(work + self.handle_ready(peers, storage)?)
+        work += self.handle_ready(peers, storage)?;
+        self.check_lost_blocks();
+        Ok(work)
     }
 
     /// Returns the steady time of the next work, assuming no message and no progress of the disk. Timeouts of a tick or
@@ -341,6 +386,10 @@ impl Consensus {
         self.next_tick_ns =
             (self.next_tick_ns + self.config.tick_ns()).max(self.now.steady_ns + self.config.tick_ns() / 2);
         self.count_stuck_ticks();
+        self.judge_duty();
+        self.read_wall_clocks();
+        self.leave_term_of_lost_blocks();
+        self.lower_vote_floor();
         self.recent_commits.rotate_left(1);
         self.recent_commits[HEARTBEAT_TICKS - 1] = self.commit();
         self.repeat_pre_votes();
@@ -357,7 +406,7 @@ impl Consensus {
             self.delayed_ticks = 0;
             self.raft.tick();
             self.confirm_membership();
-        } else if self.membership.voters.contains(self.config.id) {
+        } else if self.membership.voters.contains(self.config.id) && self.is_log_complete() {
             self.delayed_ticks += 1;
         } else {
             self.raft.raft.become_follower(self.term(), 0); // it forgets a silent leader, as a candidate does
@@ -381,10 +430,15 @@ impl Consensus {
     fn may_campaign(&self) -> bool {
         let voters = self.membership.voters;
         let Some(rank) = voters.iter().position(|id| id == self.config.id) else { return false };
-        let delay_ticks = RANK_DELAY_TICKS * rank + if self.is_disk_healthy { 0 } else { UNHEALTHY_DELAY_TICKS };
+        let is_healthy = self.is_disk_healthy && !self.is_on_probation();
+        let delay_ticks = RANK_DELAY_TICKS * rank + if is_healthy { 0 } else { UNHEALTHY_DELAY_TICKS };
         // A sole voter wins without waiting for its disk, but raft-rs requires a new leader's log to be durable.
         let is_durable = voters.count() > 1 || self.persistence.waiting_since_ns().is_none();
-        self.has_joined() && !self.is_stopping && self.delayed_ticks >= delay_ticks && is_durable
+        self.has_joined()
+            && !self.is_stopping
+            && self.delayed_ticks >= delay_ticks
+            && is_durable
+            && self.is_log_complete()
     }
 
     /// Returns true if the leader can take another block. Raft refuses one during a transfer.
@@ -403,26 +457,6 @@ impl Consensus {
     /// Returns true while a leadership transfer is in progress. Raft abandons it after an election timeout.
     pub(crate) fn is_transferring(&self) -> bool {
         self.raft.raft.lead_transferee.is_some()
-    }
-
-    /// Iterates over the peers that could take over.
-    pub(crate) fn healthy_peers(&self) -> impl Iterator<Item = MemberId> {
-        self.membership.voters.iter().filter(|id| self.recent_status(*id).is_some_and(|status| status.is_healthy))
-    }
-
-    /// Starts a transfer to a healthy follower. It prefers one that could commit, then the longest log, and then the
-    /// latest report, because a follower with an older report may have died. Returns false if no follower is healthy.
-    pub(crate) fn transfer_leadership(&mut self) -> bool {
-        let reported_ns = |id| Some(self.report(id)?.status?.1);
-        let successor =
-            self.healthy_peers().max_by_key(|id| (self.could_commit(*id), self.matched(*id), reported_ns(*id)));
-        successor.inspect(|successor| self.transfer_to(*successor)).is_some()
-    }
-
-    /// Starts a transfer to a voter.
-    pub(crate) fn transfer_to(&mut self, successor: MemberId) {
-        self.counts.transfers += 1;
-        self.raft.transfer_leader(successor);
     }
 
     /// Frees the memory of old blocks, up to index `executed` at most.

@@ -1,6 +1,7 @@
 //! The reasons for which a member stops.
 
 use crate::config::MemberId;
+use journal::membership::MemberSet;
 use sequencer::log::block::BlockError;
 use sequencer::node::NodeError;
 
@@ -33,6 +34,13 @@ pub enum MemberError {
     ForeignHistory {
         /// Index of that block.
         index: u64,
+    },
+    /// This member's committed blocks differ from those of a majority.
+    Forked {
+        /// Its last committed block.
+        index: u64,
+        /// That majority.
+        witnesses: MemberSet,
     },
     /// This member's state hash differs from those of a majority.
     Diverged {

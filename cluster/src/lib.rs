@@ -4,12 +4,13 @@
 //! Read in this order: [`config`], [`ports`], [`wire`], [`consensus`], [`member`].
 #![forbid(unsafe_code)]
 
-mod clock;
+pub mod clock;
 pub mod config;
 pub mod consensus;
 pub mod error;
 mod hashes;
 pub mod member;
 pub mod ports;
+pub mod problem;
 pub mod request;
 pub mod wire;

@@ -125,7 +125,9 @@ impl<A: ResponseStreams> Member<A> {
         if now.steady_ns >= self.next_report_ns
             || self.consensus.durable_membership().version != self.reported_membership
         {
+            self.count_present_hosts(now, io.ingress);
             self.exchange_reports(io.peers)?;
+            self.step_time_if_behind();
             self.promote_learner();
         }
         self.consensus.compact(self.executed().index);
@@ -163,8 +165,11 @@ impl<A: ResponseStreams> Member<A> {
         // The log ends with this leader's empty block, whose commit also commits all earlier ones. Until then logons
         // wait in their streams.
         if replica.log_position().index == self.consensus.end().index && self.stop_ns.is_none() {
-            self.promote(now);
-            work += 1;
+            self.consensus.read_wall_clocks();
+            if self.consensus.clock.can_lead() {
+                self.promote(now);
+                work += 1;
+            }
         }
         Ok(work)
     }

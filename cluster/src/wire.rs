@@ -6,7 +6,7 @@ use journal::membership::{MemberSet, Membership, MembershipVersion};
 use messages::boolean::Boolean;
 use messages::member_role::MemberRole;
 use messages::raft_kind::RaftKind;
-use messages::{ReadBuf, member_status_codec, raft_message_codec};
+use messages::{ReadBuf, SBE_SCHEMA_VERSION, member_status_codec, raft_message_codec};
 use raft::CAMPAIGN_TRANSFER;
 use raft::eraftpb::{Entry, Message, MessageType};
 use sequencer::limits::{BLOCK_BODY_BYTES_MAX, BLOCK_HEADER_BYTES};
@@ -67,6 +67,24 @@ pub struct Status {
     pub connected: MemberSet,
     /// False while it is stopping, or its disk is full or stalled.
     pub is_healthy: bool,
+    /// Its wall clock. This and the following fields are zero before schema version 7.
+    pub wall_ns: i64,
+    /// The term on its disk.
+    pub durable_term: u64,
+    /// Term of the block at `last_index`.
+    pub last_term: u64,
+    /// Term of the block at `commit`.
+    pub commit_term: u64,
+    /// The first bytes of that block's hash.
+    pub commit_hash: u64,
+    /// Term and index of its [`journal::rebuild::LostBlocks`].
+    pub lost: (u64, u64),
+    /// The members whose committed blocks it has found to differ from its own.
+    pub forked: MemberSet,
+    /// Number of hosts whose clients reach it, but not its leader.
+    pub stranded_hosts: u16,
+    /// True if it has a [`crate::problem::Problem`] of its own.
+    pub is_impaired: bool,
 }
 
 /// A decoded message.
@@ -132,6 +150,10 @@ pub fn encode_status(cluster: &ClusterId, status: &Status) -> [u8; STATUS_BYTES]
         fields.membership_term(version.term).membership_number(version.number).last_member(last_id);
         fields.voters(&voters.to_bytes()).learners(&learners.to_bytes());
         fields.participants(&status.participants.to_bytes()).connected(&status.connected.to_bytes());
+        fields.wall_time(status.wall_ns).durable_term(status.durable_term).log_term(status.last_term);
+        fields.commit_term(status.commit_term).commit_hash(status.commit_hash).forked(&status.forked.to_bytes());
+        fields.lost_term(status.lost.0).lost_index(status.lost.1);
+        fields.stranded_hosts(status.stranded_hosts).impaired(boolean(status.is_impaired));
         fields.role(status.role).healthy(boolean(status.is_healthy))
     });
     bytes
@@ -183,8 +205,10 @@ fn decode_raft<'a>(root: &[u8], block: &'a [u8]) -> Option<(ClusterId, Received<
 }
 
 fn decode_status<'a>(root: &[u8]) -> Option<(ClusterId, Received<'a>)> {
-    let buffer = ReadBuf::new(root);
-    let fields = member_status_codec::MemberStatusDecoder::default().wrap(buffer, MESSAGE_HEADER_BYTES, 0, 0);
+    let (mut padded, length) = ([0; STATUS_BYTES], root.len().min(STATUS_BYTES));
+    padded[..length].copy_from_slice(&root[..length]);
+    let fields = member_status_codec::MemberStatusDecoder::default();
+    let fields = fields.wrap(ReadBuf::new(&padded), MESSAGE_HEADER_BYTES, 0, SBE_SCHEMA_VERSION);
     let status = Status {
         role: fields.role(),
         term: fields.term(),
@@ -205,6 +229,15 @@ fn decode_status<'a>(root: &[u8]) -> Option<(ClusterId, Received<'a>)> {
         participants: MemberSet::from_bytes(fields.participants()),
         connected: MemberSet::from_bytes(fields.connected()),
         is_healthy: fields.healthy() == Boolean::True,
+        wall_ns: fields.wall_time(),
+        durable_term: fields.durable_term(),
+        last_term: fields.log_term(),
+        commit_term: fields.commit_term(),
+        commit_hash: fields.commit_hash(),
+        lost: (fields.lost_term(), fields.lost_index()),
+        forked: MemberSet::from_bytes(fields.forked()),
+        stranded_hosts: fields.stranded_hosts(),
+        is_impaired: fields.impaired() == Boolean::True,
     };
     status.membership.is_valid().then(|| (fields.cluster(), Received::Status(status)))
 }

@@ -8,6 +8,8 @@ from seriatim.schemas import Challenge, Disconnect, Event, RefusalReason, Refuse
 
 FRAME_ALIGNMENT = 8
 LOGON_FRAMES = Challenge, Refused, SessionOpened, SessionClosed
+PRESENCE_ID = 2**64 - 3
+"""Correlation id of a presence logon, which gets no response."""
 LOGON_TEMPLATES = {kind.TEMPLATE_ID for kind in LOGON_FRAMES}
 LOGON_HEADER = re.compile(
     b"|".join(re.escape(struct.pack("<HH", kind.TEMPLATE_ID, kind.SCHEMA.id)) for kind in LOGON_FRAMES)
@@ -53,7 +55,8 @@ class OutstandingLogons:
 
     def on_request(self, correlation_id: int) -> None:
         """Note a `Logon` that was sent."""
-        self._requested.add(correlation_id)
+        if correlation_id != PRESENCE_ID:
+            self._requested.add(correlation_id)
 
     def on_response(self, response: memoryview) -> None:
         """Note the logons that a response begins or ends."""

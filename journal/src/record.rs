@@ -104,6 +104,15 @@ impl RecordHeader {
         })
     }
 
+    /// Returns true if a page recognisably begins with a header, which is beyond repair. A torn write leaves none,
+    /// because a header lies within one sector.
+    pub fn is_garbled(salt: u64, page: &[u8]) -> bool {
+        let has_salt = page.len() >= HEADER_BYTES && (u64_at(page, 16) ^ salt).count_ones() <= u8::BITS;
+        has_salt
+            && u64_at(page, 16) != 0
+            && Self::read(salt, page).or_else(|| Self::read_repaired(salt, page)).is_none()
+    }
+
     /// Returns the positions in `file` of the blocks of the record at `offset`, or `None` if its body is corrupt.
     pub fn blocks(&self, file: &[u8], offset: usize) -> Option<Vec<Range<usize>>> {
         let (start, end) = (offset + HEADER_BYTES, offset + HEADER_BYTES + self.body_bytes as usize);

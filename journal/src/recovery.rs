@@ -1,7 +1,8 @@
 //! Reads a write-ahead log after a stop or a crash.
 //!
 //! Only the newest record can be torn, and it was not acknowledged, so it is ignored. Corruption of the newest record
-//! looks the same. Any other needed record that is invalid is reported as damage.
+//! looks the same. Any other needed record that is invalid is reported as damage. A cluster member first applies
+//! [`crate::rebuild`], which handles both.
 
 use crate::record::{HEADER_BYTES, HardState, PAGE_BYTES, RecordHeader, read_file_header, read_salt};
 use crate::ring::{LiveRecord, Location, Ring, SIZE_BYTES_MIN};
@@ -53,10 +54,10 @@ struct ValidRecord {
 }
 
 /// The valid record headers of a file with their offsets, ordered by sequence number.
-struct Headers(Vec<(RecordHeader, usize)>);
+pub(crate) struct Headers(Vec<(RecordHeader, usize)>);
 
 impl Headers {
-    fn scan(file: &[u8], salt: u64) -> Self {
+    pub fn scan(file: &[u8], salt: u64) -> Self {
         let offsets = (PAGE_BYTES..file.len().saturating_sub(HEADER_BYTES - 1)).step_by(PAGE_BYTES);
         let mut headers: Vec<_> =
             offsets.filter_map(|offset| Some((RecordHeader::read(salt, &file[offset..])?, offset))).collect();
@@ -71,57 +72,96 @@ impl Headers {
         attempts
             .find_map(|&(header, offset)| Some(ValidRecord { offset, header, blocks: header.blocks(file, offset)? }))
     }
+
+    /// Adds the headers that have one flipped bit, and returns their number.
+    pub fn add_repaired(&mut self, file: &[u8], salt: u64) -> usize {
+        let (valid, offsets) = (self.0.len(), (PAGE_BYTES..file.len()).step_by(PAGE_BYTES));
+        self.0.extend(offsets.filter_map(|offset| Some((RecordHeader::read_repaired(salt, &file[offset..])?, offset))));
+        self.0.sort_by_key(|(header, _)| header.sequence);
+        self.0.len() - valid
+    }
+
+    /// Returns the newest header and its offset. Of several attempts it takes the complete one, or else the most advanced.
+    pub fn newest(&self, file: &[u8]) -> Option<(RecordHeader, usize)> {
+        let highest = self.0.last()?.0.sequence;
+        let attempts = self.0.iter().rev().take_while(|(header, _)| header.sequence == highest).copied();
+        attempts.max_by_key(|(it, offset)| {
+            (it.blocks(file, *offset).is_some(), it.state.term, it.state.vote, it.last_index())
+        })
+    }
+
+    /// Iterates over the headers with lower sequence numbers, newest first.
+    pub fn before(&self, sequence: u64) -> impl Iterator<Item = &RecordHeader> {
+        self.0[..self.0.partition_point(|(header, _)| header.sequence < sequence)]
+            .iter()
+            .rev()
+            .map(|(header, _)| header)
+    }
+
+    /// Returns the log as it was after a record, or the damage and the sequence number of the record that is unusable.
+    pub fn log_at(&self, file: &[u8], salt: u64, sequence: u64, checkpointed: u64) -> Result<Recovered, (Damage, u64)> {
+        let mut record = self.record(file, sequence).ok_or((Damage::HardState, sequence))?;
+        let newest = record.header;
+        // Walks back from the newest record: each one supplies the blocks before those of its successors.
+        let capacity = (file.len() - PAGE_BYTES) as u64;
+        let mut position = capacity + (record.offset - PAGE_BYTES) as u64;
+        let mut end = position + newest.padded_bytes() as u64;
+        // If a torn record lies at the start of the ring, the next record must overwrite it. Otherwise a later torn
+        // write of the same blocks could complete its body, and it would be mistaken for that next record.
+        if self.0.iter().any(|(header, offset)| header.sequence > newest.sequence && *offset == PAGE_BYTES) {
+            end = end.next_multiple_of(capacity);
+        }
+        let mut live = VecDeque::with_capacity(file.len() / PAGE_BYTES);
+        let (mut blocks, mut needed) = (Vec::new(), newest.last_index());
+        loop {
+            let RecordHeader { first_index, sequence, .. } = record.header;
+            if needed > record.header.last_index() {
+                return Err((Damage::Block(needed), sequence + 1));
+            }
+            live.push_front(LiveRecord { position, needed_through: if first_index <= needed { needed } else { 0 } });
+            for index in (first_index.max(checkpointed + 1)..=needed).rev() {
+                let block = &record.blocks[(index - first_index) as usize];
+                blocks.push(Location::of(index, block.start, &file[block.clone()]));
+            }
+            needed = needed.min(first_index - 1);
+            if needed <= checkpointed {
+                break;
+            }
+            let lost = (Damage::Block(needed), sequence.saturating_sub(1));
+            let older = self.record(file, sequence.saturating_sub(1)).ok_or(lost)?;
+            let distance = (record.offset as u64 + capacity - older.offset as u64) % capacity;
+            position = position.checked_sub(distance).filter(|_| distance > 0).ok_or(lost)?;
+            record = older;
+        }
+        blocks.reverse();
+        let (sequence, last_index) = (newest.sequence, newest.last_index());
+        let ring = Ring { salt, capacity, live, end, sequence, last_index, checkpointed };
+        Ok(Recovered { ring, state: newest.state, blocks })
+    }
 }
 
-/// Reads the whole `file`. All blocks through `checkpointed` are durable in segments.
-pub fn recover(file: &[u8], checkpointed: u64) -> Result<Recovered, Damage> {
+/// Checks a file's first page and its size, and returns its salt.
+pub(crate) fn check_file(file: &[u8]) -> Result<u64, Damage> {
     let (size_bytes, salt) = read_file_header(file).ok_or(Damage::FileHeader)?;
     if size_bytes != file.len() as u64 || file.len() < SIZE_BYTES_MIN || !file.len().is_multiple_of(PAGE_BYTES) {
         return Err(Damage::Size);
     }
+    Ok(salt)
+}
+
+/// Reads the whole `file`. All blocks through `checkpointed` are durable in segments.
+pub fn recover(file: &[u8], checkpointed: u64) -> Result<Recovered, Damage> {
+    let salt = check_file(file)?;
     let headers = Headers::scan(file, salt);
     let highest_valid = headers.0.last().ok_or(Damage::HardState)?.0.sequence;
     // A corrupt header still shows that the records before it were complete.
     let repaired = file.chunks(PAGE_BYTES).skip(1).filter_map(|page| RecordHeader::read_repaired(salt, page));
     let highest = repaired.map(|header| header.sequence).fold(highest_valid, u64::max);
-    let newest = headers.record(file, highest).or_else(|| headers.record(file, highest.saturating_sub(1)));
-    let mut record = newest.ok_or(Damage::HardState)?;
-    let newest = record.header;
-
-    // Walks back from the newest record: each one supplies the blocks before those of its successors.
-    let capacity = size_bytes - PAGE_BYTES as u64;
-    let mut position = capacity + (record.offset - PAGE_BYTES) as u64;
-    let mut end = position + newest.padded_bytes() as u64;
-    // If a torn record lies at the start of the ring, the next record must overwrite it. Otherwise a later torn write
-    // of the same blocks could complete its body, and it would be mistaken for that next record.
-    if headers.0.iter().any(|(header, offset)| header.sequence > newest.sequence && *offset == PAGE_BYTES) {
-        end = end.next_multiple_of(capacity);
-    }
-    let mut live = VecDeque::with_capacity(file.len() / PAGE_BYTES);
-    let (mut blocks, mut needed) = (Vec::new(), newest.last_index());
-    loop {
-        let RecordHeader { first_index, sequence, .. } = record.header;
-        if needed > record.header.last_index() {
-            return Err(Damage::Block(needed));
-        }
-        live.push_front(LiveRecord { position, needed_through: if first_index <= needed { needed } else { 0 } });
-        for index in (first_index.max(checkpointed + 1)..=needed).rev() {
-            let block = &record.blocks[(index - first_index) as usize];
-            blocks.push(Location::of(index, block.start, &file[block.clone()]));
-        }
-        needed = needed.min(first_index - 1);
-        if needed <= checkpointed {
-            break;
-        }
-        let older = headers.record(file, sequence.saturating_sub(1)).ok_or(Damage::Block(needed))?;
-        let distance = (record.offset as u64 + capacity - older.offset as u64) % capacity;
-        position = position.checked_sub(distance).filter(|_| distance > 0).ok_or(Damage::Block(needed))?;
-        record = older;
-    }
-    blocks.reverse();
-    let (sequence, last_index) = (newest.sequence, newest.last_index());
-    let ring = Ring { salt, capacity, live, end, sequence, last_index, checkpointed };
-    Ok(Recovered { ring, state: newest.state, blocks })
+    let log = match headers.log_at(file, salt, highest, checkpointed) {
+        Err((Damage::HardState, _)) => headers.log_at(file, salt, highest.saturating_sub(1), checkpointed),
+        log => log,
+    };
+    log.map_err(|(damage, _)| damage)
 }
 
 /// Returns the blocks that [`committed_in_records`] finds after `checkpointed`, up to the first missing one.

@@ -20,6 +20,7 @@
     backup              u64, only in copies: a node opens a new generation if the log ends at or before this index
     conversion          JSON: the progress of the last `cluster init --from` or `cluster recover`; usually absent
     unfit               UTF-8: the reason why this member must never rejoin; usually absent
+    lost                three u64: a member's `LostBlocks` (`journal/src/rebuild.rs`); zeros or absent for none
     schema/NNNNN        the IR of that schema version, as written by sbe-tool
     skip/N              an operator's override for that seq (20 digits): u32 CRC-32C of its command frame, 32 bytes HMAC
     checksum            u32: CRC-32C of all other entries; from format 4 on, because older releases would not update it
@@ -60,7 +61,8 @@ MAP_BYTES = 4 << 20
 _U32, _U64, _VOTE = struct.Struct("<I"), struct.Struct("<Q"), struct.Struct("<QQ")
 _ANY_INDEX = (1 << 64) - 1
 _DEFAULT_CREATED_NS = 1_767_225_600 * 10**9  # 2026-01-01, before the first release
-_MEMBER_KEYS = (b"member", b"standby", b"learners", b"unfit", b"wal_bytes")
+_MEMBER_KEYS = (b"member", b"standby", b"learners", b"unfit", b"lost", b"wal_bytes")
+_LOST_BLOCKS = struct.Struct("<3Q")
 _CHECKSUM = b"checksum"
 _NOT_COPIED = (*_MEMBER_KEYS, b"conversion", _CHECKSUM)
 _INTEGER_KEYS = b"node member standby segment_bytes commit first newest wal_bytes tail tail_bytes created backup"
@@ -182,6 +184,14 @@ class Meta:
 
     def mark_unfit(self, reason: str) -> None:
         self._put(b"unfit", reason.encode())
+
+    @property
+    def lost_blocks(self) -> tuple[int, int, int]:
+        """The bound on the blocks that this member may have acknowledged, but has lost."""
+        return _LOST_BLOCKS.unpack(self._get(b"lost") or bytes(_LOST_BLOCKS.size))
+
+    def set_lost_blocks(self, lost: tuple[int, int, int]) -> None:
+        self._put(b"lost", _LOST_BLOCKS.pack(*lost))
 
     @property
     def conversion_note(self) -> bytes | None:

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from seriatim._core import journal as native
 from seriatim.journal.errors import JournalDamaged
-from seriatim.journal.format.layout import WAL_INDEX_NAME, WAL_NAME, not_readable, unfinished_path
+from seriatim.journal.format.layout import WAL_INDEX_NAME, WAL_NAME, not_readable, sync_folder, unfinished_path
 from seriatim.journal.format.packing import StoredBlocks
 from seriatim.journal.format.position import Position
 from seriatim.journal.storage.environment import file_key
@@ -75,9 +75,7 @@ class Appender:
         unfinished = unfinished_path(folder / WAL_NAME)
         try:
             _allocate_index(folder)
-            os.close(os.open(unfinished, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, PRIVATE))
-            write_zeros(unfinished, 0, size_bytes)  # so that a flush writes no file system metadata
-            unfinished.chmod(file_mode(folder))
+            _allocate_log(unfinished, size_bytes)
             salt = int.from_bytes(os.urandom(8))
             self.native = native.Appender(os.fspath(folder), salt, end)
             """The object through which a node appends blocks without Python."""
@@ -155,6 +153,44 @@ def logged_blocks(folder: Path, end: Position) -> list[bytes]:
     if problem:
         raise WalDamaged(f"the write-ahead log is damaged: {problem}", folder / WAL_NAME)
     return stored
+
+
+def rebuilt_wal(
+    folder: Path, checkpointed: int, lost: tuple[int, int, int]
+) -> tuple[bytes, tuple[int, int, int]] | None:
+    """The start of a replacement for a member's WAL, and `Meta.lost_blocks` extended by its loss. None if every record
+    is readable. Raises as `recoverable_wal`.
+    """
+    with _reading(folder):
+        start, lost, problem = native.rebuild(os.fspath(folder), checkpointed, lost)
+    if problem:
+        raise WalDamaged(f"the write-ahead log is damaged: {problem}", folder / WAL_NAME)
+    return None if start is None else (start, lost)
+
+
+def replace_wal(folder: Path, start: bytes, kept: Path | None) -> None:
+    """Durably replace a member's WAL, and keep the old one as `kept`. Raises OSError."""
+    path, unfinished = folder / WAL_NAME, unfinished_path(folder / WAL_NAME)
+    try:
+        _allocate_log(unfinished, path.stat().st_size)
+        _allocate_index(folder)
+        for target, data in ((unfinished, start), (folder / WAL_INDEX_NAME, bytes(INDEX_BYTES))):
+            with target.open("r+b") as file:
+                file.write(data)
+                file.flush()
+                os.fsync(file.fileno())
+        if kept is not None:
+            kept.hardlink_to(path)
+        unfinished.rename(path)
+    finally:
+        unfinished.unlink(missing_ok=True)
+    sync_folder(folder)
+
+
+def _allocate_log(path: Path, size_bytes: int) -> None:
+    os.close(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, PRIVATE))
+    write_zeros(path, 0, size_bytes)  # so that a flush writes no file system metadata
+    path.chmod(file_mode(path.parent))
 
 
 def _allocate_index(folder: Path) -> None:

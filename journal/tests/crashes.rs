@@ -1,6 +1,7 @@
 //! Checks the write-ahead log against a model, under torn writes and bit flips.
 
 use journal::membership::{Membership, MembershipVersion};
+use journal::rebuild::{LostBlocks, rebuild};
 use journal::record::{HEADER_BYTES, HardState, PAGE_BYTES};
 use journal::recovery::{Damage, recover};
 use journal::ring::{Record, Ring};
@@ -26,7 +27,7 @@ struct Wal {
 
 impl Wal {
     fn new() -> Self {
-        let (ring, mut file) = Ring::create(SIZE_BYTES, 0x5a17, HardState::default(), 0);
+        let (ring, mut file) = Ring::create(SIZE_BYTES, 0x5a17_c3d2_9e64_b8f1, HardState::default(), 0);
         file.resize(SIZE_BYTES, 0);
         Self { ring, file, model: Model::default(), checkpointed: 0 }
     }
@@ -166,4 +167,38 @@ fn a_block_larger_than_a_record_is_refused() {
     let mut wal = Wal::new();
     let block = vec![0; wal.ring.body_bytes_max()];
     assert!(!wal.ring.append(HardState::default(), 1, [block.as_slice()].into_iter(), &mut Record::default()));
+}
+
+proptest! {
+    #[test]
+    fn a_rebuild_keeps_the_vote_and_bounds_every_block_that_a_flipped_bit_costs(
+        page in 1..=6_usize,
+        bit in prop_oneof![0..8 * HEADER_BYTES, 0..8 * PAGE_BYTES],
+    ) {
+        let mut wal = Wal::new();
+        let offsets = [&[5000, 3000][..], &[], &[4000], &[100]].map(|lengths| wal.append(lengths).offset);
+        wal.file[(page + 1) * PAGE_BYTES + bit / 8] ^= 1 << (bit % 8);
+        let mut lost = LostBlocks::default();
+        if let Some(mut rebuilt) = rebuild(&wal.file, 0, 0).expect("the newest header is readable") {
+            rebuilt.start.resize(SIZE_BYTES, 0);
+            (wal.file, lost) = (rebuilt.start, rebuilt.lost);
+        }
+        let recovered = wal.recover().expect("a valid log");
+        prop_assert_eq!(recovered.state, wal.model.state);
+        prop_assert!(wal.model.log.starts_with(&recovered.log));
+        let durable_index = if (page + 1) * PAGE_BYTES == offsets[3] { 0 } else { 4 };
+        let expected = LostBlocks { term: 4, index: 4, durable_index };
+        prop_assert_eq!(lost, if recovered.log.len() == 4 { LostBlocks::default() } else { expected });
+    }
+}
+
+#[test]
+fn a_log_whose_newest_header_is_lost_is_not_rebuilt() {
+    let mut wal = Wal::new();
+    let offset = wal.append(&[100]).offset;
+    wal.file[offset + 40] ^= 0xff;
+    assert_eq!(rebuild(&wal.file, 0, 0).err(), Some(Damage::HardState));
+    wal.file[offset..].fill(0);
+    assert_eq!(rebuild(&wal.file, 0, 1).err(), Some(Damage::HardState), "its block was published");
+    assert!(matches!(rebuild(&wal.file, 0, 0), Ok(None)), "it may never have been written");
 }

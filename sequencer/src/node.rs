@@ -5,6 +5,7 @@
 pub mod held_refusals;
 pub mod ingress;
 pub mod leadership;
+pub mod presence;
 pub mod redirector;
 pub mod responses;
 mod state_query;
@@ -114,7 +115,8 @@ pub struct Node<A> {
     pub resume_timeout_ns: i64,
     /// Time since which a new leader has been accepting logons.
     promoted_ns: Option<i64>,
-    streams: IngressStreams,
+    /// The clients' ingress streams.
+    pub streams: IngressStreams,
     held_refusals: HeldRefusals,
     /// Buffer for a private copy of the message being processed.
     message: Vec<u8>,

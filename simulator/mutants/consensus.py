@@ -6,6 +6,7 @@ CONSENSUS, READY, RECEIVE = (f"cluster/src/consensus{name}.rs" for name in ("", 
 PERSISTENCE, LEADER = "cluster/src/consensus/persistence.rs", "cluster/src/member/leader.rs"
 PARTICIPANTS = "cluster/src/consensus/participants.rs"
 MEMBERSHIP, OPERATIONS = "cluster/src/consensus/membership.rs", "cluster/src/member/operations.rs"
+DUTY, LOST = "cluster/src/consensus/duty.rs", "cluster/src/consensus/lost_blocks.rs"
 HELD = "sequencer/src/node/held_refusals.rs"
 
 
@@ -36,6 +37,35 @@ IS_VOTE_REQUEST = "matches!(message.msg_type, MessageType::MsgRequestVote | Mess
 CONSENSUS_MUTANTS = (
     _send_early("acknowledge a block before the flush", "MsgAppendResponse"),
     _send_early("vote before the flush", "MsgRequestVoteResponse"),
+    _swap(
+        "keep a leader that no client reaches",
+        DUTY,
+        "=> self.hand_over_for_clients()",
+        "self.hand_over_for_clients()",
+        "false",
+    ),
+    _swap(
+        "keep a leader whose blocks are lost",
+        DUTY,
+        "=> self.hand_over_without_blocks()",
+        "self.hand_over_without_blocks()",
+        "false",
+    ),
+    _swap(
+        "start the log's time from one clock",
+        "cluster/src/clock.rs",
+        "refined(majority.reached_ns, now)",
+        "majority.reached_ns",
+        "now.wall_ns - now.steady_ns",
+    ),
+    _swap(
+        "take a corrupt last record for a torn write",
+        LOST,
+        "self.lost.is_none() || log >=",
+        "self.lost.is_none()",
+        "self.lost.is_none_or(|lost| lost.durable_index == 0)",
+    ),
+    _swap("wait for a block that every member has torn", LOST, "(has_all &&", "has_all", "false"),
     _before(
         "count the leader's own copy before the flush",
         READY,

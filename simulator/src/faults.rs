@@ -73,10 +73,18 @@ pub enum Fault {
     Upgrade,
     /// All members and clients are lost. A new cluster continues from one member's disk, under a new generation.
     Recover,
+    /// A member's large messages are lost for a while, but its heartbeats pass.
+    SmallMtu,
+    /// A member receives nothing from clients for a while, but still from its peers.
+    ClientCut,
+    /// All members crash, and one restarts with a clock that is 30 days off.
+    WrongClock,
+    /// All members crash, and a bit flips in the newest record of one write-ahead log.
+    LastRecord,
 }
 
 /// All kinds, in the order of their numbers.
-pub const FAULTS: [Fault; 34] = [
+pub const FAULTS: [Fault; 38] = [
     Fault::Crash,
     Fault::Restart,
     Fault::Cut,
@@ -111,6 +119,10 @@ pub const FAULTS: [Fault; 34] = [
     Fault::Reconfigure,
     Fault::Upgrade,
     Fault::Recover,
+    Fault::SmallMtu,
+    Fault::ClientCut,
+    Fault::WrongClock,
+    Fault::LastRecord,
 ];
 
 impl Fault {
@@ -151,6 +163,10 @@ impl Fault {
             Self::Reconfigure => "reconfigure",
             Self::Upgrade => "upgrade",
             Self::Recover => "recover",
+            Self::SmallMtu => "small-mtu",
+            Self::ClientCut => "client-cut",
+            Self::WrongClock => "wrong-clock",
+            Self::LastRecord => "last-record",
         }
     }
 }

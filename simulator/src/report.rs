@@ -175,6 +175,18 @@ pub enum Count {
     StalledDisks,
     /// Flipped bits in parts of a write-ahead log that were not needed.
     BitRotHarmless,
+    /// Flipped bits that cost a member blocks of its write-ahead log.
+    BlocksCorrupted,
+    /// Messages between members that were lost because of their size.
+    LargeMessagesLost,
+    /// Members that were cut off from clients only.
+    ClientCuts,
+    /// Restarts with a clock that is 30 days off.
+    WrongClocks,
+    /// Runs in which a new client traded while one machine stayed faulty.
+    TrialsPassed,
+    /// Runs that ended with a cluster that waits for a block which only a failed member may have.
+    EndedWaiting,
     /// Rolled-back members that stopped.
     RollbacksFound,
     /// Steps of wall clocks.
@@ -212,7 +224,7 @@ pub enum Count {
 }
 
 /// Names, in the order of [`Count`].
-pub const COUNT_NAMES: [&str; 102] = [
+pub const COUNT_NAMES: [&str; 108] = [
     "commands",
     "executed",
     "fills",
@@ -298,6 +310,12 @@ pub const COUNT_NAMES: [&str; 102] = [
     "torn_writes",
     "stalled_disks",
     "bit_rot_harmless",
+    "blocks_corrupted",
+    "large_messages_lost",
+    "client_cuts",
+    "wrong_clocks",
+    "trials_passed",
+    "ended_waiting",
     "rollbacks_found",
     "clock_skews",
     "divergences_found",

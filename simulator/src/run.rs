@@ -1,6 +1,7 @@
 //! A complete run of one seed.
 
 use crate::report::RunReport;
+use crate::world::trial::Trial;
 use crate::world::{World, WorldConfig};
 
 /// Steps per actor within which the venue must settle once faults stop. With three clients that is 0.75 s, eight times
@@ -16,11 +17,12 @@ pub struct Violation {
     pub what: String,
 }
 
-/// A run: a number of steps with faults, then steps until the venue settles, then the final checks.
+/// A run: a number of steps with faults, a cluster's [`Trial`], steps until the venue settles, and the final checks.
 pub struct Run {
     world: World,
     steps: u64,
     settle_steps: u64,
+    trial: Option<Trial>,
     settled: bool,
 }
 
@@ -28,7 +30,7 @@ impl Run {
     /// Creates a run with `steps` steps of faults.
     pub fn new(config: WorldConfig, steps: u64) -> Self {
         let settle_steps = SETTLE_STEPS * (2 + config.clients as u64);
-        Self { world: World::new(config), steps, settle_steps, settled: false }
+        Self { world: World::new(config), steps, settle_steps, trial: None, settled: false }
     }
 
     /// Runs at most `steps` more steps. Returns true once the run has ended.
@@ -58,11 +60,19 @@ impl Run {
         }
         if steps_taken == self.steps {
             self.world.clear_faults();
+            self.trial = self.world.begin_trial();
+        }
+        if self.trial.is_some() {
+            self.settle_steps += 1;
+            self.trial.take_if(|trial| self.world.step_trial(trial));
+            return;
         }
         self.world.step_without_faults();
         self.settled = self.world.is_settled();
         if self.settled {
             self.world.check_end();
+        } else if self.has_ended() {
+            self.settled = self.world.ends_waiting();
         }
     }
 

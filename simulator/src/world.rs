@@ -23,6 +23,7 @@ use sequencer::sequencer::SequencerConfig;
 pub mod controlled;
 mod end;
 mod inject;
+pub mod trial;
 
 use inject::TakeoverClient;
 

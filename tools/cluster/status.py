@@ -76,8 +76,9 @@ def _show_problems(member: Status) -> None:
     elif member["state"] == "disk full":
         print_line(f"{name} does not vote until its disk has space for the missing blocks.")
     elif member["state"] == "running":
-        if not member["healthy"]:
-            print_line(f"{name} cannot lead: it is stopping, its disk is full or stalled, or its journal was moved.")
+        if (problem := member.get("problem")) or not member["healthy"]:
+            cause = "it is stopping, its disk is full or stalled, or its journal was moved"
+            print_line(f"{name}: {problem}." if problem else f"{name} cannot lead: {cause}.")
         if absent := [str(peer["id"]) for peer in member["peers"] if not peer["connected"]]:
             print_line(f"{name} has no connection to {', '.join(absent)}.")
 

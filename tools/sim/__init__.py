@@ -60,6 +60,10 @@ A cluster has these instead of clock-back and old-streams:
   reconfigure   an operator removes a member, or adds one
   upgrade       members of two logic versions run, and are upgraded
   recover       a new cluster continues from one member's disk
+  small-mtu     a member's large messages are lost
+  client-cut    a member receives from its peers, but not from clients
+  wrong-clock   all members crash, and one clock is 30 days off
+  last-record   all members crash, and a bit flips in one's newest record
 """
 
 

@@ -6,6 +6,7 @@ use crate::prober::Prober;
 use aeron_io::parking::Unparker;
 use cluster::config::MemberId;
 use cluster::consensus::ConsensusCounts;
+use cluster::problem::Problem;
 use cluster::request::{Refusal, Request};
 use cluster::wire::Status;
 use sequencer_io::mailbox::Mailbox;
@@ -64,6 +65,8 @@ pub struct PeerProgress {
 pub struct Progress {
     /// Its own status.
     pub status: Status,
+    /// The reason why it does not do its job.
+    pub problem: Option<Problem>,
     /// True while it serves clients.
     pub is_serving: bool,
     /// True if this member leads, and a majority has stored the current membership.

@@ -28,6 +28,14 @@ pub fn member_error(error: MemberError, replica: Option<&Replica>) -> Error {
                 format!("the leader's block {index} does not continue this journal, which has another history");
             Error::new(Code::MemberUnfit, format!("{problem}. {KEEP_STOPPED}"))
         }
+        MemberError::Forked { index, witnesses } => {
+            let problem = format!(
+                "this member's log has forked: its committed blocks through {index} differ from those of {}. Keep its \
+                 journal, which may hold acknowledged commands that the cluster lacks",
+                cluster::problem::names(witnesses)
+            );
+            Error::new(Code::MemberUnfit, format!("{problem}. {KEEP_STOPPED}"))
+        }
         MemberError::Diverged { agreed_seq, seq } => {
             let text = format!(
                 "this member's state hash differs from the majority's at seq {seq}; it last agreed at seq {agreed_seq}. \

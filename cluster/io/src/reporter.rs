@@ -3,6 +3,7 @@
 use crate::control::{Control, LogEvent, PeerProgress};
 use crate::{Member, peers::AeronPeers};
 use cluster::config::MemberId;
+use cluster::problem::Problem;
 use engine::event::Event;
 use sequencer::log::frame::SequencedFrame;
 use sequencer::node::NodeObserver;
@@ -28,6 +29,7 @@ pub struct Reporter {
     leader: MemberId,
     is_serving: bool,
     is_disk_healthy: bool,
+    problem: Option<Problem>,
     /// The peers whose settings differ.
     differing: Vec<MemberId>,
 }
@@ -45,6 +47,7 @@ impl Reporter {
             leader: 0,
             is_serving: false,
             is_disk_healthy: true,
+            problem: None,
             differing,
         }
     }
@@ -57,6 +60,7 @@ impl Reporter {
         let Ok(mut progress) = progress else { return };
         let consensus = &member.consensus;
         (progress.status, progress.is_serving, progress.counts) = (member.status(), self.is_serving, consensus.counts);
+        progress.problem = self.problem;
         progress.is_membership_committed = consensus.is_membership_committed();
         progress.logic_version = member.replica().map_or(0, Replica::logic_version);
         progress.wal_used_percent = consensus.wal_used_percent();
@@ -71,8 +75,7 @@ impl Reporter {
     fn publish_counters(&mut self, member: &mut Member, steady_ns: i64) {
         let Some(node) = member.node() else {
             let connection_count = member.connections().map_or(0, |connections| connections.count());
-            let now = crate::agent::now();
-            let wall_ahead_ns = now.wall_ns - member.consensus.time_ns(now);
+            let wall_ahead_ns = member.consensus.wall_ahead_ns();
             member
                 .replica()
                 .inspect(|replica| self.counters.publish_follower(replica, connection_count, wall_ahead_ns));
@@ -105,6 +108,11 @@ impl Reporter {
                 "disk is full or stalled: not eligible to lead"
             };
             log(!self.is_disk_healthy, text, String::new());
+        }
+        match (has_changed(&mut self.problem, consensus.problem()), self.problem) {
+            (true, Some(problem)) => log(true, "member has a problem", problem.to_string()),
+            (true, None) => log(false, "member's problem has ended", String::new()),
+            _ => {}
         }
         while let Some(notice) = peers.take_notice() {
             log(true, "peer connection failed", notice);

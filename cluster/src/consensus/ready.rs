@@ -80,7 +80,7 @@ impl Consensus {
         }
     }
 
-    fn send(&mut self, message: &Message, peers: &mut impl Peers) {
+    pub(super) fn send(&mut self, message: &Message, peers: &mut impl Peers) {
         let block = match message.entries.first() {
             None => &[],
             Some(entry) => match self.raft.store().get(entry.index) {

@@ -30,12 +30,14 @@ impl Consensus {
             (Some(report), Ok(Received::Status(status))) => {
                 report.status = Some((status, self.now.steady_ns));
                 self.merge_membership(&status);
+                self.forget_lost_acknowledgements(sender, &status);
                 return self.merge_participants(sender, status.participants);
             }
+            (_, Ok(Received::Raft { .. })) if self.forked.contains(sender) => {}
             (_, Ok(Received::Raft { message, block, time_ns, membership })) => {
                 let message = Message { from: sender, to: self.config.id, ..message };
                 if sender == self.leader() {
-                    self.leader_contact_ns = self.now.steady_ns;
+                    self.on_leader_contact(&message);
                 }
                 time_ns.inspect(|time_ns| self.on_time(&message, *time_ns));
                 self.add_participant(sender);
@@ -73,6 +75,13 @@ impl Consensus {
         let log = &self.raft.raft.raft_log;
         let (last_index, is_current) = (log.last_index(), message.term >= self.term());
         match message.msg_type {
+            // The commit index may be that of a lost block, which has replaced the one in this log.
+            MessageType::MsgHeartbeat if self.lost.is_some() => message.commit = 0,
+            MessageType::MsgRequestVote | MessageType::MsgRequestPreVote
+                if !self.may_vote_for((message.log_term, message.index)) =>
+            {
+                return Ok(());
+            }
             // A leader caps a heartbeat's commit index at the last block that the receiver has acknowledged.
             MessageType::MsgHeartbeat if is_current && message.commit > last_index => {
                 return Err(MemberError::LostBlocks { acknowledged: message.commit, last_index });
@@ -126,7 +135,7 @@ impl Consensus {
     /// Returns true if the blocks in memory exceed the limit, and some of them only wait for the disk or the engine.
     /// Uncommitted blocks may need further blocks before they commit and can be freed, so a member whose uncommitted
     /// blocks alone exceed the limit must accept more.
-    fn has_backlog(&self) -> bool {
+    pub(super) fn has_backlog(&self) -> bool {
         let is_large = self.raft.store().memory_bytes() > BACKLOG_FACTOR * self.config.retained_bytes;
         // If the last committed block is still in memory, the engine or the disk has not finished with it.
         let is_waiting = self.persistence.waiting_since_ns().is_some() || self.block(self.commit()).is_some();

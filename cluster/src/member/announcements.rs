@@ -33,7 +33,7 @@ impl<A: ResponseStreams> Member<A> {
         last.interval_ns = interval_ns.min(INTERVAL_MAX_NS).min(config.election_timeout_ns);
         last.due_ns = now.steady_ns + last.interval_ns;
         let seq = self.replica().map_or(0, |replica| replica.position().seq);
-        let leadership = Leadership { member, term, leader, seq, is_roll_call: false };
+        let leadership = Leadership { member, term, leader, seq, is_roll_call: self.consensus.holds_roll_call() };
         match &mut self.role {
             Role::Follower(follower) => follower.redirector.announce(&leadership),
             Role::Leader(leader) => leader.node.announce(&leadership),

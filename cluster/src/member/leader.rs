@@ -39,7 +39,7 @@ impl<A: ResponseStreams> Member<A> {
         let Role::Follower(follower) = std::mem::replace(&mut self.role, Role::Failed) else { return };
         let Follower { replica, redirector } = *follower;
         let (term, released, epoch) = (self.consensus.term(), replica.log_position(), &self.epoch_config);
-        self.consensus.clock.lead(now.steady_ns, replica.position().time_ns, term);
+        self.consensus.clock.lead(now, replica.position().time_ns, term);
         let logic_version = match replica.logic_version().max(self.upgrade_to) {
             0 => self.first_logic_version(),
             version => version,

@@ -14,7 +14,7 @@ use sequencer::node::responses::ResponseStreams;
 pub(super) enum PendingAction {
     /// Hand over to this voter.
     Transfer(MemberId),
-    /// Open a new epoch: for an upgrade, or because a transfer has failed.
+    /// Open a new epoch: for an upgrade or a step of the time, or because a transfer has failed.
     Reopen,
 }
 
@@ -102,6 +102,13 @@ impl<A: ResponseStreams> Member<A> {
         let status = self.consensus.recent_status(id).filter(|_| self.consensus.is_responding(id));
         let status = status.ok_or(Refusal::Unresponsive(id))?;
         if status.is_healthy && self.consensus.is_caught_up(id) { Ok(status) } else { Err(Refusal::NotReady(id)) }
+    }
+
+    /// Opens a new epoch if the log's time must step forward, which it cannot within one.
+    pub(super) fn step_time_if_behind(&mut self) {
+        if self.consensus.clock.should_step() && self.may_change() {
+            self.drain_for(PendingAction::Reopen);
+        }
     }
 
     fn drain_for(&mut self, pending_action: PendingAction) {

@@ -1,16 +1,20 @@
 //! The status reports that members exchange, and the comparison of their state hashes.
 
-use super::Member;
+use super::{Member, Role};
 use crate::config::HEARTBEAT_TICKS;
+use crate::consensus::duty::ROLL_CALL_TIMEOUTS;
 use crate::error::MemberError;
-use crate::ports::{Lane, Peers};
+use crate::ports::{Lane, Now, Peers};
+use crate::problem::Problem;
 use crate::wire::{self, Status};
+use sequencer::node::ingress::Ingress;
 use sequencer::node::responses::ResponseStreams;
 
 impl<A: ResponseStreams> Member<A> {
     /// Returns this member's status.
     pub fn status(&self) -> Status {
         let (consensus, (seq, state_hash)) = (&self.consensus, self.hashes.newest());
+        let (commit_term, commit_hash) = consensus.committed_identity(consensus.commit()).unwrap_or_default();
         Status {
             role: consensus.role(),
             term: consensus.term(),
@@ -25,8 +29,33 @@ impl<A: ResponseStreams> Member<A> {
             membership: *consensus.durable_membership(),
             participants: consensus.reported_participants(),
             connected: consensus.membership().members().filter(|id| consensus.is_connected(*id)).collect(),
-            is_healthy: consensus.is_eligible(),
+            is_healthy: consensus.is_healthy(),
+            wall_ns: consensus.now.wall_ns,
+            durable_term: consensus.durable_term(),
+            last_term: consensus.end().term,
+            commit_term,
+            commit_hash,
+            lost: consensus.lost_blocks().map_or((0, 0), |lost| (lost.term, lost.index)),
+            forked: consensus.contradicting_peers(),
+            stranded_hosts: if self.node().is_some() { 0 } else { consensus.duty.present_hosts },
+            is_impaired: consensus.problem().is_some_and(Problem::impairs),
         }
+    }
+
+    /// Counts the hosts whose clients have shown their presence to this member.
+    pub(super) fn count_present_hosts(&mut self, now: Now, ingress: &mut impl Ingress) {
+        let timeout_ns = self.consensus.config().presence_timeout_ns;
+        let hosts = match &mut self.role {
+            Role::Follower(follower) => {
+                follower.redirector.streams.present_hosts(ingress, now.steady_ns, Some(timeout_ns))
+            }
+            Role::Leader(leader) => {
+                let window_ns = self.consensus.holds_roll_call().then_some(ROLL_CALL_TIMEOUTS * timeout_ns);
+                leader.node.streams.present_hosts(ingress, now.steady_ns, window_ns)
+            }
+            Role::Failed => 0,
+        };
+        self.consensus.duty.present_hosts = hosts.try_into().unwrap_or(u16::MAX);
     }
 
     /// Sends this member's status to its peers, and compares theirs with it.
@@ -41,6 +70,7 @@ impl<A: ResponseStreams> Member<A> {
             let reported = self.consensus.recent(report).map(|status| (status.seq, status.state_hash));
             self.hashes.on_report(report.id, reported);
         }
+        self.consensus.check_forks()?;
         let membership = self.consensus.membership();
         self.hashes.compare(membership.voters, membership.majority())
     }

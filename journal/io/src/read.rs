@@ -2,6 +2,7 @@
 
 use crate::files::{self, WalFiles};
 use crate::index::IndexFile;
+use journal::rebuild::{Rebuilt, rebuild};
 use journal::recovery::{Damage, Recovered, recover, salvage};
 use journal::ring::Location;
 use sequencer::log::end::LogEnd;
@@ -108,6 +109,12 @@ pub fn logged_blocks(folder: &Path, mut end: LogEnd, mut on_block: impl FnMut(&[
         on_block(stored);
     }
     Ok(None)
+}
+
+/// Reads a member's log, and returns its replacement if it needs one; see [`rebuild`].
+pub fn rebuilt_log(folder: &Path, checkpointed: u64) -> io::Result<Result<Option<Rebuilt>, Damage>> {
+    let published = published_after(folder, checkpointed)?.last_index;
+    Ok(rebuild(&std::fs::read(folder.join(files::NAME))?, checkpointed, published))
 }
 
 /// The contents of an index file, as far as they have survived a crash.

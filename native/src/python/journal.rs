@@ -5,7 +5,8 @@
 use super::blocks::{PositionFields, log_end, position_fields};
 use super::buffer::Buffer;
 use super::call::{Shared, catch_panic, detached};
-use journal_io::read::{checkpoint_batch, committed_blocks, logged_blocks, published_blocks};
+use ::journal::rebuild::LostBlocks;
+use journal_io::read::{checkpoint_batch, committed_blocks, logged_blocks, published_blocks, rebuilt_log};
 use journal_io::{Appender, WalFiles};
 use pyo3::exceptions::PyOSError;
 use pyo3::prelude::*;
@@ -13,6 +14,9 @@ use sequencer::log::end::LogEnd;
 use std::ffi::OsString;
 use std::io;
 use std::time::Duration;
+
+/// The fields of [`LostBlocks`].
+pub type LostFields = (u64, u64, u64);
 
 /// Runs `body` without the GIL. Its failure is raised as `OSError`, with `EIO` unless a system call has failed.
 pub fn file_call<T: Send>(py: Python<'_>, body: impl FnOnce() -> io::Result<T> + Send) -> PyResult<T> {
@@ -145,6 +149,23 @@ pub mod journal {
         let mut blocks = Vec::new();
         let damage = file_call(py, || committed_blocks(folder.as_ref(), end, |block| blocks.push(block.to_vec())))?;
         Ok((blocks, damage.map(|damage| damage.to_string())))
+    }
+
+    #[pyfunction]
+    fn rebuild(
+        py: Python<'_>,
+        folder: OsString,
+        checkpointed: u64,
+        lost: LostFields,
+    ) -> PyResult<(Option<Vec<u8>>, LostFields, Option<String>)> {
+        let earlier = LostBlocks { term: lost.0, index: lost.1, durable_index: lost.2 };
+        Ok(match file_call(py, || rebuilt_log(folder.as_ref(), checkpointed))? {
+            Ok(Some(rebuilt)) => {
+                let LostBlocks { term, index, durable_index } = rebuilt.lost.merge(earlier);
+                (Some(rebuilt.start), (term, index, durable_index), None)
+            }
+            unchanged => (None, lost, unchanged.err().map(|damage| damage.to_string())),
+        })
     }
 
     #[pyfunction]

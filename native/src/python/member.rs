@@ -18,6 +18,7 @@ use cluster_io::error::{damage_error, wal_error};
 use cluster_io::peers::{AeronPeers, Credentials, PeersConfig};
 use cluster_io::prober::Prober;
 use journal::membership::Membership;
+use journal::rebuild::LostBlocks;
 use journal::recovery::recover;
 use journal_io::WalFiles;
 use pyo3::prelude::*;
@@ -44,6 +45,7 @@ struct MemberConfig {
     /// The end of the segments.
     #[pyo3(from_py_with = log_end)]
     checkpointed: LogEnd,
+    lost_blocks: super::journal::LostFields,
     election_timeout_ns: i64,
     stall_timeout_ns: i64,
     /// Memory for recent blocks.
@@ -74,7 +76,7 @@ struct MemberStatus {
 impl MemberStatus {
     fn of(id: u64, status: Status, connected: bool) -> Self {
         let Status { term, leader, last_index, commit, checkpointed, seq, state_hash, logic_version_max, .. } = status;
-        let (role, healthy) = (status.role.into(), status.is_healthy);
+        let (role, healthy) = (status.role.into(), status.is_healthy && !status.is_impaired);
         Self {
             id,
             term,
@@ -108,6 +110,7 @@ struct Progress {
     last_id: u16,
     membership_version: (u64, u32),
     membership_committed: bool,
+    problem: Option<String>,
 }
 
 /// A line for the member's log: warning flag, text, detail, term and leader.
@@ -239,6 +242,7 @@ impl MemberHandle {
                 last_id,
                 membership_version: (version.term, version.number),
                 membership_committed: progress.is_membership_committed,
+                problem: progress.problem.map(|problem| problem.to_string()),
             })
         })
     }
@@ -298,8 +302,9 @@ fn build(node_config: &NodeConfig, config: MemberConfig, mut replica: Replica) -
     let MemberConfig { election_timeout_ns, stall_timeout_ns, retained_bytes, settings_digest, .. } = config;
     let files = WalFiles::open(&node_config.journal).map_err(wal_error)?;
     let file = files.read_all().map_err(wal_error)?;
-    let stored =
-        StoredLog { checkpointed, file: &file, wal: recover(&file, checkpointed.index).map_err(damage_error)? };
+    let (wal, (term, index, durable_index)) =
+        (recover(&file, checkpointed.index).map_err(damage_error)?, config.lost_blocks);
+    let stored = StoredLog { checkpointed, file: &file, wal, lost: LostBlocks { term, index, durable_index } };
 
     let peer_ids = config.members.iter().map(|&(id, _)| id).filter(|peer| *peer != id).collect();
     let (voters, learners) = config.first_membership;
@@ -318,6 +323,7 @@ fn build(node_config: &NodeConfig, config: MemberConfig, mut replica: Replica) -
         first_membership,
         election_timeout_ns,
         stall_timeout_ns,
+        presence_timeout_ns: cluster::config::PRESENCE_TIMEOUT_NS,
         retained_bytes,
         settings_digest,
     };

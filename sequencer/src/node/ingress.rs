@@ -1,5 +1,6 @@
 //! Polls the clients' streams fairly, and reads no more than there is capacity to stamp.
 
+use super::presence::{Presence, ROLL_CALL_SCHEMA_VERSION};
 use super::responses::{Connect, ResponseStreams};
 use super::state_query::{self, StateReport};
 use super::{Node, NodeObserver, REFUSAL_REASONS_MAX};
@@ -33,6 +34,10 @@ pub trait Ingress {
     fn refresh(&mut self) -> usize;
     /// Returns the id of the stream at `index`. Ids are never reused.
     fn stream_id(&self, index: usize) -> i64;
+    /// Returns a number that the streams from one host share.
+    fn host(&self, index: usize) -> u64 {
+        self.stream_id(index) as u64
+    }
     /// Passes complete messages of one stream to `on_message`, up to a fairness limit or until the callback ends the
     /// poll. Returns a work count, such as the number of fragments. An error means that the ingress has failed
     /// permanently.
@@ -263,6 +268,9 @@ impl<A: ResponseStreams> Node<A> {
         if state_query::is_query(&message[root_end..]) {
             return self.query_state(connection, &fields, &message[root_end..]);
         }
+        if self.streams.take_presence(connection, &fields, &mut self.egress.connections) {
+            return;
+        }
         let (number, session) = (fields.correlation_id(), fields.session());
         let claimed = self.claim(connection, &fields, ClaimFields::find_in(&message[root_end..]));
         if let Some(expected) = claimed.ok().and_then(|claim| self.sequencer.lost_position(&claim)) {
@@ -278,6 +286,9 @@ impl<A: ResponseStreams> Node<A> {
         };
         match opened {
             Ok(attached) => {
+                if MessageHeader::read(message).is_some_and(|header| header.version < ROLL_CALL_SCHEMA_VERSION) {
+                    self.streams.set_presence(connection, Presence::Assumed);
+                }
                 let Attached { session, epoch, .. } = attached;
                 let logon = PendingLogon { session, epoch, connection, correlation_id: number, resend_from };
                 if attached.is_moved {

@@ -23,7 +23,8 @@ pub struct Redirector<A> {
     pub connections: A,
     /// The events to resend after a promotion. The caller must record every frame that it executes.
     pub recent: RecentEvents,
-    streams: IngressStreams,
+    /// The clients' ingress streams.
+    pub streams: IngressStreams,
     closed: Vec<ConnectionId>,
 }
 
@@ -74,6 +75,7 @@ impl<A: ResponseStreams> Redirector<A> {
                 .map(|request| self.connections.connect(connection, &Connect { redirect: Some(leader), ..request }));
         } else if template == Some(logon_codec::SBE_TEMPLATE_ID)
             && let Some(logon) = read_logon(message)
+            && !self.streams.take_presence(connection, &logon, &mut self.connections)
         {
             let (number, session) = (logon.correlation_id(), logon.session());
             let refusal = Refusal { number, expected: leader, session, reason: RefusalReason::NotLeader };

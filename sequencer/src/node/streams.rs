@@ -1,6 +1,7 @@
 //! Table of the clients' ingress streams. Each has a small connection id while it exists, and a count of its in-flight
 //! bytes.
 
+use super::presence::Presence;
 use super::responses::ResponseStreams;
 use crate::ingress::in_flight::{InFlightBytes, InFlightTable};
 use crate::ingress::intake::ConnectionId;
@@ -15,6 +16,7 @@ struct Stream {
     user: Option<usize>,
     /// Correlation id of its last `Connect`.
     connect_id: u64,
+    presence: Presence,
 }
 
 /// The clients' ingress streams, by connection id.
@@ -78,7 +80,8 @@ impl IngressStreams {
         if slot_index == self.slots.len() {
             self.slots.push(None);
         }
-        self.slots[slot_index] = Some(Stream { name, seen: true, user: None, connect_id: 0 });
+        self.slots[slot_index] =
+            Some(Stream { name, seen: true, user: None, connect_id: 0, presence: Presence::Unknown });
         slot_index as ConnectionId + 1
     }
 
@@ -100,8 +103,19 @@ impl IngressStreams {
     pub fn cut(&mut self, connection: ConnectionId, responses: &mut impl ResponseStreams) {
         responses.cut(connection);
         if let Some(stream) = self.slots.get_mut(slot_index(connection)).and_then(Option::as_mut) {
-            stream.connect_id = 0;
+            (stream.connect_id, stream.presence) = (0, Presence::Unknown);
         }
+    }
+
+    pub(super) fn set_presence(&mut self, connection: ConnectionId, presence: Presence) {
+        if let Some(stream) = self.slots.get_mut(slot_index(connection)).and_then(Option::as_mut) {
+            stream.presence = presence;
+        }
+    }
+
+    /// Iterates over the id and the presence of each stream.
+    pub(super) fn presences(&mut self) -> impl Iterator<Item = (i64, &mut Presence)> {
+        self.slots.iter_mut().flatten().map(|stream| (stream.name, &mut stream.presence))
     }
 
     /// Records the user that has logged on over a connection.

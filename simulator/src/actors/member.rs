@@ -13,6 +13,7 @@ use cluster::config::MemberId;
 use cluster::error::MemberError;
 use cluster::member::{Io, Member};
 use cluster::ports::Now;
+use journal::membership::MemberSet;
 
 /// The production member, and the checker of its current leadership.
 pub struct SimulatedMember {
@@ -66,6 +67,7 @@ impl SimulatedMember {
     ) -> Result<(), MemberError> {
         let (member, published) = (self.index, disk.published.len());
         let (term, counts) = (self.core.consensus.term(), self.core.consensus.counts);
+        let voters = self.core.consensus.membership().voters;
         let result = self.duty_cycle(now, port, disk, context);
         context.report.add(Count::Transfers, self.core.consensus.counts.transfers - counts.transfers);
         // Any other error ends the cycle before Raft's output is stored or sent.
@@ -87,7 +89,7 @@ impl SimulatedMember {
         if let Some(outbound) = self.core.connections() {
             deliver(outbound, self.leadership.as_mut(), context);
         }
-        self.track_role(now, cluster, context);
+        self.track_role(now, voters, cluster, context);
         result.map(|work| self.is_idle = work == 0)
     }
 
@@ -127,14 +129,20 @@ impl SimulatedMember {
     }
 
     /// Starts or ends the checks of a leader. A promoted member's node first runs in the next duty cycle.
-    fn track_role(&mut self, now: Now, cluster: &mut ConsensusChecker, context: &mut Context) {
+    fn track_role(&mut self, now: Now, voters: MemberSet, cluster: &mut ConsensusChecker, context: &mut Context) {
         // The node sends heartbeats to its clients once per election timeout, so that short runs have some.
-        let (member, heartbeat_interval_ns) = (self.index, self.core.consensus.config().election_timeout_ns);
+        let heartbeat_interval_ns = self.core.consensus.config().election_timeout_ns;
         match (self.core.node_mut(), &self.leadership) {
             (Some(node), None) => {
                 scale_down(node, heartbeat_interval_ns);
                 self.leadership = Some(NodeChecker::new(node.sequencer.replica(), &context.checker));
-                cluster.time.promoted(member, self.core.consensus.time_ns(now), context.now_ns);
+                let time_ns = self.core.consensus.time_ns(now);
+                context.checker.record(cluster.time.promoted(
+                    voters,
+                    self.core.consensus.end().time_ns,
+                    time_ns,
+                    context.now_ns,
+                ));
                 cluster.on_promoted(&self.core.consensus);
                 context.report.count(Count::Promotions);
             }

@@ -102,6 +102,22 @@ impl ConsensusChecker {
         self.heartbeats[member] = Heartbeat::default();
     }
 
+    /// See [`DurabilityChecker::on_corrupted`].
+    pub fn on_corrupted(&mut self, member: usize) {
+        self.durability.on_corrupted(member);
+    }
+
+    /// See [`DurabilityChecker::is_corrupted`].
+    pub fn is_corrupted(&self, member: usize) -> bool {
+        self.durability.is_corrupted(member)
+    }
+
+    /// Returns the term and the index of the last block on a machine's disk.
+    pub fn durable_end(&self, member: usize) -> (u64, u64) {
+        let (checkpointed, last_block) = self.durability.end(member);
+        last_block.unwrap_or_default().max((self.end_at(checkpointed).term, checkpointed))
+    }
+
     /// Returns the committed blocks, unpacked; the first has index 1.
     pub fn log(&self) -> &[Vec<u8>] {
         &self.unpacked
@@ -207,9 +223,6 @@ impl ConsensusChecker {
 
     /// Records a message that a member has read.
     pub fn on_received(&mut self, member: usize, received: &PeerMessage) {
-        if !received.is_garbage && self.time.lacks_time(member) && matches!(decode(received), Some((_, Some(_)))) {
-            self.time.received(member);
-        }
         if let Ok(Received::Raft { message, membership, .. }) = wire::decode(&CLUSTER_ID, &received.bytes)
             && matches!(message.msg_type, MessageType::MsgRequestVote | MessageType::MsgRequestPreVote)
             && membership >= self.durability.membership_version(member)

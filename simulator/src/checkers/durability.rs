@@ -8,6 +8,7 @@ use journal::membership::{MemberSet, Membership, MembershipVersion};
 use journal::record::HardState;
 use raft::eraftpb::{Message, MessageType};
 use sequencer::limits::BLOCK_HEADER_BYTES;
+use sequencer::log::end::index_and_term;
 
 /// A block's header. It holds the block's checksum and the previous header's hash, so it identifies the whole prefix.
 type Header = [u8; BLOCK_HEADER_BYTES];
@@ -21,11 +22,22 @@ struct DurableLog {
     checkpointed: u64,
     /// The header and the offset of each block after the checkpoint.
     blocks: Vec<(Header, u32)>,
+    /// The log before a corruption, until this one has made up for it.
+    uncorrupted: Option<Box<DurableLog>>,
 }
 
 impl DurableLog {
     fn get(&self, index: u64) -> Option<&(Header, u32)> {
         self.blocks.get(index.checked_sub(self.checkpointed + 1)? as usize)
+    }
+
+    fn holds(&self, index: u64, block: &[u8]) -> bool {
+        index <= self.checkpointed || self.get(index).is_some_and(|(header, _)| block.starts_with(header))
+    }
+
+    /// Returns the term and the index of the last block after the checkpoint.
+    fn last_block(&self) -> Option<(u64, u64)> {
+        index_and_term(&self.blocks.last()?.0).map(|(index, term)| (term, index))
     }
 
     fn last_index(&self) -> u64 {
@@ -47,6 +59,21 @@ impl DurabilityChecker {
     /// Records that a machine has an empty disk for a new member.
     pub fn provisioned(&mut self, member: usize, id: MemberId) {
         self.members[member] = DurableLog { id, ..DurableLog::default() };
+    }
+
+    /// Records that a disk is about to lose blocks. It still counts as holding them.
+    pub fn on_corrupted(&mut self, member: usize) {
+        self.members[member].uncorrupted = Some(self.members[member].clone().into());
+    }
+
+    /// Returns true if a disk has not made up for a corruption yet.
+    pub fn is_corrupted(&self, member: usize) -> bool {
+        self.members[member].uncorrupted.is_some()
+    }
+
+    /// Returns a disk's last block in segments, and the term and the index of its last block after that.
+    pub fn end(&self, member: usize) -> (u64, Option<(u64, u64)>) {
+        (self.members[member].checkpointed, self.members[member].last_block())
     }
 
     /// Returns the version of the membership on a machine's disk.
@@ -73,7 +100,9 @@ impl DurabilityChecker {
         let wal = image.recover().map_err(|damage| format!("member {id}'s intact log is refused: {damage}"))?;
         let header = |location| *image.read(location).first_chunk().expect("a block has a header");
         let blocks = wal.blocks.iter().map(|location| (header(*location), location.offset)).collect();
-        let new = DurableLog { id, state: wal.state, checkpointed: image.checkpointed, blocks };
+        let mut new = DurableLog { id, state: wal.state, checkpointed: image.checkpointed, blocks, uncorrupted: None };
+        let is_ahead = |log: &DurableLog| log.last_block() > new.last_block() && log.last_index() > new.checkpointed;
+        new.uncorrupted = self.members[member].uncorrupted.take().filter(|log| is_ahead(log));
         let old = &self.members[member];
         let mut overlapping =
             (new.checkpointed + 1..).zip(&new.blocks).filter_map(|(index, new)| Some((old.get(index)?, new)));
@@ -115,7 +144,7 @@ impl DurabilityChecker {
     /// Checks that a majority of the `voters` holds a committed block, and so all blocks before it.
     pub fn check_majority(&self, voters: MemberSet, index: u64, block: &[u8]) -> Result<(), String> {
         let holds = |log: &DurableLog| {
-            index <= log.checkpointed || log.get(index).is_some_and(|(header, _)| block.starts_with(header))
+            log.holds(index, block) || log.uncorrupted.as_ref().is_some_and(|log| log.holds(index, block))
         };
         let missing = || format!("committed block {index} is not on a majority of the disks of {voters:?}");
         self.is_majority(voters, holds).then_some(()).ok_or_else(missing)

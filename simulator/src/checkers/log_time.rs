@@ -1,42 +1,40 @@
 //! Checks that the log's time continues across elections, however far the members' wall clocks differ. A leader may
-//! start from its own wall clock only if no peer has sent it the log's time since its process started.
+//! step forward only to a time that the clocks of a majority have reached.
 
 use crate::context::START_NS;
+use crate::environment::peer_network::machine_of;
+use cluster::clock::TOLERANCE_NS;
+use journal::membership::MemberSet;
 use sequencer::limits::SLEW_DIVISOR;
 
-/// Tracks which members know the log's time, and each *origin*: a wall clock from which a leader has started that time.
+/// Tracks the members' wall clocks, and each *origin*: a time from which a leader has started the log's time.
 pub struct LogTimeChecker {
-    knows_time: Vec<bool>,
-    /// For each leader that began from its wall clock, the offset of its time from virtual time.
+    /// The highest offset from virtual time that each machine's wall clock has had.
+    skews_max_ns: Vec<i64>,
+    /// The offset of each origin from virtual time.
     origins_ns: Vec<i64>,
 }
 
 impl LogTimeChecker {
-    /// Creates a checker for members that have not started.
+    /// Creates a checker for members whose clocks are right.
     pub fn new(members: usize) -> Self {
-        Self { knows_time: vec![false; members], origins_ns: Vec::new() }
+        Self { skews_max_ns: vec![0; members], origins_ns: Vec::new() }
     }
 
-    /// Records that a member has started.
-    pub fn started(&mut self, member: usize) {
-        self.knows_time[member] = false;
+    /// Records a step of a machine's wall clock.
+    pub fn skewed(&mut self, member: usize, skew_ns: i64) {
+        self.skews_max_ns[member] = self.skews_max_ns[member].max(skew_ns);
     }
 
-    /// Returns true if a member has neither been sent the time nor led since it started.
-    pub fn lacks_time(&self, member: usize) -> bool {
-        !self.knows_time[member]
-    }
-
-    /// Records that a member has received the log's time.
-    pub fn received(&mut self, member: usize) {
-        self.knows_time[member] = true;
-    }
-
-    /// Records that a member has begun to serve clients, with the log's time `time_ns`.
-    pub fn promoted(&mut self, member: usize, time_ns: i64, now_ns: i64) {
-        if !std::mem::replace(&mut self.knows_time[member], true) {
-            self.origins_ns.push(time_ns - now_ns);
+    /// Checks the time `time_ns` with which a member has begun to serve clients. `voters` were those of that moment.
+    pub fn promoted(&mut self, voters: MemberSet, last_stamp_ns: i64, time_ns: i64, now_ns: i64) -> Result<(), String> {
+        let lead_ns = time_ns - now_ns;
+        let has_reached =
+            |id: &u64| self.skews_max_ns[machine_of(*id, self.skews_max_ns.len())] + TOLERANCE_NS >= lead_ns;
+        if time_ns == last_stamp_ns || voters.iter().filter(has_reached).count() > voters.count() / 2 {
+            self.origins_ns.push(lead_ns);
         }
+        self.check(time_ns, now_ns)
     }
 
     /// Checks that a time derives from an origin. Slewing may have moved it either way, and message delays only back.

@@ -3,6 +3,7 @@
 use crate::environment::random::Random;
 use cluster::ports::Storage;
 use journal::membership::MemberSet;
+use journal::rebuild::{LostBlocks, rebuild};
 use journal::record::HardState;
 use journal::recovery::{Damage, Recovered, recover};
 use journal::ring::{Location, Record, Ring};
@@ -17,6 +18,8 @@ const SECTOR_BYTES: usize = 512;
 pub struct DiskImage {
     /// The write-ahead log's file.
     pub file: Vec<u8>,
+    /// The blocks that rebuilds of that file have lost.
+    pub lost: LostBlocks,
     /// Number of blocks in the segments. Their bytes are not stored: each block is compared with the committed log when
     /// it is checkpointed.
     pub checkpointed: u64,
@@ -27,12 +30,24 @@ impl DiskImage {
     pub fn empty(wal_bytes: usize, salt: u64, participants: MemberSet) -> Self {
         let (_, mut file) = Ring::create(wal_bytes, salt, HardState { participants, ..HardState::default() }, 0);
         file.resize(wal_bytes, 0);
-        Self { file, checkpointed: 0 }
+        Self { file, lost: LostBlocks::default(), checkpointed: 0 }
     }
 
     /// Reads the write-ahead log with the production code.
     pub fn recover(&self) -> Result<Recovered, Damage> {
         recover(&self.file, self.checkpointed)
+    }
+
+    /// Rebuilds a write-ahead log with an unreadable record, as a starting member does. The segments end in `term`.
+    pub fn rebuild(&mut self, term: u64) -> Result<(), Damage> {
+        if self.lost.are_within(term, self.checkpointed) {
+            self.lost = LostBlocks::default();
+        }
+        if let Some(mut rebuilt) = rebuild(&self.file, self.checkpointed, 0)? {
+            rebuilt.start.resize(self.file.len(), 0);
+            (self.file, self.lost) = (rebuilt.start, rebuilt.lost.merge(self.lost));
+        }
+        Ok(())
     }
 
     /// Returns the bytes at a location.
@@ -50,6 +65,8 @@ pub enum WriteOutcome {
     Lost,
     /// Each sector is written, left as it was, or garbled.
     Torn,
+    /// Like `Torn`, but the first sector is left as it was.
+    TornWithoutHeader,
 }
 
 /// The times until which a disk's faults last.
@@ -126,7 +143,9 @@ impl MemberDisk {
         self.published.clear();
         let Some((record, _)) = self.writing.take() else { return };
         let sectors = self.image.file[record.offset..].chunks_mut(SECTOR_BYTES);
-        for (sector, bytes) in sectors.zip(record.bytes.chunks(SECTOR_BYTES)) {
+        let (skipped, outcome) =
+            if outcome == WriteOutcome::TornWithoutHeader { (1, WriteOutcome::Torn) } else { (0, outcome) };
+        for (sector, bytes) in sectors.zip(record.bytes.chunks(SECTOR_BYTES)).skip(skipped) {
             match (outcome, self.random.below(8)) {
                 (WriteOutcome::Kept, _) | (WriteOutcome::Torn, 0..5) => sector.copy_from_slice(bytes),
                 (WriteOutcome::Torn, 5) => sector.fill_with(|| self.random.next_u64() as u8),

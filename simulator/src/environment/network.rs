@@ -84,6 +84,8 @@ impl Channel {
 pub struct Network {
     channels: BTreeMap<ChannelId, Channel>,
     last: ChannelId,
+    /// The time until which a node receives nothing from clients, by its index.
+    pub unreachable_until_ns: BTreeMap<usize, i64>,
 }
 
 impl Network {
@@ -149,7 +151,8 @@ pub struct NetworkIngress<'a> {
 impl<'a> NetworkIngress<'a> {
     /// Creates the ingress of a node for a duty cycle at `now_ns`. Messages after the first `budget_bytes` are delayed.
     pub fn new(network: &'a mut Network, node: usize, now_ns: i64, budget_bytes: usize) -> Self {
-        Self { network, node, ids: Vec::new(), now_ns, budget_bytes }
+        let is_reachable = network.unreachable_until_ns.get(&node).is_none_or(|until_ns| now_ns >= *until_ns);
+        Self { network, node, ids: Vec::new(), now_ns, budget_bytes: if is_reachable { budget_bytes } else { 0 } }
     }
 }
 

@@ -10,6 +10,9 @@ const LATENCY_NS: (i64, i64) = (5_000, 150_000);
 /// Messages that a member reads per duty cycle, as in production.
 const MESSAGES_PER_POLL: usize = 96;
 
+/// The longest message that passes a small MTU: a status report or an empty block, but no block with a command.
+const SMALL_MTU_BYTES: usize = 256;
+
 /// Returns the index of a member's machine. A machine's first member has id `index + 1`; each replacement's id is
 /// higher by a multiple of the number of machines.
 pub fn machine_of(id: MemberId, machines: usize) -> usize {
@@ -25,6 +28,8 @@ pub struct Link {
     pub has_back_pressure: bool,
     /// A third of the messages are lost.
     pub lossy_until_ns: i64,
+    /// Large messages are lost.
+    pub small_mtu_until_ns: i64,
     /// Messages are late, but keep their order within a lane.
     pub slow_until_ns: i64,
     /// A third of the messages arrive again later.
@@ -113,6 +118,9 @@ impl PeerNetwork {
         let mut strikes = |until_ns| now_ns < until_ns && random.one_in(3);
         if now_ns < link.blocked_until_ns || strikes(link.lossy_until_ns) {
             return report.count(Count::PeerMessagesLost);
+        }
+        if now_ns < link.small_mtu_until_ns && message.bytes.len() > SMALL_MTU_BYTES {
+            return report.count(Count::LargeMessagesLost);
         }
         let (is_duplicated, is_overtaken) = (strikes(link.duplicating_until_ns), strikes(link.reordering_until_ns));
         let mut due_ns = now_ns + random.between(LATENCY_NS.0, LATENCY_NS.1);

@@ -34,6 +34,8 @@ pub struct Wire {
     sockets: Vec<(Rc<RefCell<Socket>>, Remote)>,
     /// UDP carries nothing; the fallback is not affected.
     pub blocked_until_ns: i64,
+    /// The path to this node alone carries nothing.
+    pub blocked_node: Option<usize>,
     /// UDP needs many retransmissions.
     pub lossy_until_ns: i64,
     /// Nothing arrives from the nodes.
@@ -51,6 +53,7 @@ impl Wire {
             random,
             sockets: Vec::new(),
             blocked_until_ns: 0,
+            blocked_node: None,
             lossy_until_ns: 0,
             stalled_until_ns: 0,
             recorders: vec![(Outage::Absent, 0); recorders],
@@ -77,6 +80,7 @@ impl Wire {
     /// Ends all faults.
     pub fn clear_faults(&mut self) {
         (self.blocked_until_ns, self.lossy_until_ns, self.stalled_until_ns) = (0, 0, 0);
+        self.blocked_node = None;
         self.recorders.fill((Outage::Absent, 0));
     }
 
@@ -99,7 +103,9 @@ impl Wire {
         sockets.retain_mut(|(shared, remote)| {
             let (socket, is_open) = (&mut *shared.borrow_mut(), Rc::strong_count(shared) > 1);
             let is_udp = matches!(socket.endpoint, Endpoint::Member(_) | Endpoint::Recorder(_));
-            if !is_udp || context.now_ns >= self.blocked_until_ns {
+            let is_blocked = context.now_ns < self.blocked_until_ns
+                || self.blocked_node.map(Endpoint::Member) == Some(socket.endpoint);
+            if !is_udp || !is_blocked {
                 socket.outbound.iter().flat_map(|message| commands(message)).for_each(|it| on_command(&it, context));
                 match socket.endpoint {
                     Endpoint::Member(node) => self.carry_to_node(node, socket, remote, context),

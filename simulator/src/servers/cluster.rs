@@ -1,6 +1,7 @@
 //! The machines of a cluster, and the network between them. Machine n initially runs member n + 1.
 
 mod damage;
+mod half_broken;
 pub mod hold;
 mod inject;
 mod lifecycle;
@@ -153,6 +154,8 @@ pub struct Cluster {
     /// The checker of their consensus.
     pub checker: ConsensusChecker,
     hosts: Vec<Host>,
+    /// The machine whose clock is reset by [`Fault::WrongClock`].
+    wrong_clock: Option<usize>,
     sequencer: SequencerConfig,
 }
 
@@ -163,6 +166,7 @@ impl Cluster {
         let first_membership = Membership::first(ids.clone().take(voters).collect(), ids.skip(voters).collect());
         Self {
             hosts: new_hosts(&profile, first_membership, START_NS, random),
+            wrong_clock: None,
             network: PeerNetwork::new(members, profile.fault_duration_ns.1 / 2),
             checker: ConsensusChecker::new(members, first_membership),
             sequencer: SequencerConfig { tick_interval_ns: profile.tick_interval_ns, ..sequencer },
@@ -188,6 +192,7 @@ impl Cluster {
     /// Sets the offset of a member's wall clock from virtual time.
     pub fn set_skew(&mut self, index: usize, skew_ns: i64) {
         self.hosts[index].skew_ns = skew_ns;
+        self.checker.time.skewed(index, skew_ns);
     }
 
     /// Returns true if a member has stopped permanently.
@@ -234,7 +239,9 @@ impl Cluster {
                 let status = member.core.status();
                 let (role, term, commit, last) = (status.role, status.term, status.commit, status.last_index);
                 let voters = status.membership.voters;
-                format!("member {id} is {role:?} of {voters:?} in term {term} with {commit} of {last} blocks committed")
+                let problem = member.core.consensus.problem().map(|it| format!(" ({it})")).unwrap_or_default();
+                let log = format!("{commit} of {last} blocks committed");
+                format!("member {id} is {role:?} of {voters:?} in term {term} with {log}{problem}")
             }
         };
         self.hosts.iter().map(describe).collect::<Vec<_>>().join(", ")

@@ -37,6 +37,9 @@ pub struct Profile {
     pub begins_with_one_voter: bool,
     /// The highest logic version that the members support at first.
     pub initial_logic_version: u32,
+    /// False if a torn write never keeps its record's header. With it, the cluster may need a member that a test has
+    /// killed.
+    pub keeps_torn_headers: bool,
     /// The faults that may be injected.
     pub faults: Faults,
     /// The seed's faults, each repeated in proportion to its weight. The list is independent of `faults`, so that
@@ -73,6 +76,7 @@ impl Profile {
             checkpoint_lag_ns: election_timeout_ns / choose(&mut random, [1, 4, 16]),
             commands_one_in,
             fault_duration_ns: (election_timeout_ns / 20, election_timeout_ns * choose(&mut random, [1, 2, 3, 6])),
+            keeps_torn_headers: true,
             faults,
             mix,
             fault_one_in: choose(&mut random, [50, 100, 200, 400]),
@@ -86,7 +90,14 @@ impl Profile {
     pub fn controlled(seed: u64, nodes: usize, clients: usize, tick_interval_ns: i64) -> Self {
         let (profile, (pages, block_bytes, _)) = (Self::new(seed, nodes, clients, Faults(0)), SIZES[SIZES.len() - 1]);
         let fault_duration_ns = (profile.election_timeout_ns / 20, 3 * profile.election_timeout_ns);
-        Self { wal_bytes: (1 + pages) * PAGE_BYTES, block_bytes, fault_duration_ns, tick_interval_ns, ..profile }
+        Self {
+            wal_bytes: (1 + pages) * PAGE_BYTES,
+            block_bytes,
+            fault_duration_ns,
+            tick_interval_ns,
+            keeps_torn_headers: false,
+            ..profile
+        }
     }
 
     /// Chooses the fault to inject before the next step, if any.
@@ -109,6 +120,7 @@ fn choose<T: Copy, const N: usize>(random: &mut Random, choices: [T; N]) -> T {
 fn weight(fault: Fault) -> usize {
     match fault {
         Fault::PowerCut | Fault::Diverge | Fault::Rollback | Fault::Wipe | Fault::Recover => 1,
+        Fault::WrongClock | Fault::LastRecord => 1,
         Fault::BitRot | Fault::SlowConsumer => 2,
         Fault::Crash | Fault::Partition | Fault::Pause | Fault::Upgrade => 8,
         Fault::Reconfigure => 16,

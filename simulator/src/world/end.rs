@@ -10,6 +10,7 @@ impl World {
     /// Clears the lasting faults.
     pub fn clear_faults(&mut self) {
         self.servers.clear_faults();
+        self.context.network.unreachable_until_ns.clear();
         self.clients.iter_mut().for_each(|client| client.stalled_until_ns = 0);
         for client in &mut self.links {
             client.stall(0);

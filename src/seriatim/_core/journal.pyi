@@ -4,7 +4,7 @@ from typing_extensions import Buffer
 
 from seriatim.journal.format.position import Position
 
-__all__ = ["Appender", "Wal", "read_logged", "read_published", "recover"]
+__all__ = ["Appender", "Wal", "read_logged", "read_published", "rebuild", "recover"]
 
 @final
 class Wal:
@@ -44,3 +44,8 @@ def recover(folder: str, end: Position) -> tuple[list[bytes], str | None]:
 
 def read_logged(folder: str, end: Position) -> tuple[list[bytes], str | None]:
     """All stored blocks after `end` in a member's log, committed or not, or a damage report. Raises OSError."""
+
+def rebuild(
+    folder: str, checkpointed: int, lost: tuple[int, int, int]
+) -> tuple[bytes | None, tuple[int, int, int], str | None]:
+    """The start of a member's rebuilt log if it needs one, the extended loss, and a damage report. Raises OSError."""

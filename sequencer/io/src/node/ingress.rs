@@ -12,6 +12,7 @@ use aeron_io::sys::{
 };
 use sequencer::node::ingress::{self, PollAction};
 use std::ffi::{CStr, c_int, c_void};
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::ptr;
 
 /// Fragment limit per image and duty cycle, so that no image starves the others.
@@ -128,6 +129,11 @@ impl ingress::Ingress for Ingress {
     #[inline]
     fn stream_id(&self, index: usize) -> i64 {
         registration_id(self.images[index])
+    }
+
+    fn host(&self, index: usize) -> u64 {
+        let source = source_of(self.images[index]); // `ADDRESS:PORT`, or `aeron:ipc`
+        BuildHasherDefault::<DefaultHasher>::default().hash_one(source.rsplitn(2, |byte| *byte == b':').last())
     }
 
     #[inline]

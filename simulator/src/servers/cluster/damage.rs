@@ -9,7 +9,7 @@ use crate::environment::peer_network::PeerPort;
 use crate::report::Count;
 use cluster::member::Member;
 use journal::membership::MemberSet;
-use journal::record::{HEADER_BYTES, HardState, PAGE_BYTES};
+use journal::record::{HEADER_BYTES, PAGE_BYTES};
 use journal::recovery::Recovered;
 use sequencer::log::block::SealedBlock;
 use sequencer::log::frame::SequencedFrame;
@@ -31,46 +31,71 @@ impl Cluster {
         {
             return false;
         }
-        let is_intact = |index: &usize| matches!(self.hosts[*index].condition, Condition::Intact);
+        let is_intact = |index: &usize| {
+            matches!(self.hosts[*index].condition, Condition::Intact) && !self.checker.is_corrupted(*index)
+        };
         is_intact(&index) && (0..self.hosts.len()).filter(is_intact).count() - 1 > self.hosts.len() / 2
     }
 
-    /// Crashes a member and flips a bit of its write-ahead log. Recovery must either report the damage or be unaffected
-    /// by it.
+    /// Ends a disk's write in progress. A torn log is rebuilt at once, because nothing reads it before the next start.
+    pub(super) fn crash_disk(&mut self, index: usize, outcome: WriteOutcome, context: &mut Context) {
+        let disk = &mut self.hosts[index].disk;
+        let is_torn = outcome == WriteOutcome::Torn && disk.is_writing();
+        disk.crash(if is_torn && !self.profile.keeps_torn_headers { WriteOutcome::TornWithoutHeader } else { outcome });
+        if is_torn && let Err(damage) = disk.image.rebuild(self.checker.end_at(disk.image.checkpointed).term) {
+            context.checker.report_violation(|| format!("a torn write counts as damage: {damage}"));
+        }
+    }
+
+    /// Crashes a member, and flips a bit of its write-ahead log.
     pub(super) fn inject_bit_rot(&mut self, index: usize, until_ns: i64, context: &mut Context) {
         if !self.may_damage(index) {
             return;
         }
         self.crash(index, until_ns, context);
-        let host = &mut self.hosts[index];
-        let mut image = host.disk.image.clone();
-        let Ok(before) = image.recover() else { return };
-        let random = &mut context.random;
-        let offset = match random.pick(&before.blocks) {
+        let (image, random) = (&self.hosts[index].disk.image, &mut context.random);
+        let Ok(wal) = image.recover() else { return };
+        let offset = match random.pick(&wal.blocks) {
             Some(block) if random.one_in(3) => (block.offset + random.below(block.length.into()) as u32) as usize,
-            _ if random.one_in(3) => before.ring.newest_record().start + random.below(HEADER_BYTES as u64) as usize,
+            _ if random.one_in(3) => wal.ring.newest_record().start + random.below(HEADER_BYTES as u64) as usize,
+            _ if random.one_in(8) => 0,
             _ => random.below(image.file.len() as u64) as usize / PAGE_BYTES * PAGE_BYTES + random.below(256) as usize,
         };
-        image.file[offset] ^= 1 << random.below(8);
-        let durable_state = |wal: &Recovered| (HardState { commit: 0, ..wal.state }, wal.blocks.clone());
-        match image.recover() {
-            Err(_) => {
-                host.condition = Condition::Failed;
-                context.report.count(Count::BitRotFound);
-            }
-            Ok(after) if durable_state(&after) == durable_state(&before) => {
-                context.report.count(Count::BitRotHarmless);
-                let mut pairs = after.blocks.iter().map(|block| (image.read(*block), host.disk.image.read(*block)));
-                context.checker.require(pairs.all(|(new, old)| new == old), || "a corrupt block was recovered".into());
-                host.disk.image = image;
-            }
-            // A documented limit: corruption of the newest record is indistinguishable from a torn write. This flip is
-            // therefore not applied.
-            Ok(_) if before.ring.newest_record().contains(&offset) => {}
-            Ok(_) => {
-                context.checker.report_violation(|| format!("bit rot in byte {offset} lost data without an error"))
-            }
+        self.flip_bit(index, offset, context);
+    }
+
+    /// Crashes all members, and flips a bit in the header or the first block of one member's newest record.
+    pub(super) fn corrupt_last_record(&mut self, index: usize, until_ns: i64, context: &mut Context) {
+        if !self.may_damage(index) {
+            return;
         }
+        self.cut_power(until_ns, context);
+        if let Ok(wal) = self.hosts[index].disk.image.recover() {
+            let skipped = if context.random.one_in(8) { 0 } else { HEADER_BYTES };
+            let offset = wal.ring.newest_record().start + skipped + context.random.below(HEADER_BYTES as u64) as usize;
+            self.flip_bit(index, offset, context);
+        }
+    }
+
+    /// Flips a bit of a stopped member's write-ahead log. That may cost it blocks, but not its vote.
+    fn flip_bit(&mut self, index: usize, offset: usize, context: &mut Context) {
+        let host = &mut self.hosts[index];
+        let mut image = host.disk.image.clone();
+        image.file[offset] ^= 1 << context.random.below(8);
+        if image.rebuild(self.checker.end_at(image.checkpointed).term).is_err() {
+            host.condition = Condition::Failed;
+            return context.report.count(Count::BitRotFound);
+        }
+        let blocks = |image: &DiskImage| -> Vec<_> {
+            image.recover().into_iter().flat_map(|wal| wal.blocks).map(|block| image.read(block).to_vec()).collect()
+        };
+        let is_harmless = blocks(&image) == blocks(&host.disk.image);
+        context.report.count(if is_harmless { Count::BitRotHarmless } else { Count::BlocksCorrupted });
+        host.disk.image = image;
+        if !is_harmless {
+            self.checker.on_corrupted(index);
+        }
+        self.check_disk(index, context);
     }
 
     /// Copies a member's disk, for its next rollback.

@@ -50,6 +50,13 @@ impl Cluster {
             Fault::Partition | Fault::OneWay | Fault::PartialPartition => {
                 self.partition(fault, index, is_aimed, end_ns, context)
             }
+            Fault::SmallMtu => self.shrink_mtu(index, end_ns, context),
+            Fault::ClientCut => {
+                context.network.unreachable_until_ns.insert(index, end_ns);
+                context.report.count(Count::ClientCuts);
+            }
+            Fault::WrongClock => self.reset_clock(index, end_ns, context),
+            Fault::LastRecord => self.corrupt_last_record(index, end_ns, context),
             Fault::Transfer => self.transfer(context),
             Fault::Reconfigure => self.reconfigure(context),
             Fault::Upgrade => self.upgrade(end_ns, context),
@@ -78,7 +85,7 @@ impl Cluster {
         }
     }
 
-    fn cut_power(&mut self, end_ns: i64, context: &mut Context) {
+    pub(super) fn cut_power(&mut self, end_ns: i64, context: &mut Context) {
         context.report.count(Count::PowerCuts);
         for index in 0..self.hosts.len() {
             let until_ns = context.random.between(context.now_ns, end_ns);

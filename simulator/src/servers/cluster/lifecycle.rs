@@ -8,9 +8,10 @@ use crate::checkers::consensus::CLUSTER_ID;
 use crate::context::Context;
 use crate::environment::member_disk::WriteOutcome;
 use crate::environment::random::Random;
+use crate::environment::transport::CLOCK_RATE;
 use crate::faults::Fault;
 use crate::report::Count;
-use cluster::config::{ClusterConfig, EpochConfig};
+use cluster::config::{ClusterConfig, EpochConfig, PRESENCE_TIMEOUT_NS};
 use cluster::consensus::StoredLog;
 use cluster::error::MemberError;
 use cluster::member::Member;
@@ -49,13 +50,17 @@ impl Cluster {
             Condition::Diverged(seq) => (damage::replay_diverging(segments, seq, self.sequencer), false),
             _ => (replay(segments), true),
         };
-        let stored = StoredLog { checkpointed: self.checker.end_at(image.checkpointed), file: &image.file, wal };
+        let stored = StoredLog {
+            checkpointed: self.checker.end_at(image.checkpointed),
+            file: &image.file,
+            wal,
+            lost: image.lost,
+        };
         host.booted_ns = context.now_ns - context.random.between(0, 1_000_000_000_000);
         let outbound = Outbound::new(Random::new(context.random.next_u64()));
         let core = Member::new(config, epoch_config, stored, replica, outbound, host.now(context.now_ns));
         host.process =
             Process::Running(SimulatedMember::new(core, index, self.profile.block_bytes, has_valid_hash).into());
-        self.checker.time.started(index);
     }
 
     fn configs(&self, index: usize) -> (ClusterConfig, EpochConfig) {
@@ -66,6 +71,7 @@ impl Cluster {
             first_membership: self.hosts[index].first_membership,
             election_timeout_ns: self.profile.election_timeout_ns,
             stall_timeout_ns: STALL_TIMEOUTS * self.profile.election_timeout_ns,
+            presence_timeout_ns: PRESENCE_TIMEOUT_NS / CLOCK_RATE,
             retained_bytes: self.profile.retained_bytes,
             settings_digest: 0,
         };
@@ -122,7 +128,7 @@ impl Cluster {
             context.report.count(match outcome {
                 WriteOutcome::Kept => Count::CommitsKept,
                 WriteOutcome::Lost => Count::CommitsLost,
-                WriteOutcome::Torn => Count::TornWrites,
+                WriteOutcome::Torn | WriteOutcome::TornWithoutHeader => Count::TornWrites,
             });
         }
         self.end_process(index, outcome, Process::Down { until_ns }, context);
@@ -134,8 +140,8 @@ impl Cluster {
     }
 
     fn end_process(&mut self, index: usize, outcome: WriteOutcome, next: Process, context: &mut Context) {
+        self.crash_disk(index, outcome, context);
         let host = &mut self.hosts[index];
-        host.disk.crash(outcome);
         (host.process, host.paused_until_ns) = (next, 0);
         context.network.cut_all(index);
         self.check_disk(index, context);

@@ -1,8 +1,12 @@
 //! Members that run only when they have input or their deadline has come, as an agent runs them. Network and disks take
 //! no time, so any delay is a member's own.
 
+mod deadlines;
+mod forks;
+
 use cluster::config::{ClusterConfig, EpochConfig, MemberId};
 use cluster::consensus::StoredLog;
+use cluster::error::MemberError;
 use cluster::member::{Io, Member};
 use cluster::ports::{Lane, Now, Peers, Storage};
 use cluster::wire::{self, Received};
@@ -32,48 +36,19 @@ const BLOCK_INTERVAL_NS: i64 = 333 * MS;
 const WAL_BYTES: usize = 1 << 20;
 const CLUSTER: [u8; 16] = [7; 16];
 
-#[test]
-fn a_starting_cluster_elects_its_leader_before_the_election_timeout() {
-    assert!(Cluster::serving().now_ns < ELECTION_TIMEOUT_NS / 2);
-}
-
-#[test]
-fn followers_publish_a_single_block_when_the_leader_does_and_acknowledge_it_once() {
-    let mut cluster = Cluster::serving();
-    let start_ns = cluster.now_ns;
-    for blocks in 1..=3 {
-        let index = cluster.members[0].0.consensus.end().index + 1;
-        cluster.run_until(|member| member.consensus.published() == index);
-        assert_eq!(cluster.now_ns - start_ns, blocks * BLOCK_INTERVAL_NS);
-        assert!(cluster.members.iter().all(|(member, ..)| member.consensus.published() == index));
-        assert_eq!(cluster.network.acknowledged.iter().filter(|each| **each == index).count(), 2);
-    }
-}
-
-#[test]
-fn a_suspicion_starts_the_election_as_soon_as_its_silence_has_passed() {
-    let mut cluster = Cluster::serving();
-    cluster.members.remove(0);
-    for (member, _, due_ns) in &mut cluster.members {
-        member.consensus.suspect(1, 2 * MS);
-        *due_ns = cluster.now_ns;
-    }
-    let start_ns = cluster.now_ns;
-    cluster.run_until(|member| member.node().is_some());
-    assert_eq!(cluster.now_ns - start_ns, 2 * MS);
-}
-
 struct Cluster {
     /// Each member with its disk and its deadline.
     members: Vec<(Member<NoClients>, Disk, i64)>,
     network: Network,
     now_ns: i64,
+    /// The members that have stopped. Only a fork may stop one.
+    forked: Vec<MemberId>,
 }
 
 impl Cluster {
     fn serving() -> Self {
         let members = (1..=3).map(|id| (new_member(id), Disk(None), 0)).collect();
-        let mut cluster = Self { members, network: Network::default(), now_ns: 0 };
+        let mut cluster = Self { members, network: Network::default(), now_ns: 0, forked: Vec::new() };
         cluster.run_until(|member| member.node().is_some());
         cluster
     }
@@ -82,7 +57,7 @@ impl Cluster {
     fn run_until(&mut self, condition: impl Fn(&Member<NoClients>) -> bool) {
         while !self.members.iter().any(|(member, ..)| condition(member)) {
             self.now_ns = self.members.iter().map(|(.., due_ns)| *due_ns).min().unwrap();
-            assert!(self.now_ns < 10 * ELECTION_TIMEOUT_NS);
+            assert!(self.now_ns < 20 * ELECTION_TIMEOUT_NS);
             assert!((0..1_000).any(|_| !self.run_woken()), "a member never parks");
         }
     }
@@ -95,11 +70,16 @@ impl Cluster {
             let has_input = disk.0.is_some() || !self.network.inboxes[self.network.own as usize].is_empty();
             if has_input || *due_ns <= self.now_ns {
                 let mut io = Io { ingress: &mut NoClients, peers: &mut self.network, storage: disk };
-                let work = member.duty_cycle(now, &mut io, &mut ()).unwrap();
+                let work = member.duty_cycle(now, &mut io, &mut ()).unwrap_or_else(|error| {
+                    assert!(matches!(error, MemberError::Forked { .. }), "{error:?}");
+                    self.forked.push(member.consensus.config().id);
+                    0
+                });
                 *due_ns = self.now_ns + if work > 0 { 0 } else { member.until_due_ns(now) };
                 has_run = true;
             }
         }
+        self.members.retain(|(member, ..)| !self.forked.contains(&member.consensus.config().id));
         has_run
     }
 }
@@ -116,6 +96,7 @@ fn new_member(id: MemberId) -> Member<NoClients> {
         first_membership: Membership::first((1..=3).collect(), Default::default()),
         election_timeout_ns: ELECTION_TIMEOUT_NS,
         stall_timeout_ns: 2 * ELECTION_TIMEOUT_NS,
+        presence_timeout_ns: ELECTION_TIMEOUT_NS,
         retained_bytes: WAL_BYTES,
         settings_digest: 0,
     };
@@ -124,7 +105,12 @@ fn new_member(id: MemberId) -> Member<NoClients> {
     let epoch = EpochConfig { sequencer, assigned: Vec::new(), users: Vec::new(), listed_users_only: false };
     let (_, mut file) = Ring::create(WAL_BYTES, 7, HardState::default(), 0);
     file.resize(WAL_BYTES, 0);
-    let stored = StoredLog { checkpointed: LogEnd::START, file: &file, wal: recover(&file, 0).unwrap() };
+    let stored = StoredLog {
+        checkpointed: LogEnd::START,
+        file: &file,
+        wal: recover(&file, 0).unwrap(),
+        lost: Default::default(),
+    };
     Member::new(config, epoch, stored, Replica::default(), NoClients, at(0))
 }
 

@@ -1,0 +1,62 @@
+"""Opens a member's journal although a record of its write-ahead log is unreadable; see `journal/src/rebuild.rs`."""
+
+import os
+import time
+from contextlib import ExitStack, closing
+from pathlib import Path
+
+from seriatim._common.log import Log
+from seriatim.cluster.catch_up.install import SET_ASIDE_NAME
+from seriatim.config import NodeConfig
+from seriatim.errors import MemberUnfit
+from seriatim.journal import JournalWriter, Meta
+from seriatim.journal.format.layout import WAL_NAME
+from seriatim.journal.storage.lock import WriterLock
+from seriatim.journal.storage.wal import CANNOT_REJOIN, WalDamaged, rebuilt_wal, replace_wal
+from seriatim.journal.system.permissions import make_folder
+from seriatim.sequencer.node.conductor import open_writer
+
+log = Log("seriatim.node")
+
+
+def open_member_writer(config: NodeConfig) -> JournalWriter:
+    """Open the journal. Raises MemberUnfit if its write-ahead log may have lost a vote."""
+    try:
+        return _open(config)
+    except WalDamaged as damage:
+        raise MemberUnfit(f"{damage.detail} (file {damage.path}). {CANNOT_REJOIN}") from damage
+
+
+def _open(config: NodeConfig) -> JournalWriter:
+    folder = Path(config.journal)
+    try:
+        writer = open_writer(config)
+    except WalDamaged as damage:
+        if damage.index is None:
+            raise
+        checkpointed = damage.index - 1 - len(damage.intact)
+    else:
+        with ExitStack() as stack:
+            end = stack.enter_context(writer).position
+            if (0, 0) < writer.meta.lost_blocks[:2] <= (end.term, end.index):
+                writer.meta.set_lost_blocks((0, 0, 0))
+            if rebuilt_wal(folder, checkpointed := end.index, writer.meta.lost_blocks) is None:
+                stack.pop_all()
+                return writer
+    _rebuild(folder, checkpointed)
+    return open_writer(config)
+
+
+def _rebuild(folder: Path, checkpointed: int) -> None:
+    with closing(WriterLock(folder)), Meta(folder) as meta:
+        if (rebuilt := rebuilt_wal(folder, checkpointed, meta.lost_blocks)) is None:
+            return
+        start, lost = rebuilt
+        meta.set_lost_blocks(lost)
+        _, index, durable_index = lost
+        kept = folder / SET_ASIDE_NAME / f"{WAL_NAME}.{time.time_ns()}" if durable_index else None
+        if kept is not None:
+            make_folder(kept.parent)
+        replace_wal(folder, start, kept)
+    details = {"lost_through_index": index} | ({} if kept is None else {"set_aside": os.fspath(kept)})
+    log.warning("write-ahead log rebuilt without a torn or corrupt record", **details)

@@ -1,0 +1,61 @@
+//! Counts the clients that reach a cluster member. A client shows its presence with a logon that only authenticates it:
+//! to the followers while it waits for the leader, and to the leader in a roll call.
+
+use super::ingress::Ingress;
+use super::responses::ResponseStreams;
+use super::streams::IngressStreams;
+use crate::ingress::intake::ConnectionId;
+use messages::logon_codec::LogonDecoder;
+
+/// Correlation id of a presence logon. It gets no response.
+pub const PRESENCE_ID: u64 = u64::MAX - 2;
+/// The first schema version whose clients respond to a roll call.
+pub(super) const ROLL_CALL_SCHEMA_VERSION: u16 = 7;
+
+/// The evidence that a connection's client reaches this member.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Presence {
+    Unknown,
+    /// It was shown at this steady time.
+    At(i64),
+    /// It was shown since the last count.
+    New,
+    /// The client has logged on, but is too old to respond to a roll call. It counts while it is connected.
+    Assumed,
+}
+
+impl IngressStreams {
+    /// Handles a presence logon. Returns false for any other logon.
+    pub(super) fn take_presence(
+        &mut self,
+        connection: ConnectionId,
+        logon: &LogonDecoder,
+        responses: &mut impl ResponseStreams,
+    ) -> bool {
+        let is_presence = logon.correlation_id() == PRESENCE_ID && logon.session() == 0;
+        if is_presence && responses.authenticate(connection, logon, &[]).is_some() {
+            self.set_presence(connection, Presence::New);
+        }
+        is_presence
+    }
+
+    /// Returns the number of hosts with a client that was present within `window_ns`, or 0 without a window. Call it
+    /// periodically, because it dates the new presence logons.
+    pub fn present_hosts(&mut self, ingress: &mut impl Ingress, steady_ns: i64, window_ns: Option<i64>) -> usize {
+        let mut present = Vec::new();
+        for (stream, presence) in self.presences() {
+            if *presence == Presence::New {
+                *presence = Presence::At(steady_ns);
+            }
+            if window_ns.is_some_and(|window_ns| *presence > Presence::At(steady_ns - window_ns)) {
+                present.push(stream);
+            }
+        }
+        if present.is_empty() {
+            return 0;
+        }
+        present.sort_unstable();
+        let indexes = (0..ingress.refresh()).filter(|index| present.binary_search(&ingress.stream_id(*index)).is_ok());
+        indexes.map(|index| ingress.host(index)).collect::<std::collections::BTreeSet<_>>().len()
+    }
+}

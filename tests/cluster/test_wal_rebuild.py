@@ -1,0 +1,58 @@
+"""A member opens its journal although a record of its write-ahead log is unreadable."""
+
+from pathlib import Path
+
+import pytest
+
+from seriatim import NodeConfig
+from seriatim.cluster.wal_rebuild import open_member_writer
+from seriatim.errors import MemberUnfit
+from seriatim.journal.storage.wal import logged_blocks
+from tests.journal.journal_chain import chain
+from tests.journal.member_wal import MemberWal
+
+IN_A_BLOCK, IN_THE_VOTE = 200, 40
+
+
+def damaged(folder, record, offset=IN_A_BLOCK, published=0):
+    """The settings of a member with four records of one block each, of which one is overwritten at `offset`."""
+    wal = MemberWal(folder)
+    offsets = [wal.write([block]) for block in chain(4)]
+    wal.publish(1, published)
+    wal.overwrite("wal", offsets[record - 1] + offset, b"damage")
+    return NodeConfig(journal=folder, segment_bytes=2 << 20)
+
+
+def opened(config):
+    """The last block that a member has, the last that it has lost, and the last lost one that was surely durable."""
+    with open_member_writer(config) as writer:
+        return writer.position.index + len(logged_blocks(writer.folder, writer.position)), *writer.meta.lost_blocks[1:]
+
+
+@pytest.mark.parametrize(("record", "published", "expected"), [(4, 3, (3, 4, 0)), (4, 4, (3, 4, 4)), (2, 0, (1, 4, 4))])
+def test_a_member_remembers_the_blocks_that_it_has_lost(tmp_path, record, published, expected):
+    config = damaged(tmp_path, record, published=published)
+    original = (tmp_path / "wal").read_bytes()
+    assert opened(config) == opened(config) == expected
+    assert [path.read_bytes() == original for path in tmp_path.glob("set-aside/*")] == [True] * bool(expected[2])
+
+
+@pytest.mark.parametrize("is_renamed", [False, True])
+def test_an_interrupted_rebuild_forgets_no_loss(tmp_path, monkeypatch, is_renamed):
+    config = damaged(tmp_path, 4, published=4)
+
+    def interrupt(source, target):
+        if is_renamed:
+            source.replace(target)
+        raise KeyboardInterrupt
+
+    with monkeypatch.context() as patch:
+        patch.setattr(Path, "rename", interrupt)
+        with pytest.raises(KeyboardInterrupt):
+            opened(config)
+    assert opened(config) == (3, 4, 4)
+
+
+def test_a_member_that_cannot_read_its_last_vote_stays_out(tmp_path):
+    with pytest.raises(MemberUnfit):
+        opened(damaged(tmp_path, 4, IN_THE_VOTE))
