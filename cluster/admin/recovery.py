@@ -109,7 +109,7 @@ def _prepare(conversion: Conversion, old: ClusterConfig, nodes: int, wal_bytes: 
     except ConfigError:
         raise
     except (SeriatimError, OSError) as error:
-        return [f"the recovery would fail: {error}"], True
+        return [f"the recovery would fail: {str(error).removesuffix('.')}"], True
     return [f"the history before its snapshot is damaged: {problem}" for problem in damage], False
 
 
