@@ -39,10 +39,28 @@ target_sources(aeron_driver_static PRIVATE ${ADDITIONS})
 set_source_files_properties(${AERON_SOURCE}/aeron-driver/src/main/c/aeron_ipc_publication.c
     TARGET_DIRECTORY aeron_driver_static
     PROPERTIES COMPILE_OPTIONS "-U_FORTIFY_SOURCE;-Dmemset=seriatim_clean_term")
-# See driver_idle.c.
-set_source_files_properties(${AERON_SOURCE}/aeron-driver/src/main/c/aeron_driver.c
-    TARGET_DIRECTORY aeron_driver_static
-    PROPERTIES COMPILE_DEFINITIONS aeron_driver_conductor_init=seriatim_driver_conductor_init)
+# Makes one of the driver's files call our `seriatim_NAME` in place of each `aeron_NAME`.
+function(redirect_calls file)
+    foreach (name ${ARGN})
+        set_property(SOURCE ${AERON_SOURCE}/aeron-driver/src/main/c/${file} TARGET_DIRECTORY aeron_driver_static
+            APPEND PROPERTY COMPILE_DEFINITIONS aeron_${name}=seriatim_${name})
+    endforeach ()
+endfunction()
+# To driver_idle.c.
+redirect_calls(aeron_driver.c driver_conductor_init)
+# To name_lookups.c.
+redirect_calls(aeron_driver.c driver_conductor_on_close)
+redirect_calls(aeron_driver_conductor.c mpsc_rb_controlled_read
+    driver_native_resource_agent_proxy_parse_udp_channel driver_native_resource_agent_proxy_resolve_address)
+redirect_calls(aeron_driver_conductor_proxy.c
+    driver_conductor_on_re_resolve_endpoint driver_conductor_on_re_resolve_control)
+# To partial_sends.c.
+redirect_calls(aeron_network_publication.c alloc send_channel_send send_channel_send_endpoint_address
+    retransmit_handler_on_nak retransmit_handler_process_timeouts)
+# To path_mtu.c.
+redirect_calls(aeron_driver_conductor.c publication_image_on_time_event)
+# To stream_admission.c.
+redirect_calls(aeron_driver_conductor_proxy.c driver_conductor_on_create_publication_image)
 
 # --- The Rust cores -------------------------------------------------------------------------------------------------
 set(CARGO_TARGET ${CMAKE_SOURCE_DIR}/target) # Cargo's default, so that `cargo test` reuses what is compiled here

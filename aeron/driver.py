@@ -34,7 +34,7 @@ _PATH_BYTES_MAX = 300  # Aeron builds file names below the directory in buffers 
 
 
 class ThreadingMode(IntEnum):
-    """The driver's threading mode. All but ``INVOKER`` add a thread that allocates log buffers and resolves names."""
+    """The driver's threading mode. All but ``INVOKER`` add a thread that allocates log buffers."""
 
     DEDICATED = 0
     """Three threads: conductor, sender, receiver. For four or more cores."""

@@ -54,6 +54,7 @@ def test_the_counters_of_a_driver_can_be_read_without_a_client(driver: MediaDriv
 @pytest.mark.parametrize(
     ("channel", "error"),
     [
+        ("aeron:udp?endpoint=localhost:4000|interface=127.0.0.1/8:0", RegistrationError),
         ("aeron:udp?endpoint=localhost:4000|mtu=7", RegistrationError),
         ("aeron:udp?endpoint=no.such.host.invalid:4000", UnknownHostError),
         ("aeron:udp?endpoint=localhost:40222|interface=203.0.113.1", RegistrationError),

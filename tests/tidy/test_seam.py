@@ -41,6 +41,7 @@ def test_every_native_function_is_declared_once():
         "seriatim_driver_context_set_udp_offload",
         "seriatim_driver_context_set_touch_large_terms",
         "seriatim_driver_close",
+        "seriatim_image_trust",
         "seriatim_client_wake_driver",
         "seriatim_driver_add_resource_thread",
         "seriatim_driver_install_parking",

@@ -88,6 +88,13 @@ typedef struct
 }
 park_t;
 
+/* The position of a gap, and when it was first and last seen. */
+typedef struct
+{
+    int64_t position, first_ns, last_ns;
+}
+stuck_position_t;
+
 static inline aeron_counter_value_descriptor_t *counter_value(aeron_driver_conductor_t *conductor, int32_t id)
 {
     return (aeron_counter_value_descriptor_t *)conductor->counters_manager.values + id;
@@ -110,6 +117,11 @@ int seriatim_agent_duty_cycle(void *agent);
 /* driver_invoker.c */
 void seriatim_agent_register(driver_agent_t *agent);
 void seriatim_agent_unregister(driver_agent_t *agent);
+/* name_lookups.c */
+bool seriatim_has_default_resolver(const aeron_driver_context_t *context);
+/* path_mtu.c */
+void seriatim_check_sent_mtu(
+    aeron_network_publication_t *publication, stuck_position_t *gap, int64_t position, size_t length);
 /* resource_thread.c */
 void seriatim_resource_thread_wake(aeron_driver_t *driver);
 /* shared_sockets.c */

@@ -1,7 +1,7 @@
 /* Gives the native resource agent of a driver in shared threading mode its own thread, as it has in the other modes.
  *
- * That agent allocates and frees log buffers, which takes about a millisecond per MiB, and resolves host names. On the
- * shared thread, each new connection would stop all network traffic for that long, including Raft's heartbeats.
+ * That agent allocates and frees log buffers, which takes about a millisecond per MiB. On the shared thread, each new
+ * connection would stop all network traffic for that long, including Raft's heartbeats.
  */
 
 #define _GNU_SOURCE /* as Aeron's own files do: its headers need `struct mmsghdr` */
@@ -35,8 +35,7 @@ static void resource_agent_idle(void *state, int work_count)
     /* A read that only skips the padding at the queue's end counts as no work. */
     if (0 == work_count && 0 == aeron_spsc_rb_size(&context->native_resource_agent_command_queue))
     {
-        bool is_default = NULL == context->resolver_interface &&
-            aeron_default_name_resolver_supplier == context->name_resolver_supplier_func;
+        bool is_default = seriatim_has_default_resolver(context);
         syscall(SYS_futex, futex_word(driver), FUTEX_WAIT_PRIVATE, 0, is_default ? NULL : &RESOLVER_PARK, NULL, 0);
         __atomic_exchange_n(futex_word(driver), 0, __ATOMIC_SEQ_CST);
     }

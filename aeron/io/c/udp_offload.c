@@ -139,9 +139,8 @@ static int transport_send(
     }
     /* Aeron's function sends the rest, and handles any error that has ended the loop.
      *
-     * A datagram to a closed local port makes the next send fail with ECONNREFUSED, and Aeron repeats a partly sent
-     * batch from its start, so it would never finish one. A failed send clears that error, so a partly sent
-     * batch continues until two sends in a row fail. */
+     * A datagram to a closed local port makes the next send fail with ECONNREFUSED. A failed send clears that
+     * error, so a partly sent batch continues until two sends in a row fail. */
     for (int failures = 0; sent < count && failures < 2;)
     {
         int more =

@@ -44,6 +44,8 @@ int seriatim_client_survive_clock_steps(aeron_t *client);
 int seriatim_client_wake_driver(aeron_t *client);
 /* Call just before `_start`. Makes a shared-mode driver wake its clients and, if it `parks`, park when it is idle. */
 int seriatim_driver_install_parking(aeron_driver_t *driver, bool parks);
+/* Exempts an image from the limits on senders without a key (aeron/io/c/stream_admission.c). */
+void seriatim_image_trust(aeron_image_t *image);
 /* Replaces `aeron_driver_close`, which does not wake parked threads. */
 int seriatim_driver_close(aeron_driver_t *driver);
 /* For aeron/io/c/driver_wakeups.c. */
