@@ -10,6 +10,7 @@ from typing import Any
 
 from seriatim._common.closeable import Closeable
 from seriatim.cluster.config import ClusterConfig, certificate_name
+from seriatim.cluster.peer_service.dial import dial
 from seriatim.cluster.peer_service.protocol import (
     RESPONSE_BYTES_MAX,
     Fields,
@@ -57,7 +58,7 @@ class Source(Closeable):
         self._stop = stop
         name = certificate_name(cluster.cluster_id, member_id)
         try:
-            with socket.create_connection(cluster.node(member_id).address, connect_timeout_s or timeout_s) as plain:
+            with dial(*cluster.node(member_id).address, connect_timeout_s or timeout_s) as plain:
                 plain.settimeout(timeout_s)
                 plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 self._connection = tls.wrap_socket(plain, server_hostname=name)

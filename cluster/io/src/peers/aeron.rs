@@ -1,5 +1,6 @@
 //! Runs the [`Mesh`] over a media driver.
 
+use super::address::PeerAddress;
 use super::mesh::{LANES, Mesh, Source};
 use super::notices::Topic;
 use super::publication::{Offers, Publication, channel, stream_id};
@@ -23,8 +24,9 @@ use std::{fmt, ptr};
 /// Frames read per lane and duty cycle: about one receiver window.
 const FRAGMENT_LIMIT: usize = 96;
 /// In a driver that outlives a member, the dead process's subscription must not hold back the restarted member.
+/// `min-charge` limits the streams of strangers; see `aeron/io/c/stream_admission.c`.
 const SUBSCRIPTION_PARAMETERS: &str =
-    "tether=false|untethered-window-limit-timeout=100ms|untethered-linger-timeout=100ms";
+    "tether=false|untethered-window-limit-timeout=100ms|untethered-linger-timeout=100ms|min-charge=512k";
 /// Aeron's error code for an endpoint that the driver is still closing.
 const TEMPORARILY_UNAVAILABLE: i32 = -10;
 /// Time for which a member waits for such an endpoint.
@@ -35,6 +37,7 @@ pub struct AeronPeers {
     client: *mut aeron_t,
     id: MemberId,
     mesh: Mesh,
+    addresses: Vec<PeerAddress>,
     /// The control lane comes first. They are dropped before the publications, which wake the conductor.
     subscriptions: Vec<Subscription>,
     publications: Vec<Publication>,
@@ -47,7 +50,7 @@ impl AeronPeers {
     /// `client` is a started Aeron client with a conductor thread, and stays allocated until the result is dropped.
     pub unsafe fn new(client: *mut aeron_t, config: PeersConfig) -> Result<Self, Error> {
         let (mesh, publications, subscriptions) = (Mesh::new(&config, secret())?, Vec::new(), Vec::new());
-        let mut peers = Self { client, id: config.id, mesh, publications, subscriptions };
+        let mut peers = Self { client, id: config.id, mesh, addresses: Vec::new(), publications, subscriptions };
         for (_, endpoint) in config.endpoints.iter().filter(|(member, _)| *member == config.id) {
             for lane in LANES {
                 // SAFETY: the client has a conductor thread, and outlives `peers`, which owns the result.
@@ -60,17 +63,35 @@ impl AeronPeers {
     /// Replaces the other members' addresses. Connections to unchanged addresses are kept.
     pub fn set_endpoints(&mut self, endpoints: &[(MemberId, String)]) -> Result<(), Error> {
         self.mesh.set_endpoints(endpoints);
-        self.publications
-            .retain(|old| endpoints.iter().any(|(id, endpoint)| (*id, endpoint) == (old.to, &old.endpoint)));
+        self.addresses
+            .retain(|old| endpoints.iter().any(|(id, endpoint)| (*id, endpoint) == (old.member, &old.endpoint)));
+        self.publications.retain(|old| self.addresses.iter().any(|address| address.member == old.to));
         for (member, endpoint) in endpoints {
-            if *member != self.id && self.publications.iter().all(|publication| publication.to != *member) {
-                for lane in LANES {
-                    // SAFETY: the client outlives `self`, as `new` requires, and `self` owns the result.
-                    self.publications.push(unsafe { Publication::new(self.client, *member, endpoint, lane) }?);
-                }
+            if *member != self.id && self.addresses.iter().all(|address| address.member != *member) {
+                channel(endpoint, "")?;
+                self.addresses.push(PeerAddress::new(*member, endpoint));
             }
         }
         Ok(())
+    }
+
+    /// Replaces the publications to each peer whose address has become known, or has changed.
+    fn follow_addresses(&mut self, steady_ns: i64) {
+        for peer in &mut self.addresses {
+            let member = peer.member;
+            match peer.poll(self.mesh.is_connected(member), steady_ns) {
+                Ok(None) => {}
+                Ok(Some(address)) => {
+                    // SAFETY: the client outlives `self`, as `new` requires, and `self` owns the results.
+                    let lanes = LANES.map(|lane| unsafe { Publication::new(self.client, member, address, lane) });
+                    self.publications.retain(|old| old.to != member);
+                    self.publications.extend(lanes);
+                }
+                Err(error) => self.mesh.report(Topic::Publication(member), || {
+                    format!("cannot look up member {member} at {}: {error}", peer.endpoint)
+                }),
+            }
+        }
     }
 
     /// Replaces this member's certificate and the authority.
@@ -80,6 +101,7 @@ impl AeronPeers {
 
     /// Connects, sends keepalives and handles timeouts; call it about once per millisecond. Returns the work done.
     pub fn maintain(&mut self, steady_ns: i64) -> usize {
+        self.follow_addresses(steady_ns);
         for publication in &mut self.publications {
             if let Err(error) = publication.maintain(steady_ns) {
                 self.mesh.report(Topic::Publication(publication.to), || error.message);

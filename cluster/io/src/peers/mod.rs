@@ -4,6 +4,7 @@
 //! `docs/reference/cluster.md` describes the bytes.
 
 mod acceptor;
+mod address;
 mod aeron;
 mod backoff;
 pub mod certificates;
@@ -39,7 +40,7 @@ pub struct PeersConfig {
     pub cluster: ClusterId,
     /// This member's id.
     pub id: MemberId,
-    /// The `host:port` of each member, this one included.
+    /// The `host:port` of each member. This member's own is the address that it binds.
     pub endpoints: Vec<(MemberId, String)>,
     /// The certificate authority of all members.
     pub ca_pem: Vec<u8>,

@@ -14,9 +14,10 @@ use cluster::config::MemberId;
 use cluster::ports::Lane;
 use sequencer_io::error::{Code, Error};
 use std::ffi::CString;
+use std::net::SocketAddr;
 use std::ptr;
 
-/// Interval between attempts to add a publication, for example while a peer's name cannot be resolved.
+/// Interval between attempts to add a publication, for example while there is no route to the peer.
 const RETRY_NS: i64 = 1_000_000_000;
 
 /// Returns a lane's Aeron stream id.
@@ -54,7 +55,6 @@ enum State {
 pub struct Publication {
     client: *mut aeron_t,
     pub to: MemberId,
-    pub endpoint: String,
     lane: Lane,
     channel: CString,
     state: State,
@@ -66,11 +66,12 @@ impl Publication {
     ///
     /// # Safety
     /// `client` stays allocated until the result is dropped.
-    pub unsafe fn new(client: *mut aeron_t, to: MemberId, endpoint: &str, lane: Lane) -> Result<Self, Error> {
+    pub unsafe fn new(client: *mut aeron_t, to: MemberId, address: SocketAddr, lane: Lane) -> Self {
         // Aeron's term buffers can be small, because a message is cut into frames and the rest waits in its connection.
-        let channel = channel(endpoint, if lane == Lane::Control { "term-length=64k" } else { "term-length=512k" })?;
+        let terms = if lane == Lane::Control { "term-length=64k" } else { "term-length=512k" };
+        let channel = channel(&address.to_string(), terms).expect("a numeric address is valid in a channel");
         let (state, offers) = (State::Absent { retry_ns: i64::MIN }, Offers::default());
-        Ok(Self { client, to, endpoint: endpoint.into(), lane, channel, state, offers })
+        Self { client, to, lane, channel, state, offers }
     }
 
     /// Takes the next step in adding the publication. After an error it starts again later.
