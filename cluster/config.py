@@ -12,6 +12,7 @@ from typing import Annotated, Any
 from seriatim._common.validation import Range, check_types, from_table, named_tables, path_in, read_toml
 from seriatim.aeron import Channel
 from seriatim.auth.keys import check_channel
+from seriatim.cluster.listening import bound_address, check_listen
 from seriatim.config import PORT_MAX, driver_folder
 from seriatim.errors import ConfigError
 
@@ -44,6 +45,7 @@ class MemberConfig:
         recorder: Aeron channel on which its co-located recorder serves clients; None if there is none.
         market_channel: Aeron channel on which its co-located publisher sends market data; None if there is none.
         market_requests: Aeron channel on which that publisher receives requests for gaps and snapshots.
+        listen: Addresses to bind in place of the advertised ones above: a host for all ports, or PORT=HOST:PORT.
     """
 
     id: Annotated[int, Range(1, MEMBER_ID_MAX)]
@@ -56,6 +58,7 @@ class MemberConfig:
     recorder: str | None = None
     market_channel: str | None = None
     market_requests: str | None = None
+    listen: tuple[str, ...] = ()
 
     def __post_init__(self) -> None:
         table = f"[member.{self.id}]"
@@ -72,6 +75,10 @@ class MemberConfig:
             raise ConfigError(
                 f"{table}: a publisher needs both market-channel and market-requests; name both or neither"
             )
+        requests = filter(None, (*self.ingress, self.recorder, self.market_requests))
+        bound = [bound_address(channel, "endpoint") for channel in requests]
+        bound += [self.peer, bound_address(self.market_channel or "", "control")]
+        check_listen(self.listen, list(filter(None, bound)), table)
         if self.aeron_dir is not None:
             object.__setattr__(self, "aeron_dir", driver_folder(self.aeron_dir))
 
@@ -91,6 +98,7 @@ class StandbyConfig:
         journal: Directory of its journal.
         certificate: PEM file of its certificate.
         key: PEM file of that certificate's private key.
+        listen: Address to bind in place of `peer`, as for a member.
     """
 
     id: Annotated[int, Range(1, MEMBER_ID_MAX)]
@@ -98,10 +106,12 @@ class StandbyConfig:
     journal: Path
     certificate: Path
     key: Path
+    listen: tuple[str, ...] = ()
 
     def __post_init__(self) -> None:
         check_types(self, f"[standby.{self.id}]")
         split_address(self.peer, f"[standby.{self.id}]: peer")
+        check_listen(self.listen, [self.peer], f"[standby.{self.id}]")
 
     @property
     def address(self) -> tuple[str, int]:
@@ -188,7 +198,10 @@ def split_address(address: str, what: str) -> tuple[str, int]:
             raise ConfigError(f"{what} is {address!r}; the brackets must hold an IPv6 address") from None
         return host.lower(), int(match["port"])
     if ip.is_unspecified or ip.is_multicast:
-        raise ConfigError(f"{what} is {address!r}; it must be the address at which the others reach this member")
+        raise ConfigError(
+            f"{what} is {address!r}; it must be the address at which the others reach this member. To bind another, "
+            "set `listen`"
+        )
     return str(ip), int(match["port"])
 
 

@@ -14,6 +14,7 @@ from seriatim._core.tls import ServerCertificate
 from seriatim.cluster.certificates import MemberCredentials, read_pem
 from seriatim.cluster.config import ClusterConfig
 from seriatim.cluster.failure_detector import FailureDetector
+from seriatim.cluster.listening import local_address
 from seriatim.cluster.reports import MemberReports
 from seriatim.cluster.wal_rebuild import open_member_writer
 from seriatim.config import NodeConfig
@@ -251,7 +252,7 @@ def _create(
     fields = {
         "cluster": cluster.cluster_id,
         "id": member_id,
-        "members": _addresses(cluster),
+        "members": list((dict(_addresses(cluster)) | {member_id: local_address(own.listen, own.peer)}).items()),
         "first_membership": (writer.meta.membership, writer.meta.learners),
         "ca_pem": read_pem(cluster.ca),
         "certificate_pem": read_pem(own.certificate),

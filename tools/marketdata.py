@@ -10,6 +10,7 @@ import click
 
 from seriatim.auth.keys import read_key
 from seriatim.cluster.config import load_cluster
+from seriatim.cluster.listening import local_channel
 from seriatim.config import RecorderConfig
 from seriatim.errors import ConfigError
 from seriatim.journal import Meta
@@ -161,10 +162,12 @@ def member_settings(journal: Path, settings: dict[str, Any]) -> dict[str, Any]:
         if meta.cluster_id != cluster.cluster_id or not meta.is_member:
             raise ConfigError(f"the journal in {journal} does not belong to a member of the cluster in {file}")
         member = cluster.member(meta.node_id)
-    if member.market_channel is None:
+    if member.market_channel is None or member.market_requests is None:
         raise ConfigError(f"{file} names no publisher for member {member.id}; {NO_PUBLISHER}")
+    channel = local_channel(member.listen, member.market_channel, "control")
+    requests = local_channel(member.listen, member.market_requests)
     return {
-        "channels": tuple(dict.fromkeys((*settings["channels"], member.market_channel))),
-        "requests": tuple(dict.fromkeys((*settings["requests"], member.market_requests))),
+        "channels": tuple(dict.fromkeys((*settings["channels"], channel))),
+        "requests": tuple(dict.fromkeys((*settings["requests"], requests))),
         "aeron_dir": settings["aeron_dir"] if is_given("aeron_dir") else member.aeron_dir or settings["aeron_dir"],
     }

@@ -12,6 +12,7 @@ import click
 
 from seriatim.auth.users import read_credentials
 from seriatim.cluster.config import load_cluster
+from seriatim.cluster.listening import local_channel
 from seriatim.config import RecorderConfig
 from seriatim.errors import ConfigError
 from seriatim.journal import Meta
@@ -139,7 +140,7 @@ def member_endpoints(file: Path, journal: Path, serve: tuple[str, ...], aeron_di
         raise ConfigError(
             f'{file} names no recorder for member {member.id}; add recorder = "aeron:udp?endpoint=HOST:9501" to it'
         )
-    channels = tuple(dict.fromkeys((*serve, member.recorder)))
+    channels = tuple(dict.fromkeys((*serve, local_channel(member.listen, member.recorder))))
     return channels, aeron_dir if is_given("aeron_dir") else member.aeron_dir or aeron_dir
 
 

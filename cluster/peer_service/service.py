@@ -19,6 +19,7 @@ from seriatim._common.spares import start_process
 from seriatim.cluster.certificates import tls_context
 from seriatim.cluster.config import ClusterConfig, MemberConfig, StandbyConfig, certificate_name
 from seriatim.cluster.file_watch import ClusterFileWatch
+from seriatim.cluster.listening import local_address
 from seriatim.cluster.peer_addresses import PeerAddresses
 from seriatim.cluster.peer_service.protocol import Fields
 from seriatim.cluster.peer_service.requests import NOT_RUNNING
@@ -154,15 +155,17 @@ class PeerService(Closeable):
 
 def _listen(member: MemberConfig | StandbyConfig) -> socket.socket:
     deadline = time.monotonic() + BIND_TIMEOUT_S
+    local = local_address(member.listen, member.peer)
+    host, _, port = local.rpartition(":")
     while True:
         try:
-            family = socket.AF_INET6 if member.peer.startswith("[") else socket.AF_UNSPEC
-            family, *_, address = socket.getaddrinfo(*member.address, family, socket.SOCK_STREAM)[0]
-            return socket.create_server(address, family=family)
+            family = socket.AF_INET6 if host.startswith("[") else socket.AF_UNSPEC
+            family, *_, address = socket.getaddrinfo(host.strip("[]"), port, family, socket.SOCK_STREAM)[0]
+            return socket.create_server(address, family=family, dualstack_ipv6=address[0] == "::")
         except OSError as error:
             if error.errno != errno.EADDRINUSE or time.monotonic() > deadline:
                 raise ConfigError(
-                    f"member {member.id} cannot listen on {member.peer}: {error.strerror}. Check that it is an address "
-                    "of this machine, and that the member is not running already"
+                    f"member {member.id} cannot listen on {local}: {error.strerror}. Check that it is an address "
+                    "of this machine (or else set `listen`), and that the member is not running already"
                 ) from None
         time.sleep(0.02)

@@ -37,6 +37,7 @@ def place_node(
         return Placement(journal, ingress, aeron_dir, Node)
     # Imported here so that a single node starts without the TLS and copy modules.
     from seriatim.cluster.config import load_cluster  # noqa: PLC0415
+    from seriatim.cluster.listening import local_channel  # noqa: PLC0415
     from seriatim.cluster.member import ClusterMember  # noqa: PLC0415
 
     if journal is not None or is_given("ingress"):
@@ -48,7 +49,8 @@ def place_node(
     if member.aeron_dir is not None and not is_given("aeron_dir"):
         aeron_dir = member.aeron_dir
     create = partial(ClusterMember, cluster=cluster, member_id=member.id)
-    return Placement(member.journal, member.ingress, aeron_dir, create, (member.certificate, cluster.ca))
+    ingress = tuple(local_channel(member.listen, channel) for channel in member.ingress)
+    return Placement(member.journal, ingress, aeron_dir, create, (member.certificate, cluster.ca))
 
 
 def _local_member(cluster: "ClusterConfig") -> int:

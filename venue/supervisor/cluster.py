@@ -15,6 +15,7 @@ from seriatim.auth.keys import read_key
 from seriatim.client import Client, administer
 from seriatim.cluster.admin.init import OPERATOR_KEY_FILE
 from seriatim.cluster.config import MemberConfig, load_cluster
+from seriatim.cluster.listening import local_channel
 from seriatim.config import IPC, KEEP_ALL, ClientConfig, RetentionPolicy
 from seriatim.errors import NoAnswer, NodeFailed
 from seriatim.metrics.counters import node_counts
@@ -161,7 +162,7 @@ class SupervisedCluster:
             if channel := self.config.member(member.id).recorder:
                 arguments = ["recorder", str(member.journal), str(member.event_log), *options]
                 arguments += ["--aeron-dir", member.aeron_dir, "--key-file", str(self.key_file)]
-                arguments += ["--serve", IPC, "--serve", channel]
+                arguments += ["--serve", IPC, "--serve", local_channel(self.config.member(member.id).listen, channel)]
                 arguments += retention_arguments(self._retention, f"log-{member.id}")
                 recorders[member.id] = SupervisedProcess(arguments)
                 if marketdata is not None and self.config.member(member.id).market_channel:
