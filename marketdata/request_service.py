@@ -12,6 +12,7 @@ from seriatim.marketdata.replica import MarketReplica
 from seriatim.marketdata.requester import PacketHistory, Requester
 from seriatim.marketdata.settings import REQUEST_STREAM, PublisherConfig
 from seriatim.schemas import CodecError, MarketRequest, decode
+from seriatim.sequencer.service.request_streams import LingeringStreams, subscribe_to_requests
 from seriatim.sequencer.service.response_channel import channel_to_peer
 
 REQUESTS_PER_POLL = 16
@@ -19,6 +20,9 @@ TIME_SLICE_S = 0.002
 """Time spent on requesters per duty cycle, before incremental messages are served again."""
 TERM_BYTES = 1 << 20
 """The term length of a requester's stream, which takes three times as much of the driver's memory."""
+CHARGE_BYTES = 64 << 10
+"""The term length of a receiver's request stream, so a port admits 2,048 receivers."""
+LINGERING_MAX = 64
 
 
 class RequestService:
@@ -28,7 +32,10 @@ class RequestService:
         self._aeron = aeron
         self._config = config
         self._throttled_log = ThrottledLog("seriatim.publisher")
-        self._subscriptions = [aeron.add_subscription(channel, REQUEST_STREAM) for channel in config.requests]
+        self._subscriptions = [
+            subscribe_to_requests(aeron, each, REQUEST_STREAM, CHARGE_BYTES) for each in config.requests
+        ]
+        self._lingering = LingeringStreams(LINGERING_MAX)
         self._received: list[tuple[int, bytes]] = []
         self._requesters: dict[int, Requester] = {}
 
@@ -81,7 +88,7 @@ class RequestService:
             requester.enqueue(request)
 
     def _open(self, session_id: int, request: MarketRequest) -> Requester | None:
-        if not self._ensure_capacity():
+        if self._lingering.is_full or not self._ensure_capacity():
             self._throttled_log.warning("request dropped: too many concurrent requesters")
             return None
         try:
@@ -109,4 +116,5 @@ class RequestService:
     def _release(self, requester: Requester) -> None:
         if requester.is_slow_consumer:
             self._throttled_log.warning("slow requester disconnected")
+        self._lingering.add()
         requester.close()

@@ -61,11 +61,15 @@ from seriatim.schemas import (
     decode,
 )
 from seriatim.sequencer.service.admission import has_slot_for
+from seriatim.sequencer.service.request_streams import LingeringStreams, subscribe_to_requests, trust
 from seriatim.sequencer.service.response_channel import channel_to_peer
 
 log = Log("seriatim.recorder")
 
 REQUESTS_PER_CYCLE = 16
+CHARGE_BYTES = FOLLOWER_TERM_BYTES // 2
+"""Response streams are large, so a port admits only 32 streams that have not authenticated."""
+LINGERING_MAX = 16
 NO_SPACE = (
     "the recorder's media driver has no space in its directory for another follower. Stop an unneeded follower, or "
     "give the directory more memory (in a container: --shm-size)"
@@ -105,7 +109,8 @@ class ReplayService(Closeable):
         self._cluster_id = cluster_id
         self._throttled_log = ThrottledLog("seriatim.recorder")
         self._event_log = LogWithUncommitted(config.log, context.committer.uncommitted)
-        self._subscriptions = [aeron.add_subscription(channel, FOLLOW_STREAM) for channel in config.serve]
+        self._subscriptions = [subscribe_to_requests(aeron, each, FOLLOW_STREAM, CHARGE_BYTES) for each in config.serve]
+        self._lingering = LingeringStreams(LINGERING_MAX)
         self._requests: list[tuple[int, bytes, bool]] = []
         self._followers: dict[int, ReplaySession] = {}
         self.set_users(config)
@@ -256,6 +261,8 @@ class ReplayService(Closeable):
         elif isinstance(message, Query) and self._admit(follower, message):
             response = self._response(message, *split_seq(data[len(message.encode()) :]))
             follower.respond(response, message.user or "", self._cluster_id)
+        if follower is not None and follower.key is not None:
+            trust(self._subscriptions, session_id)
 
     def _response(self, request: Query, seq: int, trailer: bytes) -> Response:
         replica = self._replica
@@ -283,7 +290,7 @@ class ReplayService(Closeable):
         if self._config.require_tls and tunnel is None and not uri.startswith(IPC):
             self._refuse_tls(session_id, tls.REQUIRED)
             return
-        if len(self._followers) >= 2 * self._config.followers_max:
+        if len(self._followers) >= 2 * self._config.followers_max or self._lingering.is_full:
             return  # slots free up as unauthenticated peers time out
         try:
             beyond_loopback = self._config.listen_beyond_loopback
@@ -362,6 +369,8 @@ class ReplayService(Closeable):
                 continue
             if follower.is_evicted:
                 log.warning("slow follower disconnected", next_seq=follower.next_seq)
+            if follower.key is None:
+                self._lingering.add()
             follower.close()
             del self._followers[session_id]
 

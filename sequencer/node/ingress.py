@@ -3,10 +3,12 @@
 import re
 from collections.abc import Iterable
 
+from seriatim._common.limits import CLIENT_TERM_BYTES
 from seriatim.aeron import Aeron, AeronError, Channel, ConfigurationError, Subscription
 from seriatim.config import INGRESS_STREAM
 from seriatim.errors import ConfigError
 from seriatim.sequencer.service.channel_lock import address, has_fixed_address
+from seriatim.sequencer.service.request_streams import subscribe_to_requests
 
 
 def check_channels(channels: Iterable[str]) -> None:
@@ -28,7 +30,7 @@ def check_channels(channels: Iterable[str]) -> None:
 def open_ingress(aeron: Aeron, channel: str) -> Subscription:
     """Subscribe to commands on a channel. Raises ConfigError if the driver cannot open it."""
     try:
-        return aeron.add_subscription(channel, INGRESS_STREAM)
+        return subscribe_to_requests(aeron, channel, INGRESS_STREAM, CLIENT_TERM_BYTES)
     except AeronError as error:
         raise ingress_error(channel, cause(error)) from error
 

@@ -125,6 +125,7 @@ unsafe extern "C" {
     pub fn aeron_init(client: *mut *mut aeron_t, context: *mut aeron_context_t) -> c_int;
     pub fn seriatim_client_wake_driver(client: *mut aeron_t) -> c_int;
     pub fn seriatim_client_survive_clock_steps(client: *mut aeron_t) -> c_int;
+    pub fn seriatim_client_mtu_warning(client: *mut aeron_t, text: *mut c_char, capacity: usize);
     pub fn aeron_start(client: *mut aeron_t) -> c_int;
     pub fn aeron_main_do_work(client: *mut aeron_t) -> c_int;
     pub fn aeron_client_id(client: *mut aeron_t) -> i64;
@@ -167,6 +168,7 @@ unsafe extern "C" {
     pub fn aeron_image_constants(image: *mut aeron_image_t, constants: *mut aeron_image_constants_t) -> c_int;
     pub fn aeron_image_position(image: *mut aeron_image_t) -> i64;
     pub fn aeron_image_is_closed(image: *mut aeron_image_t) -> bool;
+    pub fn seriatim_image_trust(image: *mut aeron_image_t);
     pub fn aeron_image_reject(image: *mut aeron_image_t, reason: *const c_char) -> c_int;
     pub fn aeron_image_release(image: *mut aeron_image_t) -> c_int;
 
@@ -203,5 +205,5 @@ unsafe extern "C" {
     pub fn aeron_controlled_fragment_assembler_handler(clientd: *mut c_void, buffer: *const u8, length: usize, header: *mut aeron_header_t) -> c_int;
     pub fn aeron_image_controlled_fragment_assembler_create(assembler: *mut *mut aeron_image_controlled_fragment_assembler_t, delegate: aeron_controlled_fragment_handler_t, clientd: *mut c_void) -> c_int;
     pub fn aeron_image_controlled_fragment_assembler_delete(assembler: *mut aeron_image_controlled_fragment_assembler_t) -> c_int;
-    pub fn aeron_image_controlled_fragment_assembler_handler(clientd: *mut c_void, buffer: *const u8, length: usize, header: *mut aeron_header_t) -> c_int;
+    pub fn seriatim_bounded_assembler_handler(clientd: *mut c_void, buffer: *const u8, length: usize, header: *mut aeron_header_t) -> c_int;
 }

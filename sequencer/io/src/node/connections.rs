@@ -37,6 +37,11 @@ const UNREACHABLE_NS: i64 = 10_000_000_000;
 /// that falls behind on a million cancels catch up. One connection may use at most half of what the others leave.
 const SHARED_BACKLOGS: usize = 16;
 
+/// Unsent bytes that a client may have before it has proved a key.
+const UNPROVEN_BACKLOG_BYTES: usize = 1 << 20;
+/// Interval at which such a client gets further response streams, after three at once. A replaced one lingers.
+const UNPROVEN_STREAM_INTERVAL_NS: i64 = 1_000_000_000;
+
 /// Reasons sent to a client whose image is rejected.
 const UNREACHABLE: &CStr = c"the node cannot respond on this connection";
 const NO_SPACE: &CStr =
@@ -79,6 +84,8 @@ struct Connection {
     tunnel: Option<SharedTunnel>,
     /// The credentials with which the client has authenticated.
     proven: Vec<Credentials>,
+    /// Earliest time of the next response publication, while `proven` is empty.
+    next_stream_ns: i64,
 }
 
 /// The response streams of all connections.
@@ -88,6 +95,8 @@ pub struct Connections {
     pub sender: Option<SenderWaker>,
     /// Indexed by connection id minus 1.
     slots: Vec<Option<Connection>>,
+    /// The images whose clients have first authenticated since the last `maintain`.
+    newly_proven: Vec<i64>,
     users: Users,
     nonce_seed: [u8; 32],
     nonce_count: u64,
@@ -120,6 +129,7 @@ impl Connections {
             client,
             sender,
             slots: Vec::new(),
+            newly_proven: Vec::new(),
             users,
             nonce_seed,
             nonce_count: 0,
@@ -139,6 +149,7 @@ impl Connections {
         if unsafe { aeron_is_closed(self.client) } {
             return Err(Error::new(Code::Aeron, CUT_OFF));
         }
+        self.newly_proven.drain(..).for_each(|image| ingress.trust(image));
         let mut has_rejected = !ingress.tls.failed.is_empty();
         for (image, reason) in std::mem::take(&mut ingress.tls.failed) {
             self.tls_failures += 1;
@@ -152,7 +163,7 @@ impl Connections {
         if has_rejected {
             self.wake_conductor();
         }
-        let completed = self.complete_publications();
+        let completed = self.complete_publications(now_ns);
         self.start_publications(ingress);
         Ok(completed)
     }
@@ -248,10 +259,14 @@ impl Connections {
     }
 
     /// Completes the publications that Aeron has added, and challenges their clients. Returns how many.
-    fn complete_publications(&mut self) -> usize {
+    fn complete_publications(&mut self, now_ns: i64) -> usize {
         let mut completed = 0;
         for index in 0..self.slots.len() {
-            let Some(Connection { state: State::Adding { async_add, .. }, .. }) = self.slots[index] else { continue };
+            let Some(connection) = &mut self.slots[index] else { continue };
+            let State::Adding { async_add, .. } = connection.state else { continue };
+            if connection.proven.is_empty() && now_ns < connection.next_stream_ns {
+                continue;
+            }
             let mut publication = ptr::null_mut();
             // SAFETY: `async_add` is valid until a poll returns nonzero, after which `on_publication_added` discards
             // it.
@@ -263,8 +278,11 @@ impl Connections {
             self.refused += u64::from(result < 0);
             // SAFETY: `aeron_errcode` only reads this thread's last error, that of the poll above.
             let is_out_of_space = result < 0 && unsafe { aeron_errcode() } == STORAGE_SPACE;
-            self.slots[index].as_mut().expect("the slot was matched above").rejection =
-                is_out_of_space.then_some(NO_SPACE);
+            connection.rejection = is_out_of_space.then_some(NO_SPACE);
+            if result > 0 {
+                let earliest_ns = now_ns - 2 * UNPROVEN_STREAM_INTERVAL_NS;
+                connection.next_stream_ns = connection.next_stream_ns.max(earliest_ns) + UNPROVEN_STREAM_INTERVAL_NS;
+            }
             self.on_publication_added(index, (result > 0).then(|| Publication(publication)));
         }
         completed
@@ -365,6 +383,7 @@ impl ResponseStreams for Connections {
             rejection: None,
             tunnel: None,
             proven: Vec::new(),
+            next_stream_ns: i64::MIN,
         });
     }
 
@@ -380,9 +399,10 @@ impl ResponseStreams for Connections {
     fn authenticate(&mut self, connection: ConnectionId, logon: &LogonDecoder, claim: &[u8]) -> Option<User> {
         let State::Open { nonce, .. } = &self.get(connection)?.state else { return None };
         let credentials = self.users.authenticate(nonce, logon, claim)?.clone();
-        let (user, proven) = (credentials.user, &mut self.get_mut(connection)?.proven);
+        let (user, &mut Connection { image, ref mut proven, .. }) = (credentials.user, self.get_mut(connection)?);
         if !proven.contains(&credentials) {
             proven.push(credentials);
+            self.newly_proven.push(image);
         }
         Some(user)
     }
@@ -398,9 +418,12 @@ impl ResponseStreams for Connections {
             (SHARED_BACKLOGS * self.backlog_bytes).saturating_sub(std::mem::take(&mut self.excess_bytes));
         let mut flush_state = FlushState::Sent;
         for (id, slot) in (1..).zip(&mut self.slots) {
-            if let Some(Connection { state: State::Open { outbox, .. } | State::Handshaking { outbox, .. }, .. }) = slot
+            if let Some(Connection { state, proven, .. }) = slot
+                && let State::Open { outbox, .. } | State::Handshaking { outbox, .. } = state
             {
-                match outbox.flush(self.backlog_bytes + shared_bytes) {
+                let bytes_max =
+                    if proven.is_empty() { UNPROVEN_BACKLOG_BYTES } else { self.backlog_bytes + shared_bytes };
+                match outbox.flush(bytes_max) {
                     FlushState::Lost => lost.push(id),
                     state => flush_state = flush_state.max(state),
                 }

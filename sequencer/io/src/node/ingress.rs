@@ -5,10 +5,10 @@ use crate::error::panic_text;
 use aeron_io::sys::{
     AERON_ACTION_ABORT, AERON_ACTION_BREAK, AERON_ACTION_CONTINUE, aeron_header_t, aeron_image_constants,
     aeron_image_constants_t, aeron_image_controlled_fragment_assembler_create,
-    aeron_image_controlled_fragment_assembler_delete, aeron_image_controlled_fragment_assembler_handler,
-    aeron_image_controlled_fragment_assembler_t, aeron_image_controlled_poll, aeron_image_reject, aeron_image_t,
-    aeron_subscription_constants, aeron_subscription_constants_t, aeron_subscription_for_each_image,
-    aeron_subscription_t,
+    aeron_image_controlled_fragment_assembler_delete, aeron_image_controlled_fragment_assembler_t,
+    aeron_image_controlled_poll, aeron_image_reject, aeron_image_t, aeron_subscription_constants,
+    aeron_subscription_constants_t, aeron_subscription_for_each_image, aeron_subscription_t,
+    seriatim_bounded_assembler_handler, seriatim_image_trust,
 };
 use sequencer::node::ingress::{self, PollAction};
 use std::ffi::{CStr, c_int, c_void};
@@ -57,6 +57,16 @@ impl Ingress {
             // SAFETY: the image was just listed, so it is alive. If the driver's command queue is full, the caller
             // retries.
             unsafe { aeron_image_reject(image, reason.as_ptr()) };
+        }
+    }
+
+    /// Exempts an image from the driver's limits on senders without a key.
+    #[cold]
+    pub fn trust(&mut self, registration: i64) {
+        self.list_images();
+        for &image in self.images.iter().filter(|image| registration_id(**image) == registration) {
+            // SAFETY: the image was just listed, so it is alive.
+            unsafe { seriatim_image_trust(image) };
         }
     }
 
@@ -146,7 +156,7 @@ impl ingress::Ingress for Ingress {
         // SAFETY: the image lives until the next listing, and `poll`, which the handler reaches through the box,
         // outlives the call.
         let fragments = unsafe {
-            let handler = aeron_image_controlled_fragment_assembler_handler;
+            let handler = seriatim_bounded_assembler_handler;
             aeron_image_controlled_poll(image, handler, assembler.cast(), IMAGE_FRAGMENT_LIMIT)
         };
         poll.panic.map_or(Ok(fragments.max(0) as usize), Err)
