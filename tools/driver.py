@@ -6,6 +6,7 @@ import click
 
 from seriatim._common.limits import CLIENT_LIVENESS_NS
 from seriatim._common.log import Log
+from seriatim._transport.driver_warnings import DriverWarnings
 from seriatim._transport.drivers import start_driver
 from seriatim.tools.options.param_types import Number
 from seriatim.tools.options.service import service
@@ -15,7 +16,7 @@ from seriatim.venue.runtime.signals import stop_signals
 from seriatim.venue.runtime.wakeups import Wakeups
 
 POLL_S = 1.0
-"""Interval between checks where nothing wakes the loop, as for the parent's exit on a kernel without pidfd."""
+"""Interval between checks where nothing wakes the loop, as for the driver's warnings."""
 
 log = Log("seriatim.driver")
 
@@ -44,6 +45,8 @@ def command(*, aeron_dir: str, low_latency: bool, liveness_s: float, parent_exit
     with stop_signals() as stopped, Wakeups() as wakeups, start_driver(aeron_dir, low_latency, liveness_s) as driver:
         log.info("driver started", aeron_dir=driver.dir)
         notify_serving()
-        while not stopped.is_set() and not parent_exited():
-            wakeups.take(POLL_S)
+        with DriverWarnings(driver.dir, "seriatim.driver") as warnings:
+            while not stopped.is_set() and not parent_exited():
+                wakeups.take(POLL_S)
+                warnings.log_new()
     log.info("driver stopped", aeron_dir=driver.dir)

@@ -5,8 +5,12 @@ use std::process::{Command, Stdio};
 use std::{env, fs};
 
 const SOURCE_MANIFEST: &str = "../../native/aeron-source/Cargo.toml";
-const ADDITIONS: [&str; 3] =
-    ["../../aeron/io/c/client_commands.c", "../../aeron/io/c/client_conductor.c", "../../aeron/io/c/clock_steps.c"];
+const ADDITIONS: [&str; 4] = [
+    "../../aeron/io/c/client_commands.c",
+    "../../aeron/io/c/client_conductor.c",
+    "../../aeron/io/c/client_warnings.c",
+    "../../aeron/io/c/clock_steps.c",
+];
 /// The results of Aeron's CMake checks on Linux without libbsd.
 const DEFINITIONS: [&str; 7] = [
     "_DEFAULT_SOURCE",

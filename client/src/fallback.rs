@@ -15,7 +15,7 @@ const SAMPLES: usize = 5;
 const LOSSY_SAMPLES: usize = 3;
 /// UDP must also have lost one in this many packets. The packet count is estimated from the bytes.
 const LOST_ONE_IN: u64 = 20;
-const PACKET_BYTES: u64 = 1_408;
+const PACKET_BYTES: u64 = 1_216;
 
 /// Time on the fallback before UDP is tried. It doubles whenever UDP fails again within [`FLAP_WINDOW_NS`].
 const HOLD_MIN_NS: i64 = 5 * SECOND_NS;

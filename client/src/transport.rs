@@ -51,6 +51,10 @@ pub trait Transport {
     fn random(&mut self) -> u64;
     /// Does the transport's own periodic work.
     fn do_work(&mut self, now_ns: i64);
+    /// Describes a recent fault of the network that may explain a timeout.
+    fn network_fault(&self) -> Option<String> {
+        None
+    }
 }
 
 /// A stream of requests and a stream of responses. Frames may be pushed once the status has been `Sending`.

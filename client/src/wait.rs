@@ -88,6 +88,19 @@ impl Wait {
     /// Reads what has arrived, and returns true if the wait is over.
     #[inline]
     pub fn check<T: Transport>(&mut self, link: &mut Link<T>, now_ns: i64) -> Result<bool, Error> {
+        self.check_goal(link, now_ns).map_err(|mut error| {
+            if let Error::NoResponse(cause) | Error::Disconnected(cause) | Error::OutcomeUnknown { cause, .. } =
+                &mut error
+                && let Some(fault) = link.transport.network_fault()
+            {
+                *cause = format!("{cause}; {fault}");
+            }
+            error
+        })
+    }
+
+    #[inline]
+    fn check_goal<T: Transport>(&mut self, link: &mut Link<T>, now_ns: i64) -> Result<bool, Error> {
         let is_expired = self.remaining_ns(now_ns) == 0;
         if let Some(error) = self.concurrent_failure(link) {
             return Err(error);

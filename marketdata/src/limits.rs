@@ -1,8 +1,8 @@
 //! Market data limits, each with its reason.
 
-/// Longest packet: Aeron's default MTU of 1,408 bytes minus its 32-byte header. Packets are never fragmented, so each
-/// lost datagram costs only one packet.
-pub const PACKET_BYTES_MAX: usize = 1_376;
+/// Longest packet: a venue's default MTU of 1,216 bytes minus Aeron's 32-byte header, so that each lost datagram costs
+/// only one packet. With a smaller MTU, Aeron fragments packets and receivers reassemble them.
+pub const PACKET_BYTES_MAX: usize = 1_184;
 
 /// Longest public message, SBE header included.
 pub const MESSAGE_BYTES_MAX: usize = 81;

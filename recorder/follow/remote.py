@@ -13,6 +13,7 @@ from typing import Any
 from seriatim._common.limits import NODE_SILENCE_S, RECORDER_LAG_S
 from seriatim._common.log import Log
 from seriatim._core.waiter import Waiter
+from seriatim._transport.driver_warnings import with_mtu_warning
 from seriatim._transport.lookup import LOOKUP_CHECK_S, Lookup, first_usable
 from seriatim._transport.recorder_connection import RecorderConnection
 from seriatim.aeron import AeronError
@@ -377,7 +378,8 @@ class RemoteSource:
 
     def _check_deadline(self, timeout_message: str, deadline: float) -> None:
         if time.monotonic() > deadline:
-            raise NoAnswer(f"{timeout_message} (waited {round(self._timeout_s, 3)} s)")
+            message = f"{timeout_message} (waited {round(self._timeout_s, 3)} s)"
+            raise NoAnswer(with_mtu_warning(message, self._aeron_dir))
 
     def _reconnect(self) -> None:
         """Take one step of reconnecting. Raises Disconnected after `reconnect_s`, and any permanent error at once."""

@@ -9,6 +9,7 @@ from seriatim._common.log import Log
 from seriatim._core.node import counter_labels
 from seriatim._core.tls import ServerCertificate
 from seriatim._native import ffi
+from seriatim._transport.driver_warnings import DriverWarnings
 from seriatim._transport.drivers import (
     add_asleep_counter,
     check_running,
@@ -72,6 +73,7 @@ class NodeResources:
     ) -> None:
         self._config, self._certificate = config, certificate
         self.aeron = aeron = stack.enter_context(Aeron(config.aeron_dir, name="seriatim-node"))
+        self._warnings = stack.enter_context(DriverWarnings(aeron.dir, "seriatim.node"))
         self._subscriptions = [open_ingress(aeron, channel) for channel in config.ingress]
         labels = counter_labels()
         plain_labels = [label for label in labels if "{" not in label]
@@ -92,6 +94,7 @@ class NodeResources:
             lambda: self._wall_ahead[0],
             self._publish_free_bytes,
             set_intake_stopped,
+            log_driver_warnings=self._warnings.log_new,
             log=log,
             retention=retention,
         )

@@ -1,4 +1,4 @@
-"""Periodic checks of a running node's environment: the journal's location, retention, disk space and the wall clock."""
+"""Periodic checks of a running node's environment: the journal's location, retention, disk space, clock and network."""
 
 import time
 from collections.abc import Callable
@@ -32,6 +32,7 @@ class Watchdog:
         publish_free_bytes: Callable[[], object],
         set_intake_stopped: Callable[[bool], None],
         *,
+        log_driver_warnings: Callable[[], None],
         log: Log,
         retention: Retention | None = None,
     ) -> None:
@@ -39,6 +40,7 @@ class Watchdog:
         self._wall_ahead_ns = wall_ahead_ns
         self._publish_free_bytes = publish_free_bytes
         self._set_intake_stopped = set_intake_stopped
+        self._log_driver_warnings = log_driver_warnings
         self._log = log
         self._retention = retention
         self._checked_at = 0.0
@@ -58,6 +60,7 @@ class Watchdog:
         self._check_journal()
         self._check_clock()
         self._publish_free_bytes()
+        self._log_driver_warnings()
         if self._retention is not None:
             self._retention.do_work()
 

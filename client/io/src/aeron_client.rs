@@ -184,6 +184,15 @@ impl AeronClient {
         reason.map(|(_, reason)| reason)
     }
 
+    /// Returns the driver's recent report of a path whose MTU is too small.
+    pub fn mtu_warning(&self) -> Option<String> {
+        let mut text = [0_u8; 512];
+        // SAFETY: the client is allocated, and at most `text.len()` bytes are written.
+        unsafe { seriatim_client_mtu_warning(self.raw, text.as_mut_ptr().cast(), text.len()) };
+        let text = CStr::from_bytes_until_nul(&text).ok().filter(|text| !text.is_empty())?;
+        Some(text.to_string_lossy().into())
+    }
+
     /// Returns the retransmission requests of the streams whose session id and stream id match.
     pub fn retransmissions(&self, matches: &dyn Fn(i32, i32) -> bool) -> u64 {
         type Sum<'a> = (&'a dyn Fn(i32, i32) -> bool, u64);

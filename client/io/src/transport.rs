@@ -204,6 +204,10 @@ impl Transport for AeronTransport {
         AeronConnection::new(Rc::clone(&self.driver), server, stream_id, response_stream)
     }
 
+    fn network_fault(&self) -> Option<String> {
+        self.driver.client.borrow().as_ref().ok()?.mtu_warning()
+    }
+
     fn random(&mut self) -> u64 {
         sequencer_io::secret::secret()
     }

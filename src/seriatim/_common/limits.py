@@ -36,6 +36,9 @@ COUNTERS_BYTES = 2 << 20
 IPC_MTU_BYTES = 65_504
 """Aeron's largest MTU, so that hundreds of commands or events fit into one fragment."""
 
+UDP_MTU_BYTES = 1_216
+"""Longest UDP payload. With its headers it fits 1,280 bytes, which every IPv6 path and all common tunnels carry."""
+
 CLIENT_LIVENESS_NS = 5_000_000_000
 """Silence after which the driver considers a client dead, and the client's sessions are closed."""
 
@@ -85,6 +88,7 @@ CLIENT_BYTES = 2 * 3 * CLIENT_TERM_BYTES
 
 DRIVER_SETTINGS: dict[str, Any] = {
     "ipc_term_length_bytes": IPC_TERM_BYTES,
+    "mtu_bytes": UDP_MTU_BYTES,
     "ipc_mtu_bytes": IPC_MTU_BYTES,
     "counters_buffer_bytes": COUNTERS_BYTES,
     "sparse_terms": False,
@@ -104,5 +108,5 @@ memory kills the writer: the node, its driver or a client.
 assert PUBLICATION_UNBLOCK_NS > CLIENT_LIVENESS_NS, "a live client must not be unblocked during a claim"
 assert CLIENT_TIMEOUT_S > NODE_SILENCE_S + 3, "a call must outlast a restart of the node"
 assert NODE_SILENCE_S >= 3, "one late heartbeat must not cause a reconnect"
-assert IPC_MTU_BYTES % 32 == 0, "Aeron's frames are aligned to 32 bytes"
+assert IPC_MTU_BYTES % 32 == UDP_MTU_BYTES % 32 == 0, "Aeron's frames are aligned to 32 bytes"
 assert IPC_MTU_BYTES < CLIENT_TERM_BYTES // 8, "a message is at most an eighth of a term"

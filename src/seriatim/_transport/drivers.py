@@ -41,8 +41,9 @@ def start_driver(aeron_dir: str, spins: bool = False, liveness_s: float | None =
     check_startable(aeron_dir)
     is_tuned = any(f"AERON_{AERON_NAMES[name].upper()}" in os.environ for name in UDP_BATCHING)
     settings: dict[str, Any] = DRIVER_SETTINGS | ({} if is_tuned else UDP_BATCHING)
-    if os.environ.get("AERON_TIMER_INTERVAL"):
-        del settings["timer_interval_ns"]
+    for name, variable in (("timer_interval_ns", "AERON_TIMER_INTERVAL"), ("mtu_bytes", "AERON_MTU_LENGTH")):
+        if os.environ.get(variable):
+            del settings[name]
     if liveness_s is not None:
         settings |= dict.fromkeys(LIVENESS_SETTINGS, round(liveness_s * 1e9))
     return MediaDriver(aeron_dir, idle="spin" if spins else "backoff", **settings)

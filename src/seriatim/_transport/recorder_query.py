@@ -9,6 +9,7 @@ import numpy as np
 
 from seriatim._common.limits import NODE_SILENCE_S
 from seriatim._core.crc import crc32c
+from seriatim._transport.driver_warnings import with_mtu_warning
 from seriatim._transport.recorder_choice import STEP_MAX_S, RecorderChoice
 from seriatim._transport.recorder_connection import (
     DISCOVERY_TIMEOUT_S,
@@ -253,6 +254,7 @@ class RecorderQuery:
         """Return the error to raise when the query has timed out."""
         needed = f" as of seq {self._seq}" if self._seq else ""
         lag = f"the recorder has not caught up enough to serve {self._what}{needed}; check it and its node"
+        lag = with_mtu_warning(lag, self._config.aeron_dir)
         if self.is_in_flight:
             return NoAnswer(lag)
         self.close()
