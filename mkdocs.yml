@@ -68,6 +68,7 @@ nav:
       - operations/running.md
       - operations/venue-file.md
       - operations/cluster.md
+      - operations/network.md
       - operations/membership.md
       - operations/growing.md
       - operations/disaster-recovery.md
