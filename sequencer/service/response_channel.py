@@ -1,10 +1,12 @@
 """Validates the response channel that a possibly unauthenticated peer asks a service to open."""
 
+import time
 from collections.abc import Iterable
 from contextlib import closing
 
 from seriatim._core.node import is_allowed_response_channel
 from seriatim._core.route import channel_to_source
+from seriatim._transport.lookup import LOOKUP_CHECK_S, Lookup
 from seriatim.aeron import Channel, ConfigurationError, Subscription
 
 
@@ -21,7 +23,17 @@ def channel_to_peer(
             if source is not None:
                 channel = response_channel_for(source, term_bytes, beyond_loopback=beyond_loopback)
                 return channel.replace(response_correlation_id=subscription.registration_id)
-    return response_channel_for(uri, term_bytes, beyond_loopback=beyond_loopback)
+    return _resolved(response_channel_for(uri, term_bytes, beyond_loopback=beyond_loopback))
+
+
+def _resolved(channel: Channel) -> Channel:
+    """Replace a host name, because a service waits while its driver opens a channel. Raises UnknownHostError if the
+    lookup is slow; the peer's repeated request then finds the result.
+    """
+    lookup = Lookup(str(channel))
+    while not (lookup.is_done or lookup.is_slow):
+        time.sleep(LOOKUP_CHECK_S)
+    return Channel.parse(lookup.route.channel)
 
 
 def response_channel_for(uri: str, term_bytes: int, *, beyond_loopback: bool) -> Channel:

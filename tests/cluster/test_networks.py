@@ -9,12 +9,13 @@ from pathlib import Path
 import pytest
 
 from seriatim import Client
-from seriatim.aeron import Aeron, MediaDriver
+from seriatim.aeron import Aeron, MediaDriver, UnknownHostError
 from seriatim.cluster.clients import client_config, recorders_of
 from seriatim.cluster.status import cluster_status
 from seriatim.errors import NoAnswer
 from seriatim.marketdata import Receiver
 from seriatim.recorder.follow import follow
+from seriatim.sequencer.service.response_channel import channel_to_peer
 from seriatim.venue.supervisor.cluster import SupervisedCluster
 from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests.bus.bus_help import SMALL_SEGMENTS, flow, has_logged, instrument, order, send_all
@@ -135,3 +136,10 @@ def test_members_outlast_a_silent_name_server_and_follow_a_name(tmp_path: Path):
         wait_queried(lambda: responding() == [True, True, False])
         hosts.write_text("")  # the last known addresses serve
         wait_queried(lambda: responding() == [True, True, False])
+
+
+@in_private_network
+def test_a_service_does_not_wait_for_the_name_in_a_response_channel(tmp_path: Path):
+    private_hosts(tmp_path)
+    with silent_name_server(), pytest.raises(UnknownHostError, match="not finished"):
+        channel_to_peer([], 1, "aeron:udp?endpoint=silent:9000", 1 << 20, beyond_loopback=True)

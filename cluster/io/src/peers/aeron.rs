@@ -76,10 +76,10 @@ impl AeronPeers {
     }
 
     /// Replaces the publications to each peer whose address has become known, or has changed.
-    fn follow_addresses(&mut self, steady_ns: i64) {
+    fn follow_addresses(&mut self) {
         for peer in &mut self.addresses {
             let member = peer.member;
-            match peer.poll(self.mesh.is_connected(member), steady_ns) {
+            match peer.poll(self.mesh.is_connected(member)) {
                 Ok(None) => {}
                 Ok(Some(address)) => {
                     // SAFETY: the client outlives `self`, as `new` requires, and `self` owns the results.
@@ -101,7 +101,7 @@ impl AeronPeers {
 
     /// Connects, sends keepalives and handles timeouts; call it about once per millisecond. Returns the work done.
     pub fn maintain(&mut self, steady_ns: i64) -> usize {
-        self.follow_addresses(steady_ns);
+        self.follow_addresses();
         for publication in &mut self.publications {
             if let Err(error) = publication.maintain(steady_ns) {
                 self.mesh.report(Topic::Publication(publication.to), || error.message);
