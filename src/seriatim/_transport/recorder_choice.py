@@ -1,7 +1,7 @@
 """Chooses which of a client's recorders a query goes to."""
 
 from seriatim._common.limits import RECORDER_LAG_S
-from seriatim._transport.recorder_connection import recorder_channel
+from seriatim._transport.recorder_connection import RecorderConnection, recorder_channel
 from seriatim.config import ClientConfig
 
 CONNECT_TIMEOUT_S = 0.5
@@ -38,13 +38,14 @@ class RecorderChoice:
         self._channels_without_data: set[str] = set()
         self._waited_s = self._polled_at = 0.0
 
-    def is_overdue(self, now: float, *, is_reached: bool) -> bool:
+    def is_overdue(self, now: float, connection: RecorderConnection) -> bool:
         """Call at each poll. Returns True if another recorder should be asked."""
         self._waited_s += min(now - self._polled_at, STEP_MAX_S)
         self._polled_at = now
         count = len(self._channels)
-        timeout_s = (RECORDER_LAG_S if is_reached else CONNECT_TIMEOUT_S) * 2 ** (self._timeouts // count)
-        is_overdue = count > 1 and self._waited_s > timeout_s
+        timeout_s = (RECORDER_LAG_S if connection.is_reached else CONNECT_TIMEOUT_S) * 2 ** (self._timeouts // count)
+        has_untried = self._timeouts < count - 1
+        is_overdue = (count > 1 and self._waited_s > timeout_s) or (has_untried and connection.has_slow_lookup)
         self._timeouts += is_overdue
         return is_overdue
 

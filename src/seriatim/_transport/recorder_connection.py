@@ -74,6 +74,8 @@ class RecorderConnection:
         this = weakref.proxy(self)  # a cycle would keep the waiter's descriptors open until a garbage collection
         self._assembler = FragmentAssembler(lambda data, header: this._on_fragment(data, header))  # noqa: PLW0108
         self._aeron: Aeron | None = None
+        self.has_slow_lookup = False
+        """True while it waits for a slow name lookup."""
         self.is_reached = False
         """True once a recorder has subscribed to the requests."""
         self.schema_version = 0
@@ -124,7 +126,9 @@ class RecorderConnection:
         yield no_recorder
         while True:
             while not lookup.is_done:
+                self.has_slow_lookup = lookup.is_slow
                 yield lookup.timeout_message
+            self.has_slow_lookup = False
             self._streams = streams = Streams(aeron, lookup, self.stream_id, self._response_channel, self._tls_ca)
             while not (streams.publication.is_connected or lookup.has_changed()):
                 yield no_recorder

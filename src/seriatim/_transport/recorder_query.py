@@ -114,7 +114,7 @@ class RecorderQuery:
             elif now - self._received_at > NODE_SILENCE_S or not self._connection.is_connected:
                 self._is_lagging = self._connection.is_connected
                 self.retry("the connection was lost")
-            if self._connection is not None and self._choice.is_overdue(now, is_reached=self._connection.is_reached):
+            if self._connection is not None and self._choice.is_overdue(now, self._connection):
                 self._is_lagging |= self.is_in_flight
                 if not self.is_in_flight:
                     self._slow_channels.add(self._connection.channel)
