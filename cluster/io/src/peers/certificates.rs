@@ -57,7 +57,7 @@ fn generate_key() -> Result<KeyPair, rcgen::Error> {
 }
 
 fn sign(issuer: &Issuer<KeyPair>, dns_name: String, common_name: String) -> Result<Identity, rcgen::Error> {
-    let mut params = CertificateParams::new([dns_name])?;
+    let mut params = valid_since_1970(CertificateParams::new([dns_name])?);
     params.distinguished_name.push(DnType::CommonName, common_name);
     params.is_ca = IsCa::ExplicitNoCa;
     params.use_authority_key_identifier_extension = true;
@@ -65,6 +65,12 @@ fn sign(issuer: &Issuer<KeyPair>, dns_name: String, common_name: String) -> Resu
     params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
     let key = generate_key()?;
     Ok(Identity { certificate_pem: params.signed_by(&key, issuer)?.pem(), key_pem: key.serialize_pem() })
+}
+
+/// Moves rcgen's default start of validity, 1975, back to the time of a clock that was never set.
+fn valid_since_1970(mut params: CertificateParams) -> CertificateParams {
+    params.not_before = rcgen::date_time_ymd(1970, 1, 1);
+    params
 }
 
 fn cluster_authority(cluster: &ClusterId) -> CertificateParams {
@@ -77,7 +83,7 @@ fn venue_authority(key: &KeyPair) -> CertificateParams {
 }
 
 fn authority_params(common_name: String) -> CertificateParams {
-    let mut params = CertificateParams::default();
+    let mut params = valid_since_1970(CertificateParams::default());
     params.distinguished_name.push(DnType::CommonName, common_name);
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign];
