@@ -28,6 +28,7 @@ from seriatim.journal import HistoryTruncated
 from seriatim.journal.errors import EventLogDamaged, EventLogMismatch
 from seriatim.journal.format.layout import scan
 from seriatim.journal.format.run import Run
+from seriatim.journal.storage.bounds import last_block
 from seriatim.marketdata.feed import Feed, FeedOpener
 from seriatim.marketdata.public_log import INDEX_SESSION, WORD, PublicLog, ServedPublicLog
 from seriatim.marketdata.replica import MarketReplica, Packets
@@ -155,7 +156,8 @@ class Publisher(LogBuilder[Feed]):
 
     def _begin_feed(self, market: MarketReplica, reason: str, number_min: int = 0) -> None:
         """Give a replica a new feed, and store it as the snapshot from which this publisher continues."""
-        market.begin_feed(max(time.time_ns(), number_min * 1_000))
+        last = last_block(self.config.journal)  # with a clock that is behind, the numbers would not skip ahead
+        market.begin_feed(max(time.time_ns(), last.time_ns if last else 0, number_min * 1_000))
         self._continue_from(market)
         self.log.warning("new feed started; subscribers must resynchronize", reason=reason, after_seq=market.state.seq)
 

@@ -139,9 +139,11 @@ def is_end_known(folder: Path) -> bool:
     """True if readers can see the last block. After a power cut it may stay hidden until a writer has restored the
     orphan block and renewed the `running` marker.
     """
+    marker, lock = folder / RUNNING_NAME, folder / WRITER_LOCK_NAME
     try:
-        marked_ns = (folder / RUNNING_NAME).stat().st_mtime_ns
-        return is_locked(folder) and marked_ns >= (folder / WRITER_LOCK_NAME).stat().st_mtime_ns
+        # Neither proof is enough alone: a restart may reuse the process id, or find the clock set back.
+        marked_ns, process = marker.stat().st_mtime_ns, marker.read_bytes()
+        return is_locked(folder) and marked_ns >= lock.stat().st_mtime_ns and process == lock.read_bytes()
     except FileNotFoundError:
         return True
 

@@ -50,6 +50,7 @@ def store_snapshot(
                 raise SnapshotRefused(f"the snapshot after block {state.index} loads as a different state; report this")
 
     write_atomically(path, data, lambda fd: os.fchmod(fd, file_mode(folder)), check)
+    _mark_newest(folder, state.index)
     for expired_path in () if keeps_older else _expired_snapshots(folder) | _abandoned_files(folder):
         expired_path.unlink(missing_ok=True)
     return path
@@ -64,13 +65,26 @@ def recovery_snapshots(folder: Path) -> list[int]:
     """The newest few snapshots and those that lagging readers would restart from, by ascending index. Age goes by
     mtime, because after the journal has lost its last blocks, an older snapshot can have a higher index.
     """
+    times_ns = _modification_times(folder)
+    claimed = (reader.claimed.index for reader in readers(folder))
+    needed = {max((index for index in times_ns if index <= last), default=0) for last in claimed} - {0}
+    return sorted(needed.union(sorted(times_ns, key=times_ns.__getitem__)[-SNAPSHOTS_RETAINED:]))
+
+
+def _modification_times(folder: Path) -> dict[int, int]:
     times_ns = {}
     for index in scan(folder).snapshots:
         with suppress(FileNotFoundError):  # another process has just deleted it
             times_ns[index] = snapshot_path(folder, index).stat().st_mtime_ns
-    claimed = (reader.claimed.index for reader in readers(folder))
-    needed = {max((index for index in times_ns if index <= last), default=0) for last in claimed} - {0}
-    return sorted(needed.union(sorted(times_ns, key=times_ns.__getitem__)[-SNAPSHOTS_RETAINED:]))
+    return times_ns
+
+
+def _mark_newest(folder: Path, index: int) -> None:
+    """Give a new snapshot the latest mtime even if the clock was set back, or it would be the first to expire."""
+    times_ns = _modification_times(folder)
+    if index in times_ns and times_ns[index] < (latest_ns := max(times_ns.values())):
+        later_ns = latest_ns + 1_000_000_000  # some file systems store only seconds
+        os.utime(snapshot_path(folder, index), ns=(later_ns, later_ns))
 
 
 def _expired_snapshots(folder: Path) -> set[Path]:
