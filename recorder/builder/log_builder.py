@@ -38,7 +38,7 @@ from seriatim.recorder.builder.snapshot_schedule import SnapshotSchedule
 from seriatim.recorder.event_log import EventLogWriter, SegmentEnd, examine
 from seriatim.recorder.event_log.examination import examine_segments
 from seriatim.recorder.event_log.layout import read_start, segments
-from seriatim.recorder.event_log.segment_file import SEQ_END
+from seriatim.recorder.event_log.segment_file import SEQ_END, record_header
 from seriatim.recorder.truncation.holds import Hold
 from seriatim.recorder.truncation.log_retention import LogRetention, LogSettings
 from seriatim.sequencer.replica import Replica, State
@@ -260,7 +260,7 @@ class LogBuilder(ABC, Generic[S]):
         """
         for end in filter(lambda end: end.index, self._restore_within_log()):
             self._replay_through(end.index)
-            if self._is_member_journal:
+            if self._is_member_journal and not self._precedes_generation(end):
                 self._await_member(end.index)
             if self._reader.next_index <= end.index:
                 if self._await_node_recovery():
@@ -291,6 +291,11 @@ class LogBuilder(ABC, Generic[S]):
                 "that ends earlier",
                 error.first_index,
             ) from error
+
+    def _precedes_generation(self, end: SegmentEnd) -> bool:
+        """True if a segment ends before the replica's generation began, so that the member will never reach its end."""
+        last = record_header(self._settings.log, end.first_seq)
+        return last is not None and last.epoch < self._replica.state.generation
 
     def _await_member(self, index: int) -> None:
         """Replay through block `index` as the member's journal grows. A power cut can make a member forget that its
