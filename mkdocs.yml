@@ -78,6 +78,7 @@ nav:
       - operations/reloading.md
       - operations/journal.md
       - operations/retention.md
+      - operations/clocks.md
       - operations/snapshots.md
       - operations/upgrading.md
   - Reference:

@@ -35,6 +35,7 @@ from seriatim.sequencer.node.conductor import FULL_RETRY_S, state_summary
 from seriatim.sequencer.node.ingress import check_channels
 from seriatim.sequencer.node.lifecycle import NodeLifecycle
 from seriatim.sequencer.node.resources import check_driver, start_embedded_driver
+from seriatim.sequencer.recovery.clock_check import check_clock_before_recovery
 from seriatim.sequencer.replica import Replica, State
 from seriatim.sequencer.service.reload import APPLY_TIMEOUT_MS, check_reassignment, check_reload
 
@@ -89,6 +90,7 @@ class ClusterMember(NodeLifecycle):
             self._certificate = read_server_certificate(self.config.tls_certificate, self.config.tls_key)
             check_unlocked(Path(self.config.journal))
             check_identity(Path(self.config.journal), self.cluster, self.member_id)
+            check_clock_before_recovery(self.config)
             check_driver(stack, self.config)
             start_embedded_driver(stack, self.config)
             self._service = stack.enter_context(PeerService(self.cluster, self.member_id))

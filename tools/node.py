@@ -105,6 +105,15 @@ POLL_S = 0.25
     help="Append a Tick to the log after this long without a command, and look for expired sessions as often. "
     "Order expiries and scheduled phases do not wait for it.",
 )
+@option(
+    "--max-time-jump",
+    "time_jump_max_s",
+    type=Integer(1),
+    show_default="no limit",
+    metavar="SECONDS",
+    help="Refuse to start if this machine's clock is further than this ahead of the log's last timestamp. A wrong "
+    "clock would expire orders, and move the log's time for good.",
+)
 @option("--listed-users-only", is_flag=True, help="Refuse gateway logons on behalf of users who are not in --users.")
 @option(
     "--logic-version",
@@ -129,6 +138,7 @@ def command(
     segment_mib: int,
     session_expiry_s: int,
     tick_interval_s: float,
+    time_jump_max_s: int | None,
     parent_exited: Callable[[], bool],
     **settings: Any,
 ) -> dict[str, Any]:
@@ -156,6 +166,7 @@ def command(
         segment_bytes=segment_mib << 20,
         session_expiry_ns=session_expiry_s * 1_000_000_000,
         tick_interval_ns=round(tick_interval_s * 1e9),
+        time_jump_max_ns=time_jump_max_s and time_jump_max_s * 1_000_000_000,
         **settings,
     )
 

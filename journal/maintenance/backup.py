@@ -74,9 +74,14 @@ class BackupResult:
 
 
 def backup(
-    folder: Path, target: Path, on_progress: Callable[[int], None] = lambda _: None, *, first_index: int = 1
+    folder: Path,
+    target: Path,
+    on_progress: Callable[[int], None] = lambda _: None,
+    *,
+    first_index: int = 1,
+    end_index: int = NO_END,
 ) -> BackupResult:
-    """Copy the committed blocks from `first_index` on, calling `on_progress(seq)` along the way.
+    """Copy the committed blocks from `first_index` up to `end_index`, exclusive, and report `on_progress(seq)`.
 
     Raises `NotAJournal` if the target holds anything but a copy of this journal, `JournalDamaged` if either is damaged
     or incomplete, `HistoryTruncated` if there would be a gap between them, `JournalFull`, `JournalFailed`,
@@ -84,7 +89,7 @@ def backup(
     """
     with JournalReader(folder) as reader, preventing_truncation(folder):
         reader.check_complete()
-        part = range(max(first_index, reader.first_index), NO_END)
+        part = range(max(first_index, reader.first_index), end_index)
         return copy_parts(reader, target, [part], on_progress, range(first_index - 1, NO_END))
 
 

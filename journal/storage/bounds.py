@@ -1,15 +1,35 @@
-"""The first and last seq of a journal."""
+"""The first and last seq of a journal, and the boundaries of its epochs."""
 
 import bisect
+from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
+from typing import NamedTuple
 
+from seriatim._common.limits import TIME_JUMP_NS
 from seriatim.journal.errors import JournalDamaged, NotAJournal
 from seriatim.journal.format.block import Block
 from seriatim.journal.format.layout import META_NAME, Contents, scan, segment_path
 from seriatim.journal.maintenance.scanned_segment import ScannedSegment
 from seriatim.journal.storage.recent import last_recent_block, recent_block
 from seriatim.journal.storage.segment import Segment
+
+
+class Jump(NamedTuple):
+    """A jump of the log's time."""
+
+    seq: int
+    """The first seq after it."""
+    from_ns: int
+    to_ns: int
+
+
+class Stamp(NamedTuple):
+    """The epoch and the time of the last frame up to the block with the index `block`."""
+
+    block: int
+    epoch: int
+    time_ns: int
 
 
 def journal_end(folder: Path) -> int:
@@ -46,14 +66,44 @@ def first_after_epoch(folder: Path, epoch: int) -> int | None:
 
     def is_later(index: int) -> bool:
         """True if the last frame up to this block is of a later epoch."""
-        while (block := _block_at(folder, index)) is not None and not block.count:
-            index -= 1
-        return block is not None and next(block.frames()).epoch > epoch
+        return (stamp := _stamp_at(folder, index)) is not None and stamp.epoch > epoch
 
     if not is_later(last.index):
         return None
     first = _block_at(folder, bisect.bisect_left(range(last.index), True, segments[0], key=is_later))
     return journal_start(folder) if first is None else first.first_seq
+
+
+def last_stamp(folder: Path) -> Stamp | None:
+    """The stamp of a journal's last frame; None if it has none. Raises `JournalError`."""
+    return None if (last := last_block(folder)) is None else _stamp_at(folder, last.index)
+
+
+def time_jumps(folder: Path) -> Iterator[Jump]:
+    """The jumps of the log's time, newest first. Only a new epoch can jump, so a bisection finds them in few reads.
+    Raises `JournalError`.
+    """
+
+    def between(low: Stamp | None, high: Stamp) -> Iterator[Jump]:
+        if low is None or low.epoch == high.epoch or high.time_ns - low.time_ns <= TIME_JUMP_NS:
+            return
+        if low.block + 1 < high.block:
+            if (middle := _stamp_at(folder, (low.block + high.block) // 2)) is not None:
+                yield from between(middle, high)
+                yield from between(low, middle)
+        elif (block := _block_at(folder, high.block)) is not None:
+            yield Jump(block.first_seq, low.time_ns, next(block.frames()).time_ns)
+
+    if (last := last_stamp(folder)) is not None:
+        indices = range(min(scan(folder).segments, default=1), last.block)  # a cluster's first blocks are empty
+        yield from between(next(filter(None, (_stamp_at(folder, index) for index in indices)), None), last)
+
+
+def _stamp_at(folder: Path, index: int) -> Stamp | None:
+    block = _block_at(folder, index)
+    while block is not None and not block.count:
+        block = _block_at(folder, block.index - 1)
+    return None if block is None else Stamp(index, next(block.frames()).epoch, block.time_ns)
 
 
 def _scan_journal(folder: Path) -> Contents:

@@ -60,7 +60,7 @@ MAP_BYTES = 4 << 20
 
 _U32, _U64, _VOTE = struct.Struct("<I"), struct.Struct("<Q"), struct.Struct("<QQ")
 _ANY_INDEX = (1 << 64) - 1
-_DEFAULT_CREATED_NS = 1_767_225_600 * 10**9  # 2026-01-01, before the first release
+DEFAULT_CREATED_NS = 1_767_225_600 * 10**9  # 2026-01-01, before the first release
 _MEMBER_KEYS = (b"member", b"standby", b"learners", b"unfit", b"lost", b"wal_bytes")
 _LOST_BLOCKS = struct.Struct("<3Q")
 _CHECKSUM = b"checksum"
@@ -216,8 +216,8 @@ class Meta:
 
     @property
     def created_ns(self) -> int:
-        """The journal's creation time, from which generation numbers are derived. It is the same in all copies."""
-        return self._optional(b"created", _DEFAULT_CREATED_NS)
+        """The journal's creation time, from which generation numbers are derived. Copies inherit it."""
+        return self._optional(b"created", DEFAULT_CREATED_NS)
 
     def adopt_origin(self, created_ns: int, schemas: Mapping[int, bytes]) -> None:
         """Adopt the creation time and the schemas of the journal that this one is about to copy."""

@@ -98,12 +98,14 @@ def failure_result(folder: Path, policy: RetentionPolicy) -> TruncationResult:
     return _result(folder, Excess(folder, policy, partial(_end_time_ns, folder)), [Hold("error", 0, "it failed")], 0)
 
 
-def first_index_kept(folder: Path, policy: RetentionPolicy) -> int:
-    """The first block of a copy that obeys `policy`, and can be replayed from the last `SNAPSHOTS_MIN` snapshots.
-    Raises `JournalError`, OSError.
+def first_index_kept(folder: Path, policy: RetentionPolicy, end_index: int) -> int:
+    """The first block of a copy that obeys `policy`, and can be replayed from the last `SNAPSHOTS_MIN` snapshots
+    before block `end_index`. Raises `JournalError`, OSError.
     """
-    excess, snapshots = Excess(folder, policy, partial(_end_time_ns, folder)), scan(folder).snapshots[-SNAPSHOTS_MIN:]
-    removed = len(excess.removable(Hold("snapshots", min(snapshots, default=0) + 1, "a replay starts from them")))
+    excess = Excess(folder, policy, partial(_end_time_ns, folder))
+    snapshots = [index for index in scan(folder).snapshots if index < end_index][-SNAPSHOTS_MIN:]
+    first_needed = min(min(snapshots, default=0) + 1, end_index - 1)
+    removed = len(excess.removable(Hold("snapshots", first_needed, "a replay starts from them")))
     return min(excess.segments[removed:], default=1)
 
 

@@ -37,6 +37,7 @@ from seriatim.sequencer.node.notices import log_notices
 from seriatim.sequencer.node.resources import NodeResources, check_driver, native_users, start_embedded_driver
 from seriatim.sequencer.node.retention import start_retention
 from seriatim.sequencer.node.watchdog import CHECK_INTERVAL_S
+from seriatim.sequencer.recovery.clock_check import check_clock, check_clock_before_recovery
 from seriatim.sequencer.recovery.generation import open_generation_if_backup
 from seriatim.sequencer.recovery.overrides import check_overrides_reached
 from seriatim.sequencer.recovery.replay import ReplayStatistics, remaining_blocks, replay
@@ -77,8 +78,8 @@ class Node(NodeLifecycle):
         super().__init__()
 
     def start(self) -> None:
-        """Recover the journal and start. Raises if the journal or a channel is in use, the journal is damaged, or there
-        is no media driver.
+        """Recover the journal and start. Raises if the journal or a channel is in use, the journal is damaged, there
+        is no media driver, or the clock is beyond `time_jump_max_ns`.
         """
         if self._is_running():
             raise NodeFailed("this node is already running")
@@ -94,11 +95,14 @@ class Node(NodeLifecycle):
             check_channels(self.config.ingress)
             self._certificate = read_server_certificate(self.config.tls_certificate, self.config.tls_key)
             check_unlocked(Path(self.config.journal))  # first: this is the clearest error for a second node
+            is_clock_checked = check_clock_before_recovery(self.config)
             check_driver(self._stack, self.config)
             self._writer = open_writer(self.config)
             self._stack.callback(self._writer.undo)  # removes a journal created by a start that fails
             self._stack.enter_context(self._writer)
             check_not_member(self._writer.meta)
+            if not is_clock_checked:
+                check_clock(self.config, self._writer.position)
             if self._writer.recovery.unclean:
                 log.warning(
                     "unclean shutdown detected: with relaxed durability, the last acknowledged commands may be lost"

@@ -1,11 +1,12 @@
 """Opens a new generation when a node starts on a backup, so that no id of the lost log is issued again."""
 
 import time
-from datetime import UTC, datetime
 
+from seriatim._common.limits import TIME_JUMP_NS
 from seriatim._common.log import Log
-from seriatim.errors import NodeFailed
-from seriatim.journal.storage.meta import Meta
+from seriatim.errors import NodeFailed, TimeJump
+from seriatim.journal.storage.meta import DEFAULT_CREATED_NS, Meta
+from seriatim.sequencer.recovery.clock_check import iso_time
 from seriatim.sequencer.replica import Replica
 
 GENERATIONS = 7
@@ -13,18 +14,36 @@ GENERATIONS = 7
 
 
 def open_generation_if_backup(meta: Meta, replica: Replica, logic_version: int | None, log: Log) -> None:
-    """Make the node that continues `replica` open a generation, if its journal is a backup. Raises `NodeFailed`."""
-    state = replica.state
+    """Make the node that continues `replica` open a generation, if its journal is a backup. Raises `NodeFailed`
+    and `TimeJump`.
+    """
+    state, now_ns = replica.state, time.time_ns()
     if not meta.is_backup(state.index):
         return
-    generation = replica.plan_generation(meta.created_ns, time.time_ns())
+    last_time = iso_time(state.time_ns)
+    if now_ns < min(DEFAULT_CREATED_NS, meta.created_ns, state.time_ns):  # a clock that was never set
+        raise TimeJump(
+            f"this machine's clock reads {iso_time(now_ns)}, but the backup in {meta.path.parent} ends at {last_time}. "
+            "Correct the clock: a new generation derives its ids from it, and could repeat earlier ones"
+        )
+    generation = replica.plan_generation(meta.created_ns, now_ns)
     if generation is None:
         raise NodeFailed(f"{meta.path.parent} has no ids left for a new generation; check this machine's clock")
     meta.end_backup(state.index)
-    last_time = datetime.fromtimestamp(state.time_ns / 1e9, UTC).isoformat(timespec="milliseconds")
     if logic_version is not None and logic_version < GENERATIONS:
         log.warning("started on a backup below logic version 7: order and trade ids may be issued again, and clients "
                     "are not warned", last_seq=state.seq, last_time=last_time)  # fmt: skip
     else:
         log.warning("started on a backup: everything after its end is lost",
                     generation=generation, last_seq=state.seq, last_time=last_time)  # fmt: skip
+
+
+def skip_discarded_generations(meta: Meta, replica: Replica, last_epoch: int, last_time_ns: int) -> None:
+    """Keep the next generation of a restored journal above the last epoch of its discarded part. A generation that was
+    opened under a clock that ran ahead is too high for the journal's age, so the journal becomes older by that lead,
+    with a margin.
+    """
+    now_ns = time.time_ns()
+    generation = replica.plan_generation(meta.created_ns, now_ns)
+    if generation is not None and generation <= last_epoch and last_time_ns > now_ns:
+        meta.adopt_origin(max(meta.created_ns - (last_time_ns - now_ns) - TIME_JUMP_NS, 0), {})

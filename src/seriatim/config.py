@@ -168,6 +168,8 @@ class NodeConfig:
         tls_certificate: PEM file of the certificate for clients that encrypt their UDP (`seriatim keygen --tls`).
         tls_key: PEM file of that certificate's private key.
         require_tls: Refuse UDP clients that do not encrypt.
+        time_jump_max_ns: Refuse to start, with `TimeJump`, if the wall clock is further than this ahead of the log's
+            last timestamp. None for no limit.
     """
 
     journal: Path
@@ -196,6 +198,7 @@ class NodeConfig:
     tls_certificate: Path | None = None
     tls_key: Path | None = None
     require_tls: bool = False
+    time_jump_max_ns: Annotated[int, Range(1_000_000_000, hint="None for no limit")] | None = None
 
     def __post_init__(self, key_file: Path | str | None) -> None:
         object.__setattr__(self, "key", resolve_key(self.key, key_file))

@@ -37,7 +37,7 @@ class SnapshotRefused(SeriatimError):
 
 
 class TimeJump(SeriatimError):
-    """The clock advanced by more than a running node allows."""
+    """The clock is too far from the log's time for a node to start or to continue."""
 
 
 class IngressTaken(SeriatimError):

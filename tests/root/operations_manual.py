@@ -14,7 +14,7 @@ SECTIONS = {
 }
 """The text of each section, by page and heading."""
 
-OWN_TESTS = {"calendars", "venue-file", "reloading", "cluster", "membership", "growing", "disaster-recovery"}
+OWN_TESTS = {"calendars", "venue-file", "reloading", "cluster", "membership", "growing", "disaster-recovery", "clocks"}
 """The pages that have their own tests; test_procedures.py covers the rest."""
 
 PROGRAMS = "seriatim|systemctl|docker|runuser|chmod|chown|install|cp|mv|rm|ln|kill|pip|prlimit|sysctl|cpupower"

@@ -11,7 +11,7 @@ from seriatim.sequencer.recovery.poison import skip_poison
 from seriatim.tools.journal.diff import diff_command
 from seriatim.tools.journal.dump import dump_command
 from seriatim.tools.journal.import_file import import_command
-from seriatim.tools.journal.inspect import journal_info, show_info
+from seriatim.tools.journal.inspect import journal_info, recent_jumps, show_info
 from seriatim.tools.journal.options import FROM, JOURNAL, KEY_FILE
 from seriatim.tools.journal.order import order_command
 from seriatim.tools.journal.play import play_command
@@ -115,18 +115,18 @@ def snapshot_command(folder: Path, path: Path | None, at_seq: int | None, key_fi
 def info_command(folder: Path, as_json: bool) -> None:
     """Summarise the journal in directory JOURNAL without reading its messages.
 
-    Shows its identity, commit position, schema versions and segments.
+    Shows its identity, commit position, schema versions and segments, and the last jumps of the log's time.
 
     \b
     Examples:
       seriatim journal info my-journal
       seriatim journal info my-journal --json
     """
-    info = journal_info(folder)
+    info, jumps = journal_info(folder), recent_jumps(folder)
     if as_json:
-        print(json.dumps(info.as_dict()))
+        print(json.dumps(info.as_dict() | {"time_jumps": [jump._asdict() for jump in jumps]}))
     else:
-        console.print(show_info(info))
+        console.print(show_info(info, jumps))
 
 
 @command.command("skip", short_help="Skip a command that crashes the engine.")

@@ -1,17 +1,20 @@
 """Data and formatting for `seriatim journal info`."""
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from dataclasses import asdict, dataclass
+from itertools import islice
 from pathlib import Path
 from typing import Any
 
 from rich.console import Group, RenderableType
 from rich.text import Text
 
+from seriatim.journal.errors import JournalDamaged
 from seriatim.journal.format.layout import Contents, scan, segment_path
 from seriatim.journal.format.packing import StoredBlocks
 from seriatim.journal.maintenance.inventory import Inventory, take_inventory
+from seriatim.journal.storage.bounds import Jump, time_jumps
 from seriatim.journal.storage.lock import is_marked_running
 from seriatim.journal.storage.meta import Meta
 from seriatim.journal.storage.meta_pages import used_bytes
@@ -19,6 +22,9 @@ from seriatim.journal.storage.recent import last_recent_block, recent_block
 from seriatim.journal.storage.segment import Segment
 from seriatim.tools.output.labels import size, utc
 from seriatim.tools.output.tables import plain_table
+
+JUMPS_SHOWN = 10
+"""A venue that stops every night has a jump for each."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -139,7 +145,15 @@ def _segment_info(folder: Path, first_index: int, end_index: int | None, recover
     )
 
 
-def show_info(info: JournalInfo) -> RenderableType:
+def recent_jumps(folder: Path) -> list[Jump]:
+    """The last jumps of the log's time, oldest first. The search ends at a damaged block, which `verify` reports."""
+    jumps: list[Jump] = []
+    with suppress(JournalDamaged):
+        jumps.extend(islice(time_jumps(folder), JUMPS_SHOWN))
+    return jumps[::-1]
+
+
+def show_info(info: JournalInfo, jumps: Iterable[Jump] = ()) -> RenderableType:
     """The tables of `seriatim journal info`."""
     summary = plain_table("", "", show_header=False)
     summary.columns[1].justify = "left"
@@ -160,9 +174,13 @@ def show_info(info: JournalInfo) -> RenderableType:
     table = plain_table("segment, by its first block", "first seq", "first message, UTC", "used")
     for entry in info.segments:
         if entry.last_index:
-            start_time = utc(entry.first_time_ns).partition(".")[0]
-            table.add_row(entry.name, f"{entry.first_seq:,}", start_time, size(entry.used_bytes))
+            table.add_row(entry.name, f"{entry.first_seq:,}", _to_second(entry.first_time_ns), size(entry.used_bytes))
         else:
             table.add_row(entry.name, "none yet", "", size(entry.used_bytes))
     damage = [Text(f"damaged: {problem}") for problem in info.missing]
-    return Group(Text(info.folder), summary, table, *damage)
+    lines = (f"time jump at seq {seq}: {_to_second(start)} to {_to_second(end)} UTC" for seq, start, end in jumps)
+    return Group(Text(info.folder), summary, table, *map(Text, lines), *damage)
+
+
+def _to_second(time_ns: int) -> str:
+    return utc(time_ns).partition(".")[0]

@@ -1,4 +1,4 @@
-"""`seriatim journal restore`: replaces a journal with a checked copy of its backup."""
+"""`seriatim journal restore`: replaces a journal with a checked copy of its backup, or of its own beginning."""
 
 import itertools
 import os
@@ -13,20 +13,20 @@ from seriatim._common.log import Log
 from seriatim.auth.keys import read_key
 from seriatim.config import RetentionPolicy
 from seriatim.errors import ConfigError
-from seriatim.journal import JournalError, JournalFull, JournalReader
+from seriatim.journal import HistoryTruncated, JournalError, JournalFull, JournalReader
 from seriatim.journal.format.layout import LOG_META_NAME, scan, sync_parent
-from seriatim.journal.maintenance.backup import backup
+from seriatim.journal.maintenance.backup import NO_END, backup
 from seriatim.journal.maintenance.comparison import Comparison, compare
 from seriatim.journal.member import check_not_member
-from seriatim.journal.storage.bounds import journal_end
+from seriatim.journal.storage.bounds import journal_end, journal_start, last_stamp
 from seriatim.journal.storage.claims import readers
 from seriatim.journal.storage.lock import check_unlocked
 from seriatim.journal.storage.meta import Meta
 from seriatim.journal.system.permissions import make_folder
 from seriatim.tools.journal.options import JOURNAL, KEY_FILE
-from seriatim.tools.options.param_types import NonEmptyPath
+from seriatim.tools.options.param_types import Integer, NonEmptyPath
 from seriatim.tools.options.retention import keep_option
-from seriatim.tools.options.shared import json_option
+from seriatim.tools.options.shared import json_option, option
 from seriatim.tools.output import emit, progress
 
 log = Log("seriatim.journal")
@@ -49,22 +49,33 @@ class RestoreResult:
 @click.argument("source", metavar="COPY", type=NonEmptyPath(file_okay=False))
 @JOURNAL
 @keep_option("Restore only this many GiB from the end of the backup, and what the last two snapshots need.")
+@option(
+    "--before",
+    "before_seq",
+    type=Integer(2),
+    metavar="SEQ",
+    help="Discard this seq and all later ones, such as those from a time jump on. COPY may then be JOURNAL itself.",
+)
 @KEY_FILE
 @json_option
-def restore_command(source: Path, folder: Path, keep_bytes: int | None, key_file: Path | None, as_json: bool) -> None:
+def restore_command(
+    source: Path, folder: Path, *, keep_bytes: int | None, before_seq: int | None, key_file: Path | None, as_json: bool
+) -> None:
     """Restore the backup in directory COPY to directory JOURNAL, and print the last seq and time that it holds.
 
-    Stop the venue first. Everything after the backup's end is lost, so restore only if no node can start on JOURNAL.
-    An existing JOURNAL is kept beside it as JOURNAL.replaced-1, and COPY is not changed. The next node on JOURNAL opens
-    a new generation: it never reuses an id, and clients that are ahead of the backup are notified.
+    Stop the venue first. Everything after the backup's end is lost, so restore only if no node can start on JOURNAL,
+    or to undo a time jump that `journal info` shows. An existing JOURNAL is kept beside it as JOURNAL.replaced-1, and
+    COPY is not changed. The next node on JOURNAL opens a new generation: it never reuses an id, and clients that are
+    ahead of the backup are notified.
 
     \b
     Examples:
       seriatim journal restore my-copy my-journal
       seriatim journal restore my-archive my-journal --keep 20
+      seriatim journal restore my-journal my-journal --before 4711
     """
-    with progress("copying", journal_end(source)) as advance_to:
-        result = restore(source, folder, read_key(key_file), advance_to, keep_bytes=keep_bytes)
+    with progress("copying", before_seq or journal_end(source)) as advance_to:
+        result = restore(source, folder, read_key(key_file), advance_to, keep_bytes=keep_bytes, before_seq=before_seq)
     emit(asdict(result), as_json, f"{folder}, restored from {source}")
 
 
@@ -75,23 +86,31 @@ def restore(
     on_progress: Callable[[int], None] = lambda _: None,
     *,
     keep_bytes: int | None = None,
+    before_seq: int | None = None,
 ) -> RestoreResult:
     """Copy the backup beside `folder`, replay the copy as a node would, and only then put it in place.
 
     Raises `ConfigError`, `JournalError`, or any error of a node's recovery, and then leaves `folder` unchanged.
     """
+    from seriatim.sequencer.recovery.generation import skip_discarded_generations  # noqa: PLC0415
     from seriatim.sequencer.recovery.replay import remaining_blocks, replay  # noqa: PLC0415 - loads the engine
     from seriatim.sequencer.recovery.snapshot_store import restore_replica  # noqa: PLC0415
 
     folder = folder.resolve()
+    is_in_place = before_seq is not None and source.resolve() == folder
+    if not is_in_place and (source.resolve().is_relative_to(folder) or folder.is_relative_to(source.resolve())):
+        raise ConfigError(f"{source} and {folder} must be separate directories; specify the backup, then the journal")
     _check_replaceable(source, folder)
+    end_index = NO_END if before_seq is None else _first_discarded_block(source, before_seq)
     staged = folder.with_name(f"{folder.name}.restoring")
     _make_staging_folder(source, staged, folder)
     try:
-        _copy(source, staged, keep_bytes, on_progress)
+        _copy(source, staged, keep_bytes, end_index, on_progress)
         with JournalReader(staged) as reader, restore_replica(reader, key, log) as replica:
             replay(remaining_blocks(reader), replica)
             state = replica.state
+            if before_seq is not None and (last := last_stamp(source)) is not None:
+                skip_discarded_generations(reader.meta, replica, last.epoch, last.time_ns)
         _copy_ownership(staged, folder)
         _check_replaceable(source, folder)  # a node may have been started meanwhile
     except BaseException:
@@ -109,12 +128,37 @@ def restore(
     return RestoreResult(state.seq, state.time_ns, state.live_orders, replaced and str(replaced), comparison.last_seq)
 
 
-def _copy(source: Path, staged: Path, keep_bytes: int | None, on_progress: Callable[[int], None]) -> None:
+def _first_discarded_block(source: Path, seq: int) -> int:
+    """The index of the block that begins with `seq`. Raises `ConfigError` and `JournalError`."""
+    with JournalReader(source) as reader:
+        first_index = reader.first_index
+        truncated = HistoryTruncated(
+            f"{source} is truncated too far to replay it up to seq {seq}; restore its archive or a backup", first_index
+        )
+        if seq <= journal_start(source):
+            raise truncated
+        reader.seek_seq(seq - 1)
+        last_kept = next((block for block in reader if block.next_seq >= seq), None)
+        if last_kept is None:
+            raise ConfigError(f"{source} ends with seq {journal_end(source)}; restore a copy that reaches {seq - 1}")
+        if last_kept.next_seq != seq:
+            raise ConfigError(
+                f"seq {seq} is inside a block, which cannot be split; use --before {last_kept.first_seq} or "
+                f"--before {last_kept.next_seq}"
+            )
+        if first_index > 1 and not any(index <= last_kept.index for index in scan(source).snapshots):
+            raise truncated
+        return last_kept.index + 1
+
+
+def _copy(
+    source: Path, staged: Path, keep_bytes: int | None, end_index: int, on_progress: Callable[[int], None]
+) -> None:
     from seriatim.recorder.truncation.truncate import first_index_kept  # noqa: PLC0415 - loads the engine
 
-    first_index = 1 if keep_bytes is None else first_index_kept(source, RetentionPolicy(keep_bytes))
+    first_index = 1 if keep_bytes is None else first_index_kept(source, RetentionPolicy(keep_bytes), end_index)
     try:
-        backup(source, staged, on_progress, first_index=first_index)
+        backup(source, staged, on_progress, first_index=first_index, end_index=end_index)
     except JournalFull as error:
         raise JournalFull(
             f"no space in {staged.parent} for a copy of {source}: free some, or restore less of it with --keep"
@@ -122,8 +166,6 @@ def _copy(source: Path, staged: Path, keep_bytes: int | None, on_progress: Calla
 
 
 def _check_replaceable(source: Path, folder: Path) -> None:
-    if source.resolve().is_relative_to(folder) or folder.is_relative_to(source.resolve()):
-        raise ConfigError(f"{source} and {folder} must be separate directories; specify the backup, then the journal")
     with Meta(source) as meta:
         journal_id = meta.cluster_id
     check_unlocked(source)

@@ -19,6 +19,12 @@ RESTORED_GENERATION_MIN = 1 << 20
 IDS_PER_GENERATION = 1 << 21
 """A generation's order and trade ids start at its number times this."""
 
+TIME_JUMP_NS = 60 * 10**9
+"""A larger step of the log's time is a jump, which only a new epoch can make; mirrors `TIME_JUMP_NS_MAX`."""
+
+TIME_JUMP_WARNING_NS = 3_600 * 10**9
+"""A start warns of a larger jump: more than a restart takes, and no more than a wrong time zone adds."""
+
 IPC_TERM_BYTES = 8 << 20
 """Default term length of an IPC stream. A sender can be half a term ahead of its receiver; beyond that it is
 back-pressured. Smaller terms stay in the cache.
