@@ -58,7 +58,7 @@ fn the_only_client_causes_ever_fewer_elections_if_it_never_reaches_the_leader() 
         scenario.count(Count::Elections) - before
     };
     let (first, later) = (elections_in(120), elections_in(120));
-    assert!(later < first && later <= 6, "{first} elections in the first minute, and {later} in the second");
+    assert!(later < first && first <= 12, "{first} elections in the first minute, and {later} in the second");
 }
 
 #[test]
