@@ -1,9 +1,10 @@
 //! The pure core of a cluster member: replicates the sequencer's blocks with Raft, and executes those that are
 //! committed. Its inputs are messages, times and the disk's progress; its outputs are messages and records.
 //!
-//! Read in this order: [`config`], [`ports`], [`wire`], [`consensus`], [`member`].
+//! Read in this order: [`config`], [`ports`], [`wire`], [`consensus`], [`member`], [`catch_up`].
 #![forbid(unsafe_code)]
 
+pub mod catch_up;
 pub mod clock;
 pub mod config;
 pub mod consensus;

@@ -7,6 +7,7 @@ PERSISTENCE, LEADER = "cluster/src/consensus/persistence.rs", "cluster/src/membe
 PARTICIPANTS = "cluster/src/consensus/participants.rs"
 MEMBERSHIP, OPERATIONS = "cluster/src/consensus/membership.rs", "cluster/src/member/operations.rs"
 DUTY, LOST = "cluster/src/consensus/duty.rs", "cluster/src/consensus/lost_blocks.rs"
+CATCH_UP = "cluster/src/catch_up.rs"
 HELD = "sequencer/src/node/held_refusals.rs"
 
 
@@ -237,6 +238,18 @@ CONSENSUS_MUTANTS = (
         "skip_ids(u64::from(epoch) * IDS_PER_GENERATION)",
         "u64::from(epoch) * IDS_PER_GENERATION",
         "self.engine.last_order_id().max(self.engine.last_trade_id()) + 1",
+    ),
+    _replace(
+        "never again copy from a member that has one damaged block",
+        CATCH_UP,
+        "if outcome == Outcome::Conflict =>",
+        "if PLANTED && outcome == Outcome::Lost || outcome == Outcome::Conflict =>",
+    ),
+    _replace(
+        "copy a snapshot only for truncated blocks, not for damaged ones",
+        CATCH_UP,
+        "source.offer.snapshot >= index",
+        "source.offer.snapshot >= index && (!PLANTED || source.offer.first_index > index)",
     ),
     _replace(
         "end every logon at a change of leader",

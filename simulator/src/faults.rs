@@ -81,10 +81,12 @@ pub enum Fault {
     WrongClock,
     /// All members crash, and a bit flips in the newest record of one write-ahead log.
     LastRecord,
+    /// Blocks in the segments of every member are damaged.
+    SegmentRot,
 }
 
 /// All kinds, in the order of their numbers.
-pub const FAULTS: [Fault; 38] = [
+pub const FAULTS: [Fault; 39] = [
     Fault::Crash,
     Fault::Restart,
     Fault::Cut,
@@ -123,6 +125,7 @@ pub const FAULTS: [Fault; 38] = [
     Fault::ClientCut,
     Fault::WrongClock,
     Fault::LastRecord,
+    Fault::SegmentRot,
 ];
 
 impl Fault {
@@ -167,6 +170,7 @@ impl Fault {
             Self::ClientCut => "client-cut",
             Self::WrongClock => "wrong-clock",
             Self::LastRecord => "last-record",
+            Self::SegmentRot => "segment-rot",
         }
     }
 }

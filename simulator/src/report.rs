@@ -209,6 +209,12 @@ pub enum Count {
     Recoveries,
     /// Committed blocks that a recovery's survivor lacked.
     BlocksAbandoned,
+    /// Blocks that were damaged in a member's segments.
+    BlocksDamaged,
+    /// Damaged blocks that were copied again.
+    BlocksRepaired,
+    /// Snapshots that replaced a block which no peer supplied.
+    SnapshotsInstalled,
     /// Switches from UDP to the fallback.
     Fallbacks,
     /// Switches from the fallback to UDP.
@@ -224,7 +230,7 @@ pub enum Count {
 }
 
 /// Names, in the order of [`Count`].
-pub const COUNT_NAMES: [&str; 108] = [
+pub const COUNT_NAMES: [&str; 111] = [
     "commands",
     "executed",
     "fills",
@@ -327,6 +333,9 @@ pub const COUNT_NAMES: [&str; 108] = [
     "upgrades",
     "recoveries",
     "blocks_abandoned",
+    "blocks_damaged",
+    "blocks_repaired",
+    "snapshots_installed",
     "fallbacks",
     "returns_to_udp",
     "leaders_followed",

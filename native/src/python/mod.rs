@@ -7,6 +7,7 @@ mod broadcast;
 pub mod buffer;
 pub mod call;
 mod callback;
+mod catch_up;
 mod certificates;
 mod client;
 mod comparison;
@@ -47,6 +48,8 @@ mod seriatim_core {
     use super::book_history::book_history;
     #[pymodule_export]
     use super::broadcast::broadcast;
+    #[pymodule_export]
+    use super::catch_up::catch_up;
     #[pymodule_export]
     use super::certificates::certificates;
     #[pymodule_export]

@@ -7,7 +7,7 @@ use journal::rebuild::{LostBlocks, rebuild};
 use journal::record::HardState;
 use journal::recovery::{Damage, Recovered, recover};
 use journal::ring::{Location, Record, Ring};
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 const FLUSH_NS: (i64, i64) = (100_000, 600_000);
 const SLOWDOWN_FACTOR: i64 = 10;
@@ -23,6 +23,19 @@ pub struct DiskImage {
     /// Number of blocks in the segments. Their bytes are not stored: each block is compared with the committed log when
     /// it is checkpointed.
     pub checkpointed: u64,
+    /// The state of those blocks.
+    pub history: History,
+}
+
+/// The blocks that a member's segments have lost, and the snapshot that may replace them.
+#[derive(Clone, Default)]
+pub struct History {
+    /// The blocks through this one were given up for a snapshot.
+    pub truncated: u64,
+    /// The later blocks that cannot be read.
+    pub damaged: BTreeSet<u64>,
+    /// The last block of the newest snapshot, or 0.
+    pub snapshot: u64,
 }
 
 impl DiskImage {
@@ -30,7 +43,7 @@ impl DiskImage {
     pub fn empty(wal_bytes: usize, salt: u64, participants: MemberSet) -> Self {
         let (_, mut file) = Ring::create(wal_bytes, salt, HardState { participants, ..HardState::default() }, 0);
         file.resize(wal_bytes, 0);
-        Self { file, lost: LostBlocks::default(), checkpointed: 0 }
+        Self { file, lost: LostBlocks::default(), checkpointed: 0, history: History::default() }
     }
 
     /// Reads the write-ahead log with the production code.
@@ -108,6 +121,12 @@ impl MemberDisk {
     /// Returns true if a write is in progress.
     pub fn is_writing(&self) -> bool {
         self.writing.is_some()
+    }
+
+    /// Returns true if a peer can copy this block, from a segment or the write-ahead log.
+    pub fn holds(&self, block: u64) -> bool {
+        let (history, last) = (&self.image.history, self.image.checkpointed + self.published.len() as u64);
+        (history.truncated + 1..=last).contains(&block) && !history.damaged.contains(&block)
     }
 
     /// Returns true if blocks can enter the segments.

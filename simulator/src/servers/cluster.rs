@@ -1,5 +1,6 @@
 //! The machines of a cluster, and the network between them. Machine n initially runs member n + 1.
 
+mod copying;
 mod damage;
 mod half_broken;
 pub mod hold;
@@ -63,11 +64,8 @@ enum Process {
         until_ns: i64,
     },
     Running(Box<SimulatedMember>),
-    /// The member copies segments through block `through`. After `until_ns` it gives up if no peer has further blocks.
-    CatchingUp {
-        through: u64,
-        until_ns: i64,
-    },
+    /// The member is outside Raft until its copy job ends.
+    Copying,
 }
 
 /// A member's damage state. A majority stays intact.
@@ -99,6 +97,7 @@ struct Host {
     process: Process,
     condition: Condition,
     disk: MemberDisk,
+    copy_job: Option<Box<copying::CopyJob>>,
     /// An earlier state of the disk, for a rollback.
     backup: Option<DiskImage>,
     paused_until_ns: i64,
@@ -135,6 +134,7 @@ fn new_hosts(profile: &Profile, first_membership: Membership, now_ns: i64, rando
             process: Process::Down { until_ns: now_ns },
             condition: Condition::Intact,
             disk: MemberDisk::new(image, profile.checkpoint_lag_ns, Random::new(random.next_u64())),
+            copy_job: None,
             backup: None,
             paused_until_ns: 0,
             restart_ns: 0,
@@ -224,6 +224,7 @@ impl Cluster {
         leader
             .node()
             .filter(|_| running.is_idle && !leader.is_draining_for_request() && self.hosts.iter().all(has_converged))
+            .filter(|_| self.is_repaired())
     }
 
     /// Describes each member's state.
@@ -234,7 +235,9 @@ impl Cluster {
                 format!("damaged member {id} has not stopped")
             }
             (_, Process::Down { .. }) => format!("member {id} is down"),
-            (_, Process::CatchingUp { through, .. }) => format!("member {id} is catching up to block {through}"),
+            (_, Process::Copying) => {
+                format!("member {id} needs block {}", host.copy_job.as_ref().map_or(0, |job| job.missing(host).0))
+            }
             (_, Process::Running(member)) => {
                 let status = member.core.status();
                 let (role, term, commit, last) = (status.role, status.term, status.commit, status.last_index);
@@ -320,7 +323,7 @@ impl Cluster {
         match result {
             Err(error) => self.fail(index, error, context),
             Ok(()) if member.core.has_stopped(now) => self.finish_stop(index, context),
-            Ok(()) => {}
+            Ok(()) => self.scrub(index, context),
         }
     }
 }

@@ -121,7 +121,7 @@ fn weight(fault: Fault) -> usize {
     match fault {
         Fault::PowerCut | Fault::Diverge | Fault::Rollback | Fault::Wipe | Fault::Recover => 1,
         Fault::WrongClock | Fault::LastRecord => 1,
-        Fault::BitRot | Fault::SlowConsumer => 2,
+        Fault::BitRot | Fault::SegmentRot | Fault::SlowConsumer => 2,
         Fault::Crash | Fault::Partition | Fault::Pause | Fault::Upgrade => 8,
         Fault::Reconfigure => 16,
         _ => 4,

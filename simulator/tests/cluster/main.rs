@@ -3,6 +3,7 @@
 mod bug_reports;
 mod failover_reports;
 mod half_broken;
+mod repair;
 mod scenario;
 mod suspicion;
 mod traps; // situations that Raft alone does not handle well

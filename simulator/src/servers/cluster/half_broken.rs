@@ -34,6 +34,9 @@ impl Cluster {
         let works =
             |(index, host): &(usize, &Host)| Some(*index) != faulty && matches!(host.condition, Condition::Intact);
         let working: Vec<_> = self.hosts.iter().enumerate().filter(works).collect();
+        if !self.can_repair_among(working.iter().map(|(_, host)| *host)) {
+            return false;
+        }
         let has_quorum = |membership: Membership| {
             let voters = working.iter().filter(|(_, host)| membership.voters.contains(host.id));
             let longest = voters.clone().map(|(index, _)| self.checker.durable_end(*index)).max().unwrap_or_default();

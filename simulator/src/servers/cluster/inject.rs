@@ -35,6 +35,7 @@ impl Cluster {
                 }
             }
             Fault::BitRot => self.inject_bit_rot(index, end_ns, context),
+            Fault::SegmentRot => self.damage_segments(index, end_ns, context),
             Fault::Rollback => self.roll_back(index, context),
             Fault::Wipe => self.wipe(index, end_ns, context),
             Fault::Diverge => self.diverge(index, end_ns, context),

@@ -1,6 +1,7 @@
-//! The life of a member's process: it starts, stops, crashes, fails, and copies segments when it is behind.
+//! The life of a member's process: it starts, stops, crashes, fails, and leaves Raft to copy blocks.
 
-use super::{Cluster, Condition, Host, Process, damage};
+use super::copying::CopyJob;
+use super::{Cluster, Condition, Process, damage};
 use crate::actors::member::SimulatedMember;
 use crate::actors::outbound::Outbound;
 use crate::actors::users::assignments;
@@ -11,6 +12,7 @@ use crate::environment::random::Random;
 use crate::environment::transport::CLOCK_RATE;
 use crate::faults::Fault;
 use crate::report::Count;
+use cluster::catch_up::Purpose;
 use cluster::config::{ClusterConfig, EpochConfig, PRESENCE_TIMEOUT_NS};
 use cluster::consensus::StoredLog;
 use cluster::error::MemberError;
@@ -20,8 +22,6 @@ use sequencer::sequencer::SequencerConfig;
 
 /// The stall timeout, in election timeouts, as by default in production.
 const STALL_TIMEOUTS: i64 = 2;
-/// Maximum blocks that a member copies in one step.
-const COPIED_BLOCKS_MAX: i64 = 16;
 
 impl Cluster {
     /// Runs one step of a machine whose member is not running.
@@ -31,12 +31,27 @@ impl Cluster {
         match self.hosts[index].process {
             _ if self.has_failed(index) => {} // it has stopped permanently
             Process::Down { until_ns } if context.now_ns >= until_ns => self.start(index, context),
-            Process::CatchingUp { through, until_ns } => self.catch_up(index, through, until_ns, context),
+            Process::Copying => {
+                let has_ended = self.copy(index, context);
+                if has_ended {
+                    self.start(index, context);
+                }
+            }
             _ => {}
         }
     }
 
     fn start(&mut self, index: usize, context: &mut Context) {
+        // A start reads the blocks after the snapshot, and after a crash also some before it.
+        let host = &mut self.hosts[index];
+        let history = &host.disk.image.history;
+        let is_damaged =
+            history.damaged.last().is_some_and(|block| *block > history.snapshot || context.random.one_in(2));
+        host.copy_job = is_damaged.then(|| CopyJob::new(Purpose::Repair, 0, self.profile.election_timeout_ns));
+        if is_damaged {
+            host.process = Process::Copying;
+            return;
+        }
         if context.random.one_in(2) {
             self.checkpoint_committed(index, context);
         }
@@ -92,26 +107,6 @@ impl Cluster {
         }
     }
 
-    /// Copies some blocks from the segments of any reachable member. If no peer offers more by `until_ns`, the member
-    /// rejoins anyway: the peers may need its vote to commit the missing blocks.
-    fn catch_up(&mut self, index: usize, through: u64, until_ns: i64, context: &mut Context) {
-        let (now_ns, own_last) = (context.now_ns, self.hosts[index].disk.image.checkpointed);
-        let offer = |(other, host): (usize, &Host)| {
-            let is_serving = !matches!(host.process, Process::Down { .. }) && now_ns >= host.paused_until_ns;
-            let last = host.disk.image.checkpointed;
-            (is_serving && last > own_last && self.network.connects(index, other, now_ns)).then_some(last)
-        };
-        let offers: Vec<_> = self.hosts.iter().enumerate().filter_map(offer).collect();
-        let host = &mut self.hosts[index];
-        match context.random.pick(&offers) {
-            _ if own_last >= through || offers.is_empty() && now_ns >= until_ns => self.start(index, context),
-            Some(last) if host.disk.can_checkpoint() => {
-                host.disk.image.checkpointed = last.min(own_last + context.random.between(1, COPIED_BLOCKS_MAX) as u64);
-            }
-            _ => {}
-        }
-    }
-
     /// Kills a member's process, which starts again at `until_ns`. A write in progress is kept, lost or torn.
     pub(super) fn crash(&mut self, index: usize, until_ns: i64, context: &mut Context) {
         let outcomes = [WriteOutcome::Kept, WriteOutcome::Lost, WriteOutcome::Torn];
@@ -152,9 +147,9 @@ impl Cluster {
         let counter = match (&error, &self.hosts[index].condition) {
             (MemberError::Behind { index: through, .. }, Condition::Intact | Condition::Diverged(_)) => {
                 context.report.count(Count::CatchUps);
-                let until_ns = context.now_ns + self.profile.election_timeout_ns;
-                let next = Process::CatchingUp { through: *through, until_ns };
-                return self.end_process(index, WriteOutcome::Kept, next, context);
+                let job = CopyJob::new(Purpose::CatchUp, *through, self.profile.election_timeout_ns);
+                self.hosts[index].copy_job = Some(job);
+                return self.end_process(index, WriteOutcome::Kept, Process::Copying, context);
             }
             (MemberError::Behind { .. }, Condition::RolledBack { .. }) => return self.end_rollback(index, context),
             // An upgrade does not check a learner that joins later, so restart it with the new release.

@@ -3,7 +3,7 @@
 use super::{Cluster, Condition};
 use crate::checkers::consensus::ConsensusChecker;
 use crate::context::{Context, START_NS};
-use crate::environment::member_disk::DiskImage;
+use crate::environment::member_disk::{DiskImage, History};
 use crate::environment::peer_network::PeerNetwork;
 use crate::environment::random::Random;
 use cluster::config::MemberId;
@@ -25,6 +25,9 @@ impl Cluster {
     pub fn surviving_log(&self, context: &mut Context) -> Option<Vec<Vec<u8>>> {
         let host = &self.hosts[context.random.below(self.hosts.len() as u64) as usize];
         let image = Some(&host.disk.image).filter(|_| matches!(host.condition, Condition::Intact))?;
+        if !image.history.damaged.is_empty() {
+            return None;
+        }
         let (mut blocks, mut codec) =
             (self.checker.log()[..image.checkpointed as usize].to_vec(), BlockCodec::default());
         let mut end = self.checker.end_at(image.checkpointed);
@@ -68,5 +71,5 @@ fn founder_disk(end: LogEnd, wal_bytes: usize, salt: u64) -> DiskImage {
     let state = HardState { term: end.term + SKIPPED_TERMS, commit: end.index, ..HardState::default() };
     let (_, mut file) = Ring::create(wal_bytes, salt, state, end.index);
     file.resize(wal_bytes, 0);
-    DiskImage { file, lost: Default::default(), checkpointed: end.index }
+    DiskImage { file, lost: Default::default(), checkpointed: end.index, history: History::default() }
 }
