@@ -3,6 +3,7 @@
 main thread          starts and stops everything, and otherwise sleeps
 supervisor thread    reports and takes an operator's requests five times a second, and checkpoints; between two runs
                      it catches up
+scrubber thread      checks and repairs the segments during a run
 agent thread         native: Raft, and as the leader also the node's duty cycle
 disk thread          native: writes the write-ahead log
 """
@@ -19,6 +20,9 @@ from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
 from seriatim.auth._tls import read_server_certificate, reload_server_certificate
 from seriatim.cluster.catch_up import catch_up, repair
+from seriatim.cluster.catch_up.counters import CopyCounters
+from seriatim.cluster.catch_up.scrubber import Scrubber
+from seriatim.cluster.catch_up.sources import CopyProgress
 from seriatim.cluster.certificates import MemberCredentials
 from seriatim.cluster.config import ClusterConfig
 from seriatim.cluster.identity import check_identity
@@ -35,6 +39,7 @@ from seriatim.sequencer.node.conductor import FULL_RETRY_S, state_summary
 from seriatim.sequencer.node.ingress import check_channels
 from seriatim.sequencer.node.lifecycle import NodeLifecycle
 from seriatim.sequencer.node.resources import check_driver, start_embedded_driver
+from seriatim.sequencer.node.retention import start_retention
 from seriatim.sequencer.recovery.clock_check import check_clock_before_recovery
 from seriatim.sequencer.replica import Replica, State
 from seriatim.sequencer.service.reload import APPLY_TIMEOUT_MS, check_reassignment, check_reload
@@ -75,6 +80,10 @@ class ClusterMember(NodeLifecycle):
         self._failure: BaseException | None = None
         self._supervisor: threading.Thread | None = None
         self._stopping = threading.Event()
+        self._scrubber = Scrubber(self._cluster, self.member_id)
+        self._copy_counters = CopyCounters(config, self.member_id)
+        self._awaited_index = 0
+        """The block that the last catch-up has waited for in vain, or 0."""
         super().__init__()
 
     def start(self) -> None:
@@ -94,6 +103,7 @@ class ClusterMember(NodeLifecycle):
             check_driver(stack, self.config)
             start_embedded_driver(stack, self.config)
             self._service = stack.enter_context(PeerService(self.cluster, self.member_id))
+            self._retention = start_retention(stack, self.config, log)
             with suppress(JournalDamaged, PoisonMessage):  # the supervisor asks the other members, and may wait
                 self._run = MemberRun(
                     self.config, self.cluster, self.member_id, self._certificate, on_replay=self._on_replay
@@ -165,13 +175,15 @@ class ClusterMember(NodeLifecycle):
             self._failure = error
             log.error("node failed", error=str(error), kind=type(error).__name__)
         finally:
+            self._copy_counters.close()
             self._ended.set()
 
     def _take_part(self) -> None:
         run, self._run = self._run or self._wait_for_space(partial(self._reopen, None)), None
         while run is not None:
             with run:
-                with self._activated(run):
+                self._copy_counters.close()
+                with self._activated(run), self._scrubber.running(run.writer):
                     through_index = run.run(self._stopping, partial(self._report, run))
                 self._state = run.state()
                 replica = run.release_replica()
@@ -181,10 +193,30 @@ class ClusterMember(NodeLifecycle):
             self._wait_for_space(partial(self._catch_up, through_index, run.status))
             run = self._wait_for_space(partial(self._reopen, replica))
 
+    def _cluster(self) -> ClusterConfig:
+        return self._service.cluster
+
     def _report(self, run: MemberRun, status: dict[str, Any]) -> None:
+        needs_index = self._awaited_index if self._awaited_index > status["commit"] else self._scrubber.needs_index
+        if needs_index:
+            status = status | {"needs_index": needs_index, "waiting": True}
         self._service.set_status(status, run.operate)
         self.cluster = self._service.cluster
         run.set_cluster(self.cluster)
+        run.set_counters(self._scrubber.counters | {"needed index": needs_index})
+        if self._retention is not None:
+            self._retention.do_work()
+
+    def _report_copy(self, status: dict[str, Any], progress: CopyProgress | None = None) -> None:
+        """Report between two runs. The peers' progress advances their claims, so that truncation goes on."""
+        if progress is not None:
+            self._awaited_index = progress.next_index if progress.is_waiting else 0
+            status = status | {"needs_index": progress.next_index, "waiting": progress.is_waiting}
+            status["peers"] = progress.peers
+        self._service.set_status(status)
+        self._copy_counters.publish(self._service.cluster, status, self._scrubber.counters)
+        if self._retention is not None:
+            self._retention.do_work()
 
     def _wait_for_space(self, step: Callable[[], T]) -> T | None:
         """Repeat `step` while the disk is full. Return None if the member is stopped meanwhile."""
@@ -195,32 +227,24 @@ class ClusterMember(NodeLifecycle):
                 if isinstance(error, OSError) and error.errno not in NO_SPACE:
                     raise
                 self._full_log.warning("journal full, waiting for space to rejoin", error=str(error))
-            self._service.set_status({"state": "disk full"})
+            self._report_copy({"state": "disk full"})
             if self._stopping.wait(FULL_RETRY_S):
                 return None
 
     def _catch_up(self, through_index: int, status: dict[str, Any]) -> None:
-        def report(index: int) -> None:
-            progress = dict.fromkeys(("last_index", "commit", "checkpointed"), index)
-            self._service.set_status(status | progress | {"state": "catching up", "peers": []})
+        def report(progress: CopyProgress) -> None:
+            indices = dict.fromkeys(("last_index", "commit", "checkpointed"), progress.next_index - 1)
+            self._report_copy(status | indices | {"state": "catching up"}, progress)
 
         with suppress(JournalDamaged):  # `_reopen` repairs it; a full disk can leave a gap before a snapshot
-            catch_up(
-                lambda: self._service.cluster,
-                self.member_id,
-                self.config,
-                through_index,
-                self._stopping,
-                on_progress=report,
-            )
+            catch_up(self._cluster, self.member_id, self.config, through_index, self._stopping, on_progress=report)
 
     def _repair(self) -> None:
-        def report(index: int) -> None:
-            self._service.set_status({"state": "repairing", "needs_index": index})
-
-        self._service.set_status({"state": "repairing"})
-        repair(lambda: self._service.cluster, self.member_id, self.config, self._stopping, on_progress=report)
-        self._service.set_status({"state": "starting"})
+        report = partial(self._report_copy, {"state": "repairing"})
+        report()
+        blocks = repair(self._cluster, self.member_id, self.config, self._stopping, on_progress=report)
+        self._scrubber.counters["blocks repaired"] += blocks
+        self._report_copy({"state": "starting"})
 
     def _reopen(self, replica: Replica | None) -> MemberRun | None:
         """Start another run, continuing from `replica` if possible. Return None if the member is stopping."""

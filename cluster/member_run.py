@@ -11,6 +11,7 @@ from seriatim._common.closeable import Closeable
 from seriatim._common.log import Log
 from seriatim._core.member import Member
 from seriatim._core.tls import ServerCertificate
+from seriatim.aeron import Counter
 from seriatim.cluster.certificates import MemberCredentials, read_pem
 from seriatim.cluster.config import ClusterConfig
 from seriatim.cluster.failure_detector import FailureDetector
@@ -20,12 +21,13 @@ from seriatim.cluster.wal_rebuild import open_member_writer
 from seriatim.config import NodeConfig
 from seriatim.errors import ConfigError, MemberUnfit
 from seriatim.journal import HistoryTruncated, JournalFull, JournalReader, JournalWriter
+from seriatim.journal.storage.lock import preventing_truncation
 from seriatim.journal.storage.sync_marker import SyncMarker
+from seriatim.metrics.counters import NODE
 from seriatim.schemas import AssignedKind
 from seriatim.sequencer.node.conductor import recover_replica
 from seriatim.sequencer.node.notices import log_notices
 from seriatim.sequencer.node.resources import NodeResources, native_users
-from seriatim.sequencer.node.retention import start_retention
 from seriatim.sequencer.recovery.overrides import authenticated_skips
 from seriatim.sequencer.recovery.replay import remaining_blocks, replay
 from seriatim.sequencer.replica import Replica, State, read_state
@@ -60,7 +62,6 @@ class MemberRun(Closeable):
         on_replay: Callable[[int, int], None] | None = None,
     ) -> None:
         self._is_full = self._is_moved = False
-        self._has_standbys = bool(cluster.standbys)
         self._checkpointed_at = 0.0
         self._settle_s = SETTLE_TIMEOUTS * cluster.election_timeout_ns / 1e9
         self._addresses = _addresses(cluster)
@@ -68,16 +69,17 @@ class MemberRun(Closeable):
         self._pems = [read_pem(file) for file in (cluster.ca, own.certificate, own.key)]
         self.status: dict[str, Any] = {}
         """The last status that was reported."""
-        with ExitStack() as stack:
-            self._writer = stack.enter_context(open_member_writer(config))
-            if replica is None or not _continue_replay(replica, config, self._writer.position.index):
+        self._counters: list[Counter] = []
+        self._cluster_id = cluster.cluster_id
+        with preventing_truncation(config.journal), ExitStack() as stack:
+            self.writer = stack.enter_context(open_member_writer(config))
+            if replica is None or not _continue_replay(replica, config, self.writer.position.index):
                 replica, _ = recover_replica(config, on_replay)
             _check_logic_version(config, replica)
             self._resources = NodeResources(stack, config, cluster.cluster_id, certificate)
-            retention = start_retention(stack, config, log)
-            self._watchdog = self._resources.watchdog(self._writer, self._set_moved, retention)
-            self._reports = MemberReports(self._resources.aeron, cluster.cluster_id, member_id, self._writer.folder)
-            self._native = _create(self._resources, config, cluster, member_id, writer=self._writer, replica=replica)
+            self._watchdog = self._resources.watchdog(self.writer, self._set_moved, None)
+            self._reports = MemberReports(self._resources.aeron, cluster.cluster_id, member_id, self.writer.folder)
+            self._native = _create(self._resources, config, cluster, member_id, writer=self.writer, replica=replica)
             stack.callback(self.release_replica)
             detector = FailureDetector(cluster, member_id, self._native.suspect, self._native.prober())
             self._detector = stack.enter_context(detector)
@@ -87,7 +89,7 @@ class MemberRun(Closeable):
         """Run until `stopping` is set, and return 0; or until the member has fallen behind, and return the index
         through which it must copy blocks. Raises the member's failure.
         """
-        agent, marker = _AgentThread(self._native.run), SyncMarker(self._writer.folder, self._settle_s)
+        agent, marker = _AgentThread(self._native.run), SyncMarker(self.writer.folder, self._settle_s)
         try:
             while agent.is_alive():
                 self._native.await_event(REPORT_INTERVAL_MS)
@@ -110,7 +112,7 @@ class MemberRun(Closeable):
         if isinstance(agent.error, MemberUnfit):
             # Persist it: only the current leader can detect the loss. After a restart this member could otherwise vote
             # for a candidate that lacks the lost blocks.
-            self._writer.meta.mark_unfit(str(agent.error))
+            self.writer.meta.mark_unfit(str(agent.error))
         if agent.error is not None:
             raise agent.error
         self._checkpoint()
@@ -120,13 +122,18 @@ class MemberRun(Closeable):
         """Wake the thread in `run`, after its `stopping` has been set."""
         self._native.stop()
 
+    def set_counters(self, values: dict[str, int]) -> None:
+        """Publish further counters, whose names are the same in each call."""
+        self._counters = self._counters or self._resources.aeron.add_counters(NODE, list(values), self._cluster_id)
+        for counter, value in zip(self._counters, values.values(), strict=True):
+            counter.value = value
+
     def set_cluster(self, cluster: ClusterConfig) -> None:
         """Update the peer addresses from `cluster`."""
         if (addresses := _addresses(cluster)) != self._addresses:
             self._addresses = addresses
             self._native.set_members(addresses)
         self._detector.set_peers(cluster)
-        self._has_standbys = bool(cluster.standbys)
 
     def reload(self, config: NodeConfig, credentials: MemberCredentials, timeout_ms: int) -> None:
         """Replace users and certificates, and wait up to the timeout for the agent. Another thread may be in `run`."""
@@ -152,17 +159,16 @@ class MemberRun(Closeable):
         return Replica.adopt(replica) if replica else None
 
     def _is_checkpoint_due(self) -> bool:
-        # A standby copies only segments, so a checkpoint's delay adds to what the loss of the site would cost.
-        if self._has_standbys or self._is_full or time.monotonic() - self._checkpointed_at >= CHECKPOINT_INTERVAL_S:
+        if self._is_full or time.monotonic() - self._checkpointed_at >= CHECKPOINT_INTERVAL_S:
             return True
         progress = self._native.progress()
-        blocks = progress["own"]["commit"] - self._writer.position.index
+        blocks = progress["own"]["commit"] - self.writer.position.index
         return blocks >= CHECKPOINT_BLOCKS or progress["wal_used_percent"] >= CHECKPOINT_PERCENT
 
     def _checkpoint(self) -> None:
         self._checkpointed_at = time.monotonic()
         try:
-            self._native.checkpointed(self._writer.checkpoint())
+            self._native.checkpointed(self.writer.checkpoint())
         except JournalFull as full:
             if not self._is_full:
                 log.error("journal full, intake stopped", error=f"{full}, and the member resumes by itself")

@@ -17,6 +17,7 @@ from seriatim.journal.maintenance.damage import DamageMap
 from seriatim.journal.maintenance.inventory import SALVAGE_HINT, Gap, MetaReport, raise_first_gap, take_inventory
 from seriatim.journal.maintenance.segment_check import check_segments
 from seriatim.journal.storage.bounds import journal_start
+from seriatim.journal.storage.environment import is_in_place
 from seriatim.journal.storage.lock import is_locked, preventing_truncation
 from seriatim.journal.storage.meta import Meta
 from seriatim.journal.storage.meta_pages import entry_count
@@ -297,6 +298,9 @@ class JournalReader(Closeable):
             try:
                 return self._read_undamaged()
             except JournalDamaged as error:
+                if self._segment is not None and not is_in_place(self._segment.path, self._segment.environment.key):
+                    self._close_segment()  # a repair has replaced the file
+                    return self._read()
                 slot = bisect.bisect_right(self._first_indices, self._next_index) - 1
                 if slot < 0:
                     raise

@@ -87,7 +87,7 @@ class WriterCounters:
 @with_member_aliases
 class JournalWriter(Closeable):
     """Appends blocks to a journal, which it creates if the directory is missing or empty. Not thread-safe, except
-    that other threads may call `checkpoint` and `check_location`.
+    that other threads may call `checkpoint`, `roll` and `check_location`.
 
     Each `append` is durable when it returns. The writer starts a new segment when opened and whenever one is full.
     Segment sizes grow with the log, up to `segment_bytes`. From format 4 on (see `pack_blocks`), a block goes to the
@@ -309,6 +309,11 @@ class JournalWriter(Closeable):
             self._checkpoint()
             self._sync_commits()
             return self._synced_index
+
+    def roll(self) -> None:
+        """Start a new segment, so that the current one is never written again. Raises as `checkpoint`."""
+        with self._writing():
+            self._roll()
 
     def check_location(self) -> None:
         """Raise `JournalMoved` if the current segment or the WAL was moved, deleted or replaced."""

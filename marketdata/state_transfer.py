@@ -10,7 +10,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from seriatim._common.throttled_log import ThrottledLog
-from seriatim.cluster.catch_up.install import check_blocks
+from seriatim.cluster.catch_up.install import usable_blocks
 from seriatim.cluster.certificates import tls_context
 from seriatim.cluster.config import ClusterConfig, load_cluster
 from seriatim.cluster.peer_service.protocol import PeerError
@@ -102,6 +102,5 @@ class StateTransfer:
             values = source.blocks(next_index)[:missing]
             if not values or self._stopped():
                 raise PeerError(f"the copy ended before block {next_index}")
-            check_blocks(values, next_index, None)
-            for value in values:
+            for value in usable_blocks(values, next_index, None):
                 market.apply_with_packets(restored(value))

@@ -43,6 +43,7 @@ MONOTONIC = {
     *("hashes agreed", "packets sent", "packets left out", "snapshot cycles"),
     *("requests", "messages in", "messages out", "subscribers let go"),
     *("peer messages rejected", "peer messages unsent", "leadership transfers"),
+    *("blocks scrubbed", "scrub passes", "blocks repaired"),
     *("reloads", "reloads refused"),
 }
 """Counters that only increase while their process runs."""
@@ -108,7 +109,8 @@ def readiness(aeron_dir: str) -> tuple[bool, str]:
     """Return True if the venue accepts orders, and a message with the reason."""
     node = node_counts(aeron_dir)
     if not node.keys() >= {"intake stopped", "time ns", "wall clock ahead ns"}:  # counters appear and vanish one by one
-        return False, "no node is running"
+        copying = "this member is copying or repairing blocks; see `seriatim cluster status`"
+        return False, copying if "needed index" in node else "no node is running"
     if node.get("leader id") == 0:
         return False, "this member knows no leader; see `seriatim cluster status`"
     if node.get("member healthy") == 0:

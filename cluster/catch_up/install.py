@@ -1,117 +1,161 @@
-"""Installs copied segments, snapshots and skips (overrides of poison commands) in a journal whose writer is closed.
+"""Installs copied segments, snapshots and skips (overrides of poison commands) in a journal.
 
 No segment is ever deleted: one that is damaged, or that precedes a gap, is moved to the directory `set-aside`.
 """
 
+import errno
 import itertools
 import os
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 import lmdb
 
+from seriatim._common.closeable import Closeable
 from seriatim._common.log import Log
-from seriatim.cluster.peer_service.protocol import PeerError
-from seriatim.cluster.peer_service.source import Inventory, Source
+from seriatim.cluster.peer_service.intact_blocks import valid_blocks
+from seriatim.cluster.peer_service.protocol import ChainConflict, NotSupplied, PeerError
+from seriatim.cluster.peer_service.source import Source
 from seriatim.errors import SnapshotRefused
-from seriatim.journal import Block, JournalDamaged, JournalFailed, JournalFull, Meta, OutOfOrder
+from seriatim.journal import Block, JournalFailed, JournalFull, Meta, OutOfOrder
 from seriatim.journal.format.layout import KEY, scan, segment_path, snapshot_path, sync_folder, unfinished_path
 from seriatim.journal.format.packing import restored
 from seriatim.journal.format.position import Position
-from seriatim.journal.maintenance.recovery import trim_and_sync
-from seriatim.journal.storage.environment import create_environment
+from seriatim.journal.maintenance.recovery import PAGE_OVERHEAD_FACTOR, trim_and_sync
+from seriatim.journal.storage.environment import TREE_BYTES, create_environment
 from seriatim.journal.storage.preallocation import adopt, discard
 from seriatim.journal.system.disk_space import NO_SPACE
 from seriatim.journal.system.permissions import file_mode, make_folder
+from seriatim.recorder.truncation.holds import lacks_space
 from seriatim.sequencer.recovery.overrides import seal
 from seriatim.sequencer.recovery.snapshot_file import write_atomically
 from seriatim.sequencer.replica import Replica
 
 SET_ASIDE_NAME = "set-aside"
-PAGE_BYTES = 4_096
+TREES = 4
+"""Transactions whose tree pages a new segment has space for. LMDB reuses those of older ones."""
 
 log = Log("seriatim.cluster")
 
 
-def check_blocks(values: list[bytes], first_index: int, position: Position | None) -> Position:
-    """Check stored blocks, which must begin with `first_index` and follow `position` if that is known. Return the
-    position after them. Raises PeerError.
+def usable_blocks(values: list[bytes], first_index: int, position: Position | None) -> list[bytes]:
+    """A source's stored blocks before the first invalid one. They must begin with `first_index`, and follow `position`
+    if that is known. Raises NotSupplied and ChainConflict.
     """
-    for index, value in enumerate(values, first_index):
+    valid = valid_blocks(values, first_index)
+    if values and not valid:
+        raise NotSupplied(f"it sent an invalid block {first_index}")
+    if valid and position is not None:
         try:
-            block = Block(restored(value))
-            block.check_crc()
-            if block.index != index:
-                raise OutOfOrder(f"expected block {index}, but received block {block.index}")
-            (position or Position.before(block)).check_next(block)
-        except (JournalDamaged, OutOfOrder) as error:
-            raise invalid_block(error) from None
-        position = Position.after(block)
-    assert position is not None, "there is at least one value"
-    return position
+            position.check_next(Block(restored(valid[0])))
+        except OutOfOrder as error:
+            raise ChainConflict(f"it has another history: {error}") from None
+    return valid
 
 
-def invalid_block(error: JournalDamaged | OutOfOrder) -> PeerError:
-    """The error to raise when a source has sent an invalid block."""
-    return PeerError(f"it sent an invalid block: {getattr(error, 'detail', error)}")
+class NewSegments(Closeable):
+    """Segments from `first_index` on, which are not part of the journal until `install`. Raises `JournalError`."""
+
+    def __init__(self, meta: Meta, first_index: int) -> None:
+        self._folder, self._next_index = meta.path.parent, first_index
+        self._first_path = segment_path(self._folder, first_index)
+        # A segment is replaced by a single file, because its readers remember where it ends.
+        replaced_bytes = self._first_path.stat().st_size if self._first_path.exists() else 0
+        self._bytes_max = max(meta.segment_bytes, replaced_bytes)
+        self._paths: list[Path] = []
+        self._size_bytes = 0
+
+    def append(self, values: list[bytes]) -> None:
+        """Add the next stored blocks."""
+        with self._writing():
+            if not self._paths or self._size_bytes >= self._bytes_max:
+                self._paths.append(segment_path(self._folder, self._next_index))
+                self._size_bytes = 0
+                discard(unfinished_path(self._paths[-1]))
+            self._size_bytes += sum(map(len, values))
+            map_bytes = PAGE_OVERHEAD_FACTOR * self._size_bytes + TREES * TREE_BYTES
+            entries = ((KEY.pack(index), value) for index, value in enumerate(values, self._next_index))
+            environment = create_environment(unfinished_path(self._paths[-1]), map_bytes, metasync=False)
+            with environment, environment.begin(write=True) as transaction, transaction.cursor() as cursor:
+                cursor.putmulti(entries, append=True)
+        self._next_index += len(values)
+
+    def install(self) -> None:
+        """Add the segments durably, and set aside the one that they replace. The last is added first, so that a crash
+        hides no intact block.
+        """
+        with self._writing():
+            if self._first_path.exists():
+                set_aside(self._first_path, stays=bool(self._paths))
+            for path in reversed(self._paths):
+                trim_and_sync(unfinished_path(path))
+                adopt(unfinished_path(path), path)
+
+    @contextmanager
+    def _writing(self) -> Iterator[None]:
+        try:
+            yield
+        except (OSError, lmdb.Error) as error:
+            code = error.code if isinstance(error, lmdb.Error) else error.errno
+            # LMDB reports a short write as EIO.
+            is_full = code in NO_SPACE or (code == errno.EIO and lacks_space(self._folder, TREE_BYTES))
+            kind = JournalFull if is_full else JournalFailed
+            raise kind(f"cannot write {self._first_path}: {error}; check the disk") from error
+
+    def close(self) -> None:
+        """Delete what was not installed."""
+        for path in self._paths:
+            discard(unfinished_path(path))
 
 
-def write_segment(folder: Path, first_index: int, values: list[bytes]) -> None:
-    """Create a segment atomically and durably. Raises `JournalError`."""
-    path = segment_path(folder, first_index)
-    unfinished = unfinished_path(path)
-    map_bytes = 3 * sum(map(len, values)) + 64 * (len(values) + PAGE_BYTES)
-    try:
-        discard(unfinished)
-        environment = create_environment(unfinished, map_bytes)
-        with environment, environment.begin(write=True) as transaction, transaction.cursor() as cursor:
-            cursor.putmulti(((KEY.pack(index), value) for index, value in enumerate(values, first_index)), append=True)
-        trim_and_sync(unfinished)
-        adopt(unfinished, path)
-    except (OSError, lmdb.Error) as error:
-        discard(unfinished)
-        kind = (
-            JournalFull if (error.code if isinstance(error, lmdb.Error) else error.errno) in NO_SPACE else JournalFailed
-        )
-        raise kind(f"cannot write {path}: {error}; check the disk, and start the member again") from error
-
-
-def set_aside(path: Path) -> None:
-    """Move a segment out of the journal."""
+def set_aside(path: Path, *, stays: bool = False) -> None:
+    """Move a segment out of the journal. If it `stays`, it also keeps its name, for an atomic replacement."""
     folder = path.parent / SET_ASIDE_NAME
     make_folder(folder)
     names = (folder / f"{path.name}.{number}" for number in itertools.count(1))
-    target = path.rename(next(name for name in names if not name.exists()))
-    discard(path)  # its lock file
+    target = next(name for name in names if not name.exists())
+    if stays and path.is_file():
+        os.link(path, target)
+    else:
+        path.rename(target)
+        discard(path)  # its lock file
     sync_folder(folder)
     sync_folder(path.parent)
     log.warning("a segment was set aside; delete it once it is not needed", path=str(target))
 
 
-def copy_snapshot(source: Source, inventory: Inventory, meta: Meta, from_index: int) -> tuple[int, list[bytes]]:
-    """Store the source's newest valid snapshot taken after block `from_index` or a later one. Return the first index
-    and the values of a segment that links the snapshot to the source's journal. Raises PeerError.
+def copy_snapshot(source: Source, meta: Meta, key: bytes, from_index: int) -> tuple[int, int, list[bytes]]:
+    """Store the source's skips, and its newest valid snapshot taken after block `from_index` or a later one. Return the
+    snapshot's index, and the first index and the values of blocks that link it to the log. Raises PeerError.
     """
     folder = meta.path.parent
-    for index in reversed(inventory.snapshots):
-        first_index = max(index, inventory.first_index)
-        # A recorder may have taken the snapshot before its last block was in a segment.
-        if index < max(from_index, inventory.first_index - 1) or not (values := source.blocks(first_index)):
+    for index in reversed(source.inventory().snapshots):
+        if index < from_index or not (values := _linking_blocks(source, index)):
             continue
-        check_blocks(values, first_index, None)
         first_block = Block(restored(values[0]))
-        data = source.snapshot(index)
         try:
+            data = source.snapshot(index)
             with Replica.load(data, meta.cluster_id) as replica:
-                block_hash = first_block.hash() if index == first_index else first_block.previous_hash
+                block_hash = first_block.hash() if index == first_block.index else first_block.previous_hash
                 if (replica.state.index, replica.state.header_hash) != (index, block_hash):
                     raise SnapshotRefused("it does not match the journal")
-        except SnapshotRefused as error:
+        except (SnapshotRefused, NotSupplied) as error:
             log.warning("snapshot skipped", error=f"member {source.member_id}, after block {index}: {error}")
             continue
+        store_skips(meta, source.inventory().skips, key, Position.after_stored(values[-1]).next_seq)
         write_atomically(snapshot_path(folder, index), data, lambda fd: os.fchmod(fd, file_mode(folder)))
         log.info("snapshot copied", member=source.member_id, index=index, bytes=len(data))
-        return first_index, values
-    raise PeerError(f"its journal begins with block {inventory.first_index}, and it has no snapshot that can be used")
+        return index, first_block.index, values
+    raise NotSupplied(f"it has neither block {from_index} nor a later snapshot that can be used")
+
+
+def _linking_blocks(source: Source, index: int) -> list[bytes]:
+    """The source's blocks from a snapshot's last one on, or from the next if that one is lost."""
+    for first_index in (index, index + 1):
+        with suppress(NotSupplied):
+            return usable_blocks(source.blocks(first_index, unchecked=True), first_index, None)
+    return []
 
 
 def start_journal_at(meta: Meta, first_index: int) -> None:

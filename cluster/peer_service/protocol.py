@@ -23,6 +23,14 @@ class PeerError(SeriatimError):
     """Another member's peer service is unreachable, has stalled or refused, or has sent invalid data."""
 
 
+class NotSupplied(PeerError):
+    """A peer has responded, but cannot supply what was requested, such as a block that is damaged or truncated."""
+
+
+class ChainConflict(PeerError):
+    """A peer's blocks are valid, but the hash chain does not link them to this journal's."""
+
+
 def send_message(connection: socket.socket, fields: Fields, payload: bytes = b"") -> None:
     """Send one message. Raises OSError."""
     text = json.dumps(fields).encode()

@@ -18,6 +18,7 @@ from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
 from seriatim._reload.apply import apply_for_member
 from seriatim.cluster.certificates import tls_context
+from seriatim.cluster.peer_service.intact_blocks import IntactBlocks
 from seriatim.cluster.peer_service.peer_claims import PeerClaims, StandbyClaims
 from seriatim.cluster.peer_service.protocol import (
     BATCH_BYTES,
@@ -35,7 +36,6 @@ from seriatim.errors import ConfigError
 from seriatim.journal import JournalError, Meta
 from seriatim.journal.conversion import whole_log_end
 from seriatim.journal.format.layout import scan, snapshot_path
-from seriatim.journal.member import read_stored
 
 HANDSHAKES_MAX = 32
 """Limit on unauthenticated connections. Beyond it the oldest is closed, so idle ones cannot lock members out."""
@@ -53,6 +53,7 @@ class PeerServer:
         self._journal = Path(settings.journal)
         self._tls_files = Path(settings.certificate), Path(settings.key), Path(settings.ca)
         self._tls = tls_context(*self._tls_files, is_server=True)
+        self._blocks = IntactBlocks(self._journal, BATCH_BYTES)
         self._claims = PeerClaims(self._journal)
         self._standby_claims = StandbyClaims(self._journal)
         self._log = ThrottledLog("seriatim.cluster")
@@ -79,6 +80,7 @@ class PeerServer:
             self._reload_tls()
         self._latest = latest
         self._standby_claims.unlock_silent()
+        self._blocks.expire()
         status = latest["status"]
         try:
             if status.get("voters"):
@@ -194,13 +196,20 @@ class PeerServer:
                 self._standby_claims.renew(standby, index)
                 return {}, b""
             case {"get": "blocks", "first": int(first)} if 0 < first < 1 << 63:
-                return {}, join_values(read_stored(self._journal, first, BATCH_BYTES))
+                return {}, join_values(self._read_blocks(first, checks_all=not request.get("unchecked")))
             case {"get": "snapshot", "index": int(index), "offset": int(offset)} if 0 <= offset < 1 << 63:
                 path_of = publisher_snapshot_path if request.get("publisher") else snapshot_path
                 with path_of(self._journal, index).open("rb") as file:
                     return {}, os.pread(file.fileno(), BATCH_BYTES, offset)
             case _:
                 return {"error": "unknown request"}, b""
+
+    def _read_blocks(self, first: int, *, checks_all: bool) -> list[bytes]:
+        values = self._blocks.read(first, checks_all=checks_all)
+        # Until the journal has been opened, the index of its write-ahead log may lack committed blocks.
+        if not values and self._latest["status"].get("state") == "repairing":
+            return self._blocks.read_logged(first)
+        return values
 
     def _change(self, fields: Fields) -> Fields:
         outcomes = apply_for_member(fields, os.getppid())

@@ -14,6 +14,7 @@ from seriatim.cluster.peer_service.dial import dial
 from seriatim.cluster.peer_service.protocol import (
     RESPONSE_BYTES_MAX,
     Fields,
+    NotSupplied,
     PeerError,
     receive_message,
     send_message,
@@ -101,9 +102,11 @@ class Source(Closeable):
         """Keep the blocks after `index` from truncation, for a standby."""
         self._request(claim=index, standby=standby_id)
 
-    def blocks(self, first_index: int) -> list[bytes]:
-        """The next blocks as they are stored, unchecked; none if the member's segments end before `first_index`."""
-        return split_values(self._request(get="blocks", first=first_index)[1])
+    def blocks(self, first_index: int, *, unchecked: bool = False) -> list[bytes]:
+        """The next committed blocks as they are stored; none if the member's log ends before `first_index`. The caller
+        must check them. With `unchecked` the member need not, so the batch may continue past a damaged block.
+        """
+        return split_values(self._request(get="blocks", first=first_index, unchecked=unchecked)[1])
 
     def publisher_snapshots(self) -> list[int]:
         """The blocks after which the member's publisher has snapshots, in ascending order."""
@@ -128,7 +131,7 @@ class Source(Closeable):
         except OSError as error:
             raise PeerError(_describe(error)) from None
         if "error" in fields:
-            raise PeerError(fields["error"])
+            raise NotSupplied(fields["error"])
         return fields, payload
 
     def _read_into(self, buffer: memoryview) -> int:

@@ -2,6 +2,7 @@
 
 main thread        reports the status and the counters five times a second
 copier thread      appends one member's blocks to the journal, and changes to another if that one fails or falls behind
+scrubber thread    checks and repairs the segments
 monitor threads    one per member
 """
 
@@ -10,7 +11,6 @@ import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import ExitStack, closing, suppress
-from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -18,18 +18,18 @@ from seriatim._common.closeable import Closeable
 from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
 from seriatim.cluster.catch_up import repair
-from seriatim.cluster.catch_up.copier import TIMEOUT_S, Copier
-from seriatim.cluster.catch_up.sources import Sources
+from seriatim.cluster.catch_up.copier import Copier
+from seriatim.cluster.catch_up.scrubber import Scrubber
+from seriatim.cluster.catch_up.sources import CopyProgress, Sources
 from seriatim.cluster.config import ClusterConfig
 from seriatim.cluster.peer_service.service import PeerService
-from seriatim.cluster.peer_service.source import Source, Stopped
+from seriatim.cluster.peer_service.source import Stopped
 from seriatim.cluster.standby.monitor import FRESH_S, Monitor, Progress
 from seriatim.config import NodeConfig
 from seriatim.errors import ConfigError
 from seriatim.journal import JournalDamaged, JournalFull, Meta, NotAJournal
 from seriatim.journal.format.position import START
 from seriatim.journal.storage.lock import check_unlocked
-from seriatim.journal.storage.recent import NO_LIMIT
 from seriatim.journal.storage.sync_marker import mark_in_sync
 from seriatim.journal.system.disk_space import NO_SPACE
 from seriatim.metrics.counters import Counts
@@ -39,10 +39,6 @@ from seriatim.sequencer.node.retention import start_retention
 log = Log("seriatim.standby")
 
 REPORT_INTERVAL_S = 0.2
-COPY_INTERVAL_S = 0.1
-"""Pause after a source has run out of blocks. A member adds to its segments five times a second."""
-SOURCE_BEHIND_S = 1.5
-"""Time after which a source is abandoned if it supplies no blocks while the cluster is ahead."""
 
 
 class Standby(Closeable):
@@ -58,7 +54,10 @@ class Standby(Closeable):
         _check_journal(config.journal, self._cluster, standby_id)
         self._stop = threading.Event()
         self._warnings = ThrottledLog("seriatim.standby")
-        self._state, self._source_id, self._position = "starting", 0, START
+        self._state, self._position = "starting", START
+        self._progress = CopyProgress(0, is_waiting=False, source_id=None, peers=[])
+        self._logged_source_id: int | None = None
+        self._scrubber = Scrubber(lambda: self._cluster, standby_id)
         self._known_seq = 0
         self._target: Progress | None = None
         """The report to reach in order to count as in sync. Under load a standby never reaches the latest one."""
@@ -98,11 +97,13 @@ class Standby(Closeable):
         status = {"id": self._id, "role": "standby", "state": self._state, "members_reached": len(reports)}
         if self._state == "starting":
             return status
-        seq = position.next_seq - 1
+        progress, seq = self._progress, position.next_seq - 1
+        if needs_index := progress.next_index if progress.is_waiting else self._scrubber.needs_index:
+            status |= {"needs_index": needs_index, "waiting": True}
         self._known_seq = max(seq, self._known_seq, *(report.seq for report in reports))
         is_caught_up = seq == self._known_seq and any(report.has_leader for report in reports)
         return status | {
-            "source": self._source_id or None,
+            "source": progress.source_id,
             "last_index": position.index,
             "checkpointed": position.index,
             "seq": seq,
@@ -117,6 +118,7 @@ class Standby(Closeable):
         if "seq" in status:
             counters = {"seq": "seq", "behind seq": "lag_commands", "behind ns": "lag_ns"}
             dict.update(self._counts, {name: status[field] for name, field in counters.items()})
+        dict.update(self._counts, self._scrubber.counters | {"needed index": status.get("needs_index", 0)})
         self._counts.write()
         self._mark_if_in_sync()
         if self._retention is not None:
@@ -143,44 +145,33 @@ class Standby(Closeable):
                 self._stop.wait(FULL_RETRY_S)
 
     def _copy_or_repair(self) -> None:
-        def note_position(_index: int) -> None:
-            self._position = copier.position
+        def report(progress: CopyProgress) -> None:
+            if copier.position != self._position and self._progress.source_id != self._logged_source_id:
+                self._logged_source_id = self._progress.source_id
+                log.info("copying from a member", member=self._logged_source_id, index=copier.position.index)
+            self._position, self._progress = copier.position, progress
 
-        try:
-            copier = Copier(self._config, NO_LIMIT, note_position)
-        except JournalDamaged as damage:
-            log.warning("journal damaged, fetching segments from a member", error=str(damage))
-            self._state = "repairing"
-            repair(lambda: self._cluster, self._id, self._config, self._stop)
-            return
-        with closing(copier), suppress(Stopped):
-            self._position, self._state = copier.position, "running"
-            sources = Sources(lambda: self._cluster, self._id, self._stop)
-            while True:
-                sources.copy(copier.report_next_index, partial(self._follow, copier), TIMEOUT_S)
+        with Sources("follow", lambda: self._cluster, self._id, self._stop, report) as sources, suppress(Stopped):
+            try:
+                copier = Copier(self._config, self._known_commit, sources.pause, self._scrubber.running)
+            except JournalDamaged as damage:
+                log.warning("journal damaged, fetching segments from a member", error=str(damage))
+                self._repair()
+                return
+            with closing(copier):
+                self._position, self._state = copier.position, "running"
+                sources.copy(copier)
 
-    def _follow(self, copier: Copier, source: Source) -> bool:
-        """Copy from one source. Return False if it has fallen behind, and True if the members have changed."""
-        cluster, current_at = self._cluster, time.monotonic()
-        self._source_id = source.member_id  # set first: over a slow link, `copy_from` may never return
-        is_logged = False
-        try:
-            while cluster is self._cluster:
-                next_index = copier.next_index()
-                copier.copy_from(source)
-                if not is_logged:
-                    is_logged = True
-                    log.info("copying from a member", member=source.member_id, index=copier.position.index)
-                commit = max((report.commit for report in self._monitor.reports()), default=0)
-                if copier.next_index() > min(next_index, commit):
-                    current_at = time.monotonic()
-                elif time.monotonic() - current_at > SOURCE_BEHIND_S:
-                    return False
-                if self._stop.wait(COPY_INTERVAL_S):
-                    raise Stopped
-            return True
-        finally:
-            self._source_id = 0
+    def _known_commit(self) -> int:
+        return max((report.commit for report in self._monitor.reports()), default=0)
+
+    def _repair(self) -> None:
+        def report(progress: CopyProgress) -> None:
+            self._progress = progress
+
+        self._state = "repairing"
+        blocks = repair(lambda: self._cluster, self._id, self._config, self._stop, on_progress=report)
+        self._scrubber.counters["blocks repaired"] += blocks
 
     def close(self) -> None:
         """Stop the peer service and the other helpers."""

@@ -225,7 +225,7 @@ groups:
         for: 30s
         labels: {severity: page}
         annotations:
-          summary: A member cannot lead because its disk is full or stalled, or its journal was moved
+          summary: A member cannot lead because it copies blocks, its disk is full or stalled, or its journal was moved
           action: Free disk space, check for a hung disk (`dmesg`), or move the journal back. It resumes automatically.
 
       - alert: MemberClocksDiffer
@@ -237,6 +237,14 @@ groups:
         annotations:
           summary: The members' clocks differ by more than 250 ms, which a new leader's timestamps take seconds to absorb
           action: Check each machine's clock with `chronyc tracking`.
+
+      - alert: JournalDamaged
+        expr: seriatim_node_damaged_segments > 0 or seriatim_standby_damaged_segments > 0
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: A member or standby has a damaged segment that it has not been able to repair
+          action: Run `seriatim cluster status`, and start or reconnect the other members. Check its log and its disk.
 
       - alert: StandbyBehind
         expr: seriatim_standby_behind_seconds > 30 or seriatim_standby_members_reached == 0

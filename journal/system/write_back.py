@@ -22,8 +22,8 @@ HEAD_BYTES = 2 * PAGE_BYTES
 CHUNK_BYTES = 1 << 20
 
 
-def cache_only_pages(path: Path, end_bytes: int | None = None) -> dict[int, bytes]:
-    """The pages below `end_bytes` whose cached content is not on the disk, by offset. A page that is being written
+def cache_only_pages(path: Path, end_bytes: int | None = None, start_bytes: int = 0) -> dict[int, bytes]:
+    """The pages in this range whose cached content is not on the disk, by offset. A page that is being written
     meanwhile is left out. Finds none on a file system without direct I/O. Raises OSError."""
     pages: dict[int, bytes] = {}
     with (
@@ -31,7 +31,7 @@ def cache_only_pages(path: Path, end_bytes: int | None = None) -> dict[int, byte
         _closing(open_direct(path, os.O_RDONLY)) as direct_fd,
         mmap.mmap(-1, CHUNK_BYTES) as buffer,  # aligned, as direct I/O requires
     ):
-        for start, length in _chunks(cached_fd, end_bytes):
+        for start, length in _chunks(cached_fd, start_bytes, end_bytes):
             cached_chunk = os.pread(cached_fd, length, start)
             if _read_direct(direct_fd, buffer, start, length) == cached_chunk:
                 continue
@@ -84,10 +84,9 @@ def _write_all(fd: int, data: bytes | mmap.mmap, offset: int) -> None:
         raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC))  # a quota or limit was reached mid-write
 
 
-def _chunks(fd: int, end_bytes: int | None) -> Iterator[tuple[int, int]]:
+def _chunks(fd: int, start: int, end_bytes: int | None) -> Iterator[tuple[int, int]]:
     """Offset and length of the parts of a file to compare, in whole pages. Holes are skipped."""
     end = os.fstat(fd).st_size if end_bytes is None else end_bytes
-    start = 0
     while start < end:
         try:
             start = os.lseek(fd, start, os.SEEK_DATA) // PAGE_BYTES * PAGE_BYTES

@@ -20,7 +20,7 @@ from seriatim.errors import SeriatimError
 from seriatim.journal import JournalLocked
 from seriatim.journal.storage.claims import Claim
 from seriatim.journal.storage.lock import is_locked
-from seriatim.recorder.truncation.truncate import ARCHIVE, TruncationResult, failure_result, truncate
+from seriatim.recorder.truncation.truncate import ARCHIVE, TruncationResult, failure_result, is_nearly_full, truncate
 from seriatim.sequencer.node.retention import USAGE, RetentionSettings
 
 INTERVAL_S, PAUSE_FACTOR = 2.0, 10
@@ -75,11 +75,18 @@ def _archive_claim(journal: Path) -> Iterator[None]:
         claim.path.unlink(missing_ok=True)
 
 
+def _is_urgent(journal: Path) -> bool:
+    """True if the writer may be waiting for space, which cuts a long pause short."""
+    with suppress(SeriatimError, OSError):
+        return is_nearly_full(journal)
+    return False
+
+
 def main() -> None:
     """Truncate periodically until standard input is closed."""
     os.nice(NICENESS)
     settings, log = RetentionSettings(**json.loads(sys.stdin.readline())), JsonLogger()
-    pause_s, needs_claim = 0.0, settings.archive is not None
+    pause_s, due_at, needs_claim = 0.0, 0.0, settings.archive is not None
     with ExitStack() as stack:
         while not select.select([sys.stdin], [], [], pause_s)[0]:
             if needs_claim:
@@ -87,8 +94,10 @@ def main() -> None:
                     stack.enter_context(_archive_claim(Path(settings.journal)))
                     needs_claim = False
             started_at = time.monotonic()
-            truncate_once(settings, log)
-            pause_s = max(INTERVAL_S, PAUSE_FACTOR * (time.monotonic() - started_at))
+            if started_at >= due_at or _is_urgent(Path(settings.journal)):
+                truncate_once(settings, log)
+                due_at = time.monotonic() + PAUSE_FACTOR * (time.monotonic() - started_at)
+            pause_s = INTERVAL_S
 
 
 if __name__ == "__main__":

@@ -20,7 +20,7 @@ from seriatim._common.log import Log
 from seriatim.client import Client
 from seriatim.cluster import failure_detector
 from seriatim.cluster.admin.init import init_cluster
-from seriatim.cluster.catch_up import catch_up, copier, repair, sources
+from seriatim.cluster.catch_up import catch_up, repair, sources
 from seriatim.cluster.certificates import tls_context
 from seriatim.cluster.config import ClusterConfig, load_cluster
 from seriatim.cluster.peer_service.protocol import PeerError
@@ -142,7 +142,7 @@ def log(tmp_path_factory: pytest.TempPathFactory) -> list[bytes]:
 def members(tmp_path: Path, log: list[bytes], monkeypatch: pytest.MonkeyPatch) -> Iterator[Members]:
     monkeypatch.setattr(sources, "SNAPSHOT_DELAY_S", 0.0)  # most tests leave a member down
     monkeypatch.setattr(sources, "STALL_S", TIMEOUT_S)  # do not switch sources on a slow machine
-    monkeypatch.setattr(copier, "TIMEOUT_S", TIMEOUT_S)
+    monkeypatch.setattr(sources, "REJOIN_S", TIMEOUT_S)
     with ExitStack() as stack:
         yield Members(tmp_path, log, stack)
 
@@ -160,7 +160,8 @@ def corrupt(members: Members, member: int, index: int) -> bytes:
     path = segment_path(members.journal(member), index - (index - 1) % 10)
     data = bytearray(path.read_bytes())
     data[data.index(members.log[index - 1][:88]) + 100] ^= 1
-    path.write_bytes(data)
+    with path.open("r+b") as file:
+        file.write(data)
     return bytes(data)
 
 
@@ -192,11 +193,11 @@ def test_a_block_is_never_stored_without_its_skip_even_if_the_source_is_copying_
 ):
     skip, read_blocks = seal(KEY, members.cluster.cluster_id, 50, 7), Source.blocks
 
-    def blocks_that_have_just_arrived(source: Source, first_index: int) -> list[bytes]:
+    def blocks_that_have_just_arrived(source: Source, first_index: int, **options: bool) -> list[bytes]:
         with Meta(members.journal(3)) as meta:
             meta.put_skip(50, skip)
             meta.adopt_origin(4711, {})
-        return read_blocks(source, first_index)
+        return read_blocks(source, first_index, **options)
 
     def crash(*_: object) -> None:
         raise KeyboardInterrupt
@@ -229,16 +230,16 @@ def test_another_source_is_used_if_the_follower_cannot_supply_the_blocks(
     elif fault == "stalled":
         blocks = Source.blocks
 
-        def stall_then_request(source: Source, first_index: int) -> list[bytes]:
+        def stall_then_request(source: Source, first_index: int, **options: bool) -> list[bytes]:
             freeze(follower._child)
             os.waitid(os.P_PID, follower._child.pid, os.WSTOPPED | os.WNOWAIT)
             source._timeout_s = 0.2 if source.member_id == 2 else sources.STALL_S
-            return blocks(source, first_index)
+            return blocks(source, first_index, **options)
 
         monkeypatch.setattr(Source, "blocks", stall_then_request)
     members.catch_up()
     members.assert_recovers()
-    reason = {"corrupt": "invalid block", "stalled": "timed out waiting for a response"}.get(fault)
+    reason = {"corrupt": "block 15", "stalled": "timed out waiting for a response"}.get(fault)
     assert reason is None or any("member 2" in event and reason in event for event in events)
 
 
@@ -261,7 +262,8 @@ def crash_states(members: Members, action: Callable[[], None]) -> list[Path]:
         if event == "return" and frame.f_code.co_name in ("sync_folder", "_put_all"):
             contents = scan(members.own)
             with Meta(members.own) as meta:
-                layout = *contents.segments, 0, *contents.snapshots, 0, meta.first_segment, meta.newest_segment
+                files = [(first, segment_path(members.own, first).stat().st_ino) for first in contents.segments]
+                layout = *files, 0, *contents.snapshots, 0, meta.first_segment, meta.newest_segment
             if layout not in states:
                 copy, spares = members.own.with_name(f"crash-{len(states)}"), shutil.ignore_patterns("spare*", "*-lock")
                 states[layout] = shutil.copytree(members.own, copy, ignore=spares)
@@ -451,13 +453,13 @@ def test_the_service_has_low_priority_is_restarted_and_ends_with_its_parent(memb
 def test_a_catch_up_gives_up_on_unavailable_blocks_after_a_timeout_or_at_once_without_a_leader(
     members: Members, monkeypatch: pytest.MonkeyPatch, role: str, timeout_s: float
 ):
-    monkeypatch.setattr(copier, "TIMEOUT_S", timeout_s)
+    monkeypatch.setattr(sources, "REJOIN_S", timeout_s)
     members.store(2, 20)
     members.serve(2, role)
     members.wait_served(last=2)
     reported = []
     catch_up(lambda: members.cluster, 1, members.config(1), BLOCKS, members.stop, on_progress=reported.append)
-    assert (reported[0], reported[-1]) == (0, 20)
+    assert (reported[0].next_index, reported[-1].next_index) == (1, 21)
 
 
 @pytest.mark.system
@@ -471,9 +473,9 @@ def test_a_catch_up_waits_for_a_restarting_source_before_it_uses_a_snapshot(
     members.serve(2)
     attempts = []
 
-    def serve_after_two_attempts(index: int) -> None:
-        attempts.append(index)
-        if len(attempts) == 3:
+    def serve_after_two_attempts(progress: sources.CopyProgress) -> None:
+        attempts.append(progress)
+        if len(attempts) == 5:
             members.serve(3)
 
     catch_up(lambda: members.cluster, 1, members.config(1), BLOCKS, members.stop, on_progress=serve_after_two_attempts)

@@ -11,7 +11,6 @@ from functools import partial
 import pytest
 
 from seriatim._common.log import Log
-from seriatim.cluster.catch_up import segment_repair
 from seriatim.cluster.peer_service.source import Source
 from seriatim.config import RecorderConfig
 from seriatim.dataset.source import JournalRange
@@ -211,15 +210,15 @@ def test_a_publisher_applies_a_skip_that_is_stored_while_it_waits_for_another_me
 
 
 @pytest.mark.system
-@pytest.mark.parametrize(("snapshot_index", "step"), [(0, "write_segment"), (25, "start_journal_at")])
+@pytest.mark.parametrize(("snapshot_index", "step"), [(0, "install.adopt"), (25, "segment_repair.start_journal_at")])
 def test_a_repair_stores_a_skip_before_its_block_or_a_later_snapshot_is_in_use(
     members: Members, monkeypatch: pytest.MonkeyPatch, snapshot_index: int, step: str
 ):
     read_blocks = Source.blocks
 
-    def blocks_that_have_just_arrived(source: Source, first_index: int) -> list[bytes]:
+    def blocks_that_have_just_arrived(source: Source, first_index: int, **options: bool) -> list[bytes]:
         put_skip(members, 2)
-        return read_blocks(source, first_index)
+        return read_blocks(source, first_index, **options)
 
     def crash(*_: object) -> None:
         raise KeyboardInterrupt
@@ -231,7 +230,7 @@ def test_a_repair_stores_a_skip_before_its_block_or_a_later_snapshot_is_in_use(
         members.truncate(2, 21, snapshot_index)
     members.serve(2)
     monkeypatch.setattr(Source, "blocks", blocks_that_have_just_arrived)
-    monkeypatch.setattr(segment_repair, step, crash)
+    monkeypatch.setattr(f"seriatim.cluster.catch_up.{step}", crash)
     with pytest.raises(KeyboardInterrupt):
         members.repair()
     with Meta(members.own) as meta:

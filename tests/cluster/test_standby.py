@@ -2,6 +2,7 @@
 
 import re
 import threading
+import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, contextmanager
@@ -19,6 +20,7 @@ from seriatim.cluster.peer_service.service import PeerService
 from seriatim.cluster.peer_service.source import Source
 from seriatim.cluster.standby.run import Standby
 from seriatim.cluster.status import cluster_status
+from seriatim.errors import MemberUnfit
 from seriatim.journal import Block, Meta
 from seriatim.journal.format.layout import segment_path
 from seriatim.journal.member import MEMBER_WAL_BYTES_MIN
@@ -27,14 +29,16 @@ from seriatim.journal.storage.claims import readers
 from seriatim.journal.storage.sync_marker import is_in_sync
 from seriatim.metrics.counters import counts
 from seriatim.recorder.follow import follow
+from seriatim.sequencer.node.conductor import open_writer
 from seriatim.sequencer.recovery.overrides import seal
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.process import SupervisedProcess
 from tests.bus.bus_help import has_logged
 from tests.cluster.cluster_help import header_hashes, new_cluster, standby_process, trade, wait_queried, wait_shown
-from tests.cluster.test_catch_up import BLOCKS, KEY, Members, log  # noqa: F401 - a fixture
+from tests.cluster.test_catch_up import BLOCKS, KEY, Members, corrupt, log  # noqa: F401 - a fixture
 from tests.cluster.test_late_skips import advance, put_skip, running_recorder, state_with_skip
 from tests.command_line import error_of
+from tests.journal.journal_chain import chain
 from tests.waiting import TIMEOUT_S, wait_for
 
 FOLLOWER = {"role": "follower", "state": "running", "term": 2, "leader": 1, "peers": [], "logic_version": 7}
@@ -142,7 +146,7 @@ def test_a_standby_leaves_a_member_that_responds_but_is_cut_off(members: Members
 
 def test_a_standby_shows_its_source_before_it_has_caught_up(members: Members, monkeypatch: pytest.MonkeyPatch):
     shown, blocks = threading.Event(), Source.blocks
-    monkeypatch.setattr(Source, "blocks", lambda source, first: shown.wait() and blocks(source, first))
+    monkeypatch.setattr(Source, "blocks", lambda source, first, **_: shown.wait() and blocks(source, first))
     with running_standby(members, start_source(members, 3, BLOCKS)):
         try:
             wait_queried(lambda: standby_status(members.file).get("source") == 3)
@@ -215,6 +219,33 @@ def test_a_standby_follows_a_changed_cluster_file_and_ignores_a_broken_one(membe
         members.file.write_text(text)
         wait_copied(members)
     members.assert_recovers()
+
+
+@pytest.mark.system
+def test_a_running_standby_repairs_its_blocks_and_supplies_one_that_the_members_have_lost(members: Members):
+    with running_standby(members, start_source(members, 2, BLOCKS)):
+        wait_copied(members)
+        with segment_path(members.own, 1).open("r+b") as file:
+            file.seek(file.read().rindex(members.log[24][:88]))
+            file.write(b"rot")
+        wait_for(members.set_aside)
+        members.store(1, BLOCKS)
+        for member in (1, 2):
+            corrupt(members, member, 25)
+        members.repair()
+    members.assert_recovers()
+    assert header_hashes(members.journal(1)) == header_hashes(members.own)
+
+
+@pytest.mark.system
+def test_a_standby_that_has_forked_stops(members: Members):
+    config, deadline = replace(members.config(1), journal=members.own), time.monotonic() + TIMEOUT_S
+    with open_writer(config) as writer:
+        writer.append_stored([block.data for block in chain(5)])
+    for member in (2, 3):
+        start_source(members, member, BLOCKS)
+    with Standby(config, members.cluster, 101) as standby, pytest.raises(MemberUnfit, match="another history"):
+        standby.run(lambda: time.monotonic() > deadline)
 
 
 @pytest.fixture

@@ -1,7 +1,11 @@
 """`seriatim cluster status`, the repair of a segment and catch-up from a snapshot, on real members."""
 
 import json
+import os
+import re
 import shutil
+from functools import partial
+from pathlib import Path
 from subprocess import CompletedProcess
 
 import pytest
@@ -9,6 +13,7 @@ import pytest
 from seriatim.cluster.status import cluster_status
 from seriatim.journal import JournalReader, Meta
 from seriatim.journal.format.layout import scan, segment_path, snapshot_path
+from seriatim.journal.member import read_stored
 from seriatim.journal.storage.claims import readers
 from seriatim.journal.storage.preallocation import discard
 from seriatim.sequencer.recovery.replay import remaining_blocks, replay
@@ -20,6 +25,7 @@ from tests.cluster.cluster_help import (
     catch_up_with_a_full_disk,
     check_journals_agree,
     followers,
+    new_cluster,
     trade,
     wait_executed,
     wait_logged,
@@ -76,7 +82,7 @@ def test_a_damaged_segment_is_fetched_again_and_the_status_shows_the_repair(clus
     damaged = followers(cluster)[0]
     wait_executed(damaged, trade(cluster, 1))
     cluster.stop()
-    segment_path(damaged.journal, 1).write_bytes(b"damaged")
+    lose_first_segment(damaged)
     current = outdated = cluster.file.read_text()
     for other in cluster.config.members:
         if other.id != damaged.id:
@@ -116,3 +122,35 @@ def test_a_member_continues_from_a_snapshot_when_the_others_have_truncated_what_
     wait_executed(absent, seq)
     final_state = absent.stop()
     assert journal_state(absent.journal, key=cluster.key)["state_hash"] == final_state["state_hash"]
+
+
+def test_running_members_repair_the_segments_that_they_write(cluster: SupervisedCluster):
+    trade(cluster, 1)
+    for member in cluster.members:
+        (block,) = wait_for(partial(read_stored, member.journal, 1 + member.id, 0))
+        with segment_path(member.journal, 1).open("r+b") as file:
+            for match in re.finditer(re.escape(block[:88]), file.read()):
+                os.pwrite(file.fileno(), bytes([block[32] ^ 1]), match.start() + 32)
+    for member in cluster.members:
+        wait_for(lambda member=member: member.counters().get("blocks repaired"))
+    check_journals_agree(cluster, trade(cluster, 100_000))
+
+
+def test_a_member_that_waits_for_a_block_keeps_its_counters_and_its_retention(tmp_path: Path):
+    with new_cluster(tmp_path, options=("--keep", "1")) as cluster:
+        member = followers(cluster)[0]
+        wait_executed(member, trade(cluster, 1))
+        cluster.stop()
+        lose_first_segment(member)
+        member.start()
+        wait_shown(cluster, f"Member {member.id} waits for block 1,")
+        expected = {"member id": member.id, "needed index": 1, "is leader": 0}
+        wait_for(lambda: member.counters().items() >= expected.items())
+        wait_logged(member, "cannot be truncated")
+
+
+def lose_first_segment(member: SupervisedMember) -> None:
+    """Destroy the segment, and the copy of its first block in the write-ahead log."""
+    (block,), wal = read_stored(member.journal, 1, 0), member.journal / "wal"
+    wal.write_bytes(wal.read_bytes().replace(block, bytes(len(block))))
+    segment_path(member.journal, 1).write_bytes(b"damaged")

@@ -110,6 +110,7 @@ FAULTS: list[tuple[str, Series, Series]] = [
     ("MemberBehind", CLUSTER, {'a node_peer_commit_index peer="2"': 100 * FAULT_S, "b node_time_seconds": FAULT_S}),
     ("MemberUnhealthy", CLUSTER, {"b node_member_healthy": 0, "b node_intake_stopped": 1}),
     ("MemberClocksDiffer", CLUSTER, {"b node_wall_clock_ahead_seconds": 0.3}),
+    ("JournalDamaged", {**CLUSTER, "b node_damaged_segments": 0}, {"b node_damaged_segments": 1}),
     ("StandbyBehind", STANDBY, {'s standby_behind_seconds name="9"': 31}),
     ("StandbyBehind", STANDBY, {'s standby_members_reached name="9"': 0}),
     ("StandbyDown", STANDBY, absent_series(STANDBY, "s standby")),

@@ -56,6 +56,7 @@ def show_status(status: Status) -> None:
     console.print(table)
     for member in status["members"]:
         _show_problems(member)
+    _show_awaited_blocks(status)
     _show_membership(status)
     _show_standbys(status["standbys"])
     leader = status["leader"]
@@ -81,6 +82,15 @@ def _show_problems(member: Status) -> None:
             print_line(f"{name}: {problem}." if problem else f"{name} cannot lead: {cause}.")
         if absent := [str(peer["id"]) for peer in member["peers"] if not peer["connected"]]:
             print_line(f"{name} has no connection to {', '.join(absent)}.")
+
+
+def _show_awaited_blocks(status: Status) -> None:
+    for kind, nodes in (("Member", status["members"]), ("Standby", status["standbys"])):
+        for node in (node for node in nodes if node.get("waiting")):
+            print_line(
+                f"{kind} {node['id']} waits for block {node['needs_index']:,}, of which no reachable member has an "
+                "intact copy; start or reconnect the others."
+            )
 
 
 def _show_membership(status: Status) -> None:

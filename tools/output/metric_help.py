@@ -2,6 +2,13 @@
 
 CONNECTED = "1 if connected to the node, otherwise 0."
 
+SCRUB = {
+    "blocks scrubbed": "Blocks that the background check has read.",
+    "scrub passes": "Completed background checks of the whole journal.",
+    "blocks repaired": "Damaged or missing blocks that were copied again.",
+    "damaged segments": "Segments that the background check has not been able to repair.",
+    "needed index": "Block that a catch-up or repair needs next, or 0.",
+}
 HELP = {
     "node": {
         "stamped seq": "Last sequence number assigned.",
@@ -52,6 +59,7 @@ HELP = {
         "leadership transfers": "Handovers that this member has started.",
         "peer connected": "1 if the peer has reported recently, otherwise 0.",
         "peer commit index": "Commit index that the peer last reported.",
+        **SCRUB,
     },
     "recorder": {
         "seq": "Last sequence number recorded.",
@@ -73,6 +81,7 @@ HELP = {
         "behind seq": "Lag behind the last sequence number that a member has reported.",
         "behind ns": "Age of the last block copied; 0 if the standby has everything that a leader has committed.",
         "members reached": "Members that have reported to the standby in the last two seconds.",
+        **SCRUB,
     },
     "config": {
         "reloads": "Reloads of the settings that were applied.",
