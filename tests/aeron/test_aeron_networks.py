@@ -15,7 +15,8 @@ from tests.waiting import wait_for
 
 pytestmark = pytest.mark.system
 
-MESSAGES = [random.Random(seed).randbytes(1_300) for seed in range(700)]
+MESSAGES = [random.Random(seed).randbytes(1_300 if seed % 4 else 1_100) for seed in range(700)]
+"""Their lengths differ, so that an offloaded batch takes several sends."""
 SETTINGS: dict = UDP_BATCHING | {"term_length_bytes": 4 << 20, "socket_sndbuf_bytes": 16 << 10}
 """The socket is smaller than a batch, and than the receiver's window."""
 UNICAST = "aeron:udp?endpoint=127.0.0.1:9000"
