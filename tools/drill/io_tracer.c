@@ -12,6 +12,8 @@
  * FLUSH record that names its file, "." for the directory and ".." for its parent. The NUMBER-th flush of the files
  * that match PATTERN fails with ERRNO; with ERRNO 0 the process is killed before it sees the failure. Reads still
  * return what was written, as Linux's page cache does.
+ *
+ * SERIATIM_CLOCK_SHIFT_S moves the wall clock by that many seconds, for `seriatim drill failover`. It needs no trace.
  */
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -29,6 +31,7 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
+#include <time.h>
 #include <unistd.h>
 
 enum { DONE = 1, WRITE, TRUNCATE, ALLOCATE, SYNC, CREATE, RENAME, UNLINK, MAKE_FOLDER, SYNC_FOLDER, SYNC_PARENT, FLUSH 
@@ -68,7 +71,22 @@ static struct {
     atomic_uint matched;
 } fault;
 
+static int (*real_clock_gettime)(clockid_t, struct timespec *);
+static long clock_shift_s;
+
+int clock_gettime(clockid_t id, struct timespec *now) {
+    /* Another library's constructor may call this before `start`. */
+    int result = real_clock_gettime ? real_clock_gettime(id, now) : (int)syscall(SYS_clock_gettime, id, now);
+    if (result == 0 && (id == CLOCK_REALTIME || id == CLOCK_REALTIME_COARSE)) {
+        now->tv_sec += clock_shift_s;
+    }
+    return result;
+}
+
 __attribute__((constructor)) static void start(void) {
+    const char *shift = getenv("SERIATIM_CLOCK_SHIFT_S");
+    clock_shift_s = shift == NULL ? 0 : atol(shift);
+    real_clock_gettime = dlsym(RTLD_NEXT, "clock_gettime");
     const char *trace_path = getenv("SERIATIM_RECORD_TO"), *traced_folder = getenv("SERIATIM_RECORD_FOLDER");
     if (trace_path == NULL || traced_folder == NULL || strlen(traced_folder) >= sizeof folder) {
         return;

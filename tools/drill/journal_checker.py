@@ -37,6 +37,8 @@ class JournalHistory:
     terms: list[int] = field(default_factory=list)
     """The Raft term of each of the `epochs`."""
     outcome_hash: int = 0
+    time_ns: int = 0
+    """The log time at the end."""
 
 
 @dataclass(slots=True)
@@ -61,7 +63,7 @@ def read_history(journal: Path) -> JournalHistory:
         for block in reader:
             _record_epochs(history, block)
             _record_first_events(history, replica.record(block.data).events.rows)
-        history.outcome_hash = replica.state.outcome_hash
+        history.outcome_hash, history.time_ns = replica.state.outcome_hash, replica.state.time_ns
     return history
 
 

@@ -3,8 +3,8 @@
 import signal
 import subprocess
 import time
-from collections.abc import Callable
-from contextlib import ExitStack
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from typing import Any
 
@@ -12,7 +12,7 @@ import numpy as np
 
 from seriatim.errors import NodeFailed
 from seriatim.tools.drill.event_record import RECEIVED_EVENT, TraderRecord, read_record
-from seriatim.venue.supervisor.helpers import trader_process
+from seriatim.venue.supervisor.helpers import freeze, trader_process
 
 RESPONSE_TIMEOUT_S = 60.0
 FINISH_TIMEOUT_S = 120.0
@@ -45,6 +45,15 @@ class Traders:
             if time.monotonic() > deadline:
                 raise NodeFailed(f"{waiting[0].name}: no response within {RESPONSE_TIMEOUT_S} s; {self._venue_log()}")
             time.sleep(POLL_S)
+
+    @contextmanager
+    def paused(self) -> Iterator[None]:
+        """Freeze the traders. Their media driver keeps receiving their responses."""
+        with ExitStack() as resume:
+            for process in self._processes.values():
+                resume.callback(process.send_signal, signal.SIGCONT)
+                freeze(process)
+            yield
 
     def finish(self) -> list[TraderRecord]:
         """Stop the traders once all their commands are acknowledged, and return their records. Raises NodeFailed."""

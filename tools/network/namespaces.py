@@ -94,6 +94,24 @@ class Network:
                 heal.callback(self.ip, sender, [self._neighbour(receiver, _mac(receiver))])
             yield
 
+    @contextmanager
+    def dropping_large(self, host: int, frame_bytes_max: int) -> Iterator[Callable[[], int]]:
+        """Silently drop the larger frames that a host sends, until the context ends. Yields a function that counts
+        them. Raises ConfigError, for example if the kernel has no token bucket filter.
+        """
+        # The filter drops a frame that exceeds its bucket.
+        self._run(host, f"tc qdisc add dev eth0 root tbf rate 200mbit burst {frame_bytes_max} limit 8mb")
+        try:
+            yield lambda: json.loads(self._run(host, "tc -statistics -json qdisc show dev eth0"))[0]["drops"]
+        finally:
+            self._run(host, "tc qdisc delete dev eth0 root")
+
+    def reset_connections(self, host: int, port: int) -> int:
+        """Reset the TCP connections that a host has accepted on a port. Return their number, which is 0 if the kernel
+        cannot destroy sockets. Raises ConfigError.
+        """
+        return len(self._run(host, f"ss --kill -Hnt state established sport = :{port}").splitlines())
+
     def inject(self, port: int, fault: PacketFault) -> None:
         """Set the fault of the packets to or from a TCP port, or of `ALL_UDP` or `ALL_PACKETS`. Needs the switch."""
         self._request([(port, fault)])
@@ -122,13 +140,19 @@ class Network:
 
     def ip(self, host: int, commands: list[str]) -> None:
         """Run commands of ip(8) on a host. Raises ConfigError."""
-        command = [*self.launcher(host), "ip", "-batch", "-"]
+        self._run(host, "ip -batch -", "\n".join(commands))
+
+    def _run(self, host: int, command: str, text: str = "") -> str:
+        words = [*self.launcher(host), *command.split()]
+        # Debian has tc(8) outside an ordinary user's path.
+        environment = {**os.environ, "PATH": f"{os.environ.get('PATH', os.defpath)}:/usr/sbin:/sbin"}
         try:
-            result = subprocess.run(command, input="\n".join(commands), capture_output=True, text=True, check=False)
+            result = subprocess.run(words, input=text, env=environment, capture_output=True, text=True, check=False)
         except FileNotFoundError:
             raise ConfigError("nsenter is not installed") from None
         if result.returncode:
-            raise ConfigError(f"`ip` failed: {' '.join(result.stderr.split())}")
+            raise ConfigError(f"`{command.partition(' ')[0]}` failed: {' '.join(result.stderr.split())}")
+        return result.stdout
 
 
 def _enter(namespace: int) -> None:

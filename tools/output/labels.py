@@ -404,6 +404,8 @@ LABELS = {
     "porcupine.planted_fault_found": Label("porcupine: found a planted fault"),
     "porcupine.passed": Label("porcupine: passed"),
     "election_timeout_ms": Label("election timeout", "ms"),
+    "deposed_by_reset": Label("elections after a TCP reset"),
+    "log_time_ahead_s": Label("log time ahead of the clock", "s"),
     "unexplained_elections": Label("elections that no fault explains"),
     "event_gaps": Label("gaps in the clients' events"),
     "failover_ms": Label("leader kill to next response, {}", "ms"),

@@ -18,7 +18,7 @@ from seriatim.engine import EventKind
 from seriatim.errors import ConfigError
 from seriatim.schemas import Outcome
 from seriatim.tools.drill.cluster_power import cut_power, trace_cluster
-from seriatim.tools.drill.failover.faults import Outage, plan_faults
+from seriatim.tools.drill.failover.faults import NETWORK_FAULTS, RESTART_FAULTS, Outage, plan_faults
 from seriatim.tools.drill.failover.linearizability import build_checker, check_linearizability
 from seriatim.tools.drill.failover.run import FailoverRecord, run_faults
 from seriatim.tools.drill.failover.settings import FailoverSettings, Fault
@@ -48,7 +48,9 @@ def test_a_cluster_loses_nothing_in_a_drill_whose_checker_detects_each_kind_of_f
     assert verdict["acknowledged"] > 300
     faults = verdict["faults"]
     assert (faults["leader_kill"], faults["pause"], faults["partition"]) == (1, 1, verdict["partitioned"])
-    assert verdict["elections"] >= 3
+    assert all(verdict["longest_wait_ms"][fault] > 0 for fault in RESTART_FAULTS)
+    assert faults["client_partition"] == verdict["partitioned"]
+    assert verdict["elections"] >= 6
     assert verdict["machine_loss_ms"]["max"] > verdict["election_timeout_ms"] / 5, "only its silence reveals it"
     assert min(verdict["failover_ms"]["p50"], verdict["transfer_ms"]["p50"]) > 0
     assert len({session for trader in record.traders for session in trader.sent["session"].tolist()}) == 3
@@ -82,7 +84,10 @@ def faulty_records(record: FailoverRecord, other_journal: Path) -> list[tuple[st
     never_logged["number"] += 1_000_000
     diverged = {**record.final_states[2], "state_hash": "0" * 16}
     make_journal(other_journal, commands=10)
+    resets = [outage._replace(fault=Fault.TCP_RESET) for outage in record.outages]
     return [
+        ("deposed_by_reset", replace(record, outages=resets)),
+        ("log_time_ahead_s", replace(record, stopped_ns=record.start_ns)),
         ("lost", with_event(never_logged)),
         ("repeated", with_event(response)),
         ("event_gaps", with_event(gap)),
@@ -156,9 +161,10 @@ def test_most_kills_hit_the_leader_and_partitions_need_a_network():
             plan_faults(FailoverSettings(seed=1, kills=50, faults=faults), random.Random(1), network_problem)
         )
 
-    assert plan(None) == dict(zip(Fault, (37, 7, 6, 5, 5, 5, 5), strict=True))
+    assert plan(None) == dict(zip(Fault, (37, 7, 6, 5, 5, 5, 5, *[1] * 6), strict=True))
     assert plan(None, Fault.TRANSFER, Fault.PAUSE) == {Fault.TRANSFER: 50, Fault.PAUSE: 50}
-    assert Fault.PARTITION not in plan("not permitted")
+    assert Fault.CLIENT_PARTITION not in plan_faults(FailoverSettings(seed=1, attach=True), random.Random(1), None)
+    assert set(Fault) - set(plan("not permitted")) == set(NETWORK_FAULTS)
     with pytest.raises(ConfigError, match="not permitted"):
         plan("not permitted", Fault.PARTITION)
 
@@ -170,7 +176,7 @@ receiver = socket.socket(type=socket.SOCK_DGRAM)
 receiver.bind(("", 9))
 receiver.settimeout(60)
 print(flush=True)
-print(*(receiver.recv(99).decode() for _ in range(4)))
+print(*(receiver.recv(99).decode() for _ in range(5)))
 """
 
 
@@ -195,8 +201,12 @@ def test_a_partition_drops_the_packets_of_its_links_and_no_others():
             send(CLIENTS, "client")
         with network.dropping([(2, 1)]):
             send(1, "one-way")
+        with network.dropping_large(1, 1_000) as dropped:
+            send(1, "large" * 200)
+            send(1, "small")
+            assert dropped() == 1
         send(1, "after")
-        assert receiver.stdout.read().split() == ["before", "client", "one-way", "after"]
+        assert receiver.stdout.read().split() == ["before", "client", "one-way", "small", "after"]
 
 
 ECHO = """

@@ -86,7 +86,10 @@ def command(
     loss of the leader's machine, one leadership transfer, one pause of a member, and one partition: full, partial or
     one-way. Each fault takes about two seconds.
 
-    Partitions, delay and loss need permission to create network namespaces: run as root, or under `unshare -Ur`.
+    For every fifty kills, the leader once loses its clients, its large packets and its TCP connections. All members
+    also crash three times, and return with a wrong clock, a damaged write-ahead record, or different damaged blocks.
+
+    Network faults, delay and loss need permission to create network namespaces: run as root, or under `unshare -Ur`.
     The host's network is not changed. `partitioned` reports whether partitions were possible.
 
     Afterwards, every acknowledged command must be in each member's journal exactly once, with the same seq and order

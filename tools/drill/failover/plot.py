@@ -5,7 +5,7 @@ from math import ceil, floor, log10
 
 import numpy as np
 
-from seriatim.tools.drill.failover.faults import Outage
+from seriatim.tools.drill.failover.faults import NETWORK_FAULTS, Outage
 from seriatim.tools.drill.failover.settings import Fault
 from seriatim.tools.drill.failover.timeline import Term, Timeline
 
@@ -28,6 +28,12 @@ MARKS = {
     Fault.TRANSFER: ("#009e73", DIAMOND),
     Fault.PAUSE: ("#777777", BARS),
     Fault.PARTITION: ("#cc79a7", SLASH),
+    Fault.CLIENT_PARTITION: ("#0072b2", SLASH),
+    Fault.LARGE_PACKET_LOSS: ("#0072b2", BARS),
+    Fault.TCP_RESET: ("#0072b2", CROSS),
+    Fault.WRONG_CLOCK: ("#6a3d9a", DIAMOND),
+    Fault.DAMAGED_RECORD: ("#6a3d9a", UP),
+    Fault.DAMAGED_BLOCKS: ("#6a3d9a", SQUARE),
 }
 """The colour and the path of each kind of fault."""
 
@@ -75,11 +81,13 @@ class _Plot:
         present = {outage.fault for outage in self._timeline.outages}
         entries = [("highest", HIGHEST, "m-4-4h8v8h-8z"), ("median", MEDIAN, "m-5 0h10")]
         entries += [(fault_name(fault), *MARKS[fault]) for fault in Fault if fault in present]
-        yield _text(LEFT - 8, 20, "latency", "end")
-        x = LEFT + 6
+        yield _text(LEFT - 8, 14, "latency", "end")
+        x, y = LEFT + 6, 10
         for name, colour, path in entries:
-            yield _mark(x, 16, colour, path)
-            yield _text(x + 9, 20, name)
+            if x + CHARACTER_WIDTH * len(name) > WIDTH:
+                x, y = LEFT + 6, y + 16
+            yield _mark(x, y, colour, path)
+            yield _text(x + 9, y + 4, name)
             x += 28 + round(5.6 * len(name))
 
     def _axes(self) -> Iterator[str]:
@@ -134,7 +142,7 @@ class _Plot:
 
 def _predecessor_end_ns(term: Term) -> int:
     """The time at which the leader before this term stopped leading, as far as is known."""
-    is_abrupt = term.cause and term.cause.fault not in (Fault.TRANSFER, Fault.PARTITION)
+    is_abrupt = term.cause and term.cause.fault not in (Fault.TRANSFER, *NETWORK_FAULTS)
     return term.cause.start_ns if term.cause and is_abrupt else term.start_ns
 
 

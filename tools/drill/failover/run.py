@@ -8,10 +8,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from seriatim.errors import NodeFailed
+from seriatim.errors import NoAnswer, NodeFailed
 from seriatim.tools.drill.event_record import TraderRecord
 from seriatim.tools.drill.failover.attached import AttachedReaders
-from seriatim.tools.drill.failover.faults import FaultInjector, Outage, plan_faults
+from seriatim.tools.drill.failover.faults import HALF_BROKEN_FAULTS, FaultInjector, Outage, plan_faults
 from seriatim.tools.drill.failover.settings import FailoverSettings, Fault
 from seriatim.tools.drill.failover.site import Site
 from seriatim.tools.drill.traders import Traders
@@ -42,6 +42,8 @@ class FailoverRecord:
     """The time by which every client had been served."""
     end_ns: int
     """The time at which the clients stopped."""
+    stopped_ns: int
+    """The time at which the members had stopped."""
     wall_offset_ns: int
     """The wall clock minus the monotonic clock."""
     election_timeout_ns: int
@@ -58,7 +60,7 @@ def run_faults(
     """Run the drill in the empty directory `folder`. Raises NodeFailed or NoAnswer if the cluster stops working."""
     with ExitStack() as stack:
         site, rng = Site(stack, folder, settings), random.Random(settings.seed)
-        cluster, faults = site.cluster, plan_faults(settings, rng, site.network_problem)
+        cluster, faults = site.cluster, plan_faults(settings, rng, site.network_problem, site.unsupported_faults())
         site.repair()
         cluster.administer(definition(1, "OAK"))
         aeron_dir = site.venue.aeron_dir
@@ -79,7 +81,7 @@ def run_faults(
         await_responses()
         start_ns = time.monotonic_ns()
         time.sleep(BASELINE_S)
-        outages = _inject_faults(faults, site, rng, await_responses, on_progress)
+        outages = _inject_faults(faults, site, rng, traders, await_responses, on_progress=on_progress)
         cluster.await_caught_up()
         end_ns, records = time.monotonic_ns(), traders.finish()
         readers = attached.finish()
@@ -99,6 +101,7 @@ def run_faults(
         leaders=site.leaders,
         start_ns=start_ns,
         end_ns=end_ns,
+        stopped_ns=time.monotonic_ns(),
         wall_offset_ns=time.time_ns() - time.monotonic_ns(),
         election_timeout_ns=cluster.config.election_timeout_ns,
         network_problem=site.network_problem,
@@ -111,16 +114,21 @@ def _inject_faults(
     faults: list[Fault],
     site: Site,
     rng: random.Random,
+    traders: Traders,
     await_responses: Callable[[], None],
+    *,
     on_progress: Callable[[float], None],
 ) -> list[Outage]:
-    injector, outages = FaultInjector(site, rng, await_responses), []
+    injector, outages = FaultInjector(site, rng, traders, await_responses), []
     for fault in faults:
-        if rng.random() >= OVERLAP_SHARE or fault in TIMED_FAULTS:
+        if rng.random() >= OVERLAP_SHARE or fault in (*TIMED_FAULTS, *HALF_BROKEN_FAULTS):
             site.cluster.await_caught_up()
         await_responses()
         time.sleep(rng.uniform(0, STEADY_S_MAX))
-        outages.append(injector.inject(fault))
-        site.repair()
+        try:
+            outages.append(injector.inject(fault))
+            site.repair()
+        except (NodeFailed, NoAnswer) as error:
+            raise type(error)(f"after the fault {fault}: {error}") from error
         on_progress(len(outages) / len(faults))
     return outages

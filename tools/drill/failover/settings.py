@@ -17,6 +17,15 @@ class Fault(StrEnum):
     """A planned change of leader, as by `seriatim cluster transfer`."""
     PAUSE = "pause"
     PARTITION = "partition"
+    CLIENT_PARTITION = "client_partition"
+    """The leader loses its link to the clients, and keeps those to its peers."""
+    LARGE_PACKET_LOSS = "large_packet_loss"
+    """The leader's large packets are lost, so that its heartbeats arrive but its blocks do not."""
+    TCP_RESET = "tcp_reset"
+    """The peers' TCP connections to the leader are reset."""
+    WRONG_CLOCK = "wrong_clock"
+    DAMAGED_RECORD = "damaged_record"
+    DAMAGED_BLOCKS = "damaged_blocks"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

@@ -1,7 +1,9 @@
 """The drill's cluster: one machine per member, each with the member and the services that run beside it."""
 
 import json
-from collections.abc import Iterator
+import socket
+import time
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, nullcontext
 from functools import partial
 from pathlib import Path
@@ -9,8 +11,8 @@ from typing import Any
 
 from seriatim.cluster.admin.init import init_cluster
 from seriatim.cluster.admin.operations import transfer
-from seriatim.errors import ConfigError
-from seriatim.tools.drill.failover.settings import FailoverSettings
+from seriatim.errors import ConfigError, NoAnswer
+from seriatim.tools.drill.failover.settings import FailoverSettings, Fault
 from seriatim.tools.network.namespaces import CLIENTS, Network
 from seriatim.tools.network.switch import PacketFault
 from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
@@ -21,6 +23,9 @@ from seriatim.venue.supervisor.venue import SupervisedVenue
 SEGMENT_MIB = 2
 SNAPSHOT_EVERY = 20_000
 TRANSFER_TIMEOUT_S = 60.0
+WAIT_TIMEOUT_S, POLL_S = 120.0, 0.05
+SMALL_FRAME_BYTES = 1_000
+"""More than a heartbeat or a vote takes, and less than a full packet."""
 NAMESPACES = "network namespaces; run as root or under `unshare -Ur`"
 LEADER_LOG_EVENT = '"serving clients as the leader"'
 
@@ -79,6 +84,31 @@ class Site:
         self._record_leaders()
         self.venue.start()
 
+    def unsupported_faults(self) -> dict[Fault, str]:
+        """The network's faults that this kernel or its tools cannot inject, each with the reason."""
+        unsupported: dict[Fault, str] = {}
+        for fault, attempt in (Fault.LARGE_PACKET_LOSS, _try_packet_loss), (Fault.TCP_RESET, _try_reset):
+            try:
+                if self.network:
+                    self.network.run_on(CLIENTS, partial(attempt, self.network))
+            except ConfigError as error:
+                unsupported[fault] = str(error)
+        return unsupported
+
+    def wait_until(self, condition: Callable[[], object], what: str) -> None:
+        """Wait for a condition. Raises NoAnswer on timeout, and NodeFailed if a member has exited by itself."""
+        deadline = time.monotonic() + WAIT_TIMEOUT_S
+        while not condition():
+            self.cluster.check_running()
+            if time.monotonic() > deadline:
+                raise NoAnswer(f"waited {WAIT_TIMEOUT_S:g} s for {what}\n{self.cluster.log_tails()}")
+            time.sleep(POLL_S)
+
+    def kill_machine(self, member: SupervisedMember) -> None:
+        """Kill a member and the services beside it."""
+        for supervised in self._machines[member.id]:
+            supervised.kill()
+
     def transfer(self) -> None:
         """Move the leadership, as an operator on the clients' machine would."""
         operation = partial(transfer, self.cluster.config, timeout_s=TRANSFER_TIMEOUT_S)
@@ -97,11 +127,23 @@ class Site:
         others = [CLIENTS, *(other.id for other in self.cluster.members if other is not member)]
         with self.network.dropping((member.id, other) for other in others) if self.network else nullcontext():
             yield
-            for supervised in processes:
-                supervised.kill()
+            self.kill_machine(member)
 
     def _record_leaders(self) -> None:
         for member in self.cluster.members:
             self.leaders |= {
                 json.loads(line)["term"]: member.id for line in list(member.log) if LEADER_LOG_EVENT in line
             }
+
+
+def _try_packet_loss(network: Network) -> None:
+    with network.dropping_large(CLIENTS, SMALL_FRAME_BYTES) as dropped:
+        dropped()
+
+
+def _try_reset(network: Network) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as server, socket.create_connection(server.getsockname()):
+        with server.accept()[0]:
+            resets = network.reset_connections(CLIENTS, server.getsockname()[1])
+        if not resets:
+            raise ConfigError("`ss --kill` has no effect: the kernel lacks CONFIG_INET_DIAG_DESTROY")

@@ -7,7 +7,7 @@ from typing import NamedTuple
 import numpy as np
 
 from seriatim.tools.drill.event_record import TraderRecord
-from seriatim.tools.drill.failover.faults import Outage
+from seriatim.tools.drill.failover.faults import HALF_BROKEN_FAULTS, Outage
 from seriatim.tools.drill.failover.run import FailoverRecord
 from seriatim.tools.drill.failover.settings import Fault
 from seriatim.tools.drill.journal_checker import JournalHistory
@@ -96,6 +96,12 @@ class Timeline:
         """The faults of this kind that caused an election. A fault causes none if its target no longer leads."""
         return [term.cause for term in self.terms if term.cause and term.cause.fault is fault]
 
+    def elections_during(self, fault: Fault) -> int:
+        """The number of elections during faults of this kind that no other fault explains."""
+        outages = [outage for outage in self.outages if outage.fault is fault]
+        starts_ns = [term.start_ns for term in self.terms if term.cause is None]
+        return sum(outage.start_ns <= time_ns <= outage.end_ns for outage in outages for time_ns in starts_ns)
+
     def latencies(self) -> tuple[np.ndarray, np.ndarray]:
         """The due time and the latency of all commands that were due from start to end, in nanoseconds."""
         due_ns = np.concatenate([client.due_ns for client in self.clients])
@@ -111,12 +117,12 @@ class Timeline:
 
 
 def explain_elections(times_ns: Sequence[int], outages: Sequence[Outage], timeout_ns: int) -> list[Outage | None]:
-    """The fault that explains the election at each of these times. A fault of a follower explains none; a kill or
-    transfer of the leader, one; a kill of a majority, two; a pause or partition of the leader, any number.
+    """The fault that explains the election at each of these times. A TCP reset or a fault of a follower explains none;
+    a kill or transfer of the leader, one; a kill of a majority, two; any other fault of the leader, any number.
     """
     causes: list[Outage | None] = [None] * len(times_ns)
-    for outage in reversed([outage for outage in outages if outage.hit_leader]):
-        is_sustained = outage.fault in (Fault.PAUSE, Fault.PARTITION)
+    for outage in reversed([outage for outage in outages if outage.hit_leader and outage.fault is not Fault.TCP_RESET]):
+        is_sustained = outage.fault in (Fault.PAUSE, Fault.PARTITION, *HALF_BROKEN_FAULTS)
         end_ns = outage.end_ns + is_sustained * LATE_ELECTION_TIMEOUTS * timeout_ns
         during = [index for index, time_ns in enumerate(times_ns) if outage.start_ns <= time_ns <= end_ns]
         for index in during[: None if is_sustained else 1 + (outage.fault is Fault.MAJORITY_KILL)]:

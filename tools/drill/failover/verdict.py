@@ -27,6 +27,9 @@ def check_record(record: FailoverRecord) -> tuple[dict[str, Any], Timeline]:
     executions = read_trades(record.journals[replicas.shortest]).executions
     readers = {"native": tally_traders(record.traders, executions), **record.readers}
     is_complete = not any(tally.get(name) for tally in readers.values() for name in VIOLATIONS)
+    deposed = timeline.elections_during(Fault.TCP_RESET)
+    ahead_s = max(history.time_ns - record.wall_offset_ns - record.stopped_ns, 0) // 10**9
+    violations = events.lost, events.differing, events.repeated, gaps, deposed, ahead_s
     verdict = {
         "faults": {fault.value: sum(outage.fault is fault for outage in record.outages) for fault in Fault},
         "seconds": round((record.end_ns - record.start_ns) / 1e9, 1),
@@ -40,12 +43,14 @@ def check_record(record: FailoverRecord) -> tuple[dict[str, Any], Timeline]:
         "differing": events.differing,
         "repeated": events.repeated,
         "event_gaps": gaps,
+        "deposed_by_reset": deposed,
+        "log_time_ahead_s": ahead_s,
         "hashes_agree": replicas.agree,
         **_times(timeline),
         "readers": readers,
         **({"network": record.impairment_counts} if record.impairment_counts else {}),
         "answered_again": events.answered_again,
-        "passed": replicas.agree and is_complete and not (events.lost or events.differing or events.repeated or gaps),
+        "passed": replicas.agree and is_complete and not any(violations),
     }
     return verdict, timeline
 
