@@ -37,10 +37,16 @@ class Excess:
     command, or 0 if it is empty. Raises `JournalError`, OSError.
     """
 
-    def __init__(self, folder: Path, policy: RetentionPolicy, end_time_ns: Callable[[int], int]) -> None:
+    def __init__(
+        self,
+        folder: Path,
+        policy: RetentionPolicy,
+        end_time_ns: Callable[[int], int],
+        size_bytes: Callable[[Path], int] = used_bytes,
+    ) -> None:
         self.segments = scan(folder).segments
         """All segments."""
-        self._sizes = [used_bytes(segment_path(folder, first)) for first in self.segments]
+        self._sizes = [size_bytes(segment_path(folder, first)) for first in self.segments]
         kept_bytes = sum(self._sizes)
         self.count = 0
         """Number of segments in excess."""

@@ -16,12 +16,13 @@ from seriatim._common.closeable import Closeable
 from seriatim._common.log import Log
 from seriatim.config import RetentionPolicy
 from seriatim.errors import SeriatimError
-from seriatim.journal import JournalLocked
+from seriatim.journal import EventLogDamaged, JournalDamaged, JournalLocked
 from seriatim.journal.format.layout import segment_path, sync_folder
 from seriatim.journal.storage.lock import truncating
+from seriatim.journal.storage.meta_pages import used_bytes
 from seriatim.journal.storage.preallocation import discard
 from seriatim.metrics._retention import RetentionCounts
-from seriatim.recorder.event_log.layout import write_start
+from seriatim.recorder.event_log.layout import segments, write_start
 from seriatim.recorder.event_log.segment_file import record_header
 from seriatim.recorder.truncation.archive import archive_segment
 from seriatim.recorder.truncation.holds import Excess, Hold, claim_holds, lacks_space
@@ -45,6 +46,14 @@ class LogSettings(Protocol):
 class _Usage(NamedTuple):
     kept_bytes: int
     held_bytes: dict[str, int]
+
+
+def _size_bytes(segment: Path) -> int:
+    """The size of a segment. One that is damaged for good must still expire."""
+    try:
+        return used_bytes(segment)
+    except JournalDamaged:
+        return 0
 
 
 class LogRetention(Closeable):
@@ -102,7 +111,7 @@ class LogRetention(Closeable):
             return None
 
     def _truncate(self, own_holds: list[Hold]) -> _Usage:
-        excess = Excess(self._folder, self._policy, self._end_time_ns)
+        excess = Excess(self._folder, self._policy, self._end_time_ns, _size_bytes)
         holds = self._current_holds(own_holds, excess) if excess.count else []
         removed = 0
         for first, end in zip(excess.removable(*holds), excess.segments[1:], strict=False):
@@ -125,7 +134,12 @@ class LogRetention(Closeable):
         return _Usage(excess.kept_bytes(removed), excess.held_bytes(*holds))
 
     def _end_time_ns(self, first_seq: int) -> int:
-        last = record_header(self._folder, first_seq)
+        try:
+            last = record_header(self._folder, first_seq)
+        except EventLogDamaged:  # it ends no later than the next segment's first record
+            following = next((seq for seq in segments(self._folder) if seq > first_seq), None)
+            if following is None or (last := record_header(self._folder, following, following)) is None:
+                raise
         return last.time_ns if last is not None else 0
 
     def _current_holds(self, own_holds: list[Hold], excess: Excess) -> list[Hold]:

@@ -245,6 +245,9 @@ def test_a_segment_that_a_truncated_journal_cannot_rebuild_is_kept_and_the_log_c
         assert [line["from_seq"] for line in lines if line["level"] == "error"] == [seq]
         assert np.array_equal(logged(log, rebuildable_seq), expected)
         assert kept == {first: segment_path(log, first).read_bytes() for first in kept}
+    if position == 0:
+        record_once(journal, log, "--keep-days", "0.00000001")
+        assert seq not in segments(log)
 
 
 @pytest.mark.system
