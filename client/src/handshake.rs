@@ -1,6 +1,6 @@
 //! The start of a connection to a node or a recorder: the client sends `Connect`, and gets a `Challenge`.
 
-use crate::config::{MS_NS, SECOND_NS};
+use crate::config::{Claim, Config, MS_NS, SECOND_NS};
 use crate::requests::{self, Nonce};
 use crate::transport::{Connection, Endpoint, Status, Transport};
 use messages::{ReadBuf, challenge_codec};
@@ -47,6 +47,8 @@ pub struct Handshake {
     pub seq: u64,
     /// True from a roll call until the link responds to it.
     pub is_roll_called: bool,
+    /// True once the key has been proved to a follower.
+    pub has_proved_key: bool,
     /// Time of the last `Connect`, new or repeated.
     repeated_ns: i64,
     /// Time of the opening, or of the last new `Connect`.
@@ -65,6 +67,7 @@ impl<C: Connection> Peer<C> {
             term: 0,
             seq: 0,
             is_roll_called: false,
+            has_proved_key: false,
             repeated_ns: now_ns,
             requested_ns: now_ns,
             resend_interval_ns: 0,
@@ -92,6 +95,14 @@ impl<C: Connection> Peer<C> {
             }
             (status, _) => status,
         }
+    }
+
+    /// Queues a logon that resumes no session, and so only authenticates the client. Returns false before a challenge.
+    pub fn prove_key(&mut self, correlation_id: u64, config: &Config) -> bool {
+        let Some(nonce) = self.handshake.nonce else { return false };
+        let claim = Claim { resumes: true, ..Claim::new(0) };
+        self.connection.push_message(&requests::logon(correlation_id, &claim, None, None, config, &nonce));
+        true
     }
 
     /// Repeats the last `Connect` to a member that has not responded, or has fallen silent.

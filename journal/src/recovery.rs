@@ -81,7 +81,7 @@ impl Headers {
         self.0.len() - valid
     }
 
-    /// Returns the newest header and its offset. Of several attempts it takes the complete one, or else the most advanced.
+    /// Returns the newest header and its offset. Of several attempts it takes a complete one, or the most advanced.
     pub fn newest(&self, file: &[u8]) -> Option<(RecordHeader, usize)> {
         let highest = self.0.last()?.0.sequence;
         let attempts = self.0.iter().rev().take_while(|(header, _)| header.sequence == highest).copied();

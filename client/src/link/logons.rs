@@ -54,11 +54,9 @@ impl<T: Transport> Link<T> {
 
     /// Sends a logon that resumes no session, which the node authenticates and then refuses.
     fn prove_key(&mut self) {
-        let Some(peer) = self.active.as_mut() else { return };
-        let Some(nonce) = peer.handshake.nonce else { return };
-        let claim = Claim { resumes: true, ..Claim::new(0) };
-        peer.connection.push_message(&requests::logon(KEY_PROOF_ID, &claim, None, None, &self.config, &nonce));
-        self.flush();
+        if self.active.as_mut().is_some_and(|peer| peer.prove_key(KEY_PROOF_ID, &self.config)) {
+            self.flush();
+        }
     }
 
     /// Takes the new logon of a session without catch-up, and the events that it has missed since its last poll.

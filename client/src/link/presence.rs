@@ -1,9 +1,8 @@
 //! Shows a cluster's members that this client reaches them, so that they can replace a leader which clients do not.
 
 use super::Link;
-use crate::config::{Claim, Config, MS_NS};
-use crate::handshake::Peer;
-use crate::requests;
+use super::logons::KEY_PROOF_ID;
+use crate::config::MS_NS;
 use crate::transport::{Connection, Transport};
 use sequencer::node::presence::PRESENCE_ID;
 
@@ -30,23 +29,21 @@ impl<T: Transport> Link<T> {
         if let Some(leader) = active
             && std::mem::take(&mut leader.handshake.is_roll_called)
         {
-            send_presence(leader, config);
+            leader.prove_key(PRESENCE_ID, config);
         }
         let is_waiting = awaits_ack || active.is_none() || !sessions.requests.is_empty();
         let has_advanced = std::mem::replace(&mut wait.progress, acked) != acked;
         wait.since_ns = is_waiting.then(|| wait.since_ns.filter(|_| !has_advanced).unwrap_or(now_ns));
         let silent_ns = active.as_ref().map_or(0, |leader| leader.handshake.silent_ns);
-        if silent_ns.max(now_ns - wait.since_ns.unwrap_or(now_ns)) >= WAIT_NS && now_ns >= wait.next_logon_ns {
+        let is_due = silent_ns.max(now_ns - wait.since_ns.unwrap_or(now_ns)) >= WAIT_NS && now_ns >= wait.next_logon_ns;
+        if is_due {
             wait.next_logon_ns = now_ns + INTERVAL_NS;
-            connector.followers().for_each(|follower| send_presence(follower, config));
+        }
+        // A member limits the streams that have proved no key.
+        for follower in connector.followers().filter(|follower| is_due || !follower.handshake.has_proved_key) {
+            follower.handshake.has_proved_key =
+                follower.prove_key(if is_due { PRESENCE_ID } else { KEY_PROOF_ID }, config);
+            follower.connection.flush();
         }
     }
-}
-
-fn send_presence(member: &mut Peer<impl Connection>, config: &Config) {
-    let Some(nonce) = member.handshake.nonce else { return };
-    // A leader of an earlier release refuses this claim, and opens no session.
-    let claim = Claim { resumes: true, ..Claim::new(0) };
-    member.connection.push_message(&requests::logon(PRESENCE_ID, &claim, None, None, config, &nonce));
-    member.connection.flush();
 }

@@ -9,6 +9,7 @@ use crate::problem::Problem;
 use crate::wire::{self, Status};
 use sequencer::node::ingress::Ingress;
 use sequencer::node::responses::ResponseStreams;
+use std::collections::BTreeSet;
 
 impl<A: ResponseStreams> Member<A> {
     /// Returns this member's status.
@@ -45,17 +46,18 @@ impl<A: ResponseStreams> Member<A> {
     /// Counts the hosts whose clients have shown their presence to this member.
     pub(super) fn count_present_hosts(&mut self, now: Now, ingress: &mut impl Ingress) {
         let timeout_ns = self.consensus.config().presence_timeout_ns;
-        let hosts = match &mut self.role {
-            Role::Follower(follower) => {
-                follower.redirector.streams.present_hosts(ingress, now.steady_ns, Some(timeout_ns))
-            }
+        let present = match &mut self.role {
+            Role::Follower(follower) => follower.redirector.streams.present(now.steady_ns, Some(timeout_ns)),
             Role::Leader(leader) => {
                 let window_ns = self.consensus.holds_roll_call().then_some(ROLL_CALL_TIMEOUTS * timeout_ns);
-                leader.node.streams.present_hosts(ingress, now.steady_ns, window_ns)
+                leader.node.streams.present(now.steady_ns, window_ns)
             }
-            Role::Failed => 0,
+            Role::Failed => Vec::new(),
         };
-        self.consensus.duty.present_hosts = hosts.try_into().unwrap_or(u16::MAX);
+        let streams = if present.is_empty() { 0 } else { ingress.refresh() };
+        let indexes = (0..streams).filter(|index| present.binary_search(&ingress.stream_id(*index)).is_ok());
+        let hosts: BTreeSet<_> = indexes.map(|index| ingress.host(index)).collect();
+        self.consensus.duty.present_hosts = hosts.len().try_into().unwrap_or(u16::MAX);
     }
 
     /// Sends this member's status to its peers, and compares theirs with it.

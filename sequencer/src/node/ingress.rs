@@ -1,8 +1,9 @@
 //! Polls the clients' streams fairly, and reads no more than there is capacity to stamp.
 
-use super::presence::{Presence, ROLL_CALL_SCHEMA_VERSION};
+use super::presence::ROLL_CALL_SCHEMA_VERSION;
 use super::responses::{Connect, ResponseStreams};
 use super::state_query::{self, StateReport};
+use super::streams::Presence;
 use super::{Node, NodeObserver, REFUSAL_REASONS_MAX};
 use crate::egress::PendingLogon;
 use crate::egress::recent::ResendFrom;

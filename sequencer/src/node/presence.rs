@@ -1,9 +1,8 @@
 //! Counts the clients that reach a cluster member. A client shows its presence with a logon that only authenticates it:
 //! to the followers while it waits for the leader, and to the leader in a roll call.
 
-use super::ingress::Ingress;
 use super::responses::ResponseStreams;
-use super::streams::IngressStreams;
+use super::streams::{IngressStreams, Presence};
 use crate::ingress::intake::ConnectionId;
 use messages::logon_codec::LogonDecoder;
 
@@ -11,18 +10,6 @@ use messages::logon_codec::LogonDecoder;
 pub const PRESENCE_ID: u64 = u64::MAX - 2;
 /// The first schema version whose clients respond to a roll call.
 pub(super) const ROLL_CALL_SCHEMA_VERSION: u16 = 7;
-
-/// The evidence that a connection's client reaches this member.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Presence {
-    Unknown,
-    /// It was shown at this steady time.
-    At(i64),
-    /// It was shown since the last count.
-    New,
-    /// The client has logged on, but is too old to respond to a roll call. It counts while it is connected.
-    Assumed,
-}
 
 impl IngressStreams {
     /// Handles a presence logon. Returns false for any other logon.
@@ -39,9 +26,9 @@ impl IngressStreams {
         is_presence
     }
 
-    /// Returns the number of hosts with a client that was present within `window_ns`, or 0 without a window. Call it
-    /// periodically, because it dates the new presence logons.
-    pub fn present_hosts(&mut self, ingress: &mut impl Ingress, steady_ns: i64, window_ns: Option<i64>) -> usize {
+    /// Returns the sorted ids of the streams whose clients were present within `window_ns`, if there is a window. Call
+    /// it periodically, because it dates the new presence logons.
+    pub fn present(&mut self, steady_ns: i64, window_ns: Option<i64>) -> Vec<i64> {
         let mut present = Vec::new();
         for (stream, presence) in self.presences() {
             if *presence == Presence::New {
@@ -51,11 +38,7 @@ impl IngressStreams {
                 present.push(stream);
             }
         }
-        if present.is_empty() {
-            return 0;
-        }
         present.sort_unstable();
-        let indexes = (0..ingress.refresh()).filter(|index| present.binary_search(&ingress.stream_id(*index)).is_ok());
-        indexes.map(|index| ingress.host(index)).collect::<std::collections::BTreeSet<_>>().len()
+        present
     }
 }

@@ -77,6 +77,7 @@ impl<A: ResponseStreams> Redirector<A> {
             && let Some(logon) = read_logon(message)
             && !self.streams.take_presence(connection, &logon, &mut self.connections)
         {
+            self.connections.authenticate(connection, &logon, &[]); // lifts the limits on senders without a key
             let (number, session) = (logon.correlation_id(), logon.session());
             let refusal = Refusal { number, expected: leader, session, reason: RefusalReason::NotLeader };
             self.connections.push(connection, REFUSED_BYTES, |buffer| refusal.write(buffer));

@@ -1,11 +1,22 @@
 //! Table of the clients' ingress streams. Each has a small connection id while it exists, and a count of its in-flight
 //! bytes.
 
-use super::presence::Presence;
 use super::responses::ResponseStreams;
 use crate::ingress::in_flight::{InFlightBytes, InFlightTable};
 use crate::ingress::intake::ConnectionId;
 use crate::session::users::{OPERATOR, UserName};
+
+/// The evidence that a connection's client reaches this member.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Presence {
+    Unknown,
+    /// It was shown at this steady time.
+    At(i64),
+    /// It was shown since the last count.
+    New,
+    /// The client has logged on, but is too old to respond to a roll call. It counts while it is connected.
+    Assumed,
+}
 
 struct Stream {
     /// Unique id of the stream, never reused. Over Aeron it is the image's correlation id, not the Aeron stream id.
