@@ -23,7 +23,11 @@ fn cluster(is_shared: bool) -> (Script, [SharedWire; 3]) {
     let wires =
         [(0, Some(3)), (1, Some(3)), (2, None)].map(|(index, follows)| script.accept(Endpoint::Member(index), follows));
     (1..).zip(&wires).for_each(|(member, wire)| announce(wire, member, 5, 3));
-    script.run(1);
+    script.run(20);
+    for follower in &wires[..2] {
+        assert_eq!(requests(follower, logon_codec::SBE_TEMPLATE_ID).len(), 1, "the key is proved to a follower");
+        follower.borrow_mut().requests.pop();
+    }
     (script, wires)
 }
 
