@@ -24,6 +24,7 @@ from seriatim.tools.journal.replicas import compare_replicas
 from seriatim.venue.supervisor.cluster import SupervisedCluster
 from seriatim.venue.supervisor.process import SupervisedProcess
 from seriatim.venue.supervisor.venue import SupervisedVenue
+from tests.command_line import run_main
 from tests.recorder.recorder_help import logged, replayed_events
 from tests.waiting import TIMEOUT_S, wait_for
 
@@ -118,8 +119,8 @@ class MixedCluster:
     def finish_upgrade(self) -> None:
         """Switch to this release's logic version, if it has a new one."""
         leader = LeaderClient(self.cluster.config, TIMEOUT_S)
-        if leader.status()["logic_version"] < LOGIC_VERSION:
-            print(self.command(NEW, "upgrade", "--timeout", TIMEOUT_S))
+        completed = run_main("cluster", "upgrade", self.cluster.file, "--timeout", TIMEOUT_S)
+        assert completed.returncode == 0, completed.stderr
         assert leader.status()["logic_version"] == LOGIC_VERSION
 
 
