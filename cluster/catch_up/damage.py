@@ -24,7 +24,7 @@ class Span(NamedTuple):
 class SegmentDamage:
     """The `stretches` of intact blocks in consecutive segments. It reads them all, and calls `pace` after each."""
 
-    def __init__(self, folder: Path, segments: list[int], pace: Callable[[], object]) -> None:
+    def __init__(self, folder: Path, segments: list[int], pace: Callable[[], None]) -> None:
         reports = check_segments(folder, segments, lambda _: pace())
         self._reports = {report.first_index: report for report in reports}
         self.stretches = without_contradictions([each for report in reports for each in _stretches(folder, report)])

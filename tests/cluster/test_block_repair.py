@@ -34,6 +34,7 @@ def store_damaged(members: Members, member: int, *indices: int) -> None:
         corrupt(members, member, index)
 
 
+@pytest.mark.system
 def test_members_with_different_damage_in_one_segment_repair_each_other_at_once(members: Members):
     for member, indices in {1: (12, 13, 15, 40), 2: (13, 14, 16, 40), 3: (11, 12, 14, 39)}.items():
         store_damaged(members, member, *indices)
