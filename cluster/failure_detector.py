@@ -86,10 +86,12 @@ class FailureDetector(Closeable):
                 ) as source:
                     connection = source.watch(self._member_id)
                 with connection:
-                    self._watch(connection, peer, stop)
+                    # Raft prefers a name's IPv4 address, so the UDP port at its IPv6 address may always be closed.
+                    is_raft_address = connection.family == socket.AF_INET or cluster.member(peer).peer.startswith("[")
+                    self._watch(connection, peer, stop, is_raft_address=is_raft_address)
             stop.wait(RETRY_S)
 
-    def _watch(self, connection: socket.socket, peer: int, stop: threading.Event) -> None:
+    def _watch(self, connection: socket.socket, peer: int, stop: threading.Event, *, is_raft_address: bool) -> None:
         """Probe until the connection ends. Probes are counted, not timed, so that a pause of this process cannot make
         the peer look dead.
         """
@@ -102,7 +104,7 @@ class FailureDetector(Closeable):
             unacknowledged = self._prober.probe(connection.fileno(), peer, self._interval_ns // 1_000_000)
             if unacknowledged is None:
                 self._report(peer, RESPONSE_INTERVALS * self._interval_ns + 2 * round_trip_ns, stop)
-                if _is_udp_port_closed(connection.family, address):
+                if is_raft_address and _is_udp_port_closed(connection.family, address):
                     self._report(peer, SETTLE_NS, stop)
                 return
             if unacknowledged >= RECONNECT_PROBES:

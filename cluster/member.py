@@ -254,8 +254,8 @@ class ClusterMember(NodeLifecycle):
         try:
             return MemberRun(self.config, self.cluster, self.member_id, self._certificate, replica=replica)
         except JournalDamaged as damage:
-            if len(self.cluster.members) == 1:
-                raise  # no other member has the lost blocks
+            if len(self.cluster.nodes) == 1:
+                raise  # no member or standby has the lost blocks
             log.warning("journal damaged, fetching segments from another member", error=str(damage))
             self._repair()
         if self._stopping.is_set():

@@ -36,7 +36,7 @@ PEER_COUNTERS = ("peer connected", "peer commit index")
 OWN_FIELDS = ("term", "leader", "last_index", "commit", "checkpointed", "seq", "healthy", "logic_version_max")
 CLUSTER_FIELDS = (
     "serving", "logic_version", "voters", "learners", "last_id", "membership_version", "membership_committed",
-    "problem",
+    "problem", "lost_index",
 )  # fmt: skip
 PEER_FIELDS = ("id", "connected", "healthy", "checkpointed", "logic_version_max")
 

@@ -1,6 +1,5 @@
 """Opens a member's journal although a record of its write-ahead log is unreadable; see `journal/src/rebuild.rs`."""
 
-import os
 import time
 from contextlib import ExitStack, closing
 from pathlib import Path
@@ -12,6 +11,7 @@ from seriatim.errors import MemberUnfit
 from seriatim.journal import JournalWriter, Meta
 from seriatim.journal.format.layout import WAL_NAME
 from seriatim.journal.storage.lock import WriterLock
+from seriatim.journal.storage.meta import LostBlocks
 from seriatim.journal.storage.wal import CANNOT_REJOIN, WalDamaged, rebuilt_wal, replace_wal
 from seriatim.journal.system.permissions import make_folder
 from seriatim.sequencer.node.conductor import open_writer
@@ -38,8 +38,8 @@ def _open(config: NodeConfig) -> JournalWriter:
     else:
         with ExitStack() as stack:
             end = stack.enter_context(writer).position
-            if (0, 0) < writer.meta.lost_blocks[:2] <= (end.term, end.index):
-                writer.meta.set_lost_blocks((0, 0, 0))
+            if any(lost := writer.meta.lost_blocks) and not lost.exceed(end.term, end.index):
+                writer.meta.set_lost_blocks(LostBlocks())
             if rebuilt_wal(folder, checkpointed := end.index, writer.meta.lost_blocks) is None:
                 stack.pop_all()
                 return writer
@@ -51,12 +51,12 @@ def _rebuild(folder: Path, checkpointed: int) -> None:
     with closing(WriterLock(folder)), Meta(folder) as meta:
         if (rebuilt := rebuilt_wal(folder, checkpointed, meta.lost_blocks)) is None:
             return
-        start, lost = rebuilt
+        start, lost = rebuilt[0], LostBlocks(*rebuilt[1])
         meta.set_lost_blocks(lost)
-        _, index, durable_index = lost
-        kept = folder / SET_ASIDE_NAME / f"{WAL_NAME}.{time.time_ns()}" if durable_index else None
-        if kept is not None:
-            make_folder(kept.parent)
+        # Any power cut may tear a record, so only the last such file is kept.
+        kept = folder / SET_ASIDE_NAME / f"{WAL_NAME}.{time.time_ns() if lost.durable_index else 'torn'}"
+        make_folder(kept.parent)
         replace_wal(folder, start, kept)
-    details = {"lost_through_index": index} | ({} if kept is None else {"set_aside": os.fspath(kept)})
-    log.warning("write-ahead log rebuilt without a torn or corrupt record", **details)
+    log.warning(
+        "write-ahead log rebuilt without a torn or corrupt record", lost_index=lost.last_index, set_aside=str(kept)
+    )

@@ -47,7 +47,8 @@ def _replay_whole_log(journal: Path, key: bytes, *, opens_generation: bool) -> i
     with JournalReader(journal) as reader, restore_replica(reader, key, log) as replica:
         replay(remaining_blocks(reader), replica)
         uncommitted = replay((block.data for block in uncommitted_blocks(journal, replica.state.index)), replica)
-        if ahead := [override.seq for override in read_overrides(reader.meta) if override.seq > replica.state.seq]:
+        ahead = [override.seq for override in read_overrides(reader.meta) if override.seq > replica.state.seq]
+        if ahead and not reader.meta.is_member:  # a member stores a skip before its block, and a recovery drops it
             raise OverrideRefused(f"{journal} skips seq {ahead[0]}, but ends before it; use a journal that has it")
         if opens_generation and replica.plan_generation(reader.meta.created_ns, time.time_ns()) is None:
             raise NodeFailed(f"{journal} has no ids left for a new generation; check this machine's clock")

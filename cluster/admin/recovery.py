@@ -83,7 +83,11 @@ def recover_cluster(
         is_member, can_vote = _check_survivor(old, own)
         kept = None if is_member else conversion.note().get("kept")
         end = Position(**kept["end"]) if kept else whole_log_end(own.journal)
-        result = _survey(old, own, end, can_vote=can_vote, timeout_s=timeout_s)
+        with Meta(own.journal) as meta:
+            lost_index = meta.lost_blocks.last_index if meta.lost_blocks.exceed(end.term, end.index) else 0
+        result = _survey(old, own, end, can_vote=can_vote and not lost_index, timeout_s=timeout_s)
+        if lost_index:
+            result["objections"].append(f"{_name(own)} may have acknowledged block {lost_index}, and cannot read it")
         if dry_run or force or not result["objections"]:
             objections, result["would_fail"] = _prepare(conversion, old, plan.nodes, wal_bytes)
             result["objections"] += objections
@@ -170,7 +174,7 @@ def _liveness_objections(cluster: ClusterConfig, survivors: list[Survivor], own_
         return [f"the cluster still has a leader, member {leader}"]
     newest = max(statuses, key=lambda status: status.get("commit", -1), default={})
     voters = set(newest.get("voters") or (member.id for member in cluster.members))
-    available = sorted(voters & {*own_vote, *(survivor.id for survivor in survivors)})
+    available = sorted(voters & {*own_vote, *(each.id for each in survivors if not each.status.get("lost_index"))})
     if 2 * len(available) > len(voters):
         return [f"members {', '.join(map(str, available))} are a majority: run them instead, which loses nothing"]
     return []

@@ -225,8 +225,8 @@ groups:
         for: 30s
         labels: {severity: page}
         annotations:
-          summary: A member cannot lead because it copies blocks, its disk is full or stalled, or its journal was moved
-          action: Free disk space, check for a hung disk (`dmesg`), or move the journal back. It resumes automatically.
+          summary: A member does not do its job, because of its disk, its network or blocks that it lacks
+          action: Run `seriatim cluster status`, which names the cause. The member resumes automatically.
 
       - alert: MemberClocksDiffer
         expr: >-

@@ -35,7 +35,7 @@ import time
 from collections.abc import Callable, Collection, Mapping
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Self
+from typing import Any, NamedTuple, Self
 
 import lmdb
 
@@ -85,6 +85,18 @@ class Committed:
     index: int
     is_lower_bound: bool
     """True if segments hold only committed blocks: on a single node, and from format 4 on."""
+
+
+class LostBlocks(NamedTuple):
+    """The bound on the blocks that a member may have acknowledged, but cannot read."""
+
+    term: int = 0
+    last_index: int = 0
+    durable_index: int = 0
+
+    def exceed(self, term: int, index: int) -> bool:
+        """True unless a log that ends with this term and index holds or supersedes them."""
+        return (self.term, self.last_index) > (term, index)
 
 
 class Meta:
@@ -186,11 +198,10 @@ class Meta:
         self._put(b"unfit", reason.encode())
 
     @property
-    def lost_blocks(self) -> tuple[int, int, int]:
-        """The bound on the blocks that this member may have acknowledged, but has lost."""
-        return _LOST_BLOCKS.unpack(self._get(b"lost") or bytes(_LOST_BLOCKS.size))
+    def lost_blocks(self) -> LostBlocks:
+        return LostBlocks(*_LOST_BLOCKS.unpack(self._get(b"lost") or bytes(_LOST_BLOCKS.size)))
 
-    def set_lost_blocks(self, lost: tuple[int, int, int]) -> None:
+    def set_lost_blocks(self, lost: LostBlocks) -> None:
         self._put(b"lost", _LOST_BLOCKS.pack(*lost))
 
     @property

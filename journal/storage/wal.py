@@ -168,7 +168,7 @@ def rebuilt_wal(
     return None if start is None else (start, lost)
 
 
-def replace_wal(folder: Path, start: bytes, kept: Path | None) -> None:
+def replace_wal(folder: Path, start: bytes, kept: Path) -> None:
     """Durably replace a member's WAL, and keep the old one as `kept`. Raises OSError."""
     path, unfinished = folder / WAL_NAME, unfinished_path(folder / WAL_NAME)
     try:
@@ -179,8 +179,8 @@ def replace_wal(folder: Path, start: bytes, kept: Path | None) -> None:
                 file.write(data)
                 file.flush()
                 os.fsync(file.fileno())
-        if kept is not None:
-            kept.hardlink_to(path)
+        kept.unlink(missing_ok=True)
+        kept.hardlink_to(path)
         unfinished.rename(path)
     finally:
         unfinished.unlink(missing_ok=True)

@@ -1,4 +1,4 @@
-"""Compares the wall clock with the log's time at a start, because a jump of the log's time cannot be undone."""
+"""Compares the wall clock with the log's time at a start, because a jump of the log's time expires orders."""
 
 import time
 from datetime import UTC, datetime, timedelta

@@ -1,15 +1,24 @@
 """A member opens its journal although a record of its write-ahead log is unreadable."""
 
+import tarfile
 from pathlib import Path
 
 import pytest
 
 from seriatim import NodeConfig
+from seriatim.cluster.admin.addresses import AddressPlan
+from seriatim.cluster.admin.init import init_cluster
+from seriatim.cluster.admin.recovery import recover_cluster
+from seriatim.cluster.config import load_cluster
+from seriatim.cluster.peer_service.service import PeerService
 from seriatim.cluster.wal_rebuild import open_member_writer
 from seriatim.errors import MemberUnfit
+from seriatim.journal import Meta
+from seriatim.journal.member import MEMBER_WAL_BYTES_MIN
 from seriatim.journal.storage.wal import logged_blocks
 from tests.journal.journal_chain import chain
 from tests.journal.member_wal import MemberWal
+from tests.waiting import wait_for
 
 IN_A_BLOCK, IN_THE_VOTE = 200, 40
 
@@ -34,7 +43,7 @@ def test_a_member_remembers_the_blocks_that_it_has_lost(tmp_path, record, publis
     config = damaged(tmp_path, record, published=published)
     original = (tmp_path / "wal").read_bytes()
     assert opened(config) == opened(config) == expected
-    assert [path.read_bytes() == original for path in tmp_path.glob("set-aside/*")] == [True] * bool(expected[2])
+    assert [path.read_bytes() == original for path in tmp_path.glob("set-aside/*")] == [True]
 
 
 @pytest.mark.parametrize("is_renamed", [False, True])
@@ -56,3 +65,30 @@ def test_an_interrupted_rebuild_forgets_no_loss(tmp_path, monkeypatch, is_rename
 def test_a_member_that_cannot_read_its_last_vote_stays_out(tmp_path):
     with pytest.raises(MemberUnfit):
         opened(damaged(tmp_path, 4, IN_THE_VOTE))
+
+
+def test_the_golden_journal_keeps_its_lost_blocks(tmp_path):
+    with tarfile.open(Path(__file__).parents[1] / "golden" / "lost-blocks.txz") as archive:
+        archive.extractall(tmp_path)
+    assert opened(NodeConfig(journal=tmp_path, segment_bytes=2 << 20)) == (1, 4, 4)
+
+
+def test_a_recovery_does_not_count_on_the_vote_of_a_member_that_waits_for_blocks(tmp_path):
+    cluster = load_cluster(init_cluster(tmp_path, segment_bytes=2 << 20, wal_bytes=MEMBER_WAL_BYTES_MIN))
+    with PeerService(cluster, 2) as peer:
+
+        def objects_to_a_majority():
+            result = recover_cluster(
+                cluster.file, AddressPlan(), survivor_id=1, dry_run=True, wal_bytes=MEMBER_WAL_BYTES_MIN
+            )
+            return any("majority" in objection for objection in result["objections"])
+
+        peer.set_status({"state": "running"})
+        wait_for(objects_to_a_majority)
+        peer.set_status({"state": "running", "lost_index": 1})
+        wait_for(lambda: not objects_to_a_majority())
+        peer.set_status({"state": "running"})
+        wait_for(objects_to_a_majority)
+        with Meta(cluster.member(1).journal) as meta:
+            meta.set_lost_blocks((1, 1, 0))
+        assert not objects_to_a_majority()

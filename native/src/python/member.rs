@@ -111,6 +111,7 @@ struct Progress {
     membership_version: (u64, u32),
     membership_committed: bool,
     problem: Option<String>,
+    lost_index: u64,
 }
 
 /// A line for the member's log: warning flag, text, detail, term and leader.
@@ -243,6 +244,7 @@ impl MemberHandle {
                 membership_version: (version.term, version.number),
                 membership_committed: progress.is_membership_committed,
                 problem: progress.problem.map(|problem| problem.to_string()),
+                lost_index: if progress.status.is_impaired { progress.status.lost.1 } else { 0 },
             })
         })
     }
