@@ -237,12 +237,12 @@ class ClusterMember(NodeLifecycle):
             self._report_copy(status | indices | {"state": "catching up"}, progress)
 
         with suppress(JournalDamaged):  # `_reopen` repairs it; a full disk can leave a gap before a snapshot
-            catch_up(self._cluster, self.member_id, self.config, through_index, self._stopping, on_progress=report)
+            catch_up(self._cluster, self.member_id, self.config, through_index, self._stopping, _report=report)
 
     def _repair(self) -> None:
         report = partial(self._report_copy, {"state": "repairing"})
         report()
-        blocks = repair(self._cluster, self.member_id, self.config, self._stopping, on_progress=report)
+        blocks = repair(self._cluster, self.member_id, self.config, self._stopping, _report=report)
         self._scrubber.counters["blocks repaired"] += blocks
         self._report_copy({"state": "starting"})
 

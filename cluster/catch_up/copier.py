@@ -35,20 +35,22 @@ def catch_up(
     through_index: int,
     stop: threading.Event,
     *,
-    on_progress: Callable[[CopyProgress], object] = lambda _: None,
+    on_progress: Callable[[int], object] = lambda _: None,
+    _report: Callable[[CopyProgress], object] | None = None,
 ) -> None:
     """Append blocks from the other members to this member's journal, whose writer must be closed.
 
     Returns once the segments reach block `through_index` and are nearly level with a source, once the others may need
-    this member's vote, or once `stop` is set. `on_progress` is called several times a second. After a crash the journal
-    is either valid or can be fixed by `repair`.
+    this member's vote, or once `stop` is set. `on_progress` gets the last block's index several times a second.
+    After a crash the journal is either valid or can be fixed by `repair`.
 
     Raises the errors of `JournalWriter`, OSError, MemberUnfit if the journal has another history, and ConfigError if
     the certificate cannot be used.
     """
     started_at = time.monotonic()
+    report = _report or (lambda progress: on_progress(progress.next_index - 1))
     with (
-        Sources("catch up", cluster, member_id, stop, on_progress) as sources,
+        Sources("catch up", cluster, member_id, stop, report) as sources,
         closing(Copier(config, lambda: through_index, sources.pause)) as copier,
         suppress(Stopped),
     ):

@@ -28,17 +28,19 @@ def repair(
     config: NodeConfig,
     stop: threading.Event,
     *,
-    on_progress: Callable[[CopyProgress], object] = lambda _: None,
+    on_progress: Callable[[int], object] = lambda _: None,
+    _report: Callable[[CopyProgress], object] | None = None,
 ) -> int:
     """Verify all segments of this member's journal, whose writer must be closed, and fetch the damaged and missing
     blocks again. Return their number. Waits for a peer that can supply them, or until `stop` is set. It can be repeated
-    after a crash. `on_progress` is also called while it waits.
+    after a crash. `on_progress` gets the index of the next block needed, also while it waits.
 
     Raises `JournalDamaged` if no segment is damaged, and otherwise the same errors as `catch_up`.
     """
     folder = config.journal
+    report = _report or (lambda progress: on_progress(progress.next_index))
     with (
-        Sources("repair", cluster, member_id, stop, on_progress) as sources,
+        Sources("repair", cluster, member_id, stop, report) as sources,
         closing(WriterLock(folder)),
         preventing_truncation(folder),
         Meta(folder) as meta,

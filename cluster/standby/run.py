@@ -170,7 +170,7 @@ class Standby(Closeable):
             self._progress = progress
 
         self._state = "repairing"
-        blocks = repair(lambda: self._cluster, self._id, self._config, self._stop, on_progress=report)
+        blocks = repair(lambda: self._cluster, self._id, self._config, self._stop, _report=report)
         self._scrubber.counters["blocks repaired"] += blocks
 
     def close(self) -> None:

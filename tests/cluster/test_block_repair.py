@@ -122,7 +122,7 @@ def test_a_catch_up_pauses_for_a_truncation_and_reports_what_its_peers_have_stor
     append = JournalWriter.append_stored
     monkeypatch.setattr(JournalWriter, "append_stored", lambda writer, values: (append(writer, values), writer.roll()))
     monkeypatch.setattr(copier, "is_nearly_full", lambda _: len(reports) < 6)
-    catch_up(lambda: members.cluster, 1, config, BLOCKS, members.stop, on_progress=reports.append)
+    catch_up(lambda: members.cluster, 1, config, BLOCKS, members.stop, _report=reports.append)
     assert reports[5].next_index == 1
     assert [(peer["connected"], peer["checkpointed"]) for peer in reports[5].peers] == [(True, BLOCKS), (False, 0)]
     members.assert_recovers()

@@ -459,7 +459,7 @@ def test_a_catch_up_gives_up_on_unavailable_blocks_after_a_timeout_or_at_once_wi
     members.wait_served(last=2)
     reported = []
     catch_up(lambda: members.cluster, 1, members.config(1), BLOCKS, members.stop, on_progress=reported.append)
-    assert (reported[0].next_index, reported[-1].next_index) == (1, 21)
+    assert (reported[0], reported[-1]) == (0, 20)
 
 
 @pytest.mark.system
@@ -473,8 +473,8 @@ def test_a_catch_up_waits_for_a_restarting_source_before_it_uses_a_snapshot(
     members.serve(2)
     attempts = []
 
-    def serve_after_two_attempts(progress: sources.CopyProgress) -> None:
-        attempts.append(progress)
+    def serve_after_two_attempts(index: int) -> None:
+        attempts.append(index)
         if len(attempts) == 5:
             members.serve(3)
 
