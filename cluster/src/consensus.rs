@@ -1,8 +1,8 @@
 //! Raft, connected to the write-ahead log and the peers. It orders blocks, and does not look inside them.
 
 mod commit_notice;
-pub(crate) mod duty;
 mod forks;
+pub(crate) mod health;
 mod log;
 mod lost_blocks;
 mod membership;
@@ -19,7 +19,7 @@ use crate::error::MemberError;
 use crate::ports::{Now, Peers, Storage};
 use crate::wire::{Rejection, Status};
 use commit_notice::CommitNotice;
-use duty::Duty;
+use health::Health;
 use journal::membership::{MEMBERS_MAX, MemberSet, Membership};
 use journal::rebuild::LostBlocks;
 use journal::record::HardState;
@@ -93,7 +93,7 @@ pub struct Consensus {
     commit_notice: CommitNotice,
     /// Ticks for which this leader has committed nothing, although a peer could.
     stuck_ticks: usize,
-    pub(crate) duty: Duty,
+    pub(crate) health: Health,
     lost: Option<LostBlocks>,
     /// While blocks are lost: the shortest log for which this member votes.
     vote_floor: LogRank,
@@ -150,7 +150,7 @@ impl Consensus {
             recent_commits: [u64::MAX; HEARTBEAT_TICKS],
             commit_notice: CommitNotice::default(),
             stuck_ticks: 0,
-            duty: Duty::default(),
+            health: Health::default(),
             lost: Some(lost),
             vote_floor: (lost.term, lost.index),
             forked: MemberSet::default(),
@@ -386,7 +386,7 @@ impl Consensus {
         self.next_tick_ns =
             (self.next_tick_ns + self.config.tick_ns()).max(self.now.steady_ns + self.config.tick_ns() / 2);
         self.count_stuck_ticks();
-        self.judge_duty();
+        self.check_health();
         self.read_wall_clocks();
         self.leave_term_of_lost_blocks();
         self.lower_vote_floor();

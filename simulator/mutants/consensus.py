@@ -6,7 +6,7 @@ CONSENSUS, READY, RECEIVE = (f"cluster/src/consensus{name}.rs" for name in ("", 
 PERSISTENCE, LEADER = "cluster/src/consensus/persistence.rs", "cluster/src/member/leader.rs"
 PARTICIPANTS = "cluster/src/consensus/participants.rs"
 MEMBERSHIP, OPERATIONS = "cluster/src/consensus/membership.rs", "cluster/src/member/operations.rs"
-DUTY, LOST = "cluster/src/consensus/duty.rs", "cluster/src/consensus/lost_blocks.rs"
+HEALTH, LOST = "cluster/src/consensus/health.rs", "cluster/src/consensus/lost_blocks.rs"
 CATCH_UP = "cluster/src/catch_up.rs"
 HELD = "sequencer/src/node/held_refusals.rs"
 
@@ -40,14 +40,14 @@ CONSENSUS_MUTANTS = (
     _send_early("vote before the flush", "MsgRequestVoteResponse"),
     _swap(
         "keep a leader that no client reaches",
-        DUTY,
+        HEALTH,
         "=> self.hand_over_for_clients()",
         "self.hand_over_for_clients()",
         "false",
     ),
     _swap(
         "keep a leader whose blocks are lost",
-        DUTY,
+        HEALTH,
         "=> self.hand_over_without_blocks()",
         "self.hand_over_without_blocks()",
         "false",

@@ -355,6 +355,7 @@ WRITERS = {
     "packed": (write_packed, "fsync", 6),
     "tight": (write_packed, "fsync", 6),
     "wal": (write_wal, "fsync", 7),
+    "schema7": (write_wal, "fsync", 7),
     "addressed": (write_addressed, "fsync", 6),
 }
 """By name: the function that writes the journal, its durability, and its initial logic version."""

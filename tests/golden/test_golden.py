@@ -31,7 +31,17 @@ from tests.waiting import TIMEOUT_S
 HERE = Path(__file__).parent
 KEY = b"golden"
 NAMES = sorted(path.name.removesuffix(".tar.xz") for path in HERE.glob("*.tar.xz"))
-SCHEMA_VERSIONS = {"day": 2, "halts": 3, "owned": 4, "numbered": 5, "packed": 5, "tight": 5, "addressed": 6, "wal": 6}
+SCHEMA_VERSIONS = {
+    "day": 2,
+    "halts": 3,
+    "owned": 4,
+    "numbered": 5,
+    "packed": 5,
+    "tight": 5,
+    "addressed": 6,
+    "wal": 6,
+    "schema7": 7,
+}
 """Schema version with which each journal was written, if not 0."""
 BYTES_MAX = 1 << 20
 
@@ -72,7 +82,9 @@ def test_a_replay_reproduces_the_recorded_results(name: str, journal: Path):
 
 def test_only_journals_of_format_2_or_later_hold_packed_blocks(name: str, journal: Path):
     actual = journal_info(journal).format_version, packed_blocks(journal) > 0
-    assert actual == {"packed": (2, True), "tight": (3, True), "wal": (4, True)}.get(name, (1, False))
+    assert actual == {"packed": (2, True), "tight": (3, True), "wal": (4, True), "schema7": (4, True)}.get(
+        name, (1, False)
+    )
 
 
 def test_the_newest_blocks_of_the_wal_journal_are_only_in_its_write_ahead_log(tmp_path: Path):
@@ -95,7 +107,7 @@ def test_meta_has_a_checksum_only_in_format_4(name: str, journal: Path):
     """Older releases would not update the checksum."""
     with Meta(journal) as meta:
         meta.set_vote(meta.vote)
-        assert (b"checksum" in meta.entries()) == (name == "wal")
+        assert (b"checksum" in meta.entries()) == (name in ("wal", "schema7"))
 
 
 def frames(journal: Path):

@@ -38,7 +38,7 @@ impl Consensus {
     /// Starts a transfer to a follower that more hosts reach than this leader. Returns false if there is none.
     pub(super) fn hand_over_for_clients(&mut self) -> bool {
         let is_better = |id: &MemberId| {
-            self.stranded_hosts(*id) > self.duty.present_hosts && self.could_commit(*id) && self.is_caught_up(*id)
+            self.stranded_hosts(*id) > self.health.present_hosts && self.could_commit(*id) && self.is_caught_up(*id)
         };
         let successor =
             self.healthy_peers().filter(is_better).max_by_key(|id| (self.stranded_hosts(*id), self.preference(*id)));

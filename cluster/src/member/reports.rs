@@ -2,7 +2,7 @@
 
 use super::{Member, Role};
 use crate::config::HEARTBEAT_TICKS;
-use crate::consensus::duty::ROLL_CALL_TIMEOUTS;
+use crate::consensus::health::ROLL_CALL_TIMEOUTS;
 use crate::error::MemberError;
 use crate::ports::{Lane, Now, Peers};
 use crate::problem::Problem;
@@ -38,7 +38,7 @@ impl<A: ResponseStreams> Member<A> {
             commit_hash,
             lost: consensus.lost_blocks().map_or((0, 0), |lost| (lost.term, lost.index)),
             forked: consensus.contradicting_peers(),
-            stranded_hosts: if self.node().is_some() { 0 } else { consensus.duty.present_hosts },
+            stranded_hosts: if self.node().is_some() { 0 } else { consensus.health.present_hosts },
             is_impaired: consensus.problem().is_some_and(Problem::impairs),
         }
     }
@@ -57,7 +57,7 @@ impl<A: ResponseStreams> Member<A> {
         let streams = if present.is_empty() { 0 } else { ingress.refresh() };
         let indexes = (0..streams).filter(|index| present.binary_search(&ingress.stream_id(*index)).is_ok());
         let hosts: BTreeSet<_> = indexes.map(|index| ingress.host(index)).collect();
-        self.consensus.duty.present_hosts = hosts.len().try_into().unwrap_or(u16::MAX);
+        self.consensus.health.present_hosts = hosts.len().try_into().unwrap_or(u16::MAX);
     }
 
     /// Sends this member's status to its peers, and compares theirs with it.

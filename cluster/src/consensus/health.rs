@@ -1,4 +1,4 @@
-//! Judges a member by its work. Raft keeps a leader as long as its heartbeats pass, even if clients cannot reach it or
+//! Checks that a member does its job. Raft keeps a leader as long as its heartbeats pass, even if clients cannot reach it or
 //! its blocks are lost.
 //!
 //! Clients that wait for the leader show their presence to the followers, which report the number of such *stranded*
@@ -22,7 +22,7 @@ const PROBATION_TIMEOUTS: (i64, i64) = (16, 64);
 
 /// The evidence on this member's work.
 #[derive(Default)]
-pub(crate) struct Duty {
+pub(crate) struct Health {
     /// Number of hosts with present clients: on a leader those in its roll call, and on a follower stranded ones.
     pub present_hosts: u16,
     /// Ticks for which more hosts have been stranded than present at this leader.
@@ -59,7 +59,7 @@ impl Consensus {
     }
 
     fn leader_problem(&self) -> Option<Problem> {
-        match self.duty.stranded_ticks > self.ticks_in(ROLL_CALL_TIMEOUTS).max(2 * HEARTBEAT_TICKS) {
+        match self.health.stranded_ticks > self.ticks_in(ROLL_CALL_TIMEOUTS).max(2 * HEARTBEAT_TICKS) {
             _ if self.is_stalled() => Some(Problem::NoCommits),
             is_unreachable => is_unreachable.then_some(Problem::NoClients),
         }
@@ -67,11 +67,11 @@ impl Consensus {
 
     fn is_stalled(&self) -> bool {
         let elections = if self.leader() == 0 { 3 } else { 1 };
-        self.duty.stalled_ticks >= self.ticks_in(STALL_TIMEOUTS).max(elections * ELECTION_TICKS)
+        self.health.stalled_ticks >= self.ticks_in(STALL_TIMEOUTS).max(elections * ELECTION_TICKS)
     }
 
     pub(super) fn stalled_ns(&self) -> i64 {
-        self.duty.stalled_ticks as i64 * self.config.tick_ns()
+        self.health.stalled_ticks as i64 * self.config.tick_ns()
     }
 
     fn ticks_in(&self, presence_timeouts: i64) -> usize {
@@ -79,7 +79,7 @@ impl Consensus {
     }
 
     fn probation(&self) -> Option<Probation> {
-        self.duty.probation.filter(|probation| self.now.steady_ns < probation.end_ns)
+        self.health.probation.filter(|probation| self.now.steady_ns < probation.end_ns)
     }
 
     pub(super) fn is_on_probation(&self) -> bool {
@@ -99,15 +99,15 @@ impl Consensus {
 
     /// Updates the evidence, and hands over if this leader has failed. Call it in each tick, before `recent_commits` is
     /// updated.
-    pub(super) fn judge_duty(&mut self) {
+    pub(super) fn check_health(&mut self) {
         let (is_due, amount) = self.replication();
         let progress = (self.term(), self.leader(), amount);
-        let has_advanced = std::mem::replace(&mut self.duty.progress, progress) != progress;
-        self.duty.stalled_ticks = if is_due && !has_advanced { self.duty.stalled_ticks + 1 } else { 0 };
-        if self.membership.voters.iter().all(|id| self.stranded_hosts(id) <= self.duty.present_hosts) {
-            self.duty.stranded_ticks = 0;
+        let has_advanced = std::mem::replace(&mut self.health.progress, progress) != progress;
+        self.health.stalled_ticks = if is_due && !has_advanced { self.health.stalled_ticks + 1 } else { 0 };
+        if self.membership.voters.iter().all(|id| self.stranded_hosts(id) <= self.health.present_hosts) {
+            self.health.stranded_ticks = 0;
         } else if !self.awaits_commit() {
-            self.duty.stranded_ticks += 1; // back pressure would delay the clients' responses
+            self.health.stranded_ticks += 1; // back pressure would delay the clients' responses
         }
         if self.role() == MemberRole::Leader
             && let Some(cause) = self.leader_problem()
@@ -130,9 +130,9 @@ impl Consensus {
 
     /// Lets a voter that can do better take over.
     fn resign(&mut self, cause: Problem) {
-        let (term, last) = (self.term(), self.duty.probation);
+        let (term, last) = (self.term(), self.health.probation);
         if let Some(probation) = self.probation().filter(|probation| probation.term != term) {
-            self.duty.probation = Some(Probation { has_failed_again: true, ..probation });
+            self.health.probation = Some(Probation { has_failed_again: true, ..probation });
             return;
         }
         let has_begun = match cause {
@@ -143,8 +143,8 @@ impl Consensus {
             let doubled = last.filter(|last| last.has_failed_again).map_or(0, |last| 2 * last.timeouts);
             let timeouts = doubled.clamp(PROBATION_TIMEOUTS.0, PROBATION_TIMEOUTS.1);
             let end_ns = self.now.steady_ns + timeouts * self.config.presence_timeout_ns;
-            self.duty.probation = Some(Probation { cause, term, timeouts, end_ns, has_failed_again: false });
-            (self.duty.stranded_ticks, self.duty.stalled_ticks) = (0, 0);
+            self.health.probation = Some(Probation { cause, term, timeouts, end_ns, has_failed_again: false });
+            (self.health.stranded_ticks, self.health.stalled_ticks) = (0, 0);
         }
     }
 }
