@@ -35,7 +35,7 @@ def _add(file: Path, cluster: ClusterConfig, peer: str, ca_key: Path, segment_by
     standby_id = next(number for number in ids if f"standby-{number}" not in taken)
     name = f"standby-{standby_id}"
     paths = {"journal": f"{name}/journal", "certificate": f"{name}/certificate.pem", "key": f"{name}/key.pem"}
-    standby = StandbyConfig(id=standby_id, peer=peer, **{key: folder / path for key, path in paths.items()})
+    standby = StandbyConfig(id=standby_id, peer=peer, listen=(), **{key: folder / path for key, path in paths.items()})
     with contextlib.ExitStack() as undo:
         write_identity(standby, issue(cluster.cluster_id, standby_id, cluster.ca, ca_key), undo)
         # The write-ahead log stays empty: a standby copies blocks to segments.
