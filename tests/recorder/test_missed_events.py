@@ -23,8 +23,8 @@ from seriatim.engine import EVENT, BustTrade, DropCopy, EventKind
 from seriatim.errors import FollowRefused, LogRewound, PositionGone
 from seriatim.journal import HistoryTruncated, JournalReader
 from seriatim.journal.format.layout import segment_path
-from seriatim.journal.storage.environment import Environment, open_environment
 from seriatim.recorder.event_log import EventLog, reader
+from seriatim.recorder.event_log.entries import SegmentFile
 from seriatim.recorder.event_log.layout import segments
 from seriatim.recorder.replay.session_source import SessionSource
 from seriatim.schemas import Boolean, EventsRequest, MissedReason, Roles, Side, decode
@@ -324,11 +324,11 @@ def test_an_unknown_session_has_no_events_and_event_zero_is_refused(recorded: Pa
 def test_sequential_reads_open_each_segment_only_a_few_times(recorded: Path, monkeypatch: pytest.MonkeyPatch):
     opened: list[Path] = []
 
-    def open_counted(path: Path) -> Environment:
+    def open_counted(path: Path) -> SegmentFile:
         opened.append(path)
-        return open_environment(path)
+        return SegmentFile(path)
 
-    monkeypatch.setattr(reader, "open_environment", open_counted)
+    monkeypatch.setattr(reader, "SegmentFile", open_counted)
     monkeypatch.setattr(reader, "OPEN_SEGMENTS_MAX", 1)
     with EventLog(recorded / "log") as log:
         event, first_events = 1, []

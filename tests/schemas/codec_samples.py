@@ -122,8 +122,10 @@ SAMPLES: list[Message] = [
         copies_seq=90,
         copies_count=2,
     ),
-    bus.Leadership(member=2, term=7, leader=3, seq=90),
+    bus.Leadership(member=2, term=7, leader=3, seq=90, roll_call=bus.Boolean.TRUE),
     bus.Resend(correlation_id=7, copies=bus.Boolean.TRUE),
+    bus.StateQuery(symbol="OAK"),
+    bus.StateReport(correlation_id=7, seq=90, instrument=3, count=1),
     bus.OpenSession(
         session=9,
         session_epoch=2,
@@ -329,6 +331,16 @@ SAMPLES: list[Message] = [
         last_member=5,
         role=bus.MemberRole.LEADER,
         healthy=bus.Boolean.TRUE,
+        wall_time=11,
+        durable_term=8,
+        log_term=7,
+        commit_term=6,
+        commit_hash=79,
+        lost_term=5,
+        lost_index=4712,
+        forked=bytes([5] * 16),
+        stranded_hosts=2,
+        impaired=bus.Boolean.TRUE,
     ),
 ]
 

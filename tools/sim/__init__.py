@@ -64,6 +64,7 @@ A cluster has these instead of clock-back and old-streams:
   client-cut    a member receives from its peers, but not from clients
   wrong-clock   all members crash, and one clock is 30 days off
   last-record   all members crash, and a bit flips in one's newest record
+  segment-rot   blocks in every member's segments are damaged
 """
 
 

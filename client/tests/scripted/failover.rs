@@ -3,6 +3,7 @@
 use super::*;
 use sequencer::ingress::claim_fields::ClaimFields;
 use sequencer::node::leadership::Leadership;
+use sequencer::node::presence::PRESENCE_ID;
 use sequencer::session::drop_copies::CopyPosition;
 
 fn announce(wire: &SharedWire, member: u64, term: u64, leader: u64) {
@@ -38,9 +39,10 @@ fn a_link_changes_to_the_leader_of_a_higher_term_at_once_and_never_to_a_deposed_
     announce(&deposed, 1, 4, 1);
     script.run(1_000);
     assert_eq!(script.link.endpoint(), Some(Endpoint::Member(2)));
+    assert_eq!(requests(&successor, logon_codec::SBE_TEMPLATE_ID), [PRESENCE_ID; 3], "the leader is silent");
     announce(&successor, 2, 6, 2);
     script.run(1);
-    assert_eq!(requests(&successor, logon_codec::SBE_TEMPLATE_ID).len(), 1);
+    assert_ne!(requests(&successor, logon_codec::SBE_TEMPLATE_ID)[3], PRESENCE_ID);
 }
 
 #[test]

@@ -1,5 +1,5 @@
-//! Checks that a member does its job. Raft keeps a leader as long as its heartbeats pass, even if clients cannot reach it or
-//! its blocks are lost.
+//! Checks that a member does its job. Raft keeps a leader as long as its heartbeats pass, even if clients cannot
+//! reach it or its blocks are lost.
 //!
 //! Clients that wait for the leader show their presence to the followers, which report the number of such *stranded*
 //! hosts. The leader then holds a roll call, and has failed if fewer hosts respond than one follower reports. Durations

@@ -216,9 +216,13 @@ fn sessions() -> Vec<Vector> {
             client_tag: &CLUSTER, last_event (last_event_opt): Some(12_u64), copies_seq: 90_u64, copies_count: 2,
         }),
         vector!(leadership_codec::Leadership, LeadershipEncoder, LeadershipDecoder, {
-            member: 2_u64, term: 7_u64, leader: 3_u64, seq: 90_u64,
+            member: 2_u64, term: 7_u64, leader: 3_u64, seq: 90_u64, roll_call: Boolean::True,
         }),
         vector!(resend_codec::Resend, ResendEncoder, ResendDecoder, { correlation_id: 7_u64, copies: Boolean::True }),
+        vector!(state_query_codec::StateQuery, StateQueryEncoder, StateQueryDecoder, { symbol: b"OAK\0\0\0\0\0\0\0\0\0\0\0\0\0" }),
+        vector!(state_report_codec::StateReport, StateReportEncoder, StateReportDecoder, {
+            correlation_id: 7_u64, seq: 90_u64, instrument: 3, count: 1,
+        }),
         vector!(open_session_codec::OpenSession, OpenSessionEncoder, OpenSessionDecoder, {
             session: 9, session_epoch: 2, instance: 77_u64, user: b"desk\0\0\0\0\0\0\0\0\0\0\0\0", roles: seriatim::roles::Roles(5),
             name: &NAME, tenant: &NAME, client_tag: &CLUSTER,
