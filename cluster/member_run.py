@@ -17,7 +17,7 @@ from seriatim.cluster.config import ClusterConfig
 from seriatim.cluster.failure_detector import FailureDetector
 from seriatim.cluster.listening import local_address
 from seriatim.cluster.reports import MemberReports
-from seriatim.cluster.wal_rebuild import open_member_writer
+from seriatim.cluster.wal_rebuild import damaged_logs, open_member_writer
 from seriatim.config import NodeConfig
 from seriatim.errors import ConfigError, MemberUnfit
 from seriatim.journal import HistoryTruncated, JournalFull, JournalReader, JournalWriter
@@ -265,6 +265,7 @@ def _create(
         "key_pem": read_pem(own.key),
         "checkpointed": writer.position,
         "lost_blocks": writer.meta.lost_blocks,
+        "damaged_logs": damaged_logs(writer),
         "election_timeout_ns": cluster.election_timeout_ns,
         "stall_timeout_ns": cluster.stall_timeout_ns,
         "retained_bytes": RETAINED_BYTES,

@@ -27,6 +27,12 @@ def open_member_writer(config: NodeConfig) -> JournalWriter:
         raise MemberUnfit(f"{damage.detail} (file {damage.path}). {CANNOT_REJOIN}") from damage
 
 
+def damaged_logs(writer: JournalWriter) -> list[str]:
+    """The replaced write-ahead logs, if the member has lost blocks that they may hold."""
+    paths = (writer.folder / SET_ASIDE_NAME).glob(f"{WAL_NAME}.*") if any(writer.meta.lost_blocks) else ()
+    return sorted(map(str, paths))
+
+
 def _open(config: NodeConfig) -> JournalWriter:
     folder = Path(config.journal)
     try:

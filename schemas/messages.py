@@ -560,6 +560,7 @@ class RaftKind(IntEnum):
     TRANSFER_VOTE = 9  # a Vote that the leader asked for, so its lease does not apply
     TIMEOUT_NOW = 10  # the leader hands over to the receiver
     CATCH_UP = 11  # the leader's memory begins after this index, so the receiver must copy segments
+    SALVAGED = 12  # carries the block after index, from a damaged write-ahead log
 
 
 class MemberRole(IntEnum):
@@ -2664,7 +2665,7 @@ class RaftMessage(Message, schema=SCHEMA, template_id=120, block_length=90):
         )
 
 
-class MemberStatus(Message, schema=SCHEMA, template_id=121, block_length=239):
+class MemberStatus(Message, schema=SCHEMA, template_id=121, block_length=247):
     """A member's periodic report of its progress and its state hash."""
 
     __slots__ = ()
@@ -2698,11 +2699,12 @@ class MemberStatus(Message, schema=SCHEMA, template_id=121, block_length=239):
     lost_term = Field(UINT64, at=204, id=10414, since=7)  # the highest term that the block at lostIndex can have
     # the last block that it may have acknowledged but cannot read; 0 for none
     lost_index = Field(UINT64, at=212, id=10415, since=7)
-    forked = Field(Bytes(16), at=220, id=10416, since=7)  # the members whose committed blocks differ from its own
+    lost_durable_index = Field(UINT64, at=220, id=10419, since=7)  # the last such block that no torn write explains
+    forked = Field(Bytes(16), at=228, id=10416, since=7)  # the members whose committed blocks differ from its own
     # number of hosts whose clients reach it, but not the leader
-    stranded_hosts = Field(UINT16, at=236, id=10417, since=7)
+    stranded_hosts = Field(UINT16, at=244, id=10417, since=7)
     # true while it does not do its job, or has recently failed as the leader
-    impaired = Field(Enumeration(Boolean, UINT8), at=238, id=10418, since=7)
+    impaired = Field(Enumeration(Boolean, UINT8), at=246, id=10418, since=7)
 
     def __init__(
         self,
@@ -2733,6 +2735,7 @@ class MemberStatus(Message, schema=SCHEMA, template_id=121, block_length=239):
         commit_hash: int = 0,
         lost_term: int = 0,
         lost_index: int = 0,
+        lost_durable_index: int = 0,
         forked: bytes = bytes(16),
         stranded_hosts: int = 0,
         impaired: Boolean = Boolean.FALSE,
@@ -2764,6 +2767,7 @@ class MemberStatus(Message, schema=SCHEMA, template_id=121, block_length=239):
             commit_hash,
             lost_term,
             lost_index,
+            lost_durable_index,
             forked,
             stranded_hosts,
             impaired,

@@ -851,6 +851,7 @@
         <field name="commitHash" id="10413" type="uint64" sinceVersion="7" description="the first bytes of that block's hash"/>
         <field name="lostTerm" id="10414" type="uint64" sinceVersion="7" description="the highest term that the block at lostIndex can have"/>
         <field name="lostIndex" id="10415" type="LogIndex" sinceVersion="7" description="the last block that it may have acknowledged but cannot read; 0 for none"/>
+        <field name="lostDurableIndex" id="10419" type="LogIndex" sinceVersion="7" description="the last such block that no torn write explains"/>
         <field name="forked" id="10416" type="MemberSet" sinceVersion="7" description="the members whose committed blocks differ from its own"/>
         <field name="strandedHosts" id="10417" type="uint16" sinceVersion="7" description="number of hosts whose clients reach it, but not the leader"/>
         <field name="impaired" id="10418" type="Boolean" sinceVersion="7" description="true while it does not do its job, or has recently failed as the leader"/>

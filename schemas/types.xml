@@ -267,6 +267,7 @@
         <validValue name="TransferVote" description="a Vote that the leader asked for, so its lease does not apply">9</validValue>
         <validValue name="TimeoutNow" description="the leader hands over to the receiver">10</validValue>
         <validValue name="CatchUp" description="the leader's memory begins after this index, so the receiver must copy segments">11</validValue>
+        <validValue name="Salvaged" sinceVersion="7" description="carries the block after index, from a damaged write-ahead log">12</validValue>
     </enum>
     <enum name="MemberRole" encodingType="uint8" description="Role of a member in its cluster.">
         <validValue name="Follower">1</validValue>

@@ -10,6 +10,7 @@ mod participants;
 mod persistence;
 mod ready;
 mod receive;
+mod salvage;
 mod succession;
 mod suspicion;
 
@@ -30,6 +31,8 @@ use messages::member_role::MemberRole;
 use persistence::Persistence;
 use raft::{RawNode, StateRole};
 use sequencer::log::end::LogEnd;
+use sequencer::log::stored::BlockCodec;
+use std::collections::BTreeMap;
 use suspicion::Suspicion;
 
 /// Limit on a leader's uncommitted blocks: one is being flushed while the next is on its way.
@@ -54,6 +57,8 @@ pub struct StoredLog<'a> {
     pub wal: Recovered,
     /// The blocks that rebuilds of the write-ahead log have lost.
     pub lost: LostBlocks,
+    /// The [`journal::rebuild::salvageable_blocks`] of the files that those rebuilds have replaced.
+    pub salvaged: &'a [Vec<u8>],
 }
 
 /// The last report of another member.
@@ -97,6 +102,8 @@ pub struct Consensus {
     lost: Option<LostBlocks>,
     /// While blocks are lost: the shortest log for which this member votes.
     vote_floor: LogRank,
+    /// Intact blocks from damaged logs, by index.
+    salvaged: BTreeMap<u64, Box<[u8]>>,
     /// The peers whose committed blocks differ.
     forked: MemberSet,
     started_ns: i64,
@@ -120,7 +127,7 @@ pub struct Consensus {
 impl Consensus {
     /// Starts as a follower.
     pub(crate) fn new(config: ClusterConfig, stored: StoredLog, now: Now) -> Self {
-        let StoredLog { checkpointed, file, wal, lost } = stored;
+        let StoredLog { checkpointed, file, wal, lost, salvaged } = stored;
         let membership =
             if wal.state.membership.version.number == 0 { config.first_membership } else { wal.state.membership };
         let mut log = BlockLog::new(checkpointed, &membership);
@@ -152,6 +159,7 @@ impl Consensus {
             stuck_ticks: 0,
             health: Health::default(),
             lost: Some(lost),
+            salvaged: BTreeMap::new(),
             vote_floor: (lost.term, lost.index),
             forked: MemberSet::default(),
             started_ns: now.steady_ns,
@@ -168,6 +176,10 @@ impl Consensus {
             config,
         };
         consensus.check_lost_blocks();
+        if consensus.lost.is_some() {
+            let mut codec = BlockCodec::default();
+            salvaged.iter().for_each(|block| consensus.add_salvaged(block, &mut codec));
+        }
         consensus
     }
 
@@ -352,6 +364,9 @@ impl Consensus {
         self.now = now;
         let mut work = usize::from(self.persistence.poll(self.raft.mut_store(), storage));
         self.release_durable(peers);
+        if !self.salvaged.is_empty() && now.steady_ns >= self.next_tick_ns {
+            self.use_salvaged(peers);
+        }
         work += self.receive(peers)?;
         self.join_if_new();
         let is_stalled = |since_ns| now.steady_ns - since_ns > self.config.stall_timeout_ns;

@@ -18,11 +18,11 @@ pub const RAFT_BYTES: usize = MESSAGE_HEADER_BYTES + raft_message_codec::SBE_BLO
 /// Length of a status report.
 pub const STATUS_BYTES: usize = MESSAGE_HEADER_BYTES + member_status_codec::SBE_BLOCK_LENGTH as usize;
 /// Length of a status report before schema version 7.
-const STATUS_BYTES_MIN: usize = STATUS_BYTES - 75;
+const STATUS_BYTES_MIN: usize = MESSAGE_HEADER_BYTES + 164;
 /// Maximum length of a message.
 pub const MESSAGE_BYTES_MAX: usize = RAFT_BYTES + BLOCK_HEADER_BYTES + BLOCK_BODY_BYTES_MAX;
 
-const KINDS: [(RaftKind, MessageType); 11] = [
+const KINDS: [(RaftKind, MessageType); 12] = [
     (RaftKind::Append, MessageType::MsgAppend),
     (RaftKind::AppendResponse, MessageType::MsgAppendResponse),
     (RaftKind::Heartbeat, MessageType::MsgHeartbeat),
@@ -34,6 +34,7 @@ const KINDS: [(RaftKind, MessageType); 11] = [
     (RaftKind::TransferVote, MessageType::MsgRequestVote),
     (RaftKind::TimeoutNow, MessageType::MsgTimeoutNow),
     (RaftKind::CatchUp, MessageType::MsgSnapshot),
+    (RaftKind::Salvaged, MessageType::MsgPropose), // never passed to Raft
 ];
 
 /// A member's progress, as reported to its peers.
@@ -79,6 +80,8 @@ pub struct Status {
     pub commit_hash: u64,
     /// Term and index of its [`journal::rebuild::LostBlocks`].
     pub lost: (u64, u64),
+    /// Their `durable_index`.
+    pub lost_durable_index: u64,
     /// The members whose committed blocks it has found to differ from its own.
     pub forked: MemberSet,
     /// Number of hosts whose clients reach it, but not its leader.
@@ -152,7 +155,7 @@ pub fn encode_status(cluster: &ClusterId, status: &Status) -> [u8; STATUS_BYTES]
         fields.participants(&status.participants.to_bytes()).connected(&status.connected.to_bytes());
         fields.wall_time(status.wall_ns).durable_term(status.durable_term).log_term(status.last_term);
         fields.commit_term(status.commit_term).commit_hash(status.commit_hash).forked(&status.forked.to_bytes());
-        fields.lost_term(status.lost.0).lost_index(status.lost.1);
+        fields.lost_term(status.lost.0).lost_index(status.lost.1).lost_durable_index(status.lost_durable_index);
         fields.stranded_hosts(status.stranded_hosts).impaired(boolean(status.is_impaired));
         fields.role(status.role).healthy(boolean(status.is_healthy))
     });
@@ -192,7 +195,7 @@ fn decode_raft<'a>(root: &[u8], block: &'a [u8]) -> Option<(ClusterId, Received<
         message.context = CAMPAIGN_TRANSFER.into();
     }
     if !block.is_empty() {
-        let (index, term) = index_and_term(block).filter(|_| kind == RaftKind::Append)?;
+        let (index, term) = index_and_term(block).filter(|_| matches!(kind, RaftKind::Append | RaftKind::Salvaged))?;
         (Some(index) == message.index.checked_add(1) && (1..=message.term).contains(&term)).then_some(())?;
         message.entries.push(Entry { index, term, ..Entry::default() });
     }
@@ -235,6 +238,7 @@ fn decode_status<'a>(root: &[u8]) -> Option<(ClusterId, Received<'a>)> {
         commit_term: fields.commit_term(),
         commit_hash: fields.commit_hash(),
         lost: (fields.lost_term(), fields.lost_index()),
+        lost_durable_index: fields.lost_durable_index(),
         forked: MemberSet::from_bytes(fields.forked()),
         stranded_hosts: fields.stranded_hosts(),
         is_impaired: fields.impaired() == Boolean::True,

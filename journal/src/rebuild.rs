@@ -4,7 +4,7 @@
 //! record's header still holds its vote, and bounds the blocks that it has lost. The member keeps that bound, and its
 //! peers decide the rest (Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage", 2018).
 
-use crate::record::{HardState, PAGE_BYTES, RecordHeader};
+use crate::record::{HEADER_BYTES, HardState, PAGE_BYTES, RecordHeader};
 use crate::recovery::{Damage, Headers, Recovered, check_file};
 use crate::ring::{Record, Ring};
 
@@ -72,12 +72,30 @@ pub fn rebuild(file: &[u8], checkpointed: u64, published: u64) -> Result<Option<
     Ok(Some(Rebuilt { start, lost }))
 }
 
+/// Returns the newest version of each block after `checkpointed` in a damaged `file`, without checking any of them.
+pub fn salvageable_blocks(file: &[u8], checkpointed: u64) -> Vec<Vec<u8>> {
+    let Ok(salt) = check_file(file) else { return Vec::new() };
+    let (mut headers, mut blocks, mut superseded_from) = (Headers::scan(file, salt), Vec::new(), u64::MAX);
+    headers.add_repaired(file, salt);
+    for (header, offset) in headers.before(u64::MAX) {
+        let mut body = file[offset + HEADER_BYTES..].get(..header.body_bytes as usize).unwrap_or_default();
+        for index in header.first_index..superseded_from.min(header.last_index() + 1) {
+            let Some((length, rest)) = body.split_first_chunk() else { break };
+            let Some((block, rest)) = rest.split_at_checked(u32::from_le_bytes(*length) as usize) else { break };
+            blocks.extend((index > checkpointed).then(|| block.to_vec()));
+            body = rest;
+        }
+        superseded_from = superseded_from.min(header.first_index);
+    }
+    blocks
+}
+
 /// Returns the log as of the newest record, up to `sequence`, that depends on no unreadable one.
 fn newest_intact(file: &[u8], salt: u64, headers: &Headers, mut sequence: u64, checkpointed: u64) -> Option<Recovered> {
     loop {
         match headers.log_at(file, salt, sequence, checkpointed) {
             Ok(log) => return Some(log),
-            Err((_, unreadable)) => sequence = headers.before(unreadable).next()?.sequence,
+            Err((_, unreadable)) => sequence = headers.before(unreadable).next()?.0.sequence,
         }
     }
 }
@@ -86,9 +104,10 @@ fn newest_intact(file: &[u8], salt: u64, headers: &Headers, mut sequence: u64, c
 fn lost_term(headers: &Headers, newest: &RecordHeader, intact_sequence: u64) -> Option<u64> {
     let mut header = newest;
     while header.sequence > intact_sequence {
-        let mut attempts = headers.before(header.sequence).take_while(|older| older.sequence + 1 == header.sequence);
+        let mut attempts =
+            headers.before(header.sequence).take_while(|(older, _)| older.sequence + 1 == header.sequence);
         match (header.count, attempts.next(), attempts.next()) {
-            (0, Some(older), None) => header = older,
+            (0, Some((older, _)), None) => header = older,
             _ => return Some(header.state.term),
         }
     }

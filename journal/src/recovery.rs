@@ -90,12 +90,9 @@ impl Headers {
         })
     }
 
-    /// Iterates over the headers with lower sequence numbers, newest first.
-    pub fn before(&self, sequence: u64) -> impl Iterator<Item = &RecordHeader> {
-        self.0[..self.0.partition_point(|(header, _)| header.sequence < sequence)]
-            .iter()
-            .rev()
-            .map(|(header, _)| header)
+    /// Iterates over the headers with lower sequence numbers and their offsets, newest first.
+    pub fn before(&self, sequence: u64) -> impl Iterator<Item = &(RecordHeader, usize)> {
+        self.0[..self.0.partition_point(|(header, _)| header.sequence < sequence)].iter().rev()
     }
 
     /// Returns the log as it was after a record, or the damage and the sequence number of the record that is unusable.

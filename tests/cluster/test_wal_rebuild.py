@@ -12,10 +12,12 @@ from seriatim.cluster.admin.recovery import recover_cluster
 from seriatim.cluster.config import load_cluster
 from seriatim.cluster.peer_service.service import PeerService
 from seriatim.cluster.wal_rebuild import open_member_writer
+from seriatim.engine import NewOrder, Side
 from seriatim.errors import MemberUnfit
 from seriatim.journal import Meta
 from seriatim.journal.member import MEMBER_WAL_BYTES_MIN
 from seriatim.journal.storage.wal import logged_blocks
+from tests.cluster.cluster_help import check_journals_agree, client_of, journal_events, trade, wait_executed
 from tests.journal.journal_chain import chain
 from tests.journal.member_wal import MemberWal
 from tests.waiting import wait_for
@@ -92,3 +94,32 @@ def test_a_recovery_does_not_count_on_the_vote_of_a_member_that_waits_for_blocks
         with Meta(cluster.member(1).journal) as meta:
             meta.set_lost_blocks((1, 1, 0))
         assert not objects_to_a_majority()
+
+
+@pytest.mark.system
+def test_a_cluster_loses_nothing_to_a_different_corrupt_record_on_each_member(stable_cluster):
+    cluster, ids = stable_cluster, [0x5EED_0000_0000 + number for number in range(6)]
+    trade(cluster, 1, 10)
+    for _ in range(20):  # until the crash comes before a checkpoint
+        ids = [each + len(ids) for each in ids]
+        with client_of(cluster, cluster.leader()) as client:
+            seqs = [int(client.call(NewOrder(each, 1, Side.BUY, 1, 1))["seq"][0]) for each in ids]
+        for member in cluster.members:
+            wait_executed(member, seqs[-1])
+        for member in cluster.members:
+            member.pause()
+        segments = [path for member in cluster.members for path in member.journal.glob("0*.lmdb")]
+        if not any(ids[0].to_bytes(8, "little") in path.read_bytes() for path in segments):
+            break
+        for member in cluster.members:
+            member.resume()
+    for member, order in zip(cluster.members, ids, strict=False):
+        member.kill()
+        offset = (member.journal / "wal").read_bytes().index(order.to_bytes(8, "little"))
+        MemberWal(member.journal, is_new=False).overwrite("wal", offset, b"damage")
+    for member in cluster.members:
+        member.start()
+    last_seq = trade(cluster, 100, 10)
+    assert all(list(member.journal.glob("set-aside/wal.*")) for member in cluster.members)
+    assert set(ids) <= set(journal_events(cluster, seqs[0], seqs[-1])["cl_ord_id"].tolist())
+    check_journals_agree(cluster, last_seq)

@@ -338,6 +338,7 @@ SAMPLES: list[Message] = [
         commit_hash=79,
         lost_term=5,
         lost_index=4712,
+        lost_durable_index=4710,
         forked=bytes([5] * 16),
         stranded_hosts=2,
         impaired=bus.Boolean.TRUE,

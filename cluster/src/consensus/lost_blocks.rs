@@ -4,7 +4,7 @@
 //!
 //! 1. No block is committed beyond what a majority has had.
 //! 2. If all voters have reported, no copy exists beyond the longest log. That is how a cluster recovers from a power
-//!    cut that tore every member's last record. It does not apply to blocks that are known to have been durable.
+//!    cut that tore every member's last record. It does not apply to blocks that any voter knows to have been durable.
 //!
 //! A report counts only if its sender has durably left the lost blocks' term, and so accepts no more of them.
 
@@ -60,12 +60,13 @@ impl Consensus {
         let Some(lost) = self.lost else { return };
         let reports = self.membership.voters.iter().filter_map(|id| self.final_report(id, lost.term));
         let logs = reports.clone().map(|status| (status.last_term, status.last_index));
+        let durable_index = reports.clone().map(|status| status.lost_durable_index).fold(lost.durable_index, u64::max);
         let former_logs = reports.zip(logs.clone()).map(|(status, log)| log.max(status.lost));
         let covers_majority =
             |floor: &LogRank| former_logs.clone().filter(|log| log <= floor).count() >= self.membership.majority();
         let longest = logs.fold(self.log_rank(), LogRank::max);
         let has_all = self.membership.voters.contains(self.config.id) && self.awaited_voters(lost).count() == 0;
-        let only_copy = (has_all && longest.1 >= lost.durable_index).then_some(longest);
+        let only_copy = (has_all && longest.1 >= durable_index).then_some(longest);
         let floors = former_logs.clone().filter(covers_majority).chain(only_copy);
         self.vote_floor = floors.fold(self.vote_floor, LogRank::min);
     }

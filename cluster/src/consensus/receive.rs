@@ -75,6 +75,10 @@ impl Consensus {
         let log = &self.raft.raft.raft_log;
         let (last_index, is_current) = (log.last_index(), message.term >= self.term());
         match message.msg_type {
+            MessageType::MsgPropose => {
+                self.add_salvaged(block, &mut Default::default());
+                return Ok(());
+            }
             // The commit index may be that of a lost block, which has replaced the one in this log.
             MessageType::MsgHeartbeat if self.lost.is_some() => message.commit = 0,
             MessageType::MsgRequestVote | MessageType::MsgRequestPreVote

@@ -37,6 +37,7 @@ impl<A: ResponseStreams> Member<A> {
             commit_term,
             commit_hash,
             lost: consensus.lost_blocks().map_or((0, 0), |lost| (lost.term, lost.index)),
+            lost_durable_index: consensus.lost_blocks().map_or(0, |lost| lost.durable_index),
             forked: consensus.contradicting_peers(),
             stranded_hosts: if self.node().is_some() { 0 } else { consensus.health.present_hosts },
             is_impaired: consensus.problem().is_some_and(Problem::impairs),

@@ -110,6 +110,7 @@ fn new_member(id: MemberId) -> Member<NoClients> {
         file: &file,
         wal: recover(&file, 0).unwrap(),
         lost: Default::default(),
+        salvaged: &[],
     };
     Member::new(config, epoch, stored, Replica::default(), NoClients, at(0))
 }

@@ -18,7 +18,7 @@ use cluster_io::error::{damage_error, wal_error};
 use cluster_io::peers::{AeronPeers, Credentials, PeersConfig};
 use cluster_io::prober::Prober;
 use journal::membership::Membership;
-use journal::rebuild::LostBlocks;
+use journal::rebuild::{LostBlocks, salvageable_blocks};
 use journal::recovery::recover;
 use journal_io::WalFiles;
 use pyo3::prelude::*;
@@ -46,6 +46,8 @@ struct MemberConfig {
     #[pyo3(from_py_with = log_end)]
     checkpointed: LogEnd,
     lost_blocks: super::journal::LostFields,
+    /// The damaged write-ahead logs that may hold some of those blocks.
+    damaged_logs: Vec<std::ffi::OsString>,
     election_timeout_ns: i64,
     stall_timeout_ns: i64,
     /// Memory for recent blocks.
@@ -306,7 +308,10 @@ fn build(node_config: &NodeConfig, config: MemberConfig, mut replica: Replica) -
     let file = files.read_all().map_err(wal_error)?;
     let (wal, (term, index, durable_index)) =
         (recover(&file, checkpointed.index).map_err(damage_error)?, config.lost_blocks);
-    let stored = StoredLog { checkpointed, file: &file, wal, lost: LostBlocks { term, index, durable_index } };
+    let damaged_logs = config.damaged_logs.iter().flat_map(std::fs::read);
+    let salvaged = &Vec::from_iter(damaged_logs.flat_map(|file| salvageable_blocks(&file, checkpointed.index)));
+    let stored =
+        StoredLog { checkpointed, file: &file, wal, lost: LostBlocks { term, index, durable_index }, salvaged };
 
     let peer_ids = config.members.iter().map(|&(id, _)| id).filter(|peer| *peer != id).collect();
     let (voters, learners) = config.first_membership;

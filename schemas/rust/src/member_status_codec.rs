@@ -7,7 +7,7 @@ pub use crate::SBE_SCHEMA_ID;
 pub use crate::SBE_SCHEMA_VERSION;
 pub use crate::SBE_SEMANTIC_VERSION;
 
-pub const SBE_BLOCK_LENGTH: u16 = 239;
+pub const SBE_BLOCK_LENGTH: u16 = 247;
 pub const SBE_TEMPLATE_ID: u16 = 121;
 
 pub mod encoder {
@@ -710,9 +710,25 @@ pub mod encoder {
             self
         }
 
+        /// primitive field 'lostDurableIndex'
+        /// - min value: 0
+        /// - max value: -2
+        /// - null value: 0xffffffffffffffff_u64
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 220
+        /// - encodedLength: 8
+        /// - version: 7
+        #[inline]
+        pub fn lost_durable_index(&mut self, value: u64) -> &mut Self {
+            let offset = self.offset + 220;
+            self.get_buf_mut().put_u64_at(offset, value);
+            self
+        }
+
         #[inline]
         pub fn forked_at(&mut self, index: usize, value: u8) -> &mut Self {
-            let offset = self.offset + 220;
+            let offset = self.offset + 228;
             let buf = self.get_buf_mut();
             buf.put_u8_at(offset + index, value);
             self
@@ -724,13 +740,13 @@ pub mod encoder {
         /// - null value: 0xff_u8
         /// - characterEncoding: null
         /// - semanticType: null
-        /// - encodedOffset: 220
+        /// - encodedOffset: 228
         /// - encodedLength: 16
         /// - version: 7
         #[inline]
         pub fn forked(&mut self, value: &[u8]) -> &mut Self {
             debug_assert_eq!(16, value.len());
-            let offset = self.offset + 220;
+            let offset = self.offset + 228;
             let buf = self.get_buf_mut();
             buf.put_slice_at(offset, value);
             self
@@ -742,12 +758,12 @@ pub mod encoder {
         /// - null value: 0xff_u8
         /// - characterEncoding: null
         /// - semanticType: null
-        /// - encodedOffset: 220
+        /// - encodedOffset: 228
         /// - encodedLength: 16
         /// - version: 7
         #[inline]
         pub fn forked_from_iter(&mut self, iter: impl Iterator<Item = u8>) -> &mut Self {
-            let offset = self.offset + 220;
+            let offset = self.offset + 228;
             let buf = self.get_buf_mut();
             for (i, v) in iter.enumerate() {
                 buf.put_u8_at(offset + i, v);
@@ -761,7 +777,7 @@ pub mod encoder {
         /// - null value: 0xff_u8
         /// - characterEncoding: null
         /// - semanticType: null
-        /// - encodedOffset: 220
+        /// - encodedOffset: 228
         /// - encodedLength: 16
         /// - version: 7
         #[inline]
@@ -781,12 +797,12 @@ pub mod encoder {
         /// - null value: 0xffff_u16
         /// - characterEncoding: null
         /// - semanticType: null
-        /// - encodedOffset: 236
+        /// - encodedOffset: 244
         /// - encodedLength: 2
         /// - version: 7
         #[inline]
         pub fn stranded_hosts(&mut self, value: u16) -> &mut Self {
-            let offset = self.offset + 236;
+            let offset = self.offset + 244;
             self.get_buf_mut().put_u16_at(offset, value);
             self
         }
@@ -794,7 +810,7 @@ pub mod encoder {
         /// REQUIRED enum
         #[inline]
         pub fn impaired(&mut self, value: boolean::Boolean) -> &mut Self {
-            let offset = self.offset + 238;
+            let offset = self.offset + 246;
             self.get_buf_mut().put_u8_at(offset, value as u8);
             self
         }
@@ -1061,6 +1077,16 @@ pub mod decoder {
             self.get_buf().get_u64_at(self.offset + 212)
         }
 
+        /// primitive field - 'REQUIRED'
+        #[inline]
+        pub fn lost_durable_index(&self) -> u64 {
+            if self.acting_version() < 7 {
+                return 0xffffffffffffffff_u64;
+            }
+
+            self.get_buf().get_u64_at(self.offset + 220)
+        }
+
         #[inline]
         pub fn forked(&self) -> [u8; 16] {
             if self.acting_version() < 7 {
@@ -1068,7 +1094,7 @@ pub mod decoder {
             }
 
             let buf = self.get_buf();
-            ReadBuf::get_bytes_at(buf.data, self.offset + 220)
+            ReadBuf::get_bytes_at(buf.data, self.offset + 228)
         }
 
         /// primitive field - 'REQUIRED'
@@ -1078,7 +1104,7 @@ pub mod decoder {
                 return 0xffff_u16;
             }
 
-            self.get_buf().get_u16_at(self.offset + 236)
+            self.get_buf().get_u16_at(self.offset + 244)
         }
 
         /// REQUIRED enum
@@ -1088,7 +1114,7 @@ pub mod decoder {
                 return boolean::Boolean::default();
             }
 
-            self.get_buf().get_u8_at(self.offset + 238).into()
+            self.get_buf().get_u8_at(self.offset + 246).into()
         }
     }
 } // end decoder

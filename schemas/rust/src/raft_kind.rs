@@ -12,6 +12,7 @@ pub enum RaftKind {
     TransferVote = 0x9_u8,
     TimeoutNow = 0xa_u8,
     CatchUp = 0xb_u8,
+    Salvaged = 0xc_u8,
     #[default]
     NullVal = 0xff_u8,
 }
@@ -30,6 +31,7 @@ impl From<u8> for RaftKind {
             0x9_u8 => Self::TransferVote,
             0xa_u8 => Self::TimeoutNow,
             0xb_u8 => Self::CatchUp,
+            0xc_u8 => Self::Salvaged,
             _ => Self::NullVal,
         }
     }
@@ -49,6 +51,7 @@ impl From<RaftKind> for u8 {
             RaftKind::TransferVote => 0x9_u8,
             RaftKind::TimeoutNow => 0xa_u8,
             RaftKind::CatchUp => 0xb_u8,
+            RaftKind::Salvaged => 0xc_u8,
             RaftKind::NullVal => 0xff_u8,
         }
     }
@@ -70,6 +73,7 @@ impl core::str::FromStr for RaftKind {
             "TransferVote" => Ok(Self::TransferVote),
             "TimeoutNow" => Ok(Self::TimeoutNow),
             "CatchUp" => Ok(Self::CatchUp),
+            "Salvaged" => Ok(Self::Salvaged),
             _ => Ok(Self::NullVal),
         }
     }
@@ -89,6 +93,7 @@ impl core::fmt::Display for RaftKind {
             Self::TransferVote => write!(f, "TransferVote"),
             Self::TimeoutNow => write!(f, "TimeoutNow"),
             Self::CatchUp => write!(f, "CatchUp"),
+            Self::Salvaged => write!(f, "Salvaged"),
             Self::NullVal => write!(f, "NullVal"),
         }
     }

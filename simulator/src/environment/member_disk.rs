@@ -3,7 +3,7 @@
 use crate::environment::random::Random;
 use cluster::ports::Storage;
 use journal::membership::MemberSet;
-use journal::rebuild::{LostBlocks, rebuild};
+use journal::rebuild::{LostBlocks, rebuild, salvageable_blocks};
 use journal::record::HardState;
 use journal::recovery::{Damage, Recovered, recover};
 use journal::ring::{Location, Record, Ring};
@@ -20,6 +20,8 @@ pub struct DiskImage {
     pub file: Vec<u8>,
     /// The blocks that rebuilds of that file have lost.
     pub lost: LostBlocks,
+    /// The blocks of the files that they have replaced.
+    pub salvaged: Vec<Vec<u8>>,
     /// Number of blocks in the segments. Their bytes are not stored: each block is compared with the committed log when
     /// it is checkpointed.
     pub checkpointed: u64,
@@ -43,7 +45,7 @@ impl DiskImage {
     pub fn empty(wal_bytes: usize, salt: u64, participants: MemberSet) -> Self {
         let (_, mut file) = Ring::create(wal_bytes, salt, HardState { participants, ..HardState::default() }, 0);
         file.resize(wal_bytes, 0);
-        Self { file, lost: LostBlocks::default(), checkpointed: 0, history: History::default() }
+        Self { file, lost: LostBlocks::default(), salvaged: Vec::new(), checkpointed: 0, history: History::default() }
     }
 
     /// Reads the write-ahead log with the production code.
@@ -57,6 +59,7 @@ impl DiskImage {
             self.lost = LostBlocks::default();
         }
         if let Some(mut rebuilt) = rebuild(&self.file, self.checkpointed, 0)? {
+            self.salvaged.extend(salvageable_blocks(&self.file, self.checkpointed));
             rebuilt.start.resize(self.file.len(), 0);
             (self.file, self.lost) = (rebuilt.start, rebuilt.lost.merge(self.lost));
         }

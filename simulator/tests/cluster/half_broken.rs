@@ -115,11 +115,16 @@ fn a_time_that_began_beside_a_slow_clock_steps_forward_once_a_majority_is_ahead(
     scenario.until(FAILOVER, |scenario| lead_ns(scenario) > DAY_NS - SECOND_NS);
 }
 
-/// Flips a bit in the last block of a stopped member's write-ahead log.
 fn corrupt_last_block(scenario: &mut Scenario, member: usize) {
+    let last = scenario.cluster().disk(member).image.recover().unwrap().blocks.pop().expect("a block");
+    corrupt_block(scenario, member, last.index);
+}
+
+/// Flips a bit in a block of a stopped member's write-ahead log.
+fn corrupt_block(scenario: &mut Scenario, member: usize, index: u64) {
     let image = &mut scenario.cluster().disk(member).image;
-    let block = *image.recover().unwrap().blocks.last().expect("a block");
-    image.file[block.offset as usize] ^= 1;
+    let block = image.recover().unwrap().blocks[(index - image.checkpointed - 1) as usize];
+    image.file[(block.offset + block.length - 1) as usize] ^= 1;
     image.rebuild(0).unwrap();
     scenario.cluster().checker.on_corrupted(member);
 }
@@ -173,4 +178,35 @@ fn a_power_cut_that_tears_every_last_record_needs_no_operator() {
         }
     }
     assert!(all_torn > 0);
+}
+
+#[test]
+fn members_with_different_corrupt_records_join_their_intact_blocks() {
+    for seed in 0..8 {
+        let mut scenario = Scenario::with(3, seed, |profile| profile.checkpoint_lag_ns = 50_000_000);
+        let checkpointed = |scenario: &mut Scenario, member| scenario.cluster().disk(member).image.checkpointed;
+        scenario.until(40, |it| (0..3).all(|member| checkpointed(it, member) + 6 < it.committed()));
+        (0..3).for_each(|member| scenario.inject(Fault::Crash, member, 1));
+        let last = scenario.committed();
+        (0..3).for_each(|member| corrupt_block(&mut scenario, member, last - 3 - member as u64));
+        scenario.expect_progress();
+    }
+}
+
+#[test]
+fn a_last_record_is_not_given_up_while_a_peer_knows_that_it_was_durable() {
+    let mut scenario = Scenario::new(3);
+    let [leader, follower, behind] = scenario.roles();
+    scenario.inject(Fault::Crash, behind, FOR_EVER);
+    (0..3).for_each(|_| until_commit(&mut scenario));
+    scenario.inject(Fault::Crash, follower, FOR_EVER);
+    scenario.inject(Fault::FullDisk, leader, FOR_EVER);
+    scenario.run(1); // the leader writes further records
+    scenario.inject(Fault::Crash, leader, FOR_EVER);
+    let last = scenario.cluster().checker.durable_end(follower).1;
+    [leader, follower].into_iter().for_each(|member| corrupt_block(&mut scenario, member, last));
+    assert_eq!(scenario.cluster().disk(follower).image.lost.durable_index, 0);
+    scenario.world.clear_faults();
+    scenario.run(4 * FAILOVER);
+    assert_eq!(scenario.count(Count::Elections), 1);
 }

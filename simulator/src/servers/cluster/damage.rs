@@ -64,7 +64,8 @@ impl Cluster {
         self.flip_bit(index, offset, context);
     }
 
-    /// Crashes all members, and flips a bit in the header or the first block of one member's newest record.
+    /// Crashes all members, and flips a bit in the header or the first block of one member's newest record. Sometimes
+    /// it also flips one in an older record of each other member.
     pub(super) fn corrupt_last_record(&mut self, index: usize, until_ns: i64, context: &mut Context) {
         if !self.may_damage(index) {
             return;
@@ -74,6 +75,16 @@ impl Cluster {
             let skipped = if context.random.one_in(8) { 0 } else { HEADER_BYTES };
             let offset = wal.ring.newest_record().start + skipped + context.random.below(HEADER_BYTES as u64) as usize;
             self.flip_bit(index, offset, context);
+        }
+        for other in (0..if context.random.one_in(3) { self.hosts.len() } else { 0 }).filter(|other| *other != index) {
+            let host = &self.hosts[other];
+            let is_intact = matches!(host.condition, Condition::Intact) && !self.checker.is_corrupted(other);
+            if let Some(wal) = host.disk.image.recover().ok().filter(|_| is_intact)
+                && let Some(block) = context.random.pick(&wal.blocks)
+                && !wal.ring.newest_record().contains(&(block.offset as usize))
+            {
+                self.flip_bit(other, (block.offset + block.length - 1) as usize, context);
+            }
         }
     }
 

@@ -4,6 +4,7 @@ use super::{Cluster, Condition, Host};
 use crate::context::Context;
 use crate::report::Count;
 use journal::membership::Membership;
+use journal::rebuild::LostBlocks;
 
 /// The error of a wall clock that was reset.
 const WRONG_CLOCK_NS: i64 = 30 * 24 * 3_600 * 1_000_000_000;
@@ -41,10 +42,10 @@ impl Cluster {
             let voters = working.iter().filter(|(_, host)| membership.voters.contains(host.id));
             let longest = voters.clone().map(|(index, _)| self.checker.durable_end(*index)).max().unwrap_or_default();
             let is_whole = voters.clone().count() == membership.voters.count();
-            let is_covered = |(_, host): &&(usize, &Host)| {
-                let lost = host.disk.image.lost;
-                lost.are_within(longest.0, longest.1) || is_whole && lost.durable_index <= longest.1
-            };
+            let has_nothing_beyond = |lost: LostBlocks| lost.are_within(longest.0, longest.1);
+            let may_be_torn = |lost: LostBlocks| lost.durable_index <= longest.1;
+            let is_only_torn = is_whole && voters.clone().all(|(_, host)| may_be_torn(host.disk.image.lost));
+            let is_covered = |(_, host): &&(usize, &Host)| is_only_torn || has_nothing_beyond(host.disk.image.lost);
             voters.filter(is_covered).count() >= membership.majority()
         };
         // A change that the leader has not finished may prevail or not, and the others must know that they take part.

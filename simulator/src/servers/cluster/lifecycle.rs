@@ -70,6 +70,7 @@ impl Cluster {
             file: &image.file,
             wal,
             lost: image.lost,
+            salvaged: &image.salvaged,
         };
         host.booted_ns = context.now_ns - context.random.between(0, 1_000_000_000_000);
         let outbound = Outbound::new(Random::new(context.random.next_u64()));

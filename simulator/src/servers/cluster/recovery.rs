@@ -71,5 +71,11 @@ fn founder_disk(end: LogEnd, wal_bytes: usize, salt: u64) -> DiskImage {
     let state = HardState { term: end.term + SKIPPED_TERMS, commit: end.index, ..HardState::default() };
     let (_, mut file) = Ring::create(wal_bytes, salt, state, end.index);
     file.resize(wal_bytes, 0);
-    DiskImage { file, lost: Default::default(), checkpointed: end.index, history: History::default() }
+    DiskImage {
+        file,
+        lost: Default::default(),
+        salvaged: Vec::new(),
+        checkpointed: end.index,
+        history: History::default(),
+    }
 }
