@@ -50,7 +50,8 @@ endfunction()
 redirect_calls(aeron_driver.c driver_conductor_init)
 # To name_lookups.c.
 redirect_calls(aeron_driver.c driver_conductor_on_close)
-redirect_calls(aeron_driver_conductor.c mpsc_rb_controlled_read
+redirect_calls(aeron_name_resolver.c address_split)
+redirect_calls(aeron_driver_conductor.c address_split mpsc_rb_controlled_read
     driver_native_resource_agent_proxy_parse_udp_channel driver_native_resource_agent_proxy_resolve_address)
 redirect_calls(aeron_driver_conductor_proxy.c
     driver_conductor_on_re_resolve_endpoint driver_conductor_on_re_resolve_control)

@@ -105,7 +105,7 @@ class FailureDetector(Closeable):
             if unacknowledged is None:
                 self._report(peer, RESPONSE_INTERVALS * self._interval_ns + 2 * round_trip_ns, stop)
                 if is_raft_address and _is_udp_port_closed(connection.family, address):
-                    self._report(peer, SETTLE_NS, stop)
+                    self._report(peer, SETTLE_NS + 2 * round_trip_ns, stop)
                 return
             if unacknowledged >= RECONNECT_PROBES:
                 return

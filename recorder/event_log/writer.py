@@ -193,6 +193,8 @@ class EventLogWriter(Closeable):
             code = error.code if isinstance(error, lmdb.Error) else error.errno
             if code in NO_SPACE:
                 raise JournalFull(f"no space for the {self._log_name} in {self.folder}: {error}") from error
+            if isinstance(error, lmdb.CorruptedError | lmdb.PageNotFoundError):
+                raise EventLogDamaged(f"the {self._log_name} in {self.folder} is damaged: {error}") from error
             if code != errno.EIO or attempts_left == 1:
                 raise JournalFailed(f"the {self._log_name} in {self.folder} cannot be written: {error}") from error
             self._commit(attempts_left - 1)

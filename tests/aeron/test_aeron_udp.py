@@ -1,6 +1,7 @@
 """Streams over UDP on the loopback interface: unicast, many destinations, multicast, spies."""
 
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
@@ -207,3 +208,10 @@ def test_a_rejected_image_disconnects_its_publication(aeron: Aeron, stream_id: i
         image.reject("not wanted")
         wait_for(lambda: not publication.is_connected)
         publication.close()
+
+
+def test_a_malformed_destination_does_not_crash_the_driver(aeron):
+    with aeron.add_publication("aeron:udp?control-mode=manual|term-length=64k", 1) as publication:
+        with suppress(AeronError):  # Aeron keeps a destination that it cannot resolve
+            publication.add_destination("aeron:udp?endpoint=%lo[::1]:9000")
+        aeron.add_subscription("aeron:ipc", 1).close()

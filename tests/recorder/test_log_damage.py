@@ -267,3 +267,21 @@ def test_a_running_service_rebuilds_the_damage_that_a_local_reader_meets(
             wait_for(lambda: len(service.logged(event)) == 2)
             assert (log.at(1).events.rows[:1].tolist(), log.next_seq) == expected
         service.stop()
+
+
+def test_a_wrong_page_count_in_the_free_list_is_damage(tmp_path: Path):
+    with EventLogWriter(tmp_path, cluster_id=bytes(16), segment_bytes=32 << 20) as writer:
+        for seq in range(1, 104):  # each commit frees so many pages that their list needs an overflow page
+            rows, sessions = np.zeros(2, EVENT), [(session, seq) for session in range(1, 301)]
+            rows["seq"] = seq
+            record = encode_record(Record(seq, seq, seq + 1, 5, 9, 1, 0, NO_EVENTS), rows, np.zeros(0))
+            writer.append(seq, record, sessions, sessions)
+            if seq >= 100:
+                writer.commit()
+    assert examine(tmp_path)[-1].problem is None
+    data = bytearray(segment_path(tmp_path, 1).read_bytes())
+    for start in range(2 * 4096, len(data), 4096):
+        if struct.unpack_from("<Q2xH", data, start) == (start // 4096, 4):  # an overflow page
+            data[start + 13] ^= 0x10
+    segment_path(tmp_path, 1).write_bytes(data)
+    assert examine(tmp_path)[-1].problem is not None

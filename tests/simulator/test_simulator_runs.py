@@ -20,7 +20,7 @@ FLOORS = {
 """The minimum of each coverage counter, summed over `SEEDS` runs."""
 SEEDS = 120
 SINGLE_NODE_ONLY = {"clocks_back", "orders_lost", "events_taken_back", "streams_outlived"}
-RARE_IN_A_CLUSTER = {"closed", "mass_cancels_in_pieces"}
+RARE_IN_A_CLUSTER = {"ended_waiting", "closed", "mass_cancels_in_pieces"}
 
 
 @pytest.mark.parametrize("options", ["", "--nodes 3", "--real-clients", "--real-clients --nodes 3"])

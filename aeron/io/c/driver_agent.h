@@ -126,6 +126,9 @@ void seriatim_check_sent_mtu(
 void seriatim_resource_thread_wake(aeron_driver_t *driver);
 /* shared_sockets.c */
 int seriatim_share_sockets(aeron_driver_context_t *context);
+
+/* True while a retransmission waits for space in its socket (partial_sends.c). */
+bool seriatim_is_resend_blocked(const aeron_network_publication_t *publication);
 /* udp_offload.c */
 bool seriatim_udp_offloads_receive(const aeron_udp_channel_transport_t *transport);
 

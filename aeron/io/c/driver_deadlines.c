@@ -104,6 +104,7 @@ static void add_network_publication(positions_t *positions, aeron_network_public
     positions->traffic += (uint64_t)sent;
     add_unfinished(positions, publication->log_meta_data->is_connected && (has_unsent || produced >= limit), limit);
     add_unfinished(positions, publication->retransmit_handler.active_retransmit_count > 0, 0);
+    add_unfinished(positions, publication->log_meta_data->is_connected && seriatim_is_resend_blocked(publication), 0);
 }
 
 static void add_image(positions_t *positions, aeron_publication_image_t *image)

@@ -69,6 +69,17 @@ static bool is_disordered(const char *address)
         (NULL != prefix && NULL != strpbrk(prefix, ":]"));
 }
 
+/* Guards the parser for destinations, which are not parsed as channels. */
+int seriatim_address_split(const char *address, aeron_parsed_address_t *parsed)
+{
+    if (is_disordered(address))
+    {
+        AERON_SET_ERR(EINVAL, "%s is not HOST:PORT", address);
+        return -1;
+    }
+    return aeron_address_split(address, parsed);
+}
+
 /* True if `host[:port][/prefix]` has a host name. Aeron reports a malformed address without a lookup. */
 static bool has_name(const char *address)
 {

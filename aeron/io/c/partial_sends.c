@@ -39,6 +39,11 @@ int seriatim_alloc(void **publication, size_t bytes)
     return aeron_alloc(publication, MAX(bytes, sizeof(publication_t)));
 }
 
+bool seriatim_is_resend_blocked(const aeron_network_publication_t *publication)
+{
+    return ((const publication_t *)publication)->is_resend_blocked;
+}
+
 static int64_t position_at(const aeron_network_publication_t *publication, int32_t term_id, int32_t term_offset)
 {
     return aeron_logbuffer_compute_position(

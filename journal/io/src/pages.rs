@@ -171,16 +171,22 @@ impl<'a> Tree<'a> {
             Value::Inline(bytes) => return Ok(bytes.to_vec()),
             Value::Overflow(number, size_bytes) => (number, size_bytes),
         };
-        let pages = (PAGE_HEADER_BYTES + size_bytes).div_ceil(self.page_bytes);
-        let mut header = [0; PAGE_HEADER_BYTES];
-        self.read(number, 0, &mut header)?;
-        let is_valid = has_number(&header, number) && u16_at(&header, 10) == OVERFLOW && u32_at(&header, 12) >= pages;
-        if !is_valid || pages as u64 - 1 > self.commit.last_page - number {
-            return Err(damaged(number, "is not an overflow page of the expected size"));
-        }
+        self.overflow_pages(number, size_bytes)?;
         let mut bytes = vec![0; size_bytes];
         self.read(number, PAGE_HEADER_BYTES, &mut bytes)?;
         Ok(bytes)
+    }
+
+    /// Returns the number of pages that an overflow value occupies, and that LMDB frees with it. It may have shrunk.
+    fn overflow_pages(&self, number: u64, size_bytes: usize) -> io::Result<u64> {
+        let needed = (PAGE_HEADER_BYTES + size_bytes).div_ceil(self.page_bytes);
+        let mut header = [0; PAGE_HEADER_BYTES];
+        self.read(number, 0, &mut header)?;
+        let is_valid = has_number(&header, number) && u16_at(&header, 10) == OVERFLOW && u32_at(&header, 12) >= needed;
+        if !is_valid || needed as u64 - 1 > self.commit.last_page - number {
+            return Err(damaged(number, "is not an overflow page of the expected size"));
+        }
+        Ok(u32_at(&header, 12) as u64)
     }
 
     /// Returns the first `bytes_max` of a value, which must be less than a page.

@@ -23,8 +23,14 @@ impl PeerAddress {
 
     /// Returns the address once it is known, and whenever its route changes. Fails only if it was never known.
     pub fn poll(&mut self, is_connected: bool) -> Result<Option<SocketAddr>, String> {
-        let is_due = !is_connected && (self.resolver.has_changed(self.route.as_ref()) || self.route.is_none());
-        let Some(route) = is_due.then(|| self.resolver.route()).flatten().transpose()? else { return Ok(None) };
+        if is_connected {
+            return Ok(None);
+        }
+        let found = self.resolver.route(); // first, because the next lookup discards an error
+        let is_due = self.resolver.has_changed(self.route.as_ref()) || self.route.is_none();
+        let Some(route) = is_due.then(|| self.resolver.route().or(found)).flatten().transpose()? else {
+            return Ok(None);
+        };
         let address = parameter(&self.route.insert(route).channel, "endpoint").and_then(|text| text.parse().ok());
         address.map(Some).ok_or_else(|| "it is not HOST:PORT".into())
     }

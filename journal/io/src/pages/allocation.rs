@@ -1,6 +1,6 @@
 //! Checks the free list, which LMDB trusts when it writes: a wrong number there overwrites a page that is in use.
 
-use super::{DEPTH_MAX, Database, NO_PAGE, PAGE_HEADER_BYTES, Tree, Value, damaged};
+use super::{DEPTH_MAX, Database, NO_PAGE, Tree, Value, damaged};
 use std::collections::BTreeSet;
 use std::io;
 
@@ -64,7 +64,7 @@ impl Tree<'_> {
             for slot in 0..page.keys.len() {
                 let value = page.value(slot).expect("a complete page has valid nodes");
                 if let Value::Overflow(first, size_bytes) = value {
-                    let count = (PAGE_HEADER_BYTES + size_bytes).div_ceil(self.page_bytes) as u64;
+                    let count = self.overflow_pages(first, size_bytes)?;
                     (0..count).try_for_each(|offset| self.claim(first + offset, pages))?;
                 }
                 visit(page.key(slot), value)?;
