@@ -70,6 +70,11 @@ fn a_learner_on_an_older_release_may_be_added_while_an_upgrade_commits() {
 }
 
 #[test]
+fn a_longer_log_of_an_earlier_term_does_not_stand_in_for_a_corrupt_block() {
+    assert_cluster_passes(&[2_677]);
+}
+
+#[test]
 fn the_same_seed_gives_the_same_run() {
     let (first, _) = run(config(7), STEPS);
     let (second, _) = run(config(7), STEPS);

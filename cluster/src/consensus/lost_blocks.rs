@@ -60,13 +60,14 @@ impl Consensus {
         let Some(lost) = self.lost else { return };
         let reports = self.membership.voters.iter().filter_map(|id| self.final_report(id, lost.term));
         let logs = reports.clone().map(|status| (status.last_term, status.last_index));
-        let durable_index = reports.clone().map(|status| status.lost_durable_index).fold(lost.durable_index, u64::max);
+        let durable = reports.clone().map(|status| (status.lost.0, status.lost_durable_index));
+        let durable = durable.chain([(lost.term, lost.durable_index)]).filter(|(_, index)| *index > 0).max();
         let former_logs = reports.zip(logs.clone()).map(|(status, log)| log.max(status.lost));
         let covers_majority =
             |floor: &LogRank| former_logs.clone().filter(|log| log <= floor).count() >= self.membership.majority();
         let longest = logs.fold(self.log_rank(), LogRank::max);
         let has_all = self.membership.voters.contains(self.config.id) && self.awaited_voters(lost).count() == 0;
-        let only_copy = (has_all && longest.1 >= durable_index).then_some(longest);
+        let only_copy = (has_all && Some(longest) >= durable).then_some(longest);
         let floors = former_logs.clone().filter(covers_majority).chain(only_copy);
         self.vote_floor = floors.fold(self.vote_floor, LogRank::min);
     }

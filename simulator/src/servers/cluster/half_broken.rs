@@ -43,7 +43,7 @@ impl Cluster {
             let longest = voters.clone().map(|(index, _)| self.checker.durable_end(*index)).max().unwrap_or_default();
             let is_whole = voters.clone().count() == membership.voters.count();
             let has_nothing_beyond = |lost: LostBlocks| lost.are_within(longest.0, longest.1);
-            let may_be_torn = |lost: LostBlocks| lost.durable_index <= longest.1;
+            let may_be_torn = |lost: LostBlocks| lost.durable_index == 0 || (lost.term, lost.durable_index) <= longest;
             let is_only_torn = is_whole && voters.clone().all(|(_, host)| may_be_torn(host.disk.image.lost));
             let is_covered = |(_, host): &&(usize, &Host)| is_only_torn || has_nothing_beyond(host.disk.image.lost);
             voters.filter(is_covered).count() >= membership.majority()
