@@ -79,7 +79,7 @@ def test_rust_reads_what_python_wrote() -> None:
 @pytest.mark.system
 def test_java_writes_the_golden_bytes(sbe_java: Java, coverage: ModuleType) -> None:
     written = sbe_java("seriatim", "".join(encode_script("seriatim", sample) for sample in SAMPLES))
-    assert written == [data.hex() for data in golden("bus.txt").values()]
+    assert written == [golden("bus.txt")[type(sample).__name__].hex() for sample in SAMPLES]
     others = coverage_samples(coverage)
     written = sbe_java("coverage", "".join(encode_script("coverage", sample) for sample in others))
     assert written == [data.hex() for data in golden("coverage.txt").values()]
