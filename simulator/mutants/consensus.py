@@ -161,8 +161,8 @@ CONSENSUS_MUTANTS = (
     _replace(
         "keep running with a state that differs",
         "cluster/src/hashes.rs",
-        "differences.count() >= majority",
-        "differences.count() >= majority && !PLANTED",
+        ".count() >= majority",
+        ".count() >= majority && !PLANTED",
     ),
     _replace(
         "pass a heartbeat to a rolled-back follower's Raft",
