@@ -46,7 +46,9 @@ impl MemberSet {
 
     /// Decodes a set.
     pub fn from_bytes(bytes: [u8; MEMBER_SET_BYTES]) -> Self {
-        bytes.as_chunks().0.iter().map(|id| u64::from(u16::from_le_bytes(*id))).collect()
+        let ids: [u16; MEMBERS_MAX + 1] = std::array::from_fn(|slot| u16::from_le_bytes(field(&bytes, 2 * slot)));
+        let is_canonical = ids.is_sorted_by(|id, next| *next == 0 || (1..*next).contains(id));
+        if is_canonical { Self(ids) } else { ids.into_iter().map(u64::from).collect() }
     }
 }
 
