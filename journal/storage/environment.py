@@ -9,6 +9,7 @@ Slots are limited, so one is held only while data is copied out.
 """
 
 import errno
+import fcntl
 import os
 import threading
 import time
@@ -30,7 +31,7 @@ from seriatim.journal.errors import (
     UsedAfterFork,
 )
 from seriatim.journal.format.layout import check_utf8_path, lock_path, not_readable, unfinished_path
-from seriatim.journal.storage.lock import is_locked, is_marked_running
+from seriatim.journal.storage.lock import is_locked, is_marked_running, pairing_with_lock_file
 from seriatim.journal.storage.meta_pages import check_file, used_bytes
 from seriatim.journal.system.disk_space import NO_SPACE, probe_space, reserve_lock_file
 from seriatim.journal.system.network_fs import network_file_system
@@ -213,7 +214,7 @@ def _open(path: Path, one_flush: bool) -> Environment | None:
     """Make one attempt to open the file. Return None if it was replaced or removed meanwhile, because LMDB and `pages`
     might then have opened different files.
     """
-    with _guard, ExitStack() as cleanup:
+    with _guard, pairing_with_lock_file(path, fcntl.LOCK_SH), ExitStack() as cleanup:
         status = path.stat()
         key = file_key(status)
         shared = _open_environments.get(key)

@@ -4,7 +4,7 @@ import fcntl
 import os
 import time
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
 from seriatim._common.closeable import Closeable, close_in_forked_child
@@ -14,6 +14,7 @@ from seriatim.journal.system.permissions import file_mode, open_new
 
 WRITER_TIMEOUT_S, LOCK_PAUSE_S = 0.1, 0.005
 """Time to wait for another writer to close, and the pause between attempts."""
+PAIRING_TIMEOUT_S = 1.0
 PROBE_TIMEOUT_S = 10.0
 """Time to wait for a process that was descheduled while it held a shared lock to test for an owner."""
 
@@ -54,6 +55,23 @@ class WriterLock(Closeable):
         if self._fd >= 0:
             os.close(self._fd)
             self._fd = -1
+
+
+@contextmanager
+def pairing_with_lock_file(path: Path, operation: int) -> Iterator[None]:
+    """Keep the opening (`LOCK_SH`) of an LMDB file and its lock file apart from their replacement (`LOCK_EX`), which
+    takes two steps. A suspended process is waited for only briefly.
+    """
+    deadline = time.monotonic() + PAIRING_TIMEOUT_S
+    with ExitStack() as stack:
+        with suppress(OSError):  # no such file yet, or a file system without locks
+            stack.callback(os.close, fd := os.open(path, os.O_RDONLY | os.O_NONBLOCK))
+            while time.monotonic() < deadline:
+                with suppress(BlockingIOError):
+                    fcntl.flock(fd, operation | fcntl.LOCK_NB)
+                    break
+                time.sleep(LOCK_PAUSE_S)
+        yield
 
 
 def lock_exclusively(fd: int, timeout_s: float) -> None:

@@ -7,6 +7,7 @@ would delay commits by more than it saves.
 """
 
 import errno
+import fcntl
 import mmap
 import os
 import threading
@@ -18,6 +19,7 @@ import lmdb
 
 from seriatim.journal.format.layout import lock_path, spare_path, sync_folder, unfinished_path
 from seriatim.journal.storage.environment import create_environment
+from seriatim.journal.storage.lock import pairing_with_lock_file
 from seriatim.journal.storage.meta_pages import used_bytes
 from seriatim.journal.storage.segment_size import next_segment_bytes, target_segment_bytes
 from seriatim.journal.system.disk_space import make_lock_file
@@ -64,13 +66,14 @@ def adopt(spare: Path, target: Path) -> None:
     allocated here, because LMDB maps it and a full disk would later kill the process with SIGBUS.
     """
     lock = lock_path(target)
-    lock.unlink(missing_ok=True)
-    if lock_path(spare).exists():
-        os.replace(lock_path(spare), lock)
-    else:
-        make_lock_file(lock)
     os.chmod(spare, file_mode(target.parent))
-    os.replace(spare, target)
+    with pairing_with_lock_file(target, fcntl.LOCK_EX):
+        lock.unlink(missing_ok=True)
+        if lock_path(spare).exists():
+            os.replace(lock_path(spare), lock)
+        else:
+            make_lock_file(lock)
+        os.replace(spare, target)
     sync_folder(target.parent)
 
 

@@ -1,7 +1,9 @@
 """The writer lock and readers' claims, while other processes inspect or release them."""
 
 import fcntl
+import os
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor, wait
 from pathlib import Path
 
 import pytest
@@ -11,7 +13,9 @@ from seriatim.journal import JournalLocked
 from seriatim.journal.format.layout import scan
 from seriatim.journal.storage import claims, lock
 from seriatim.journal.storage.claims import Claim, readers
+from seriatim.journal.storage.environment import is_in_place, open_environment
 from seriatim.journal.storage.lock import WriterLock
+from seriatim.journal.storage.preallocation import make_segment_file, write_zeros
 
 Acquire = Callable[[Path], Closeable]
 each_lock = pytest.mark.parametrize(
@@ -60,3 +64,21 @@ def test_a_claim_that_is_released_while_claims_are_listed_is_left_out(tmp_path: 
         released.path.unlink()
         monkeypatch.setattr(claims, "scan", lambda _: contents)
         assert [(reader.name, reader.is_alive) for reader in readers(tmp_path)] == [("kept", True)]
+
+
+def test_a_reader_does_not_pair_a_replaced_segment_with_the_new_lock_file(tmp_path, monkeypatch):
+    path, replace, opening = tmp_path / "segment", os.replace, []
+    make_segment_file(path, 1 << 20, write_zeros)
+
+    def open_and_replace(source, target):
+        opening.append(pool.submit(open_environment, path))
+        wait(opening, 0.1)
+        replace(source, target)
+
+    monkeypatch.setattr(lock, "PAIRING_TIMEOUT_S", 60)
+    monkeypatch.setattr(os, "replace", open_and_replace)
+    with ThreadPoolExecutor() as pool:
+        make_segment_file(path, 1 << 20, write_zeros)
+    (environment,) = (each.result() for each in opening)
+    environment.close()
+    assert is_in_place(path, environment.key)
