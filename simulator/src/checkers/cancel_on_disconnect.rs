@@ -82,7 +82,10 @@ impl CancelOnDisconnectChecker {
     }
 
     fn expect_cancel(&mut self, session: u32) {
-        self.must_be_empty.insert(session);
+        // The engine's own tests cover which orders this setting keeps.
+        if !self.policies.get(&session).is_some_and(|policy| policy.own.get_keep_good_till()) {
+            self.must_be_empty.insert(session);
+        }
         self.cancelling.insert(session);
     }
 

@@ -52,6 +52,12 @@ impl Cluster {
             host.process = Process::Copying;
             return;
         }
+        // Like a catch-up, a peer's snapshot can make up for the loss before any heartbeat reveals it.
+        if let Condition::RolledBack { heartbeat, .. } = host.condition
+            && host.disk.image.checkpointed >= heartbeat.commit
+        {
+            return self.end_rollback(index, context);
+        }
         if context.random.one_in(2) {
             self.checkpoint_committed(index, context);
         }
