@@ -58,9 +58,10 @@ def _rebuild(folder: Path, checkpointed: int) -> None:
         if (rebuilt := rebuilt_wal(folder, checkpointed, meta.lost_blocks)) is None:
             return
         start, lost = rebuilt[0], LostBlocks(*rebuilt[1])
+        # Any power cut may tear a record, so such a file replaces the last one, unless that may still be needed.
+        is_routine = not lost.durable_index and not any(meta.lost_blocks)
         meta.set_lost_blocks(lost)
-        # Any power cut may tear a record, so only the last such file is kept.
-        kept = folder / SET_ASIDE_NAME / f"{WAL_NAME}.{time.time_ns() if lost.durable_index else 'torn'}"
+        kept = folder / SET_ASIDE_NAME / f"{WAL_NAME}.{'torn' if is_routine else time.time_ns()}"
         make_folder(kept.parent)
         replace_wal(folder, start, kept)
     log.warning(

@@ -102,6 +102,8 @@ pub struct Consensus {
     lost: Option<LostBlocks>,
     /// While blocks are lost: the shortest log for which this member votes.
     vote_floor: LogRank,
+    /// While blocks are lost: the longest log of all voters, and the ticks for which it has not changed.
+    longest_log: (LogRank, usize),
     /// Intact blocks from damaged logs, by index.
     salvaged: BTreeMap<u64, Box<[u8]>>,
     /// The peers whose committed blocks differ.
@@ -161,6 +163,7 @@ impl Consensus {
             lost: Some(lost),
             salvaged: BTreeMap::new(),
             vote_floor: (lost.term, lost.index),
+            longest_log: Default::default(),
             forked: MemberSet::default(),
             started_ns: now.steady_ns,
             now,

@@ -3,6 +3,7 @@
 use crate::config::{ClusterId, MemberId};
 use engine::message;
 use journal::membership::{MemberSet, Membership, MembershipVersion};
+use journal::rebuild::LostBlocks;
 use messages::boolean::Boolean;
 use messages::member_role::MemberRole;
 use messages::raft_kind::RaftKind;
@@ -78,10 +79,8 @@ pub struct Status {
     pub commit_term: u64,
     /// The first bytes of that block's hash.
     pub commit_hash: u64,
-    /// Term and index of its [`journal::rebuild::LostBlocks`].
-    pub lost: (u64, u64),
-    /// Their `durable_index`.
-    pub lost_durable_index: u64,
+    /// The blocks that it may have acknowledged, but cannot read.
+    pub lost: LostBlocks,
     /// The members whose committed blocks it has found to differ from its own.
     pub forked: MemberSet,
     /// Number of hosts whose clients reach it, but not its leader.
@@ -155,7 +154,7 @@ pub fn encode_status(cluster: &ClusterId, status: &Status) -> [u8; STATUS_BYTES]
         fields.participants(&status.participants.to_bytes()).connected(&status.connected.to_bytes());
         fields.wall_time(status.wall_ns).durable_term(status.durable_term).log_term(status.last_term);
         fields.commit_term(status.commit_term).commit_hash(status.commit_hash).forked(&status.forked.to_bytes());
-        fields.lost_term(status.lost.0).lost_index(status.lost.1).lost_durable_index(status.lost_durable_index);
+        fields.lost_term(status.lost.term).lost_index(status.lost.index).lost_durable_index(status.lost.durable_index);
         fields.stranded_hosts(status.stranded_hosts).impaired(boolean(status.is_impaired));
         fields.role(status.role).healthy(boolean(status.is_healthy))
     });
@@ -237,8 +236,11 @@ fn decode_status<'a>(root: &[u8]) -> Option<(ClusterId, Received<'a>)> {
         last_term: fields.log_term(),
         commit_term: fields.commit_term(),
         commit_hash: fields.commit_hash(),
-        lost: (fields.lost_term(), fields.lost_index()),
-        lost_durable_index: fields.lost_durable_index(),
+        lost: LostBlocks {
+            term: fields.lost_term(),
+            index: fields.lost_index(),
+            durable_index: fields.lost_durable_index(),
+        },
         forked: MemberSet::from_bytes(fields.forked()),
         stranded_hosts: fields.stranded_hosts(),
         is_impaired: fields.impaired() == Boolean::True,

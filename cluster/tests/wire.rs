@@ -39,7 +39,8 @@ fn truncated_and_foreign_messages_are_rejected() {
 #[test]
 fn a_report_of_schema_version_6_has_zeros_for_the_later_fields() {
     let old = Status { term: 3, commit: 9, is_healthy: true, ..Status::default() };
-    let new = Status { wall_ns: 1, commit_hash: 2, lost: (3, 4), stranded_hosts: 5, is_impaired: true, ..old };
+    let lost = journal::rebuild::LostBlocks { term: 3, index: 4, durable_index: 0 };
+    let new = Status { wall_ns: 1, commit_hash: 2, lost, stranded_hosts: 5, is_impaired: true, ..old };
     let mut bytes = wire::encode_status(&CLUSTER, &new);
     assert!(matches!(wire::decode(&CLUSTER, &bytes), Ok(Received::Status(status)) if status == new));
     (bytes[0], bytes[6]) = (164, 6); // the header's block length and version

@@ -78,16 +78,35 @@ pub fn salvageable_blocks(file: &[u8], checkpointed: u64) -> Vec<Vec<u8>> {
     let (mut headers, mut blocks, mut superseded_from) = (Headers::scan(file, salt), Vec::new(), u64::MAX);
     headers.add_repaired(file, salt);
     for (header, offset) in headers.before(u64::MAX) {
-        let mut body = file[offset + HEADER_BYTES..].get(..header.body_bytes as usize).unwrap_or_default();
-        for index in header.first_index..superseded_from.min(header.last_index() + 1) {
-            let Some((length, rest)) = body.split_first_chunk() else { break };
-            let Some((block, rest)) = rest.split_at_checked(u32::from_le_bytes(*length) as usize) else { break };
-            blocks.extend((index > checkpointed).then(|| block.to_vec()));
-            body = rest;
+        let wanted = header.first_index.max(checkpointed + 1)..superseded_from.min(header.last_index() + 1);
+        if !wanted.is_empty() {
+            let body = file[offset + HEADER_BYTES..].get(..header.body_bytes as usize).unwrap_or_default();
+            let indexed = (header.first_index..).zip(split_body(body, header.count as usize));
+            blocks.extend(indexed.filter(|(index, _)| wanted.contains(index)).map(|(_, block)| block.to_vec()));
         }
         superseded_from = superseded_from.min(header.first_index);
     }
     blocks
+}
+
+/// Splits a record's body into its `count` blocks, or as many as it can. One flipped bit in a length is corrected.
+fn split_body(body: &[u8], count: usize) -> Vec<&[u8]> {
+    let split = |flipped: usize, mask: u32| {
+        let mut rest = body;
+        let blocks = (0..count).map_while(|number| {
+            let (length, after) = rest.split_first_chunk()?;
+            let length = u32::from_le_bytes(*length) ^ if number == flipped { mask } else { 0 };
+            let block;
+            (block, rest) = after.split_at_checked(length as usize)?;
+            Some(block)
+        });
+        let blocks: Vec<_> = blocks.collect();
+        if blocks.len() == count && rest.is_empty() { Ok(blocks) } else { Err(blocks) }
+    };
+    split(0, 0).unwrap_or_else(|blocks| {
+        let mut flips = (0..=blocks.len()).flat_map(|number| (0..u32::BITS).map(move |bit| (number, 1 << bit)));
+        flips.find_map(|(number, mask)| split(number, mask).ok()).unwrap_or(blocks)
+    })
 }
 
 /// Returns the log as of the newest record, up to `sequence`, that depends on no unreadable one.

@@ -1,7 +1,7 @@
 //! Checks the write-ahead log against a model, under torn writes and bit flips.
 
 use journal::membership::{Membership, MembershipVersion};
-use journal::rebuild::{LostBlocks, rebuild};
+use journal::rebuild::{LostBlocks, rebuild, salvageable_blocks};
 use journal::record::{HEADER_BYTES, HardState, PAGE_BYTES};
 use journal::recovery::{Damage, recover};
 use journal::ring::{Record, Ring};
@@ -201,4 +201,16 @@ fn a_log_whose_newest_header_is_lost_is_not_rebuilt() {
     wal.file[offset..].fill(0);
     assert_eq!(rebuild(&wal.file, 0, 1).err(), Some(Damage::HardState), "its block was published");
     assert!(matches!(rebuild(&wal.file, 0, 0), Ok(None)), "it may never have been written");
+}
+
+#[test]
+fn a_flipped_bit_in_a_length_costs_no_block() {
+    let mut wal = Wal::new();
+    for location in wal.append(&[300, 5000, 100]).locations {
+        for bit in 0..32 {
+            let mut file = wal.file.clone();
+            file[location.offset as usize - 4 + bit / 8] ^= 1 << (bit % 8);
+            assert!(salvageable_blocks(&file, 0) == wal.model.log, "bit {bit} before block {}", location.index);
+        }
+    }
 }

@@ -64,6 +64,15 @@ def test_an_interrupted_rebuild_forgets_no_loss(tmp_path, monkeypatch, is_rename
     assert opened(config) == (3, 4, 4)
 
 
+def test_a_second_torn_record_does_not_replace_a_log_with_lost_blocks(tmp_path):
+    config = damaged(tmp_path, 4)
+    original = (tmp_path / "wal").read_bytes()
+    opened(config)
+    (tmp_path / "wal").write_bytes(original.replace(b"damage", b"DAMAGE"))
+    opened(config)
+    assert original in [path.read_bytes() for path in tmp_path.glob("set-aside/*")]
+
+
 def test_a_member_that_cannot_read_its_last_vote_stays_out(tmp_path):
     with pytest.raises(MemberUnfit):
         opened(damaged(tmp_path, 4, IN_THE_VOTE))

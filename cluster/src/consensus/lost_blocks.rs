@@ -4,12 +4,13 @@
 //!
 //! 1. No block is committed beyond what a majority has had.
 //! 2. If all voters have reported, no copy exists beyond the longest log. That is how a cluster recovers from a power
-//!    cut that tore every member's last record. It does not apply to blocks that any voter knows to have been durable.
+//!    cut that tore every member's last record. It does not apply to blocks that any voter knows to have been durable,
+//!    and waits until salvaged blocks have stopped extending that log.
 //!
 //! A report counts only if its sender has durably left the lost blocks' term, and so accepts no more of them.
 
 use super::Consensus;
-use crate::config::MemberId;
+use crate::config::{ELECTION_TICKS, MemberId};
 use crate::wire::Status;
 use journal::membership::MemberSet;
 use journal::rebuild::LostBlocks;
@@ -33,7 +34,7 @@ impl Consensus {
         self.lost.is_none() || log >= self.vote_floor
     }
 
-    fn log_rank(&self) -> LogRank {
+    pub(super) fn log_rank(&self) -> LogRank {
         (self.end().term, self.end().index)
     }
 
@@ -55,32 +56,38 @@ impl Consensus {
         others.iter().filter(|id| self.final_report(*id, lost.term).is_none()).collect()
     }
 
-    /// Applies both rules.
+    /// Applies both rules. Call it in each tick.
     pub(super) fn lower_vote_floor(&mut self) {
         let Some(lost) = self.lost else { return };
         let reports = self.membership.voters.iter().filter_map(|id| self.final_report(id, lost.term));
         let logs = reports.clone().map(|status| (status.last_term, status.last_index));
-        let durable = reports.clone().map(|status| (status.lost.0, status.lost_durable_index));
-        let durable = durable.chain([(lost.term, lost.durable_index)]).filter(|(_, index)| *index > 0).max();
-        let former_logs = reports.zip(logs.clone()).map(|(status, log)| log.max(status.lost));
+        let losses = reports.clone().map(|status| status.lost).chain([lost]);
+        let durable = losses.map(|lost| (lost.term, lost.durable_index)).filter(|(_, index)| *index > 0).max();
+        let former_logs = reports.zip(logs.clone()).map(|(status, log)| log.max((status.lost.term, status.lost.index)));
         let covers_majority =
             |floor: &LogRank| former_logs.clone().filter(|log| log <= floor).count() >= self.membership.majority();
         let longest = logs.fold(self.log_rank(), LogRank::max);
         let has_all = self.membership.voters.contains(self.config.id) && self.awaited_voters(lost).count() == 0;
-        let only_copy = (has_all && Some(longest) >= durable).then_some(longest);
+        let unchanged_ticks = if has_all && self.longest_log.0 == longest { self.longest_log.1 + 1 } else { 0 };
+        let only_copy = (unchanged_ticks >= ELECTION_TICKS && Some(longest) >= durable).then_some(longest);
         let floors = former_logs.clone().filter(covers_majority).chain(only_copy);
         self.vote_floor = floors.fold(self.vote_floor, LogRank::min);
+        self.longest_log = (longest, unchanged_ticks);
+    }
+
+    /// Returns true if neither this member nor a connected peer knows a leader.
+    pub(super) fn is_leaderless(&self) -> bool {
+        self.leader() == 0 && self.reports.iter().filter_map(|it| self.recent(it)).all(|status| status.leader == 0)
     }
 
     /// Leaves the term of a peer's lost blocks, so that this member's reports count, unless that would depose a leader.
     pub(super) fn leave_term_of_lost_blocks(&mut self) {
         let statuses = self.reports.iter().filter_map(|report| self.recent(report));
-        if self.leader() == 0
-            && let Some(term) = statuses.clone().map(|status| status.lost.0).max().filter(|term| *term > 0)
+        if self.is_leaderless()
+            && let Some(term) = statuses.map(|status| status.lost.term).max().filter(|term| *term > 0)
             && term >= self.term()
             && self.has_joined()
             && self.now.steady_ns - self.started_ns >= self.config.election_timeout_ns
-            && statuses.clone().all(|status| status.leader == 0)
         {
             self.raft.raft.become_follower(term + 1, raft::INVALID_ID);
         }
@@ -88,7 +95,7 @@ impl Consensus {
 
     /// Lets this leader resend blocks that a follower has acknowledged, and now reports as lost.
     pub(super) fn forget_lost_acknowledgements(&mut self, id: MemberId, status: &Status) {
-        if status.lost == (0, 0) || !self.leads(status.term) || self.matched(id) == 0 {
+        if status.lost == LostBlocks::default() || !self.leads(status.term) || self.matched(id) == 0 {
             return;
         }
         let matched = self.matched(id);

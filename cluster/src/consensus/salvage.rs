@@ -1,9 +1,12 @@
 //! Joins the intact blocks of damaged write-ahead logs, when no member's log is complete enough to lead.
 //!
 //! A member without a leader may append any block that continues its hash chain. Its log then is a longer prefix of
-//! some leader's, which is all that Raft's elections assume, and it acknowledges nothing.
+//! some leader's, which is all that Raft's elections assume, and it acknowledges nothing. A block of a later term
+//! than its last may also replace uncommitted ones: that term's leader had every block that this member has helped to
+//! commit.
 
 use super::Consensus;
+use super::lost_blocks::LogRank;
 use crate::ports::{Lane, Peers};
 use crate::wire;
 use raft::StateRole;
@@ -37,17 +40,37 @@ impl Consensus {
         }
         // raft-rs requires a new leader's log to be durable, which a candidate or a sole voter would not wait for.
         if self.raft.raft.state != StateRole::Candidate && self.membership.voters.count() > 1 && self.has_joined() {
-            let mut end = self.end();
-            while let Some(block) = self.salvaged.get(&(end.index + 1))
-                && let Some(next) = end.after(block).filter(|next| next.term <= self.term())
-            {
-                end = next;
-                self.offered.push(block.clone());
-                self.raft.raft.raft_log.append(&[Entry { index: end.index, term: end.term, ..Entry::default() }]);
-            }
+            self.append_salvaged();
         }
-        if !self.is_log_complete() {
+        if self.lost.is_some() {
             self.send_salvaged(peers);
+        }
+    }
+
+    /// Returns the index of the first salvaged block that can improve a log with this commit index and rank.
+    fn first_useful(&self, commit: u64, (last_term, last_index): LogRank) -> u64 {
+        let uncommitted = self.salvaged.range(commit + 1..).take_while(|(index, _)| **index <= last_index);
+        let later = uncommitted.filter_map(|(_, block)| index_and_term(block)).find(|(_, term)| *term > last_term);
+        later.map_or(last_index + 1, |(index, _)| index)
+    }
+
+    fn append_salvaged(&mut self) {
+        let (first, last_index) = (self.first_useful(self.commit(), self.log_rank()), self.end().index);
+        let Some(mut end) = self.end_at(first - 1).filter(|_| first > last_index || self.is_leaderless()) else {
+            return;
+        };
+        while let Some(block) = self.salvaged.get(&(end.index + 1))
+            && let Some(next) = end.after(block).filter(|next| next.term <= self.term())
+        {
+            end = next;
+            self.offered.push(block.clone());
+            let log = &mut self.raft.raft.raft_log;
+            log.append(&[Entry { index: end.index, term: end.term, ..Entry::default() }]);
+            log.persisted = log.persisted.min(first - 1);
+        }
+        // A leader of this term may count on the replaced blocks, and would declare their replacements committed.
+        if first <= last_index.min(end.index) {
+            self.raft.raft.become_follower(self.term() + 1, raft::INVALID_ID);
         }
     }
 
@@ -57,7 +80,8 @@ impl Consensus {
             let Some(status) = self.recent_status(id).filter(|it| it.leader == 0 && it.durable_term > 0) else {
                 continue;
             };
-            let blocks = (status.last_index..).map_while(|index| Some((index, self.salvaged.get(&(index + 1))?)));
+            let first = self.first_useful(status.commit, (status.last_term, status.last_index));
+            let blocks = (first - 1..).map_while(|index| Some((index, self.salvaged.get(&(index + 1))?)));
             for (index, block) in blocks.take(BLOCKS_PER_TICK) {
                 let term = index_and_term(block).map_or(0, |(_, term)| term);
                 let message = Message { msg_type: MessageType::MsgPropose, term, index, ..Message::default() };

@@ -12,7 +12,7 @@ use messages::member_role::MemberRole;
 impl Consensus {
     /// Iterates over the peers that could take over.
     pub(crate) fn healthy_peers(&self) -> impl Iterator<Item = MemberId> {
-        let may_lead = |status: Status| status.is_healthy && !(status.is_impaired && status.lost != (0, 0));
+        let may_lead = |status: Status| status.is_healthy && !(status.is_impaired && status.lost != Default::default());
         self.membership.voters.iter().filter(move |id| self.recent_status(*id).is_some_and(may_lead))
     }
 

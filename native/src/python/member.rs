@@ -246,7 +246,7 @@ impl MemberHandle {
                 membership_version: (version.term, version.number),
                 membership_committed: progress.is_membership_committed,
                 problem: progress.problem.map(|problem| problem.to_string()),
-                lost_index: if progress.status.is_impaired { progress.status.lost.1 } else { 0 },
+                lost_index: if progress.status.is_impaired { progress.status.lost.index } else { 0 },
             })
         })
     }

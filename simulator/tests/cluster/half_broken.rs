@@ -210,3 +210,27 @@ fn a_last_record_is_not_given_up_while_a_peer_knows_that_it_was_durable() {
     scenario.run(4 * FAILOVER);
     assert_eq!(scenario.count(Count::Elections), 1);
 }
+
+#[test]
+fn salvaged_blocks_replace_the_uncommitted_end_of_a_former_leader() {
+    for seed in 0..8 {
+        let mut scenario = Scenario::with(3, seed, |_| {});
+        let [former, corrupt, other] = scenario.roles();
+        scenario.inject(Fault::FullDisk, corrupt, FOR_EVER); // keeps the blocks in its write-ahead log
+        (0..3).for_each(|_| until_commit(&mut scenario));
+        let shared = scenario.committed() - 1;
+        [corrupt, other].into_iter().for_each(|member| scenario.block(former, member, 2));
+        scenario.run(1);
+        scenario.inject(Fault::Crash, former, FOR_EVER);
+        scenario.expect_successor(former, 2 * FAILOVER);
+        (0..3).for_each(|_| until_commit(&mut scenario));
+        let (term, index) = scenario.cluster().checker.durable_end(former);
+        assert!(scenario.cluster().checker.end_at(index).term > term, "seed {seed}");
+        [corrupt, other].into_iter().for_each(|member| scenario.inject(Fault::Crash, member, FOR_EVER));
+        corrupt_block(&mut scenario, corrupt, shared);
+        scenario.world.clear_faults();
+        [former, corrupt].into_iter().for_each(|member| scenario.cut(other, member));
+        scenario.expect_progress();
+        scenario.finish();
+    }
+}
