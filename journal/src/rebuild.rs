@@ -5,7 +5,7 @@
 //! peers decide the rest (Alagappan et al., "Protocol-Aware Recovery for Consensus-Based Storage", 2018).
 
 use crate::record::{HEADER_BYTES, HardState, PAGE_BYTES, RecordHeader};
-use crate::recovery::{Damage, Headers, Recovered, check_file};
+use crate::recovery::{Damage, Headers, Recovered, check_damaged_file, check_file};
 use crate::ring::{Record, Ring};
 
 /// The blocks that a member may have acknowledged, but cannot read. All fields are 0 for none.
@@ -45,7 +45,7 @@ pub struct Rebuilt {
 /// has no such record. The blocks through `checkpointed` are in segments, and those through `published` were shown to
 /// readers. Fails if the newest vote is unknown.
 pub fn rebuild(file: &[u8], checkpointed: u64, published: u64) -> Result<Option<Rebuilt>, Damage> {
-    let salt = check_file(file)?;
+    let salt = check_damaged_file(file)?;
     let mut headers = Headers::scan(file, salt);
     let repaired = headers.add_repaired(file, salt);
     let (newest, offset) = headers.newest(file).ok_or(Damage::HardState)?;
@@ -57,7 +57,7 @@ pub fn rebuild(file: &[u8], checkpointed: u64, published: u64) -> Result<Option<
     }
     let intact = newest_intact(file, salt, &headers, newest.sequence, checkpointed);
     let intact_sequence = intact.as_ref().map_or(0, |log| log.ring.sequence);
-    if intact_sequence == newest.sequence && repaired == 0 {
+    if intact_sequence == newest.sequence && repaired == 0 && check_file(file).is_ok() {
         return Ok(None);
     }
     let (commit, blocks) = intact.map_or((checkpointed, Vec::new()), |log| (log.state.commit, log.blocks));
@@ -74,7 +74,7 @@ pub fn rebuild(file: &[u8], checkpointed: u64, published: u64) -> Result<Option<
 
 /// Returns the newest version of each block after `checkpointed` in a damaged `file`, without checking any of them.
 pub fn salvageable_blocks(file: &[u8], checkpointed: u64) -> Vec<Vec<u8>> {
-    let Ok(salt) = check_file(file) else { return Vec::new() };
+    let Ok(salt) = check_damaged_file(file) else { return Vec::new() };
     let (mut headers, mut blocks, mut superseded_from) = (Headers::scan(file, salt), Vec::new(), u64::MAX);
     headers.add_repaired(file, salt);
     for (header, offset) in headers.before(u64::MAX) {

@@ -145,8 +145,13 @@ pub(crate) fn file_header(size_bytes: usize, salt: u64) -> Vec<u8> {
 /// Returns the size and the salt that a file's first page states.
 pub(crate) fn read_file_header(file: &[u8]) -> Option<(u64, u64)> {
     let header = file.get(..FILE_HEADER_BYTES)?;
-    let is_valid = header.starts_with(MAGIC) && u32_at(header, 32) == crc32c::crc32c(&header[..32]);
+    let is_valid = header.starts_with(MAGIC) && has_valid_checksum(header);
     is_valid.then(|| (u64_at(header, 16), u64_at(header, 24)))
+}
+
+/// Returns true if a file's header is intact, although it may be of a later format.
+pub(crate) fn has_valid_checksum(header: &[u8]) -> bool {
+    u32_at(header, 32) == crc32c::crc32c(&header[..32])
 }
 
 /// Returns the salt of a file. If the file header is invalid, the salt is read from the record after it.

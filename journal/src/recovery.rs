@@ -4,7 +4,9 @@
 //! looks the same. Any other needed record that is invalid is reported as damage. A cluster member first applies
 //! [`crate::rebuild`], which handles both.
 
-use crate::record::{HEADER_BYTES, HardState, PAGE_BYTES, RecordHeader, read_file_header, read_salt};
+use crate::record::{
+    HEADER_BYTES, HardState, PAGE_BYTES, RecordHeader, has_valid_checksum, read_file_header, read_salt,
+};
 use crate::ring::{LiveRecord, Location, Ring, SIZE_BYTES_MIN};
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
@@ -73,10 +75,17 @@ impl Headers {
             .find_map(|&(header, offset)| Some(ValidRecord { offset, header, blocks: header.blocks(file, offset)? }))
     }
 
-    /// Adds the headers that have one flipped bit, and returns their number.
+    /// Adds the headers that have one flipped bit, and the copies of lost ones that are newer than all others. Returns
+    /// their number.
     pub fn add_repaired(&mut self, file: &[u8], salt: u64) -> usize {
-        let (valid, offsets) = (self.0.len(), (PAGE_BYTES..file.len()).step_by(PAGE_BYTES));
-        self.0.extend(offsets.filter_map(|offset| Some((RecordHeader::read_repaired(salt, &file[offset..])?, offset))));
+        let (valid, pages) = (self.0.len(), (PAGE_BYTES..file.len()).step_by(PAGE_BYTES));
+        self.0.extend(pages.clone().filter_map(|page| Some((RecordHeader::read_repaired(salt, &file[page..])?, page))));
+        let highest = self.0.iter().map(|(header, _)| header.sequence).max();
+        self.0.extend(pages.map(|page| page + PAGE_BYTES).filter_map(|end| {
+            let copy =
+                RecordHeader::read(salt, &file[end - HEADER_BYTES..]).filter(|it| Some(it.sequence) > highest)?;
+            Some((copy, end.checked_sub(copy.padded_bytes())?))
+        }));
         self.0.sort_by_key(|(header, _)| header.sequence);
         self.0.len() - valid
     }
@@ -140,10 +149,22 @@ impl Headers {
 /// Checks a file's first page and its size, and returns its salt.
 pub(crate) fn check_file(file: &[u8]) -> Result<u64, Damage> {
     let (size_bytes, salt) = read_file_header(file).ok_or(Damage::FileHeader)?;
-    if size_bytes != file.len() as u64 || file.len() < SIZE_BYTES_MIN || !file.len().is_multiple_of(PAGE_BYTES) {
+    if size_bytes != file.len() as u64 || !has_possible_size(file) {
         return Err(Damage::Size);
     }
     Ok(salt)
+}
+
+/// Like [`check_file`], but takes the salt from the first record if the first page is corrupt.
+pub(crate) fn check_damaged_file(file: &[u8]) -> Result<u64, Damage> {
+    check_file(file).or_else(|damage| {
+        let salt = read_salt(file).filter(|_| has_possible_size(file) && !has_valid_checksum(file));
+        salt.filter(|salt| RecordHeader::read(*salt, &file[PAGE_BYTES..]).is_some()).ok_or(damage)
+    })
+}
+
+fn has_possible_size(file: &[u8]) -> bool {
+    file.len() >= SIZE_BYTES_MIN && file.len().is_multiple_of(PAGE_BYTES)
 }
 
 /// Reads the whole `file`. All blocks through `checkpointed` are durable in segments.

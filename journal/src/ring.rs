@@ -192,7 +192,11 @@ impl Ring {
         self.sequence += 1;
         let header = RecordHeader { sequence: self.sequence, state, first_index, count, body_bytes, body_crc };
         header.write(self.salt, bytes);
+        let (unpadded_bytes, copy_offset) = (bytes.len(), header.padded_bytes() - HEADER_BYTES);
         bytes.resize(header.padded_bytes(), 0);
+        if unpadded_bytes <= copy_offset {
+            bytes.copy_within(..HEADER_BYTES, copy_offset); // in case the first sector is lost
+        }
 
         let position = self.next_position(bytes.len() as u64);
         *offset = PAGE_BYTES + (position % self.capacity) as usize;

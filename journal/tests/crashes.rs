@@ -196,7 +196,7 @@ proptest! {
 fn a_log_whose_newest_header_is_lost_is_not_rebuilt() {
     let mut wal = Wal::new();
     let offset = wal.append(&[100]).offset;
-    wal.file[offset + 40] ^= 0xff;
+    [offset, offset + PAGE_BYTES - HEADER_BYTES].into_iter().for_each(|header| wal.file[header + 40] ^= 0xff);
     assert_eq!(rebuild(&wal.file, 0, 0).err(), Some(Damage::HardState));
     wal.file[offset..].fill(0);
     assert_eq!(rebuild(&wal.file, 0, 1).err(), Some(Damage::HardState), "its block was published");
@@ -213,4 +213,31 @@ fn a_flipped_bit_in_a_length_costs_no_block() {
             assert!(salvageable_blocks(&file, 0) == wal.model.log, "bit {bit} before block {}", location.index);
         }
     }
+}
+
+#[test]
+fn the_newest_record_keeps_its_vote_and_its_bound_without_its_first_sector() {
+    for (length, garbage) in [(100, 0), (9000, 0xa5)] {
+        let mut wal = Wal::new();
+        let offset = wal.append(&[length]).offset;
+        wal.file[offset..][..SECTOR_BYTES].fill(garbage);
+        let mut rebuilt = rebuild(&wal.file, 0, 0).unwrap().expect("a record is unreadable");
+        rebuilt.start.resize(SIZE_BYTES, 0);
+        assert_eq!(recover(&rebuilt.start, 0).unwrap().state, wal.model.state);
+        assert_eq!(rebuilt.lost, LostBlocks { term: 1, index: 1, durable_index: 0 });
+    }
+}
+
+#[test]
+fn a_corrupt_first_page_is_rebuilt_but_not_that_of_a_later_format() {
+    let mut wal = Wal::new();
+    wal.append(&[100, 5000]);
+    wal.file["seriatim wal ".len()] += 1;
+    let rebuilt = rebuild(&wal.file, 0, 0).unwrap().expect("the header is corrupt");
+    let checksum = crc32c::crc32c(&wal.file[..32]);
+    wal.file[32..36].copy_from_slice(&checksum.to_le_bytes());
+    assert_eq!(rebuild(&wal.file, 0, 0).err(), Some(Damage::FileHeader));
+    wal.file = rebuilt.start;
+    wal.file.resize(SIZE_BYTES, 0);
+    assert_eq!((wal.recover(), rebuilt.lost), (Ok(wal.model), LostBlocks::default()));
 }

@@ -11,7 +11,8 @@ use std::collections::{BTreeSet, VecDeque};
 
 const FLUSH_NS: (i64, i64) = (100_000, 600_000);
 const SLOWDOWN_FACTOR: i64 = 10;
-const SECTOR_BYTES: usize = 512;
+/// The unit in which a disk tears or loses data.
+pub const SECTOR_BYTES: usize = 512;
 
 /// The contents of a disk that outlive its member.
 #[derive(Clone)]
@@ -81,7 +82,7 @@ pub enum WriteOutcome {
     Lost,
     /// Each sector is written, left as it was, or garbled.
     Torn,
-    /// Like `Torn`, but the first sector is left as it was.
+    /// Like `Torn`, but the first and the last sector, which hold the header, are left as they were.
     TornWithoutHeader,
 }
 
@@ -165,9 +166,10 @@ impl MemberDisk {
         self.published.clear();
         let Some((record, _)) = self.writing.take() else { return };
         let sectors = self.image.file[record.offset..].chunks_mut(SECTOR_BYTES);
+        let count = record.bytes.len() / SECTOR_BYTES;
         let (skipped, outcome) =
             if outcome == WriteOutcome::TornWithoutHeader { (1, WriteOutcome::Torn) } else { (0, outcome) };
-        for (sector, bytes) in sectors.zip(record.bytes.chunks(SECTOR_BYTES)).skip(skipped) {
+        for (sector, bytes) in sectors.zip(record.bytes.chunks(SECTOR_BYTES)).take(count - skipped).skip(skipped) {
             match (outcome, self.random.below(8)) {
                 (WriteOutcome::Kept, _) | (WriteOutcome::Torn, 0..5) => sector.copy_from_slice(bytes),
                 (WriteOutcome::Torn, 5) => sector.fill_with(|| self.random.next_u64() as u8),

@@ -167,7 +167,7 @@ fn nats_7567_a_power_failure_between_two_pauses_does_not_split_the_log() {
 #[test]
 fn nats_7549_bit_errors_on_a_minority_lose_nothing() {
     let mut scenario = Scenario::with(5, 0, |profile| profile.checkpoint_lag_ns = 10_000_000);
-    for _ in 0..40 {
+    for _ in 0..200 {
         if scenario.count(Count::BitRotFound) < 2 {
             let [leader] = scenario.roles();
             scenario.inject(Fault::BitRot, leader, 0);

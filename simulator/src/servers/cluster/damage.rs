@@ -4,7 +4,7 @@ use super::{Cluster, Condition, Host, Process};
 use crate::actors::outbound::Outbound;
 use crate::checkers::consensus::decode;
 use crate::context::Context;
-use crate::environment::member_disk::{DiskImage, WriteOutcome};
+use crate::environment::member_disk::{DiskImage, SECTOR_BYTES, WriteOutcome};
 use crate::environment::peer_network::PeerPort;
 use crate::report::Count;
 use cluster::member::Member;
@@ -61,11 +61,13 @@ impl Cluster {
             _ if random.one_in(8) => 0,
             _ => random.below(image.file.len() as u64) as usize / PAGE_BYTES * PAGE_BYTES + random.below(256) as usize,
         };
-        self.flip_bit(index, offset, context);
+        // The first record can stand in for the file's header, so only the loss of both stops the member.
+        let length = if offset == 0 && !random.one_in(4) { PAGE_BYTES + 1 } else { 1 };
+        self.flip_bits(index, offset, length, context);
     }
 
-    /// Crashes all members, and flips a bit in the header or the first block of one member's newest record. Sometimes
-    /// it also flips one in an older record of each other member.
+    /// Crashes all members, and flips a bit in the header or the first block of one member's newest record, or garbles
+    /// its first sector. Sometimes it also flips a bit in an older record of each other member.
     pub(super) fn corrupt_last_record(&mut self, index: usize, until_ns: i64, context: &mut Context) {
         if !self.may_damage(index) {
             return;
@@ -73,8 +75,13 @@ impl Cluster {
         self.cut_power(until_ns, context);
         if let Ok(wal) = self.hosts[index].disk.image.recover() {
             let skipped = if context.random.one_in(8) { 0 } else { HEADER_BYTES };
-            let offset = wal.ring.newest_record().start + skipped + context.random.below(HEADER_BYTES as u64) as usize;
-            self.flip_bit(index, offset, context);
+            let (start, record) =
+                (wal.ring.newest_record().start, &self.hosts[index].disk.image.file[wal.ring.newest_record()]);
+            let (offset, length) = match record.ends_with(&record[..HEADER_BYTES]) && context.random.one_in(4) {
+                true => (start, SECTOR_BYTES),
+                false => (start + skipped + context.random.below(HEADER_BYTES as u64) as usize, 1),
+            };
+            self.flip_bits(index, offset, length, context);
         }
         for other in (0..if context.random.one_in(3) { self.hosts.len() } else { 0 }).filter(|other| *other != index) {
             let host = &self.hosts[other];
@@ -83,16 +90,16 @@ impl Cluster {
                 && let Some(block) = context.random.pick(&wal.blocks)
                 && !wal.ring.newest_record().contains(&(block.offset as usize))
             {
-                self.flip_bit(other, (block.offset + block.length - 1) as usize, context);
+                self.flip_bits(other, (block.offset + block.length - 1) as usize, 1, context);
             }
         }
     }
 
-    /// Flips a bit of a stopped member's write-ahead log. That may cost it blocks, but not its vote.
-    fn flip_bit(&mut self, index: usize, offset: usize, context: &mut Context) {
+    /// Flips a bit in each of these bytes of a stopped member's log. That may cost it blocks, but not its vote.
+    fn flip_bits(&mut self, index: usize, offset: usize, length: usize, context: &mut Context) {
         let host = &mut self.hosts[index];
         let mut image = host.disk.image.clone();
-        image.file[offset] ^= 1 << context.random.below(8);
+        image.file[offset..][..length].iter_mut().for_each(|byte| *byte ^= 1 << context.random.below(8));
         if image.rebuild(self.checker.end_at(image.checkpointed).term).is_err() {
             host.condition = Condition::Failed;
             return context.report.count(Count::BitRotFound);
