@@ -39,6 +39,8 @@ pub struct Handshake {
     /// The correlation id of the last `Connect`; 0 before the first.
     pub correlation_id: u64,
     pub nonce: Option<Nonce>,
+    /// Time at which the connection was opened.
+    pub opened_ns: i64,
     /// Time since the last message.
     pub silent_ns: i64,
     /// The last term for which the member has announced a leader, or 0.
@@ -63,6 +65,7 @@ impl<C: Connection> Peer<C> {
             endpoint,
             correlation_id: 0,
             nonce: None,
+            opened_ns: now_ns,
             silent_ns: 0,
             term: 0,
             seq: 0,
@@ -97,11 +100,14 @@ impl<C: Connection> Peer<C> {
         }
     }
 
-    /// Queues a logon that resumes no session, and so only authenticates the client. Returns false before a challenge.
-    pub fn prove_key(&mut self, correlation_id: u64, config: &Config) -> bool {
+    /// Queues a logon that resumes no session, and so only authenticates the client. It is padded to `bytes_min`.
+    /// Returns false before a challenge.
+    pub fn prove_key(&mut self, correlation_id: u64, bytes_min: usize, config: &Config) -> bool {
         let Some(nonce) = self.handshake.nonce else { return false };
         let claim = Claim { resumes: true, ..Claim::new(0) };
-        self.connection.push_message(&requests::logon(correlation_id, &claim, None, None, config, &nonce));
+        let mut logon = requests::logon(correlation_id, &claim, None, None, config, &nonce);
+        logon.resize(logon.len().max(bytes_min), 0);
+        self.connection.push_message(&logon);
         true
     }
 

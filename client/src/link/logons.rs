@@ -54,7 +54,7 @@ impl<T: Transport> Link<T> {
 
     /// Sends a logon that resumes no session, which the node authenticates and then refuses.
     fn prove_key(&mut self) {
-        if self.active.as_mut().is_some_and(|peer| peer.prove_key(KEY_PROOF_ID, &self.config)) {
+        if self.active.as_mut().is_some_and(|peer| peer.prove_key(KEY_PROOF_ID, 0, &self.config)) {
             self.flush();
         }
     }

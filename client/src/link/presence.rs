@@ -10,6 +10,8 @@ use sequencer::node::presence::PRESENCE_ID;
 const WAIT_NS: i64 = 600 * MS_NS;
 /// Interval between presence logons to a follower.
 const INTERVAL_NS: i64 = 150 * MS_NS;
+/// Their length. It fills a packet, so that a path which loses large ones does not pass for a better one.
+const PADDED_BYTES: usize = 1_408;
 
 /// A link's wait for its leader.
 #[derive(Default)]
@@ -29,7 +31,7 @@ impl<T: Transport> Link<T> {
         if let Some(leader) = active
             && std::mem::take(&mut leader.handshake.is_roll_called)
         {
-            leader.prove_key(PRESENCE_ID, config);
+            leader.prove_key(PRESENCE_ID, 0, config);
         }
         let is_waiting = awaits_ack || active.is_none() || !sessions.requests.is_empty();
         let has_advanced = std::mem::replace(&mut wait.progress, acked) != acked;
@@ -39,11 +41,15 @@ impl<T: Transport> Link<T> {
         if is_due {
             wait.next_logon_ns = now_ns + INTERVAL_NS;
         }
-        // A member limits the streams that have proved no key.
-        for follower in connector.followers().filter(|follower| is_due || !follower.handshake.has_proved_key) {
-            follower.handshake.has_proved_key =
-                follower.prove_key(if is_due { PRESENCE_ID } else { KEY_PROOF_ID }, config);
-            follower.connection.flush();
+        for follower in connector.followers() {
+            // If this connection was lost with the leader's, a new one may reach the leader too, as behind a NAT.
+            let is_stranded = is_due && follower.handshake.opened_ns <= now_ns - silent_ns;
+            // A member limits the streams that have proved no key.
+            if is_stranded || !follower.handshake.has_proved_key {
+                let (id, bytes) = if is_stranded { (PRESENCE_ID, PADDED_BYTES) } else { (KEY_PROOF_ID, 0) };
+                follower.handshake.has_proved_key = follower.prove_key(id, bytes, config);
+                follower.connection.flush();
+            }
         }
     }
 }

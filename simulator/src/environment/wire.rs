@@ -36,6 +36,8 @@ pub struct Wire {
     pub blocked_until_ns: i64,
     /// The path to this node alone carries nothing.
     pub blocked_node: Option<usize>,
+    /// A longer message to a node never arrives, and holds up those after it.
+    pub message_bytes_max: usize,
     /// UDP needs many retransmissions.
     pub lossy_until_ns: i64,
     /// Nothing arrives from the nodes.
@@ -54,6 +56,7 @@ impl Wire {
             sockets: Vec::new(),
             blocked_until_ns: 0,
             blocked_node: None,
+            message_bytes_max: usize::MAX,
             lossy_until_ns: 0,
             stalled_until_ns: 0,
             recorders: vec![(Outage::Absent, 0); recorders],
@@ -80,8 +83,13 @@ impl Wire {
     /// Ends all faults.
     pub fn clear_faults(&mut self) {
         (self.blocked_until_ns, self.lossy_until_ns, self.stalled_until_ns) = (0, 0, 0);
-        self.blocked_node = None;
+        (self.blocked_node, self.message_bytes_max) = (None, usize::MAX);
         self.recorders.fill((Outage::Absent, 0));
+    }
+
+    /// Silences the open connections for good, as a NAT does that restarts.
+    pub fn lose_mappings(&mut self) {
+        self.sockets.clear();
     }
 
     /// Makes the client see all its connections fail. Messages already sent stay in transit.
@@ -133,7 +141,8 @@ impl Wire {
             return disconnect(socket, remote, context);
         };
         let is_lossy = socket.endpoint != Endpoint::FallbackNode && now_ns < self.lossy_until_ns;
-        for message in socket.outbound.drain(..) {
+        let passing = socket.outbound.iter().take_while(|message| message.len() <= self.message_bytes_max).count();
+        for message in socket.outbound.drain(..passing) {
             let is_lost = is_lossy && self.random.one_in(LOST_ONE_IN);
             socket.traffic.retransmissions += u64::from(is_lost);
             socket.traffic.bytes += message.len() as u64;
