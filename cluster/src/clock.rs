@@ -8,7 +8,9 @@ use sequencer::node::steady_time::SteadyTime;
 /// peers' clocks, which it sees with the network's delay.
 pub const TOLERANCE_NS: i64 = 500_000_000;
 /// Lag behind the majority from which a time that has never been right steps forward, instead of slewing.
-const STEP_MIN_NS: i64 = 5_000_000_000;
+pub(crate) const STEP_MIN_NS: i64 = 5_000_000_000;
+/// Lag behind the log's last timestamp from which a wall clock counts as reset.
+pub const RESET_LAG_NS: i64 = 24 * 3_600 * 1_000_000_000;
 
 /// The voters' wall clocks, as offsets from this member's steady clock. With all of them known, both are the median.
 #[derive(Clone, Copy)]
@@ -69,14 +71,24 @@ impl LogClock {
         }
     }
 
-    /// Takes the known wall clocks of the voters, each minus this member's steady clock.
-    pub fn set_wall_clocks(&mut self, offsets_ns: &mut [i64], majority: usize) {
+    /// Takes the known wall clocks of the voters and the log's last timestamp, each minus this member's steady clock.
+    pub fn set_wall_clocks(&mut self, offsets_ns: &mut [i64], majority: usize, last_stamp_ns: i64) {
         offsets_ns.sort_unstable();
+        // A reset clock says nothing about the length of an outage. If most seem reset, the log is wrong instead.
+        let reset = offsets_ns.partition_point(|offset_ns| *offset_ns < last_stamp_ns - RESET_LAG_NS);
+        if let Some(&slowest_ns) = offsets_ns.get(reset).filter(|_| reset < majority) {
+            offsets_ns[..reset].fill(slowest_ns);
+        }
         let time =
             |spare: usize| MajorityTime { reached_ns: offsets_ns[spare], not_passed_ns: offsets_ns[majority - 1] };
         self.majority = offsets_ns.len().checked_sub(majority).map(time);
         let lag_ns = self.majority.zip(self.known(0)).map(|(majority, own_ns)| majority.not_passed_ns - own_ns);
         self.is_confirmed |= lag_ns.is_some_and(|lag_ns| lag_ns < STEP_MIN_NS);
+    }
+
+    /// Returns true if the known wall clocks are too few to outvote one that is far off.
+    pub fn is_disputed(&self) -> bool {
+        self.majority.is_some_and(|majority| majority.not_passed_ns - majority.reached_ns >= STEP_MIN_NS)
     }
 
     /// Slews towards the nearest time that a majority supports.

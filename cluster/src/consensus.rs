@@ -13,6 +13,7 @@ mod receive;
 mod salvage;
 mod succession;
 mod suspicion;
+mod time;
 
 use crate::clock::LogClock;
 use crate::config::{ClusterConfig, ELECTION_TICKS, HEARTBEAT_TICKS, MemberId};
@@ -21,7 +22,7 @@ use crate::ports::{Now, Peers, Storage};
 use crate::wire::{Rejection, Status};
 use commit_notice::CommitNotice;
 use health::Health;
-use journal::membership::{MEMBERS_MAX, MemberSet, Membership};
+use journal::membership::{MemberSet, Membership};
 use journal::rebuild::LostBlocks;
 use journal::record::HardState;
 use journal::recovery::Recovered;
@@ -46,6 +47,8 @@ const RANK_DELAY_TICKS: usize = 2;
 /// Ticks by which a member with an unhealthy disk, or on probation, delays its campaign, so that a healthy one can win
 /// first. It must campaign eventually: if it has the longest log of the remaining majority, no one else can win.
 const UNHEALTHY_DELAY_TICKS: usize = 3 * ELECTION_TICKS;
+/// Election timeouts for which a report counts.
+const RECENT_TIMEOUTS: i64 = 3;
 
 /// The durable state from which a member starts.
 pub struct StoredLog<'a> {
@@ -257,8 +260,9 @@ impl Consensus {
 
     /// Returns a report's status, unless its member has been silent for several election timeouts.
     pub fn recent(&self, report: &PeerReport) -> Option<Status> {
-        let is_recent =
-            |(_, received_ns): &(Status, i64)| self.now.steady_ns - received_ns < 3 * self.config.election_timeout_ns;
+        let is_recent = |(_, received_ns): &(Status, i64)| {
+            self.now.steady_ns - received_ns < RECENT_TIMEOUTS * self.config.election_timeout_ns
+        };
         report.status.filter(is_recent).map(|(status, _)| status)
     }
 
@@ -302,31 +306,6 @@ impl Consensus {
         self.is_disk_healthy
     }
 
-    /// Returns how far this member's wall clock is ahead of the log's time.
-    pub fn wall_ahead_ns(&self) -> i64 {
-        self.now.wall_ns - self.time_ns(self.now)
-    }
-
-    /// Passes the voters' wall clocks to the log's clock. A peer of an earlier release sends none, and counts as
-    /// agreeing with this member.
-    pub(crate) fn read_wall_clocks(&mut self) {
-        let (mut offsets_ns, mut count) = ([0; MEMBERS_MAX], 0);
-        for id in self.membership.voters.iter().filter(|id| self.is_connected(*id)) {
-            offsets_ns[count] = match self.report(id).and_then(|report| report.status) {
-                Some((status, received_ns)) if status.wall_ns > 0 => status.wall_ns - received_ns,
-                _ => self.now.wall_ns - self.now.steady_ns,
-            };
-            count += 1;
-        }
-        self.clock.set_wall_clocks(&mut offsets_ns[..count], self.membership.majority());
-    }
-
-    /// Returns the log's time at `now`.
-    #[inline]
-    pub fn time_ns(&self, now: Now) -> i64 {
-        self.clock.at(now.steady_ns)
-    }
-
     /// Returns true if this member is the leader of `term`.
     pub(crate) fn leads(&self, term: u64) -> bool {
         self.role() == MemberRole::Leader && self.term() == term
@@ -364,7 +343,7 @@ impl Consensus {
         peers: &mut impl Peers,
         storage: &mut impl Storage,
     ) -> Result<usize, MemberError> {
-        self.now = now;
+        self.set_now(now);
         let mut work = usize::from(self.persistence.poll(self.raft.mut_store(), storage));
         self.release_durable(peers);
         if !self.salvaged.is_empty() && now.steady_ns >= self.next_tick_ns {

@@ -26,12 +26,14 @@ pub enum Problem {
     },
     /// These peers have committed other blocks, and are no majority.
     Forked(MemberSet),
+    /// The connected voters' wall clocks are far apart, and no majority agrees.
+    Clocks,
 }
 
 impl Problem {
     /// Returns true unless the cause clearly lies with other members.
     pub fn impairs(self) -> bool {
-        !matches!(self, Self::NoLeader { .. } | Self::Forked(_))
+        !matches!(self, Self::NoLeader { .. } | Self::Forked(_) | Self::Clocks)
     }
 }
 
@@ -52,6 +54,7 @@ impl fmt::Display for Problem {
                 };
                 format!("it may have acknowledged block {index}, cannot read it, and waits for a copy; {remedy}")
             }
+            Self::Clocks => "no majority's clocks agree, so the log's time may be behind; correct them".into(),
             Self::Forked(peers) => {
                 format!("its committed blocks differ from those of {}; a majority decides which stops", names(peers))
             }

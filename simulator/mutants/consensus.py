@@ -66,7 +66,7 @@ CONSENSUS_MUTANTS = (
         "self.lost.is_none()",
         "self.lost.is_none_or(|lost| lost.durable_index == 0)",
     ),
-    _swap("wait for a block that every member has torn", LOST, "(has_all &&", "has_all", "false"),
+    _swap("wait for a block that every member has torn", LOST, "if has_all &&", "has_all", "false"),
     _before(
         "count the leader's own copy before the flush",
         READY,

@@ -51,7 +51,9 @@ impl Consensus {
         match self.lost.filter(|_| !self.is_log_complete()) {
             Some(lost) => Some(Problem::LostBlocks { index: lost.index, awaited: self.awaited_voters(lost) }),
             None if self.forked.count() > 0 => Some(Problem::Forked(self.forked)),
-            None if self.role() == MemberRole::Leader => self.leader_problem(),
+            None if self.role() == MemberRole::Leader => {
+                self.leader_problem().or(self.clock.is_disputed().then_some(Problem::Clocks))
+            }
             None if self.is_stalled() && self.leader() == 0 => Some(Problem::NoLeader { absent: absent() }),
             None if self.is_stalled() => Some(Problem::NoBlocks),
             None => self.probation().map(|probation| probation.cause),

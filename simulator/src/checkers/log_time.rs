@@ -1,16 +1,16 @@
 //! Checks that the log's time continues across elections, however far the members' wall clocks differ. A leader may
-//! step forward only to a time that the clocks of a majority have reached.
+//! step forward only to a time that the clocks of a majority have reached, not counting those that were reset.
 
 use crate::context::START_NS;
 use crate::environment::peer_network::machine_of;
-use cluster::clock::TOLERANCE_NS;
+use cluster::clock::{RESET_LAG_NS, TOLERANCE_NS};
 use journal::membership::MemberSet;
 use sequencer::limits::SLEW_DIVISOR;
 
 /// Tracks the members' wall clocks, and each *origin*: a time from which a leader has started the log's time.
 pub struct LogTimeChecker {
-    /// The highest offset from virtual time that each machine's wall clock has had.
-    skews_max_ns: Vec<i64>,
+    /// The lowest and highest offset from virtual time that each machine's wall clock has had.
+    skews_ns: Vec<(i64, i64)>,
     /// The offset of each origin from virtual time.
     origins_ns: Vec<i64>,
 }
@@ -18,20 +18,23 @@ pub struct LogTimeChecker {
 impl LogTimeChecker {
     /// Creates a checker for members whose clocks are right.
     pub fn new(members: usize) -> Self {
-        Self { skews_max_ns: vec![0; members], origins_ns: Vec::new() }
+        Self { skews_ns: vec![(0, 0); members], origins_ns: Vec::new() }
     }
 
     /// Records a step of a machine's wall clock.
     pub fn skewed(&mut self, member: usize, skew_ns: i64) {
-        self.skews_max_ns[member] = self.skews_max_ns[member].max(skew_ns);
+        let (min_ns, max_ns) = self.skews_ns[member];
+        self.skews_ns[member] = (min_ns.min(skew_ns), max_ns.max(skew_ns));
     }
 
     /// Checks the time `time_ns` with which a member has begun to serve clients. `voters` were those of that moment.
     pub fn promoted(&mut self, voters: MemberSet, last_stamp_ns: i64, time_ns: i64, now_ns: i64) -> Result<(), String> {
         let lead_ns = time_ns - now_ns;
-        let has_reached =
-            |id: &u64| self.skews_max_ns[machine_of(*id, self.skews_max_ns.len())] + TOLERANCE_NS >= lead_ns;
-        if time_ns == last_stamp_ns || voters.iter().filter(has_reached).count() > voters.count() / 2 {
+        let mut skews_ns = voters.iter().map(|id| self.skews_ns[machine_of(id, self.skews_ns.len())]);
+        let has_reached = |(_, max_ns): (i64, i64)| max_ns + TOLERANCE_NS >= lead_ns;
+        let was_reset = |(min_ns, _): (i64, i64)| now_ns + min_ns + RESET_LAG_NS < last_stamp_ns;
+        let consenting = skews_ns.clone().filter(|skew| has_reached(*skew) || was_reset(*skew)).count();
+        if time_ns == last_stamp_ns || consenting > voters.count() / 2 && skews_ns.any(has_reached) {
             self.origins_ns.push(lead_ns);
         }
         self.check(time_ns, now_ns)

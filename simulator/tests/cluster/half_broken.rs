@@ -62,6 +62,27 @@ fn the_only_client_causes_ever_fewer_elections_if_it_never_reaches_the_leader() 
 }
 
 #[test]
+fn the_only_client_causes_no_election_if_all_its_paths_lose_large_packets() {
+    let mut scenario = with_clients(3, 1);
+    scenario.world.link(0).wire.message_bytes_max = 300;
+    for instrument in 1..20 {
+        scenario.world.link(0).link.push_body(0, &define_instrument(instrument)).unwrap();
+    }
+    scenario.run(5 * THREE_SECONDS);
+    assert_eq!(scenario.world.link(0).link.session(0).acked_through(), Ok(0));
+    assert_eq!(scenario.count(Count::Elections), 1);
+}
+
+#[test]
+fn the_only_client_causes_no_election_if_its_nat_loses_all_mappings() {
+    let mut scenario = with_clients(3, 1);
+    scenario.world.link(0).wire.lose_mappings();
+    scenario.world.link(0).link.push_body(0, &define_instrument(1)).unwrap();
+    scenario.run(5 * THREE_SECONDS);
+    assert_eq!(scenario.count(Count::Elections), 1);
+}
+
+#[test]
 fn a_leader_whose_blocks_are_lost_is_replaced_although_its_heartbeats_pass() {
     for nodes in [3, 5] {
         let mut scenario = with_clients(nodes, 0);
@@ -111,8 +132,40 @@ fn a_time_that_began_beside_a_slow_clock_steps_forward_once_a_majority_is_ahead(
     (1..3).for_each(|member| scenario.cluster().set_skew(member, DAY_NS)); // the outage has lasted a day
     scenario.expect_progress();
     assert!(lead_ns(&scenario) <= 0);
+    let [leader] = scenario.roles();
+    assert_eq!(scenario.consensus(leader).problem(), Some(Problem::Clocks));
     scenario.world.clear_faults();
     scenario.until(FAILOVER, |scenario| lead_ns(scenario) > DAY_NS - SECOND_NS);
+}
+
+#[test]
+fn a_reset_clock_does_not_hide_an_outage_while_a_member_is_absent() {
+    for reset in 0..2 {
+        let mut scenario = Scenario::new(3);
+        scenario.inject(Fault::Crash, 2, FOR_EVER);
+        scenario.inject(Fault::PowerCut, 0, 1);
+        scenario.cluster().set_skew(reset, -365 * DAY_NS);
+        scenario.cluster().set_skew(1 - reset, DAY_NS);
+        scenario.expect_progress();
+        assert!((lead_ns(&scenario) - DAY_NS).abs() < SECOND_NS);
+    }
+}
+
+#[test]
+fn a_jump_of_one_steady_clock_does_not_move_the_time() {
+    for (role, jump_ns) in [(0, DAY_NS), (0, 30 * SECOND_NS), (1, DAY_NS)] {
+        let mut scenario = Scenario::new(3);
+        let wrong = scenario.roles::<2>()[role];
+        scenario.cluster().jump_clocks(wrong, jump_ns);
+        scenario.run(FAILOVER);
+        let [leader] = scenario.roles();
+        if leader != wrong {
+            scenario.request(leader, cluster::request::Request::Transfer(id(wrong)));
+            scenario.expect_successor(leader, FAILOVER);
+        }
+        scenario.expect_progress();
+        assert!(lead_ns(&scenario).abs() < SECOND_NS);
+    }
 }
 
 fn corrupt_last_block(scenario: &mut Scenario, member: usize) {
@@ -233,4 +286,25 @@ fn salvaged_blocks_replace_the_uncommitted_end_of_a_former_leader() {
         scenario.expect_progress();
         scenario.finish();
     }
+}
+
+#[test]
+fn a_longer_log_of_an_earlier_term_does_not_stand_in_for_a_corrupt_block() {
+    let mut scenario = Scenario::with(3, 0, |profile| profile.commands_one_in = 4);
+    let [former, second, third] = scenario.roles();
+    scenario.until(FAILOVER, |it| it.cluster().checker.durable_end(former).1 == it.consensus(second).end().index);
+    [second, third].into_iter().for_each(|member| scenario.block(former, member, 2));
+    scenario.run(1);
+    scenario.inject(Fault::Crash, former, FOR_EVER);
+    scenario.expect_successor(former, 2 * FAILOVER);
+    [second, third].into_iter().for_each(|member| scenario.inject(Fault::Crash, member, FOR_EVER));
+    let index = scenario.committed();
+    assert!(scenario.cluster().checker.durable_end(former).1 >= index);
+    for member in [second, third] {
+        corrupt_block(&mut scenario, member, index);
+        scenario.cluster().disk(member).image.lost.durable_index = index; // as `wal-index` would show
+    }
+    scenario.world.clear_faults();
+    scenario.run(4 * FAILOVER);
+    assert_eq!(scenario.count(Count::Elections), 2);
 }

@@ -21,12 +21,22 @@ impl Cluster {
         }
     }
 
-    /// Restarts all members, one of them with a clock that is 30 days off. In one run that is always the same machine.
+    /// Restarts all members, one of them with a clock that is 30 days off, or lets its clocks jump while it runs. In
+    /// one run that is always the same machine.
     pub(super) fn reset_clock(&mut self, index: usize, end_ns: i64, context: &mut Context) {
         let index = *self.wrong_clock.get_or_insert(index);
+        context.report.count(Count::WrongClocks);
+        if context.random.one_in(4) {
+            return self.jump_clocks(index, WRONG_CLOCK_NS);
+        }
         self.cut_power(end_ns, context);
         self.set_skew(index, if context.random.one_in(3) { -WRONG_CLOCK_NS } else { WRONG_CLOCK_NS });
-        context.report.count(Count::WrongClocks);
+    }
+
+    /// Advances both clocks of a machine, as a resume with a wrong hardware clock does.
+    pub fn jump_clocks(&mut self, index: usize, jump_ns: i64) {
+        self.hosts[index].booted_ns -= jump_ns;
+        self.set_skew(index, self.hosts[index].skew_ns + jump_ns);
     }
 
     /// Returns true if the cluster must trade, whatever the machine `faulty` does: the others have a majority, in which
