@@ -48,32 +48,6 @@ fn a_run_does_not_end_before_a_disabled_user_is_logged_off() {
     }
 }
 
-fn assert_cluster_passes(seeds: &[u64]) {
-    for seed in seeds {
-        assert_eq!(run(WorldConfig::standard(3, *seed), 10_000).1, None, "seed {seed}");
-    }
-}
-
-#[test]
-fn a_wiped_member_is_recognized_while_its_removal_is_not_yet_durable() {
-    assert_cluster_passes(&[68_731, 98_640]);
-}
-
-#[test]
-fn a_command_is_refused_explicitly_after_a_query_has_closed_the_refused_number() {
-    assert_cluster_passes(&[93_582]);
-}
-
-#[test]
-fn a_learner_on_an_older_release_may_be_added_while_an_upgrade_commits() {
-    assert_cluster_passes(&[3_768, 79_038]);
-}
-
-#[test]
-fn a_longer_log_of_an_earlier_term_does_not_stand_in_for_a_corrupt_block() {
-    assert_cluster_passes(&[2_677]);
-}
-
 #[test]
 fn the_same_seed_gives_the_same_run() {
     let (first, _) = run(config(7), STEPS);

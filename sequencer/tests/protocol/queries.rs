@@ -90,6 +90,15 @@ fn querying_a_future_number_closes_only_that_number() {
     assert_eq!(node.replayed().state_hash(), node.sequencer.replica().state_hash());
 }
 
+#[test]
+fn a_command_is_refused_explicitly_after_a_query_has_closed_the_refused_number() {
+    let mut node = TestSequencer::new(Fsync);
+    let logon = node.log_on();
+    assert!(matches!(node.send(&command(logon, 2, &new_order(2))), Verdict::Refuse { expected: 1, .. }));
+    (1..=2).for_each(|number| assert_eq!(node.send(&query(logon, number)), Verdict::Stamp));
+    assert!(matches!(node.send(&command(logon, 4, &new_order(4))), Verdict::Refuse { expected: 3, .. }));
+}
+
 /// Sends all frames over one connection, and returns their verdicts.
 fn deliver(out: &mut Frames, node: &mut TestSequencer) -> Vec<Verdict> {
     out.0.drain(..).map(|frame| node.send(&frame)).collect()

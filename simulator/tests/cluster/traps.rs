@@ -345,3 +345,15 @@ fn an_upgrade_ends_with_the_leadership_in_which_it_was_requested() {
     assert_eq!(scenario.world.committed().logic_version(), older);
     scenario.finish();
 }
+
+/// Otherwise a wiped member would join on this report.
+#[test]
+fn a_member_is_reported_as_a_participant_while_its_removal_is_not_yet_durable() {
+    let mut scenario = Scenario::new(3);
+    let [leader, removed] = scenario.roles();
+    scenario.inject(Fault::StalledDisk, leader, FOR_EVER);
+    scenario.request(leader, Request::Remove(id(removed)));
+    scenario.until(1, |scenario| !scenario.consensus(leader).membership().contains(id(removed)));
+    let status = scenario.cluster().member(leader).unwrap().status();
+    assert!(status.membership.contains(id(removed)) && status.participants.contains(id(removed)));
+}
