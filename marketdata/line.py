@@ -91,19 +91,24 @@ class Line:
         """Replace a lost request flow. Return False if the whole line must be replaced, because an address has changed
         or the feed's flow is lost. A driver keeps sending to a flow's first address, which a NAT may have dropped.
         """
+        has_feed = self.is_live or self._messages.is_connected
+        if has_feed or "control" not in self.channel.parameters:  # an endpoint is bound, so it has nothing to try
+            self._lookups.feed.confirm()
+        has_lost_flow = self.next_number > 0 and "control" in self.channel.parameters
+        is_outdated = not has_feed and (has_lost_flow or self._lookups.feed.has_changed())
         lookup = self._lookups.requests
-        if lookup is not None and self._requests is not None and not lookup.channel.startswith(IPC):
+        if lookup is not None and lookup.is_done and self._requests is not None and not lookup.channel.startswith(IPC):
             if self._requests.is_connected:
                 self._had_requests = True
+                lookup.confirm()
             elif lookup.has_changed():
-                return False
+                if not self.is_live:
+                    return False
+                self._lookups.requests, self._had_requests = Lookup(lookup.channel), True  # opened by the next check
             elif self._had_requests:
                 with suppress(RegistrationError):  # as while this host has no route; the next check tries again
                     self._open_requests(lookup)
-        if self.is_live or self._messages.is_connected:
-            return True
-        has_lost_flow = self.next_number > 0 and "control" in self.channel.parameters
-        return not (has_lost_flow or self._lookups.feed.has_changed())
+        return not is_outdated
 
     @property
     def next_number(self) -> int:

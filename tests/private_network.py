@@ -17,6 +17,7 @@ UNSHARE = ["unshare", "--map-root-user", "--net", "--mount"]
 INSIDE = "SERIATIM_TEST_IN_PRIVATE_NETWORK"
 NAME_SERVICE = {
     "hosts": "",
+    "host.conf": "multi on\n",
     "nsswitch.conf": "passwd: files\nhosts: files dns\n",
     "resolv.conf": "nameserver 127.0.0.1\noptions timeout:30 attempts:5\n",
 }

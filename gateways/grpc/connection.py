@@ -98,7 +98,13 @@ class VenueConnection:
                 self._routes.skip_recorder(self.channel)
                 raise
             self._is_open = True
-        return self._is_open and self.is_connected
+        if self._is_open and self.is_connected:
+            self._lookup.confirm()
+            return True
+        if self._is_open and self._lookup.has_changed():
+            self._streams.close()
+            self._lookup, self._is_open = Lookup(self.channel), False
+        return False
 
     @property
     def has_pending_responses(self) -> bool:

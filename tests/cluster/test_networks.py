@@ -2,13 +2,15 @@
 
 import os
 import re
+import socket
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
 import pytest
 
-from seriatim import Client
+from seriatim import Client, ClientConfig
+from seriatim._transport.lookup import Lookup
 from seriatim.aeron import Aeron, MediaDriver, UnknownHostError
 from seriatim.cluster.clients import client_config, recorders_of
 from seriatim.cluster.status import cluster_status
@@ -17,6 +19,7 @@ from seriatim.marketdata import Receiver
 from seriatim.recorder.follow import follow
 from seriatim.sequencer.service.response_channel import channel_to_peer
 from seriatim.venue.supervisor.cluster import SupervisedCluster
+from seriatim.venue.supervisor.services import GatewayProcess
 from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests.bus.bus_help import SMALL_SEGMENTS, flow, has_logged, instrument, order, send_all
 from tests.cluster.cluster_help import STABLE_TIMEOUT_MS, client_of, new_cluster, wait_logged, wait_queried
@@ -136,6 +139,42 @@ def test_members_outlast_a_silent_name_server_and_follow_a_name(tmp_path: Path):
         wait_queried(lambda: responding() == [True, True, False])
         hosts.write_text("")  # the last known addresses serve
         wait_queried(lambda: responding() == [True, True, False])
+
+
+@in_private_network
+def test_every_kind_of_connection_gets_past_a_stale_address(tmp_path: Path):
+    private_hosts(tmp_path).write_text("127.0.0.1 venue\n127.0.0.9 venue\n")
+    assert socket.getaddrinfo("venue", None)[0][4][0] == "127.0.0.1"
+    file = full_cluster(tmp_path, "venue").file
+    file.write_text(re.sub(r"peer = .*", r'\g<0>\nlisten = "127.0.0.9"', file.read_text()))
+    with after_a_burst(tmp_path, cluster := SupervisedCluster(file, SMALL_SEGMENTS)):
+        wait_queried(lambda: all(member["responds"] for member in cluster_status(cluster.config)["members"]))
+        pytest.importorskip("grpc")
+        aeron_dir = cluster.members[0].aeron_dir
+        with GatewayProcess(aeron_dir, "--cluster", str(file), protocol="grpc") as gateway:
+            route = {"ingress": "aeron:udp?endpoint=127.0.0.1:9", "fallback": f"127.0.0.1:{gateway.port}"}
+            with Client(ClientConfig(aeron_dir=aeron_dir, key=cluster.key, timeout_s=TIMEOUT_S, **route)) as client:
+                client.call(instrument(2, "ELM"))
+
+
+@in_private_network
+def test_localhost_and_an_address_that_responds_keep_their_turn(tmp_path: Path):
+    hosts = private_hosts(tmp_path)
+    records = ["::1 localhost", "127.0.0.1 localhost", "127.0.0.8 live silent", "127.0.0.9 live silent"]
+    hosts.write_text("\n".join(records))
+    local, live, silent = (Lookup(f"aeron:udp?endpoint={name}:9") for name in ("localhost", "live", "silent"))
+    wait_for(lambda: local.is_done and live.is_done and silent.is_done)
+    hosts.write_text("\n".join(reversed(records)))
+    Lookup(live.channel)
+
+    def has_turn_ended() -> bool:
+        live.confirm()
+        assert not live.has_changed()
+        assert not local.has_changed()
+        return silent.has_changed()
+
+    wait_for(has_turn_ended)
+    has_turn_ended()
 
 
 @in_private_network

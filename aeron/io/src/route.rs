@@ -1,5 +1,6 @@
 //! A client's route to a server: the server's address, and the address of this host that faces it.
 
+use std::collections::HashSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs, UdpSocket};
 use std::{iter, ptr};
 
@@ -24,6 +25,29 @@ pub struct Route {
 }
 
 impl Route {
+    /// Like [`Self::find`], but returns a route for each of the server's addresses that is worth trying; at least one.
+    pub(crate) fn find_all(channel: &str) -> Result<Vec<Self>, String> {
+        // Beside `control`, an endpoint is the subscriber's own address.
+        let (key, other) =
+            if parameter(channel, "control").is_some() { ("control", "endpoint") } else { ("endpoint", "control") };
+        let Some(name) = parameter(channel, key).filter(|name| is_name(name) && !channel.starts_with("aeron:ipc"))
+        else {
+            return Ok(vec![Self::find(channel)?]);
+        };
+        let mut addresses = resolve_all(name);
+        let first = *addresses.first().ok_or_else(|| unresolved(name))?;
+        // A local address fixes the family. A server on `localhost` binds IPv4, so a turn for `::1` would only delay.
+        let has_local_address = parameter(channel, other).or(parameter(channel, "interface")).is_some();
+        let is_family_fixed = has_local_address || first.ip().is_loopback();
+        addresses
+            .retain(|each| (each.is_ipv4() == first.is_ipv4() || !is_family_fixed) && source_towards(*each).is_some());
+        if addresses.is_empty() {
+            addresses.push(first);
+        }
+        let named = format!("{key}={name}");
+        addresses.iter().map(|address| Self::find(&channel.replace(&named, &format!("{key}={address}")))).collect()
+    }
+
     /// Finds the route of a channel. Nothing is sent to the server, but this can block if the channel [`has_names`].
     pub fn find(channel: &str) -> Result<Self, String> {
         let mut channel = channel.to_owned();
@@ -32,7 +56,7 @@ impl Route {
         }
         for key in ADDRESS_PARAMETERS {
             if let Some(name) = parameter(&channel, key).filter(|address| is_name(address)) {
-                let address = resolve(name).ok_or_else(|| format!("cannot resolve {name}; check the host name"))?;
+                let address = resolve(name).ok_or_else(|| unresolved(name))?;
                 channel = channel.replace(&format!("{key}={name}"), &format!("{key}={address}"));
             }
         }
@@ -77,11 +101,22 @@ fn is_routable_unicast(address: SocketAddr) -> bool {
     !address.ip().is_multicast() && !matches!(address.ip(), IpAddr::V6(ip) if ip.is_unicast_link_local())
 }
 
-/// Resolves `host:port`. Like the driver, it prefers a name's IPv4 address.
+fn unresolved(name: &str) -> String {
+    format!("cannot resolve {name}; check the host name")
+}
+
 fn resolve(endpoint: &str) -> Option<SocketAddr> {
+    resolve_all(endpoint).first().copied()
+}
+
+/// Returns the distinct addresses of `host:port`. Like the driver, it prefers IPv4.
+fn resolve_all(endpoint: &str) -> Vec<SocketAddr> {
     // The standard library parses numeric scopes only, and leaves `%eth0` to the resolver, which takes no brackets.
     let addresses = endpoint.to_socket_addrs().or_else(|_| endpoint.replace(['[', ']'], "").to_socket_addrs());
-    addresses.ok()?.min_by_key(SocketAddr::is_ipv6)
+    let mut seen = HashSet::new();
+    let mut addresses: Vec<_> = addresses.into_iter().flatten().filter(|address| seen.insert(*address)).collect();
+    addresses.sort_by_key(SocketAddr::is_ipv6);
+    addresses
 }
 
 /// Returns the local address of datagrams to `peer`, with port 0.

@@ -128,6 +128,7 @@ impl AeronConnection {
         };
         if *status == Status::Sending {
             streams.sending_at = Some(Instant::now());
+            server.resolver.confirm(streams.route.as_ref());
         } else if *status == Status::Unconnected
             && (streams.sending_at.is_some_and(|at| at.elapsed() > REOPEN_DELAY)
                 || server.resolver.has_changed(streams.route.as_ref()))

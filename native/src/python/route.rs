@@ -55,6 +55,10 @@ pub mod route {
             self.0.is_slow()
         }
 
+        fn confirm(&self, in_use: Option<&Route>) {
+            self.0.confirm(in_use.map(|route| &route.0));
+        }
+
         fn has_changed(&self, in_use: Option<&Route>) -> bool {
             self.0.has_changed(in_use.map(|route| &route.0))
         }

@@ -29,6 +29,8 @@ class Resolver:
         """Return the route for a new connection, or None if it must wait. Raises LookupError if none was ever found."""
     @property
     def is_slow(self) -> bool: ...
+    def confirm(self, in_use: Route | None) -> None:
+        """Record that the server responds on this route, so that new connections begin with it."""
     def has_changed(self, in_use: Route | None) -> bool:
         """Repeat the lookup at intervals, and return True once the route differs from the one in use."""
 

@@ -56,6 +56,10 @@ class Lookup:
         """The message to report if the caller cannot wait any longer."""
         return f"the name lookup for {self.channel} has not finished"
 
+    def confirm(self) -> None:
+        """Call when the server responds, so that its other addresses get no turn."""
+        self._resolver.confirm(self._route)
+
     def has_changed(self) -> bool:
         """Call while the server does not respond: repeats the lookup at intervals. True if the route is outdated."""
         return self._resolver.has_changed(self._route)

@@ -136,6 +136,7 @@ class RecorderConnection:
                 break
             streams.close()
             lookup = Lookup(self.channel)
+        lookup.confirm()
         self.is_reached = True
         connect = streams.connect(self.protocol_version)
         resend_at = 0.0

@@ -22,9 +22,12 @@ impl PeerAddress {
     }
 
     /// Returns the address once it is known, and whenever its route changes. Fails only if it was never known.
-    pub fn poll(&mut self, is_connected: bool) -> Result<Option<SocketAddr>, String> {
-        if is_connected {
-            return Ok(None);
+    ///
+    /// An address that `is_reached` keeps its turn. A connection needs both directions, so two members that went on
+    /// trying addresses might never have the right ones at the same time.
+    pub fn poll(&mut self, is_reached: bool) -> Result<Option<SocketAddr>, String> {
+        if is_reached {
+            self.resolver.confirm(self.route.as_ref());
         }
         let found = self.resolver.route(); // first, because the next lookup discards an error
         let is_due = self.resolver.has_changed(self.route.as_ref()) || self.route.is_none();

@@ -79,7 +79,10 @@ impl AeronPeers {
     fn follow_addresses(&mut self) {
         for peer in &mut self.addresses {
             let member = peer.member;
-            match peer.poll(self.mesh.is_connected(member)) {
+            if self.mesh.is_connected(member) {
+                continue;
+            }
+            match peer.poll(self.publications.iter().any(|each| each.to == member && each.is_connected())) {
                 Ok(None) => {}
                 Ok(Some(address)) => {
                     // SAFETY: the client outlives `self`, as `new` requires, and `self` owns the results.

@@ -7,8 +7,8 @@ use aeron_io::sys::{
     AERON_PUBLICATION_ADMIN_ACTION, AERON_PUBLICATION_BACK_PRESSURED, aeron_async_add_exclusive_publication,
     aeron_async_add_exclusive_publication_cancel, aeron_async_add_exclusive_publication_poll,
     aeron_async_add_exclusive_publication_t, aeron_exclusive_publication_close, aeron_exclusive_publication_constants,
-    aeron_exclusive_publication_offerv, aeron_exclusive_publication_t, aeron_iovec_t, aeron_publication_constants_t,
-    aeron_t,
+    aeron_exclusive_publication_is_connected, aeron_exclusive_publication_offerv, aeron_exclusive_publication_t,
+    aeron_iovec_t, aeron_publication_constants_t, aeron_t,
 };
 use cluster::config::MemberId;
 use cluster::ports::Lane;
@@ -109,6 +109,12 @@ impl Publication {
             return Err(Error::aeron(&format!("cannot open the stream to member {}", self.to)));
         }
         Ok(())
+    }
+
+    /// Returns true if a subscriber responds at the address.
+    pub fn is_connected(&self) -> bool {
+        // SAFETY: the publication is open in this state.
+        matches!(self.state, State::Open { raw, .. } if unsafe { aeron_exclusive_publication_is_connected(raw) })
     }
 
     /// Releases the publication; [`Self::maintain`] adds a new one.
