@@ -21,13 +21,14 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
+from seriatim._common.log import Log
 from seriatim.auth.keys import read_key
 from seriatim.cluster.admin import init
 from seriatim.cluster.admin.addresses import AddressPlan
 from seriatim.cluster.admin.file_edit import load_draft, locked_folder
 from seriatim.cluster.admin.generation import open_generation
 from seriatim.cluster.admin.preflight import check_convertible
-from seriatim.cluster.config import check_size
+from seriatim.cluster.config import MemberConfig, StandbyConfig, check_size, split_address
 from seriatim.cluster.peer_service.peer_claims import claim_for
 from seriatim.errors import ConfigError
 from seriatim.journal import JournalDamaged, Meta
@@ -38,6 +39,8 @@ from seriatim.journal.member import MEMBER_WAL_BYTES
 from seriatim.journal.storage.claims import readers
 from seriatim.journal.storage.lock import check_unlocked
 from seriatim.sequencer.recovery.overrides import authenticated_skips, seal
+
+log = Log("seriatim.node")
 
 PEER_CLAIMS = "member-", "standby-"
 """Name prefixes of the reader claims that hold back truncation for other members and standbys."""
@@ -147,7 +150,12 @@ class Conversion:
         return note["result"]
 
     def stage(
-        self, first_id: int, timeouts_ms: tuple[int, int], wal_bytes: int, retired: Collection[tuple[str, int]] = ()
+        self,
+        first_id: int,
+        timeouts_ms: tuple[int, int],
+        wal_bytes: int,
+        retired: Collection[tuple[str, int]] = (),
+        survivor: MemberConfig | StandbyConfig | None = None,
     ) -> None:
         """Check the journal and the key, and write the cluster's files. The journal is not changed."""
         check_size(self._plan.nodes)
@@ -161,6 +169,8 @@ class Conversion:
             authenticated_skips(meta, self.old_key)
         is_inside = self.journal.is_relative_to(folder)
         members[first_id]["journal"] = str(self.journal.relative_to(folder) if is_inside else self.journal)
+        if survivor is not None and (listen := _kept_listen(survivor, str(members[first_id]["peer"]))):
+            members[first_id]["listen"] = listen
         text = init.cluster_text(cluster_id, members, timeouts_ms)
         shutil.rmtree(self._staging, ignore_errors=True)
         self._staging.mkdir()
@@ -210,6 +220,17 @@ class Conversion:
             path.replace(folder / path.name)
         sync_folder(folder)
         self._staging.rmdir()
+
+
+def _kept_listen(survivor: MemberConfig | StandbyConfig, peer: str) -> list[str]:
+    """The entries of a survivor's `listen` that still apply at its new address `peer`. Warns of the others, which
+    could let the old cluster's addresses lead to the new one.
+    """
+    is_same_host = split_address(peer, "peer")[0] == survivor.address[0]
+    kept = [entry for entry in survivor.listen if is_same_host and "=" not in entry]
+    if dropped := [entry for entry in survivor.listen if entry not in kept]:
+        log.warning("`listen` is not kept for old addresses; set it in the new cluster file", dropped=dropped)
+    return kept
 
 
 def _keep_replaced(path: Path) -> None:

@@ -4,6 +4,7 @@ import tempfile
 from pathlib import Path
 
 from seriatim._common.limits import NODE_SEGMENT_BYTES_MIN
+from seriatim._common.log import only_problems
 from seriatim._core.node import Node as NativeNode
 from seriatim.client import Client, administer
 from seriatim.config import ClientConfig, NodeConfig
@@ -61,7 +62,8 @@ def rehearse_generation(key: bytes, aeron_dir: Path) -> None:
         config = NodeConfig(
             journal=Path(folder), aeron_dir=str(aeron_dir), key=key, segment_bytes=NODE_SEGMENT_BYTES_MIN
         )
-        _run_node(config, ())
+        with only_problems():  # an operator would take the empty journal for the venue's
+            _run_node(config, ())
 
 
 def _run_node(config: NodeConfig, to_halt: tuple[InstrumentSettings, ...]) -> State:

@@ -89,7 +89,7 @@ def recover_cluster(
         if lost_index:
             result["objections"].append(f"{_name(own)} may have acknowledged block {lost_index}, and cannot read it")
         if dry_run or force or not result["objections"]:
-            objections, result["would_fail"] = _prepare(conversion, old, plan.nodes, wal_bytes)
+            objections, result["would_fail"] = _prepare(conversion, old, own, plan.nodes, wal_bytes)
             result["objections"] += objections
         if dry_run:
             return result
@@ -104,11 +104,13 @@ def recover_cluster(
     return result
 
 
-def _prepare(conversion: Conversion, old: ClusterConfig, nodes: int, wal_bytes: int) -> tuple[list[str], bool]:
+def _prepare(
+    conversion: Conversion, old: ClusterConfig, own: MemberConfig | StandbyConfig, nodes: int, wal_bytes: int
+) -> tuple[list[str], bool]:
     """Take every step that leaves the journal unchanged. Return the objections, and whether a recovery would fail."""
     timeouts_ms = old.election_timeout_ns // 1_000_000, old.stall_timeout_ns // 1_000_000
     try:
-        conversion.stage(_first_id(old, nodes), timeouts_ms, wal_bytes, old.addresses())
+        conversion.stage(_first_id(old, nodes), timeouts_ms, wal_bytes, old.addresses(), own)
         damage = check_convertible(conversion.journal, conversion.old_key, wal_bytes, conversion.driver_folder)
     except ConfigError:
         raise

@@ -306,3 +306,18 @@ def test_a_recovered_cluster_takes_no_address_of_the_old_one():
 def test_a_recovery_completes_after_a_crash_at_any_step(lost_cluster: LostCluster):
     lost_cluster.keep_only(lost_cluster.leader)
     assert crash_at_each_step("recover", lost_cluster.file.parent, every=17) >= 5
+
+
+@pytest.mark.parametrize(("host", "kept"), [("127.0.0.1", ("127.0.0.7",)), ("127.0.0.2", ())])
+def test_a_recovery_keeps_or_reports_listen_and_rehearses_silently(lost_cluster: LostCluster, host: str, kept: tuple):
+    file = lost_cluster.file
+    listen = ["127.0.0.7", f"{load_cluster(file).member(1).address[1]}=127.0.0.8:7401"]
+    file.write_text(file.read_text().replace("[member.1]", f"[member.1]\nlisten = {listen}"))
+    for options in (("--dry-run",), ()):
+        done = run_process("cluster", "recover", file, "--from", 1, "--hosts", host, *options)
+        output = done.stdout + done.stderr
+        assert done.returncode == 0, output
+        assert tuple(entry for entry in listen if entry not in output) == kept
+        assert "begins empty" not in output
+        assert output.count("node started") == (0 if options else 1)
+    assert [member.listen for member in load_cluster(file).members] == [kept, (), ()]

@@ -1,9 +1,23 @@
 """The logger that all components use. It never raises, so a logging failure cannot stop a node or a service."""
 
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
 from typing import Any, ClassVar, Protocol
 
 from seriatim._common.deferred import structlog
+
+_logs_info = ContextVar("logs_info", default=True)
+
+
+@contextmanager
+def only_problems() -> Iterator[None]:
+    """Drop this thread's records of normal operation."""
+    token = _logs_info.set(False)
+    try:
+        yield
+    finally:
+        _logs_info.reset(token)
 
 
 class Handler(Protocol):
@@ -28,7 +42,8 @@ class Log:
 
     def info(self, event: str, **details: Any) -> None:
         """Log normal operation."""
-        self._emit("info", event, details)
+        if _logs_info.get():
+            self._emit("info", event, details)
 
     def warning(self, event: str, **details: Any) -> None:
         """Log a condition that may need action."""
