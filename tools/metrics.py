@@ -114,7 +114,7 @@ def readiness(aeron_dir: str) -> tuple[bool, str]:
     if node.get("leader id") == 0:
         return False, "this member knows no leader; see `seriatim cluster status`"
     if node.get("member healthy") == 0:
-        return False, "this member cannot lead: its disk is full or stalled, or its journal was moved; see its log"
+        return False, "this member cannot lead; its log and `seriatim cluster status` name the cause"
     if node["intake stopped"]:
         return False, "the node is not accepting commands: its disk is full or its journal was moved; see its log"
     silent_s = time.time() - (node["time ns"] + node["wall clock ahead ns"]) / 1e9

@@ -193,7 +193,10 @@ def _source(
     if log is not None:
         raise click.UsageError("The cluster file names the recorders; omit LOG.")
     if options["take_back"]:
-        raise click.UsageError("--rollback needs a recorder's LOG; run it beside a member, without --cluster.")
+        raise click.UsageError(
+            "--rollback needs a recorder's LOG; run it beside a member, with --once and without --cluster. "
+            "Then start this sink without --rollback."
+        )
     check_user_name(user)
     config, aeron_dir = load_cluster(cluster), driver_folder(options["aeron_dir"])
     return ClusterRecorders(

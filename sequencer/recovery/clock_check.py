@@ -42,7 +42,8 @@ def check_clock(config: NodeConfig, end: Position) -> None:
             f"this machine's clock reads {clock}, but the log in {config.journal} ends at {last_time} with seq "
             f"{last_seq}. That jump of {timedelta(seconds=ahead_s)} exceeds the limit of {limit_ns // 10**9} s. "
             "Correct the clock. If it is right, confirm the outage by starting once with a higher time_jump_max_ns, "
-            f"such as --max-time-jump {ahead_s + 3_600}"
+            f"such as --max-time-jump {ahead_s + 3_600}, or for `seriatim up` with "
+            f"`max-time-jump = {ahead_s + 3_600}` under [node] in the venue file"
         )
     if ahead_ns > TIME_JUMP_WARNING_NS:
         log.warning("the clock is far ahead of the log: a long outage, or a wrong clock",

@@ -18,6 +18,7 @@ from seriatim.journal.storage.claims import readers
 from seriatim.journal.storage.preallocation import discard
 from seriatim.sequencer.recovery.replay import remaining_blocks, replay
 from seriatim.sequencer.replica import Replica
+from seriatim.tools.cluster.status import show_status
 from seriatim.tools.journal.state import journal_state
 from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.venue.supervisor.helpers import free_port
@@ -154,3 +155,22 @@ def lose_first_segment(member: SupervisedMember) -> None:
     (block,), wal = read_stored(member.journal, 1, 0), member.journal / "wal"
     wal.write_bytes(wal.read_bytes().replace(block, bytes(len(block))))
     segment_path(member.journal, 1).write_bytes(b"damaged")
+
+
+@pytest.mark.parametrize(
+    ("own", "seen", "cause"),
+    [
+        ({"healthy": False}, {"connected": False, "healthy": True}, "stalled disk"),
+        ({"healthy": True}, {"connected": True, "healthy": False}, "stalled disk"),
+        ({"healthy": True}, {"connected": False, "healthy": False}, "paused or hung"),
+        ({"healthy": False, "problem": "no clients"}, {"connected": True, "healthy": False}, "paused or hung"),
+    ],
+)
+def test_status_names_the_disk_of_a_stalled_member(own: dict, seen: dict, cause: str, capsys: pytest.CaptureFixture):
+    members = [
+        {"id": 1, "responds": True, "state": "running", "healthy": True, "peers": [{"id": 2} | seen]},
+        {"id": 2, "responds": True, "state": "stalled", "age_ms": 4_000} | own,
+    ]
+    summary = {"leader": 1, "term": 1, "voters": [1, 2], "learners": [], "logic_version": 8}
+    show_status(summary | {"members": members, "standbys": []})
+    assert cause in capsys.readouterr().out

@@ -201,7 +201,7 @@ def test_commands_report_missing_or_conflicting_cluster_settings(journal: Path, 
         (("marketdata", tmp_path / "member-2/journal"), "names no publisher for member 2"),
         (("marketdata", journal), "does not belong to a member"),
         (("sink", "parquet", "--to", tmp_path / "tables"), "names no recorder"),
-        (("sink", "parquet", "--to", tmp_path / "tables", "--take-back"), "--rollback needs"),
+        (("sink", "parquet", "--to", tmp_path / "tables", "--take-back"), "without --rollback"),
         (("sink", "parquet", tmp_path, "--to", tmp_path / "tables"), "omit LOG"),
     ):
         result = run_main(*arguments, "--cluster", file)

@@ -6,7 +6,10 @@ from pathlib import Path
 import pytest
 from prometheus_client.parser import text_string_to_metric_families
 
+from seriatim.aeron import Aeron
 from seriatim.client import Client
+from seriatim.journal import Meta
+from seriatim.metrics.counters import NODE
 from seriatim.tools.metrics import CounterCollector, readiness
 from seriatim.venue.supervisor.driver import supervised_driver
 from seriatim.venue.supervisor.helpers import free_port, freeze
@@ -64,3 +67,17 @@ def test_a_node_with_its_own_driver_is_up_while_paused_and_down_once_killed(tmp_
         node.kill()
         wait_for(lambda: node_metrics() == {"seriatim_node_up": 0})
         assert readiness(aeron_dir) == (False, "no node is running")
+
+
+def test_readiness_does_not_guess_why_a_member_is_unhealthy(tmp_path: Path):
+    with (
+        small_node(tmp_path / "journal") as node,
+        Aeron(node.aeron_dir) as aeron,
+        Meta(tmp_path / "journal") as meta,
+    ):
+        (healthy,) = aeron.add_counters(NODE, ["member healthy"], meta.cluster_id)
+        healthy.value = 0
+        is_ready, message = readiness(node.aeron_dir)
+    assert not is_ready
+    assert "cannot lead" in message
+    assert "disk" not in message

@@ -55,7 +55,7 @@ def show_status(status: Status) -> None:
         table.add_row(str(member["id"]), member.get("state", "no response"), member.get("role", ""), *numbers)
     console.print(table)
     for member in status["members"]:
-        _show_problems(member)
+        _show_problems(member, status["members"])
     _show_awaited_blocks(status)
     _show_membership(status)
     _show_standbys(status["standbys"])
@@ -63,12 +63,22 @@ def show_status(status: Status) -> None:
     print_line("There is no leader." if leader is None else f"Member {leader} leads in term {status['term']}.")
 
 
-def _show_problems(member: Status) -> None:
+def _waits_for_disk(member: Status, members: list[Status]) -> bool:
+    """True if a stalled member is unhealthy for no other reason. A hung checkpoint stops its status, but not Raft, so
+    its peers may know more.
+    """
+    views = (peer for other in members if other.get("state") == "running" for peer in other["peers"])
+    is_seen_unhealthy = any(peer["id"] == member["id"] and peer["connected"] and not peer["healthy"] for peer in views)
+    return not member.get("problem") and (is_seen_unhealthy or not member["healthy"])
+
+
+def _show_problems(member: Status, members: list[Status]) -> None:
     name = f"Member {member['id']}"
     if not member["responds"]:
         print_line(f"{name} at {member['peer']} is not responding: {member['error']}")
     elif member["state"] == "stalled":
-        print_line(f"{name} is paused or hung: its status is {member['age_ms'] / 1e3:.0f} s old.")
+        cause = "seems to wait for a stalled disk" if _waits_for_disk(member, members) else "is paused or hung"
+        print_line(f"{name} {cause}: its status is {member['age_ms'] / 1e3:.0f} s old.")
     elif member["state"] == "repairing":
         step = f"fetching block {member['needs_index']:,}" if "needs_index" in member else "verifying its segments"
         print_line(f"{name} does not vote until its journal is repaired; it is {step}.")

@@ -53,7 +53,7 @@ HELP = {
         "commit index": "Last block that this member knows to be committed.",
         "checkpointed index": "Last block in this member's segments.",
         "wal used percent": "Share of the write-ahead log that is not checkpointed yet.",
-        "member healthy": "1 if this member may lead; 0 while its disk is full or stalled.",
+        "member healthy": "1 if this member may lead; 0 while its disk is full or stalled, or it does not do its job.",
         "peer messages rejected": "Invalid messages from other members.",
         "peer messages unsent": "Messages to other members that were dropped for lack of a connection or a buffer.",
         "leadership transfers": "Handovers that this member has started.",

@@ -121,7 +121,7 @@ def test_up_honours_the_limit_in_its_venue_file(tmp_path: Path):
     (tmp_path / "venue.toml").write_text("[node]\nmax-time-jump = 60\n")
     result = run_process("up", tmp_path, "--aeron-dir", tmp_path / "aeron")
     assert result.returncode == 1
-    assert "--max-time-jump" in result.stderr
+    assert re.search(r"`max-time-jump = \d+` under \[node\]", result.stderr)
 
 
 @pytest.mark.system
