@@ -43,7 +43,9 @@ impl<T: Transport> Link<T> {
         }
         for follower in connector.followers() {
             // If this connection was lost with the leader's, a new one may reach the leader too, as behind a NAT.
-            let is_stranded = is_due && follower.handshake.opened_ns <= now_ns - silent_ns;
+            let has_survived =
+                follower.handshake.silent_ns < WAIT_NS && follower.handshake.opened_ns <= now_ns - silent_ns;
+            let is_stranded = is_due && has_survived;
             // A member limits the streams that have proved no key.
             if is_stranded || !follower.handshake.has_proved_key {
                 let (id, bytes) = if is_stranded { (PRESENCE_ID, PADDED_BYTES) } else { (KEY_PROOF_ID, 0) };

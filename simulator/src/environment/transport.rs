@@ -36,6 +36,8 @@ pub struct Socket {
     pub outbound: VecDeque<Vec<u8>>,
     /// Messages that the client has not polled.
     pub inbound: VecDeque<Vec<u8>>,
+    /// True once a NAT has lost its mapping, so that nothing arrives.
+    pub is_unmapped: bool,
     /// Traffic counters, which the wire updates.
     pub traffic: Traffic,
     /// The name under which the server finds the connection.
@@ -68,8 +70,8 @@ impl Transport for SimulatedTransport {
     type Connection = SimulatedConnection;
 
     fn open(&mut self, endpoint: Endpoint) -> SimulatedConnection {
-        let (outbound, inbound, traffic, channel) = Default::default();
-        let socket = Socket { endpoint, status: Status::Unconnected, outbound, inbound, traffic, channel };
+        let (outbound, inbound, is_unmapped, traffic, channel) = Default::default();
+        let socket = Socket { endpoint, status: Status::Unconnected, outbound, inbound, is_unmapped, traffic, channel };
         let socket = Rc::new(RefCell::new(socket));
         self.opened.push(Rc::clone(&socket));
         SimulatedConnection { socket, outbox: outbox(), channel: String::new() }

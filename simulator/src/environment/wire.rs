@@ -89,7 +89,7 @@ impl Wire {
 
     /// Silences the open connections for good, as a NAT does that restarts.
     pub fn lose_mappings(&mut self) {
-        self.sockets.clear();
+        self.sockets.iter().for_each(|(socket, _)| socket.borrow_mut().is_unmapped = true);
     }
 
     /// Makes the client see all its connections fail. Messages already sent stay in transit.
@@ -150,6 +150,7 @@ impl Wire {
             channel.up.send(now_ns + delay_ns, message);
         }
         while now_ns >= self.stalled_until_ns
+            && !socket.is_unmapped
             && let Some(message) = channel.down.receive(now_ns)
         {
             if self.detects_corruption && frames(&message).any(|(frame, _)| reports_corruption(frame)) {

@@ -76,9 +76,9 @@ fn the_only_client_causes_no_election_if_all_its_paths_lose_large_packets() {
 #[test]
 fn the_only_client_causes_no_election_if_its_nat_loses_all_mappings() {
     let mut scenario = with_clients(3, 1);
+    scenario.run(2);
     scenario.world.link(0).wire.lose_mappings();
-    scenario.world.link(0).link.push_body(0, &define_instrument(1)).unwrap();
-    scenario.run(5 * THREE_SECONDS);
+    scenario.try_until(5 * THREE_SECONDS, simulator::world::World::step_without_faults, |_| false);
     assert_eq!(scenario.count(Count::Elections), 1);
 }
 
