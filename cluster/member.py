@@ -19,9 +19,10 @@ from typing import Any, TypeVar
 from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
 from seriatim.auth._tls import read_server_certificate, reload_server_certificate
-from seriatim.cluster.catch_up import catch_up, repair
+from seriatim.cluster.catch_up import catch_up
 from seriatim.cluster.catch_up.counters import CopyCounters
 from seriatim.cluster.catch_up.scrubber import Scrubber
+from seriatim.cluster.catch_up.segment_repair import finding, reopening
 from seriatim.cluster.catch_up.sources import CopyProgress
 from seriatim.cluster.certificates import MemberCredentials
 from seriatim.cluster.config import ClusterConfig
@@ -170,7 +171,8 @@ class ClusterMember(NodeLifecycle):
 
     def _supervise(self) -> None:
         try:
-            SkipSearch(self._service, self.member_id, lambda: self.config, self._stopping).run(self._take_part)
+            search = SkipSearch(self._service, self.member_id, lambda: self.config, self._stopping)
+            reopening(partial(search.run, self._take_part))
         except Exception as error:
             self._failure = error
             log.error("node failed", error=str(error), kind=type(error).__name__)
@@ -179,6 +181,8 @@ class ClusterMember(NodeLifecycle):
             self._ended.set()
 
     def _take_part(self) -> None:
+        self._state = None
+        self._service.set_status({"state": "starting"})
         run, self._run = self._run or self._wait_for_space(partial(self._reopen, None)), None
         while run is not None:
             with run:
@@ -242,8 +246,7 @@ class ClusterMember(NodeLifecycle):
     def _repair(self) -> None:
         report = partial(self._report_copy, {"state": "repairing"})
         report()
-        blocks = repair(self._cluster, self.member_id, self.config, self._stopping, _report=report)
-        self._scrubber.counters["blocks repaired"] += blocks
+        self._scrubber.repair_all(self.config, self._stopping, report)
         self._report_copy({"state": "starting"})
 
     def _reopen(self, replica: Replica | None) -> MemberRun | None:
@@ -256,7 +259,7 @@ class ClusterMember(NodeLifecycle):
         except JournalDamaged as damage:
             if len(self.cluster.nodes) == 1:
                 raise  # no member or standby has the lost blocks
-            log.warning("journal damaged, fetching segments from another member", error=str(damage))
+            log.warning("journal damaged, fetching segments from another member", error=finding(damage))
             self._repair()
         if self._stopping.is_set():
             return None

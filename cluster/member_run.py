@@ -73,6 +73,7 @@ class MemberRun(Closeable):
         self._cluster_id = cluster.cluster_id
         with preventing_truncation(config.journal), ExitStack() as stack:
             self.writer = stack.enter_context(open_member_writer(config))
+            self.writer.is_repairable = len(cluster.nodes) > 1
             if replica is None or not _continue_replay(replica, config, self.writer.position.index):
                 replica, _ = recover_replica(config, on_replay)
             _check_logic_version(config, replica)
@@ -130,6 +131,7 @@ class MemberRun(Closeable):
 
     def set_cluster(self, cluster: ClusterConfig) -> None:
         """Update the peer addresses from `cluster`."""
+        self.writer.is_repairable = len(cluster.nodes) > 1
         if (addresses := _addresses(cluster)) != self._addresses:
             self._addresses = addresses
             self._native.set_members(addresses)

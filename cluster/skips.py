@@ -49,7 +49,6 @@ class SkipSearch:
                 if poison.seq <= skipped_seq or not self._await_skip(poison):
                     raise
                 skipped_seq = poison.seq
-            self._service.set_status({"state": "starting"})
 
     def _await_skip(self, poison: PoisonMessage) -> bool:
         log.warning("looking for a skip at the other members", seq=poison.seq, error=str(poison))

@@ -19,6 +19,10 @@ class JournalFailed(JournalError):
     """A commit failed on disk. The writer is unusable: close it, check the disk, verify the journal and restart."""
 
 
+class OpenSegmentDamaged(JournalFailed):
+    """The segment being written is corrupt or missing. A member or standby closes its writer, and repairs it."""
+
+
 class JournalMoved(JournalError):
     """The journal's directory was renamed or deleted under its writer; a restart would not find it at the old path."""
 

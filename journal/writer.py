@@ -16,12 +16,14 @@ from seriatim._common.closeable import Closeable
 from seriatim.journal.errors import (
     BlockTooLarge,
     JournalClosed,
+    JournalDamaged,
     JournalError,
     JournalFailed,
     JournalFull,
     JournalMoved,
     JournalReadOnly,
     NotAJournal,
+    OpenSegmentDamaged,
     TooManyReaders,
     UsedAfterFork,
 )
@@ -34,6 +36,7 @@ from seriatim.journal.format.layout import (
     WAL_INDEX_NAME,
     WAL_NAME,
     check_utf8_path,
+    lock_path,
     scan,
     segment_path,
     sync_parent,
@@ -45,7 +48,7 @@ from seriatim.journal.storage.environment import is_in_place
 from seriatim.journal.storage.lock import WriterLock, clear_running, mark_running
 from seriatim.journal.storage.meta import Meta, create_meta, renew_meta
 from seriatim.journal.storage.preallocation import Preallocator, make_segment_file
-from seriatim.journal.storage.segment import Segment
+from seriatim.journal.storage.segment import DAMAGED_TREE, Segment
 from seriatim.journal.storage.segment_size import next_segment_bytes, target_segment_bytes
 from seriatim.journal.storage.tail import recoverable_tail, remove_tail
 from seriatim.journal.storage.wal import Appender, Wal, remove_wal
@@ -122,6 +125,9 @@ class JournalWriter(Closeable):
         self._segment_used_bytes = 0
         self._cache_handover: CacheHandover | None = None
         self._failure: str | None = None
+        self._is_damaged = False
+        self.is_repairable = False
+        """Set if peers have the blocks too. A corrupt or missing current segment then raises `OpenSegmentDamaged`."""
         self._in_doubt = False
         self._unflushed_segment: int | None = None
         """First index of a segment in which a commit failed, until that segment is written back."""
@@ -331,16 +337,46 @@ class JournalWriter(Closeable):
                 )
 
     def _check_segment_path(self) -> None:
+        if (path := self._lost_segment()) is not None:
+            self._check_repairable_loss()
+            raise _moved_error(self.folder, path, self._lock.current_folder)
+
+    def _lost_segment(self) -> Path | None:
         segment = self._segment
         # Compare again at the end: a checkpoint in another thread may have replaced the segment meanwhile.
         if segment is not None and not is_in_place(segment.path, segment.environment.key) and segment is self._segment:
-            raise _moved_error(self.folder, segment.path, self._lock.current_folder)
+            return segment.path
+        return None
+
+    def _check_repairable_loss(self) -> None:
+        """Raise `OpenSegmentDamaged` if the current segment is gone, and all that no peer can supply is in place."""
+        if (
+            self.is_repairable
+            and (path := self._lost_segment()) is not None
+            and self._lock.current_folder == self.folder.resolve()
+            and os.access(self.meta.path, os.F_OK)
+            and (self._wal is None or all(is_in_place(*file) for file in self._wal.keys.items()))
+        ):
+            raise self._mark_damaged(f"{path} was moved, deleted or replaced while being written")
+
+    def _check_pages(self, segment: Segment, next_index: int) -> None:
+        """Check the pages that lead to the last block. On damaged ones, LMDB may crash or silently store nothing."""
+        try:
+            end_index = segment.end_index()
+        except JournalDamaged as damage:
+            raise self._mark_damaged(f"{segment.path}: {damage.detail}") from damage
+        if end_index != next_index:
+            raise self._mark_damaged(f"{segment.path} ends with block {end_index - 1}, not {next_index - 1}")
+
+    def _mark_damaged(self, problem: str) -> OpenSegmentDamaged:
+        self._is_damaged, self._failure = True, problem
+        return OpenSegmentDamaged(problem)
 
     def _check_usable(self) -> None:
         if self._pid != os.getpid():
             raise UsedAfterFork(f"the writer of {self.folder} belongs to process {self._pid}")
         if self._failure is not None:
-            raise JournalFailed(self._failure)
+            raise (OpenSegmentDamaged if self._is_damaged else JournalFailed)(self._failure)
         if not self._closers:
             raise JournalClosed(f"the writer of {self.folder} is closed")
 
@@ -349,6 +385,7 @@ class JournalWriter(Closeable):
         self._check_usable()  # first: a forked child may have inherited a locked mutex
         with self._mutex:
             self._check_usable()  # a checkpoint may have failed meanwhile
+            self._check_repairable_loss()
             self._resolve_in_doubt()
             yield
 
@@ -434,11 +471,15 @@ class JournalWriter(Closeable):
 
     def _put(self, first_index: int, values: Sequence[bytes | memoryview]) -> None:
         assert self._segment is not None
+        if self.is_repairable:
+            self._check_pages(self._segment, first_index)
         try:
             size_bytes = self._segment.put_values(first_index, values)
         except lmdb.MapFullError:
             raise
         except (lmdb.Error, OSError) as error:
+            if self.is_repairable and isinstance(error, DAMAGED_TREE):
+                raise self._mark_damaged(f"{self._segment.path}: {error}") from error
             # Whatever the outcome of the commit, a new segment at this index supersedes what it wrote.
             self._unflushed_segment = self._segment.first_index
             self._drop_segment()
@@ -548,10 +589,16 @@ class JournalWriter(Closeable):
             return
         try:
             if self._failure is None:
-                with contextlib.suppress(JournalFull), self._writing():  # the WAL keeps its blocks for the next start
+                # The WAL keeps its blocks for the next start.
+                with contextlib.suppress(JournalFull, OpenSegmentDamaged), self._writing():
                     self._checkpoint()
                     self._write_back()
+            if self._is_damaged and (path := self._lost_segment()) is not None:
+                lock_path(path).unlink(missing_ok=True)  # it describes the lost file, which readers may keep open
             self._drop_segment()
+            if self._is_damaged:
+                with contextlib.suppress(JournalFull):
+                    self._advance_commit()  # so that recovery notices an older copy of the segment
             if self._failure is None and self.position == self._segments_end and self._unflushed_segment is None:
                 self._advance_commit()
                 folder = self._lock.current_folder

@@ -82,6 +82,7 @@ class Copier:
     def _open(self) -> None:
         with preventing_truncation(self._config.journal):
             self._writer = self._stack.enter_context(open_writer(self._config))
+        self._writer.is_repairable = True
         self._stack.enter_context(self._with_writer(self._writer))
 
     @property

@@ -17,9 +17,11 @@ from typing import Any
 from seriatim.cluster.catch_up.damage import SegmentDamage
 from seriatim.cluster.catch_up.install import log
 from seriatim.cluster.catch_up.rebuild import Rebuild
-from seriatim.cluster.catch_up.sources import WAITING, Sources
+from seriatim.cluster.catch_up.segment_repair import repair
+from seriatim.cluster.catch_up.sources import WAITING, CopyProgress, Sources
 from seriatim.cluster.config import ClusterConfig
 from seriatim.cluster.peer_service.source import Stopped
+from seriatim.config import NodeConfig
 from seriatim.errors import SeriatimError
 from seriatim.journal import JournalDamaged, JournalMoved, JournalWriter, TooManyReaders
 from seriatim.journal.format.layout import scan, segment_path
@@ -65,6 +67,17 @@ class Scrubber:
         finally:
             self._stop.set()
             thread.join()
+
+    def repair_all(self, config: NodeConfig, stop: threading.Event, report: Callable[[CopyProgress], object]) -> None:
+        """Call `repair` outside a `running` context, and keep the counters current."""
+
+        def set_damaged(count: int) -> None:
+            self.counters["damaged segments"] = count
+
+        blocks = repair(self._cluster, self._member_id, config, stop, _report=report, _report_damaged=set_damaged)
+        self.counters["blocks repaired"] += blocks
+        self._damaged, self.needs_index = {}, 0
+        set_damaged(0)
 
     def _run(self) -> None:
         self._paced_s, resume_at = time.thread_time(), time.monotonic() + START_DELAY_S

@@ -1,6 +1,7 @@
 """Repairs the segments of a journal that cannot be opened or replayed."""
 
 import threading
+import time
 from collections.abc import Callable
 from contextlib import closing, suppress
 from pathlib import Path
@@ -12,7 +13,8 @@ from seriatim.cluster.catch_up.sources import CopyProgress, Sources
 from seriatim.cluster.config import ClusterConfig
 from seriatim.cluster.peer_service.source import Stopped
 from seriatim.config import NodeConfig
-from seriatim.journal import JournalDamaged, Meta
+from seriatim.journal import JournalDamaged, JournalFailed, Meta
+from seriatim.journal.errors import OpenSegmentDamaged
 from seriatim.journal.format.layout import scan
 from seriatim.journal.format.position import Position
 from seriatim.journal.storage.lock import WriterLock, preventing_truncation
@@ -20,6 +22,32 @@ from seriatim.journal.storage.wal import WalDamaged, recoverable_wal
 
 BEYOND_ALL = Position(index=1 << 62)
 """A position after every block. Used to check the write-ahead log without requiring it to continue the segments."""
+REOPENS_MAX, DAY_S = 5, 86_400
+"""Times per day that a damaged open segment is repaired. A disk that damages more is failing."""
+
+
+def reopening(work: Callable[[], None]) -> None:
+    """Call `work`, which opens the journal and repairs it if needed, and again whenever its open segment is damaged.
+    Raises `JournalFailed` if that keeps happening.
+    """
+    times: list[float] = []
+    while True:
+        try:
+            return work()
+        except OpenSegmentDamaged as damage:
+            now = time.monotonic()
+            times = [at for at in times if now - at < DAY_S] + [now]
+            if len(times) > REOPENS_MAX:
+                raise JournalFailed(
+                    f"{damage}. The open segment keeps being damaged, {len(times)} times within a day: check the disk "
+                    "and any program that changes these files, then restart"
+                ) from damage
+            log.warning("the open segment is damaged or missing; reopening the journal", error=str(damage))
+
+
+def finding(damage: JournalDamaged) -> str:
+    """The error's first problem, without the advice, which is meant for a single node."""
+    return damage.detail.partition("; ")[0] + (f" (file {damage.path})" if damage.path else "")
 
 
 def repair(
@@ -30,6 +58,7 @@ def repair(
     *,
     on_progress: Callable[[int], object] = lambda _: None,
     _report: Callable[[CopyProgress], object] | None = None,
+    _report_damaged: Callable[[int], object] = lambda _: None,
 ) -> int:
     """Verify all segments of this member's journal, whose writer must be closed, and fetch the damaged and missing
     blocks again. Return their number. Waits for a peer that can supply them, or until `stop` is set. It can be repeated
@@ -53,13 +82,15 @@ def repair(
         if not (is_interrupted or _spans(meta, damage, meta.first_segment)):
             problem = _wal_problem(folder, damage.end) or f"the damage in {folder} is not in a segment"
             raise JournalDamaged(f"{problem}. This cannot be repaired from another member: keep this one stopped")
-        blocks = _rebuild_all(meta, damage, sources, config.key)
+        blocks = _rebuild_all(meta, damage, sources, config.key, _report_damaged)
         log.info("journal repaired", blocks=blocks)
         return blocks
     return 0
 
 
-def _rebuild_all(meta: Meta, damage: SegmentDamage, sources: Sources, key: bytes) -> int:
+def _rebuild_all(
+    meta: Meta, damage: SegmentDamage, sources: Sources, key: bytes, report_damaged: Callable[[int], object]
+) -> int:
     folder, first_index, blocks = meta.path.parent, meta.first_segment, 0
 
     def may_end(end: Position) -> bool:
@@ -69,6 +100,7 @@ def _rebuild_all(meta: Meta, damage: SegmentDamage, sources: Sources, key: bytes
 
     spans = _spans(meta, damage, first_index)
     while spans:
+        report_damaged(len(spans))
         with Rebuild(meta, damage, spans.pop(0), key) as rebuild:
             if rebuild.run(sources, sources.pause, may_end):
                 blocks += rebuild.repaired_blocks

@@ -11,15 +11,16 @@ import time
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import ExitStack, closing, suppress
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 from seriatim._common.closeable import Closeable
 from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
-from seriatim.cluster.catch_up import repair
 from seriatim.cluster.catch_up.copier import Copier
 from seriatim.cluster.catch_up.scrubber import Scrubber
+from seriatim.cluster.catch_up.segment_repair import finding, reopening
 from seriatim.cluster.catch_up.sources import CopyProgress, Sources
 from seriatim.cluster.config import ClusterConfig
 from seriatim.cluster.peer_service.service import PeerService
@@ -72,7 +73,7 @@ class Standby(Closeable):
         """Copy until `should_stop()`, and return the last status. Raises the errors of `repair`."""
         log.info("standby started", standby=self._id, journal=str(self._config.journal))
         with ThreadPoolExecutor(1, "seriatim-copier") as pool:
-            copying = pool.submit(self._copy)
+            copying = pool.submit(reopening, self._copy)
             try:
                 while not should_stop() and not wait([copying], REPORT_INTERVAL_S).done:
                     self._follow_members()
@@ -152,12 +153,15 @@ class Standby(Closeable):
             self._position, self._progress = copier.position, progress
 
         with Sources("follow", lambda: self._cluster, self._id, self._stop, report) as sources, suppress(Stopped):
+            open_copier = partial(Copier, self._config, self._known_commit, sources.pause, self._scrubber.running)
             try:
-                copier = Copier(self._config, self._known_commit, sources.pause, self._scrubber.running)
+                copier = open_copier()
             except JournalDamaged as damage:
-                log.warning("journal damaged, fetching segments from a member", error=str(damage))
+                log.warning("journal damaged, fetching segments from a member", error=finding(damage))
                 self._repair()
-                return
+                if self._stop.is_set():
+                    return
+                copier = open_copier()
             with closing(copier):
                 self._position, self._state = copier.position, "running"
                 sources.copy(copier)
@@ -170,8 +174,7 @@ class Standby(Closeable):
             self._progress = progress
 
         self._state = "repairing"
-        blocks = repair(lambda: self._cluster, self._id, self._config, self._stop, _report=report)
-        self._scrubber.counters["blocks repaired"] += blocks
+        self._scrubber.repair_all(self._config, self._stop, report)
 
     def close(self) -> None:
         """Stop the peer service and the other helpers."""

@@ -29,7 +29,7 @@ from seriatim.journal.storage.meta import Meta
 from seriatim.journal.storage.meta_pages import used_bytes
 from seriatim.journal.storage.preallocation import discard, make_segment_file
 from seriatim.journal.storage.recent import recent_path, recoverable_blocks
-from seriatim.journal.storage.segment import Segment
+from seriatim.journal.storage.segment import DAMAGED_TREE, Segment
 from seriatim.journal.storage.segment_size import segments_bytes
 from seriatim.journal.storage.wal import WalDamaged
 from seriatim.journal.system.disk_space import make_lock_file, reserve
@@ -145,7 +145,8 @@ def _checkpoint_recent(folder: Path, segments: list[int], position: Position, me
     if not blocks:
         return position
     if newest := max((first for first in segments if first <= first_index), default=0):
-        with suppress(lmdb.MapFullError, OSError):  # the file size limit may fall within that segment
+        # The file size limit may fall within that segment. Its free list, which no reader needs, may be damaged.
+        with suppress(lmdb.MapFullError, OSError, *DAMAGED_TREE):
             return _put(folder, newest, first_index, blocks)
         write_back(segment_path(folder, newest))  # in case the failure was a flush that ran out of space
     size_bytes = TREE_BYTES * (2 + PAGE_OVERHEAD_FACTOR * sum(map(len, blocks.values)) // TREE_BYTES)

@@ -4,6 +4,8 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any
 
+import lmdb
+
 from seriatim._common.closeable import Closeable
 from seriatim.journal.errors import JournalDamaged
 from seriatim.journal.format.block import HEADER, HEADER_BYTES, Block
@@ -11,6 +13,9 @@ from seriatim.journal.format.layout import FORMAT_VERSION, KEY, segment_path
 from seriatim.journal.format.packing import restored, stored_value
 from seriatim.journal.storage.environment import Environment, open_environment
 from seriatim.journal.storage.recent import NO_LIMIT
+
+DAMAGED_TREE = (lmdb.CorruptedError, lmdb.PageNotFoundError, lmdb.CursorFullError, lmdb.PageFullError)
+"""The errors of a commit that has met a damaged page."""
 
 
 class Segment(Closeable):

@@ -145,7 +145,7 @@ def test_a_member_that_waits_for_a_block_keeps_its_counters_and_its_retention(tm
         lose_first_segment(member)
         member.start()
         wait_shown(cluster, f"Member {member.id} waits for block 1,")
-        expected = {"member id": member.id, "needed index": 1, "is leader": 0}
+        expected = {"member id": member.id, "needed index": 1, "damaged segments": 1, "is leader": 0}
         wait_for(lambda: member.counters().items() >= expected.items())
         wait_logged(member, "cannot be truncated")
 

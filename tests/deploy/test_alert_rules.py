@@ -107,6 +107,7 @@ FAULTS: list[tuple[str, Series, Series]] = [
         {**absent_series(CLUSTER, "a"), "a node_up": 0, "b node_is_leader": 1, 'b node_peer_connected peer="1"': 0},
     ),
     ("MemberDown", CLUSTER, {'a node_peer_connected peer="2"': 0, 'a node_peer_commit_index peer="2"': 0}),
+    ("MemberDown", CLUSTER, {'a node_peer_connected peer="2"': 0, "b node_leader_id": 0}),  # deaf, yet healthy
     ("MemberBehind", CLUSTER, {'a node_peer_commit_index peer="2"': 100 * FAULT_S, "b node_time_seconds": FAULT_S}),
     ("MemberUnhealthy", CLUSTER, {"b node_member_healthy": 0, "b node_intake_stopped": 1}),
     ("MemberClocksDiffer", CLUSTER, {"b node_wall_clock_ahead_seconds": 0.3}),

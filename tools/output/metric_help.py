@@ -6,7 +6,7 @@ SCRUB = {
     "blocks scrubbed": "Blocks that the background check has read.",
     "scrub passes": "Completed background checks of the whole journal.",
     "blocks repaired": "Damaged or missing blocks that were copied again.",
-    "damaged segments": "Segments that the background check has not been able to repair.",
+    "damaged segments": "Damaged or missing segments that still await their repair.",
     "needed index": "Block that a catch-up or repair needs next, or 0.",
 }
 HELP = {
@@ -53,7 +53,7 @@ HELP = {
         "commit index": "Last block that this member knows to be committed.",
         "checkpointed index": "Last block in this member's segments.",
         "wal used percent": "Share of the write-ahead log that is not checkpointed yet.",
-        "member healthy": "1 if this member may lead; 0 while its disk is full or stalled, or it does not do its job.",
+        "member healthy": "0 while this member has a fault of its own. The lack of a leader does not count.",
         "peer messages rejected": "Invalid messages from other members.",
         "peer messages unsent": "Messages to other members that were dropped for lack of a connection or a buffer.",
         "leadership transfers": "Handovers that this member has started.",
