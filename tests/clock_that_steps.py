@@ -26,9 +26,9 @@ import sys
 from pathlib import Path
 from tests.waiting import wait_for
 
-def set_clock(seconds):
+def set_clock(seconds, modifier=""):
     draft = Path(sys.argv[1] + ".new")  # other threads read the offset at any time, and must not find it empty
-    draft.write_text(f"{seconds:+}")
+    draft.write_text(f"{seconds:+}{modifier}")
     draft.replace(sys.argv[1])
 """
 

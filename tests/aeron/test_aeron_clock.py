@@ -44,6 +44,26 @@ def test_a_driver_and_a_client_survive_any_step_and_keep_wall_clock_heartbeats(t
     run(STEPS_PROGRAM.format(mode=mode), tmp_path)
 
 
+STEP_AT_EACH_READ_PROGRAM = """
+from seriatim.aeron import Aeron, CncFile, MediaDriver
+
+driver = MediaDriver(client_liveness_timeout_ns=100_000_000_000, publication_unblock_timeout_ns=200_000_000_000)
+with driver, Aeron(driver, keepalive_interval_ms=50_000) as client, CncFile(driver.dir) as file:
+    counter = client.add_counter(1_001, "makes the driver track this client")
+    set_clock(0, " i1000")
+    beats = set()
+    wait_for(lambda: beats.add(file.heartbeat_ms) or len(beats) > 3)
+    assert file.counters.find(1_001) and not client.closed
+    set_clock(0)
+"""
+
+
+@pytest.mark.smoke
+@needs_libfaketime
+def test_a_step_within_a_duty_cycle_ends_no_client(tmp_path: Path):
+    run(STEP_AT_EACH_READ_PROGRAM, tmp_path)
+
+
 LATE_DRIVER_PROGRAM = """
 import threading
 from seriatim.aeron import Aeron, CncFile, DriverTimeoutError, MediaDriver, ThreadingMode

@@ -54,6 +54,24 @@ static int64_t steady_clock_ms(void)
     return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
 }
 
+/* The wall clock as checked before this thread's running duty cycle, or 0. */
+static _Thread_local int64_t cycle_wall_ms;
+
+/* Aeron's clock. It stands still during a duty cycle, because a step or a suspend may also come after the check. */
+static int64_t cycle_clock_ms(void)
+{
+    return 0 != cycle_wall_ms ? cycle_wall_ms : aeron_epoch_clock();
+}
+
+static int work_at(int64_t wall_ms, aeron_agent_do_work_func_t do_work, void *agent)
+{
+    int64_t outer_ms = cycle_wall_ms;
+    cycle_wall_ms = wall_ms;
+    int work = do_work(agent);
+    cycle_wall_ms = outer_ms;
+    return work;
+}
+
 /* Shifts a client's timestamp by the step, unless it is closer to the new time: then the client has updated it. */
 static void shift_timestamp(volatile int64_t *timestamp, int64_t wall_ms, int64_t step_ms)
 {
@@ -86,7 +104,7 @@ static int driver_do_work(void *state)
     }
     steady->wall_ms = wall_ms;
     steady->steady_ms = steady_ms;
-    return steady->do_work(steady->agent);
+    return work_at(wall_ms, steady->do_work, steady->agent);
 }
 
 static void driver_on_close(void *state)
@@ -110,6 +128,7 @@ int seriatim_driver_survive_clock_steps(aeron_driver_t *driver)
     steady->on_close = runner->on_close;
     steady->wall_ms = aeron_epoch_clock();
     steady->steady_ms = steady_clock_ms();
+    driver->context->epoch_clock = cycle_clock_ms;
     runner->agent_state = steady;
     runner->do_work = driver_do_work;
     runner->on_close = driver_on_close;
@@ -136,12 +155,13 @@ static int client_do_work(void *state)
         steady->heartbeat_ms = heartbeat_ms;
         steady->seen_ms = steady_ms;
     }
-    bool looks_dead = AERON_NULL_VALUE != heartbeat_ms && aeron_epoch_clock() - heartbeat_ms > timeout_ms;
+    int64_t wall_ms = aeron_epoch_clock();
+    bool looks_dead = AERON_NULL_VALUE != heartbeat_ms && wall_ms - heartbeat_ms > timeout_ms;
     if (looks_dead && steady_ms - steady->seen_ms <= timeout_ms)
     {
         return 0;
     }
-    return steady->do_work(steady->client);
+    return work_at(wall_ms, steady->do_work, steady->client);
 }
 
 static void client_on_close(void *state)
@@ -162,6 +182,7 @@ int seriatim_client_survive_clock_steps(aeron_t *client)
     steady->steady_ms = steady_clock_ms();
     steady->do_work = client->runner.do_work;
     steady->on_close = client->runner.on_close;
+    client->conductor.epoch_clock = cycle_clock_ms;
     client->runner.agent_state = steady;
     client->runner.do_work = client_do_work;
     client->runner.on_close = client_on_close;
