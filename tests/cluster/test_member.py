@@ -280,7 +280,7 @@ def test_a_member_starts_only_on_its_own_intact_journal(tmp_path: Path):
             second.start()
         assert not second.journal.exists()
         with (third.journal / "wal").open("r+b") as wal:
-            wal.write(b"garbage")
+            wal.write(b"garbage" * 600)  # also the first record, from which the header could be rebuilt
         with pytest.raises(NodeFailed, match=r"header .*corrupt.*rejoin"):
             third.start()
         assert "delete" not in third.last_log_line()

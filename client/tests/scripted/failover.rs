@@ -37,7 +37,9 @@ fn a_link_changes_to_the_leader_of_a_higher_term_at_once_and_never_to_a_deposed_
     let (mut script, [deposed, successor, leader]) = cluster(false);
     script.log_on(&leader, 1, 0, None);
     announce(&deposed, 1, 4, 1);
-    script.run(1_000);
+    script.run(500);
+    announce(&successor, 2, 5, 3);
+    script.run(500);
     assert_eq!(script.link.endpoint(), Some(Endpoint::Member(2)));
     assert_eq!(requests(&successor, logon_codec::SBE_TEMPLATE_ID), [PRESENCE_ID; 3], "the leader is silent");
     announce(&successor, 2, 6, 2);
