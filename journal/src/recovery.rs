@@ -84,7 +84,10 @@ impl Headers {
         self.0.extend(pages.map(|page| page + PAGE_BYTES).filter_map(|end| {
             let copy =
                 RecordHeader::read(salt, &file[end - HEADER_BYTES..]).filter(|it| Some(it.sequence) > highest)?;
-            Some((copy, end.checked_sub(copy.padded_bytes())?))
+            // Its body never counts as intact. The first sector may still hold an older block of the same length, and
+            // a block's own checksum can make the body's the same for both.
+            let body_crc = if copy.count == 0 { copy.body_crc } else { !copy.body_crc };
+            Some((RecordHeader { body_crc, ..copy }, end.checked_sub(copy.padded_bytes())?))
         }));
         self.0.sort_by_key(|(header, _)| header.sequence);
         self.0.len() - valid

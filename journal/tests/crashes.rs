@@ -241,3 +241,17 @@ fn a_corrupt_first_page_is_rebuilt_but_not_that_of_a_later_format() {
     wal.file.resize(SIZE_BYTES, 0);
     assert_eq!((wal.recover(), rebuilt.lost), (Ok(wal.model), LostBlocks::default()));
 }
+
+#[test]
+fn the_copy_of_a_header_does_not_adopt_an_older_block_with_the_same_checksum() {
+    let sealed = |byte| [[byte; 100].as_slice(), &crc32c::crc32c(&[byte; 100]).to_le_bytes()].concat();
+    let mut wal = Wal::new();
+    let mut record = Record::default();
+    assert!(wal.ring.append(HardState::default(), 1, [sealed(1).as_slice()].into_iter(), &mut record));
+    wal.write(&record, u64::MAX);
+    wal.file[record.offset..][..HEADER_BYTES].fill(0);
+    wal.file[record.locations[0].offset as usize..][..104].copy_from_slice(&sealed(2));
+    let mut rebuilt = rebuild(&wal.file, 0, 0).unwrap().expect("a record is unreadable");
+    rebuilt.start.resize(SIZE_BYTES, 0);
+    assert_eq!((recover(&rebuilt.start, 0).unwrap().blocks.len(), rebuilt.lost.index), (0, 1));
+}
