@@ -299,6 +299,9 @@ impl Cluster {
 
     /// Runs a member's duty cycle, and sends its messages.
     fn run(&mut self, index: usize, context: &mut Context) {
+        if self.is_rollback_taken_for_corruption(index) {
+            return self.end_rollback(index, context);
+        }
         let peers = context.random.one_in(READS_FILE_ONE_IN).then(|| self.peers_of(index));
         let host = &mut self.hosts[index];
         let (now, has_own_disk) = (host.now(context.now_ns), host.has_own_disk());

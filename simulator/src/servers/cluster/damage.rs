@@ -153,6 +153,13 @@ impl Cluster {
         }
     }
 
+    /// Returns true if a rolled-back member's old disk has reported lost blocks, and the leader has refilled it.
+    pub(super) fn is_rollback_taken_for_corruption(&self, index: usize) -> bool {
+        let host = &self.hosts[index];
+        let Condition::RolledBack { heartbeat, .. } = host.condition else { return false };
+        host.disk.image.lost.index > 0 && host.member().is_some_and(|it| it.consensus.end().index >= heartbeat.commit)
+    }
+
     /// Gives a rolled-back member its own disk back.
     pub(super) fn end_rollback(&mut self, index: usize, context: &mut Context) {
         let host = &mut self.hosts[index];
