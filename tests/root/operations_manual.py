@@ -83,6 +83,7 @@ CHANGES_THE_MACHINE = {
     "docker compose --file deploy/compose.yaml logs venue",
     "cpupower idle-set --disable-by-latency 10",
     "sysctl net.core.rmem_max=2097152",
+    *shell_lines(BLOCK.findall(SECTIONS["network", "Listening addresses"])[0][1]),
 }
 """Commands that need systemd, Docker or kernel settings. tests/deploy checks the units and the Compose file."""
 
