@@ -1,8 +1,10 @@
 """A member of a cluster: recovers its journal, takes part in Raft, and copies what it has missed when it falls behind.
 
 main thread          starts and stops everything, and otherwise sleeps
-supervisor thread    reports and takes an operator's requests five times a second, and checkpoints; between two runs
-                     it catches up
+supervisor thread    reports five times a second, installs the log's users, and checkpoints; between two runs it
+                     catches up
+duty threads         keep this machine's files and the cluster's settings in step
+call threads         serve the requests that the peer service relays
 scrubber thread      checks and repairs the segments during a run
 agent thread         native: Raft, and as the leader also the node's duty cycle
 disk thread          native: writes the write-ahead log
@@ -10,7 +12,7 @@ disk thread          native: writes the write-ahead log
 
 import os
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
 from pathlib import Path
@@ -28,7 +30,13 @@ from seriatim.cluster.certificates import MemberCredentials
 from seriatim.cluster.config import ClusterConfig
 from seriatim.cluster.identity import check_identity
 from seriatim.cluster.member_run import MemberRun
+from seriatim.cluster.peer_service.calls import Handler, is_administrator
 from seriatim.cluster.peer_service.service import PeerService
+from seriatim.cluster.settings.commands import commit_change
+from seriatim.cluster.settings.keeper import SettingsKeeper
+from seriatim.cluster.settings.logged import LoggedSettings
+from seriatim.cluster.settings.operator_key import follow_operator_key
+from seriatim.cluster.settings.user_files import UserFiles
 from seriatim.cluster.skips import SkipSearch
 from seriatim.config import NodeConfig, check_settings
 from seriatim.errors import ConfigError, NodeFailed, PoisonMessage
@@ -65,12 +73,13 @@ class ClusterMember(NodeLifecycle):
         member_id: int,
         *,
         on_replay: Callable[[int, int], None] | None = None,
+        _files: Mapping[str, Path | None] | None = None,
     ) -> None:
         check_settings(config, NodeConfig)
         if config.durability != "fsync":
             raise ConfigError(f"durability is {config.durability!r}, but a cluster's is always quorum; leave it unset")
         self.config, self.cluster, self.member_id = config, cluster, cluster.member(member_id).id
-        self._on_replay = on_replay
+        self._on_replay, self._files = on_replay, _files
         self._stack = ExitStack()
         self._full_log = ThrottledLog("seriatim.node")
         self._run: MemberRun | None = None
@@ -104,6 +113,7 @@ class ClusterMember(NodeLifecycle):
             check_driver(stack, self.config)
             start_embedded_driver(stack, self.config)
             self._service = stack.enter_context(PeerService(self.cluster, self.member_id))
+            self._start_settings(stack.enter_context(SettingsKeeper(self._service, self.member_id)))
             self._retention = start_retention(stack, self.config, log)
             with suppress(JournalDamaged, PoisonMessage):  # the supervisor asks the other members, and may wait
                 self._run = MemberRun(
@@ -114,6 +124,14 @@ class ClusterMember(NodeLifecycle):
             self._stack = stack.pop_all()
         log.info("node started", journal=str(self.config.journal), durability="quorum", member=self.member_id,
                  ingress=list(self.config.ingress), aeron_dir=self.config.aeron_dir)  # fmt: skip
+
+    def _start_settings(self, keeper: SettingsKeeper) -> None:
+        has_users_file = self._files is None or self._files["users"] is not None
+        self._user_files = UserFiles(keeper, self.config, has_users_file=has_users_file)
+        self._settings = LoggedSettings(keeper, self._user_files)
+        self._service.handlers["commit change"] = Handler(partial(commit_change, keeper), is_administrator)
+        if key_file := self._files and self._files["key"]:
+            follow_operator_key(keeper, key_file, self.config.aeron_dir)
 
     def stop(self) -> State:
         """Stop the member, after a handover if it is the leader, and return its final state. Raises any failure."""
@@ -138,7 +156,9 @@ class ClusterMember(NodeLifecycle):
         return self._state
 
     def reload(self, config: NodeConfig) -> None:
-        """Like `Node.reload`, for this member only. It also reads the member's certificate and authority again."""
+        """Like `Node.reload`. It commits what has changed in the keys and users for the whole cluster, or raises
+        NoAnswer. It also reads this member's certificate and authority again.
+        """
         self._check_not_forked()
         if not self._is_running():
             raise NodeFailed("this member is not running; start it first")
@@ -147,9 +167,12 @@ class ClusterMember(NodeLifecycle):
             credentials = MemberCredentials(self.cluster, self.member_id)
             if (run := self._active_run) is not None:
                 check_reassignment(self.config, config, run.status.get("logic_version"))
+            read_server_certificate(config.tls_certificate, config.tls_key)  # before anything is committed
+            self._user_files.reload(config)
+            self._settings.install(APPLY_TIMEOUT_MS)
             reload_server_certificate(self._certificate, config.tls_certificate, config.tls_key)
             if run is not None:
-                run.reload(config, credentials, APPLY_TIMEOUT_MS)
+                run.set_credentials(credentials)
             self.config, self._reloaded_credentials = config, credentials
             self._service.reloads += 1
 
@@ -158,12 +181,15 @@ class ClusterMember(NodeLifecycle):
         """Forward reloads to `run` within this context, including any reload made during its recovery."""
         with self._reload_lock:
             if self._reloaded_credentials is not None:
-                run.reload(self.config, self._reloaded_credentials, 0)
+                run.set_credentials(self._reloaded_credentials)
+            self._settings.attach(run)
+            self._settings.install()
             self._active_run = run
         try:
             yield
         finally:
             with self._reload_lock:
+                self._settings.attach(None)
                 self._active_run = None
 
     def _is_running(self) -> bool:
@@ -205,6 +231,7 @@ class ClusterMember(NodeLifecycle):
         if needs_index:
             status = status | {"needs_index": needs_index, "waiting": True}
         self._service.set_status(status, run.operate)
+        self._settings.poll(run)
         self.cluster = self._service.cluster
         run.set_cluster(self.cluster)
         run.set_counters(self._scrubber.counters | {"needed index": needs_index})

@@ -17,6 +17,7 @@ from seriatim.cluster.config import ClusterConfig
 from seriatim.cluster.failure_detector import FailureDetector
 from seriatim.cluster.listening import local_address
 from seriatim.cluster.reports import MemberReports
+from seriatim.cluster.settings.sealing import SealedSettings
 from seriatim.cluster.wal_rebuild import damaged_logs, open_member_writer
 from seriatim.config import NodeConfig
 from seriatim.errors import ConfigError, MemberUnfit
@@ -137,13 +138,29 @@ class MemberRun(Closeable):
             self._native.set_members(addresses)
         self._detector.set_peers(cluster)
 
-    def reload(self, config: NodeConfig, credentials: MemberCredentials, timeout_ms: int) -> None:
-        """Replace users and certificates, and wait up to the timeout for the agent. Another thread may be in `run`."""
+    def set_credentials(self, credentials: MemberCredentials) -> None:
+        """Replace the certificates. Another thread may be in `run`, as for the following methods."""
         if credentials.pems != self._pems:
             self._native.replace_credentials(credentials.cluster_id, credentials.member_id, credentials.pems)
             self._pems, self._detector.tls = credentials.pems, credentials.client_context
+
+    def set_users(self, config: NodeConfig, revision: int, timeout_ms: int) -> None:
+        """Accept the users in `config`, which reflect this revision of the settings. Wait up to the timeout."""
         native_config = self._resources.native_config | native_users(config)
-        self._native.replace_users(native_config, _settings_digest(config), timeout_ms)
+        self._native.replace_users(native_config, _settings_digest(config), revision, timeout_ms)
+
+    @property
+    def enforced_revision(self) -> int:
+        """The revision of the settings whose users the member accepted at its last report."""
+        return self._reports.enforced_revision
+
+    def sealed_settings(self) -> SealedSettings:
+        """The settings after the last executed command."""
+        return SealedSettings(*self._native.settings())
+
+    def propose(self, revision: int, sealed_changes: dict[bytes, bytes]) -> None:
+        """Propose a change of the settings at `revision`. The next revision shows whether it was committed."""
+        self._native.propose(revision, sealed_changes)
 
     def operate(self, operation: str, member_id: int) -> tuple[str, bool] | None:
         """Pass on an operator's request. Return None if it is accepted, else the reason and whether it is temporary."""

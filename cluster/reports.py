@@ -36,7 +36,7 @@ PEER_COUNTERS = ("peer connected", "peer commit index")
 OWN_FIELDS = ("term", "leader", "last_index", "commit", "checkpointed", "seq", "healthy", "logic_version_max")
 CLUSTER_FIELDS = (
     "serving", "logic_version", "voters", "learners", "last_id", "membership_version", "membership_committed",
-    "problem", "lost_index",
+    "problem", "lost_index", "settings_revision",
 )  # fmt: skip
 PEER_FIELDS = ("id", "connected", "healthy", "checkpointed", "logic_version_max")
 
@@ -52,6 +52,8 @@ class MemberReports:
         self._membership: tuple[list[int], list[int]] = ([], [])
         self._unlisted: list[int] = []
         self._leader_commit: int | None = None
+        self.enforced_revision = 0
+        """The revision of the settings whose users the member accepted at the last `publish`."""
         self.is_in_sync = False
         """True if, at the last `publish`, the journal's readers could see a commit that the leader had reported."""
 
@@ -61,7 +63,7 @@ class MemberReports:
         progress = native.progress()
         own, members = progress["own"], {*progress["voters"], *progress["learners"]}
         peers = [peer for peer in progress["peers"] if peer["id"] in members]
-        role = self._role(progress)
+        role, self.enforced_revision = self._role(progress), progress["enforced_revision"]
         self.is_in_sync = self._has_reached(own if progress["serving"] else _leader(own, peers)) and role != "removed"
         self._log_membership(progress, role, sorted(members - {self._member_id, *(peer["id"] for peer in peers)}))
         self._set_counters(progress, peers)

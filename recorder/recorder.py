@@ -14,6 +14,9 @@ from seriatim._aliases import with_member_aliases
 from seriatim._core.follower import EventOutput, SealedRecord
 from seriatim.aeron import Aeron
 from seriatim.auth._tls import read_server_certificate, reload_server_certificate
+from seriatim.cluster.settings.store import SettingsStore
+from seriatim.cluster.settings.table import Settings
+from seriatim.cluster.settings.users import recorder_users
 from seriatim.config import RecorderConfig, check_settings
 from seriatim.errors import PositionGone, ReplicaDiffers
 from seriatim.journal import HistoryTruncated
@@ -51,6 +54,7 @@ class Recorder(LogBuilder[Endpoints]):
         self._is_commit_requested = False
         self.config = config
         self._certificate = read_server_certificate(config.tls_certificate, config.tls_key)
+        self._store, self._cluster_settings = SettingsStore(config.journal), Settings()
         self._output: EventOutput | None = None
 
     def reload(self, config: RecorderConfig) -> None:
@@ -60,8 +64,17 @@ class Recorder(LogBuilder[Endpoints]):
         check_reload(self.config, config)
         reload_server_certificate(self._certificate, config.tls_certificate, config.tls_key)
         self.config = config
+        self._set_users()
+
+    def _set_users(self) -> None:
+        config = recorder_users(self.config, self._cluster_settings)
         self._opener.set_users(config)
         self._link.attempt(lambda endpoints: endpoints.set_users(config), None)
+
+    def _follow_cluster_users(self) -> None:
+        if self._is_member_journal and (settings := self._store.read()).revision != self._cluster_settings.revision:
+            self._cluster_settings = settings
+            self._set_users()
 
     @property
     def events(self) -> int:
@@ -121,7 +134,9 @@ class Recorder(LogBuilder[Endpoints]):
             self.log.warning("no shared memory: local followers get events only after a commit", error=str(error))
         self._follower.agent.set_event_output(output)
         context = RecorderContext(self._recording, self._follower, output, self._committer, lambda: self._is_stale)
-        self._opener = EndpointOpener(self.config, cluster_id, context, self._certificate)
+        self._cluster_settings = self._store.read() if self._is_member_journal else Settings()
+        config = recorder_users(self.config, self._cluster_settings)
+        self._opener = EndpointOpener(config, cluster_id, context, self._certificate)
 
     def _segment_checkpoints(self) -> list[Entry]:
         """Extend the commit in progress to the replica's position, and return the checkpoints there."""
@@ -153,6 +168,7 @@ class Recorder(LogBuilder[Endpoints]):
         except ReplicaDiffers:
             self.snapshots.withdraw(self.watch.agreed_seq)
             raise
+        self._follow_cluster_users()
         self._checkpointer.do_work()
         self._is_commit_requested = is_commit_requested(self.config.log)
         super()._housekeeping(now)

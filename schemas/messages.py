@@ -44,6 +44,7 @@ __all__ = [
     "CancelReason",
     "Cancelled",
     "Challenge",
+    "ChangeSetting",
     "CheckpointRequest",
     "Claim",
     "ClearSchedule",
@@ -1167,6 +1168,21 @@ class ListUser(Message, schema=SCHEMA, template_id=38, block_length=17):
 
     def __init__(self, *, user: str, listed: Boolean) -> None:
         self._build(user, listed)
+
+
+class ChangeSetting(Message, schema=SCHEMA, template_id=39, block_length=178):
+    """One part of an atomic change of a cluster's settings. An empty value deletes its entry."""
+
+    __slots__ = ()
+
+    name = Field(Text(64, "ascii"), at=0, id=10420)  # Name of an entry of a cluster's settings.
+    part = Field(Bytes(112), at=64, id=10421)  # Part of an entry's encrypted value.
+    part_bytes = Field(UINT8, at=176, id=10422)  # number of bytes of the part that are in use
+    # the last part, with which the whole change takes effect
+    completes = Field(Enumeration(Boolean, UINT8), at=177, id=10423)
+
+    def __init__(self, *, name: str, part: bytes, part_bytes: int, completes: Boolean) -> None:
+        self._build(name, part, part_bytes, completes)
 
 
 class Accepted(Message, schema=SCHEMA, template_id=40, block_length=43):
@@ -2899,6 +2915,7 @@ TEMPLATES: Mapping[int, type[Message]] = {
     AssignToUser.TEMPLATE_ID: AssignToUser,
     GrantSessions.TEMPLATE_ID: GrantSessions,
     ListUser.TEMPLATE_ID: ListUser,
+    ChangeSetting.TEMPLATE_ID: ChangeSetting,
     Accepted.TEMPLATE_ID: Accepted,
     Rejected.TEMPLATE_ID: Rejected,
     Filled.TEMPLATE_ID: Filled,

@@ -265,6 +265,12 @@
         <field name="user" id="553" type="UserName"/>
         <field name="listed" id="10122" type="Boolean"/>
     </sbe:message>
+    <sbe:message name="ChangeSetting" id="39" sinceVersion="7" description="One part of an atomic change of a cluster's settings. An empty value deletes its entry.">
+        <field name="name" id="10420" type="SettingName"/>
+        <field name="part" id="10421" type="SettingPart"/>
+        <field name="partBytes" id="10422" type="uint8" description="number of bytes of the part that are in use"/>
+        <field name="completes" id="10423" type="Boolean" description="the last part, with which the whole change takes effect"/>
+    </sbe:message>
 
     <!-- Events: bodies that follow an Event header. -->
 

@@ -61,6 +61,8 @@
     <type name="CommandKey" primitiveType="uint8" length="16" description="Idempotency key: random, or a hash of a key supplied to the client."/>
     <type name="SessionName" primitiveType="char" length="64" characterEncoding="UTF-8" description="Text of at most 64 bytes; empty for none."/>
     <type name="ClientTag" primitiveType="uint8" length="16" description="Opaque value stored with a session, by which a gateway recognises its client; zeros for none."/>
+    <type name="SettingName" primitiveType="char" length="64" characterEncoding="ASCII" description="Name of an entry of a cluster's settings."/>
+    <type name="SettingPart" primitiveType="uint8" length="112" description="Part of an entry's encrypted value."/>
     <type name="Symbol" primitiveType="char" length="16" characterEncoding="ASCII"/>
     <type name="CalendarName" primitiveType="char" length="16" characterEncoding="ASCII"/>
     <type name="ZoneName" primitiveType="char" length="48" characterEncoding="ASCII" description="IANA name of a time zone."/>

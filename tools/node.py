@@ -156,7 +156,8 @@ def command(
       seriatim node my-journal --key-file venue.key --ingress aeron:ipc \\
           --ingress 'aeron:udp?endpoint=127.0.0.1:9301'
     """
-    placement = place_node(journal, ingress, aeron_dir, cluster_file, member_id)
+    files = {"key": key_file, "users": users_file, "cluster": cluster_file}
+    placement = place_node(journal, ingress, aeron_dir, files, member_id)
     config = NodeConfig(
         journal=placement.journal,
         ingress=placement.ingress,
@@ -173,7 +174,6 @@ def command(
     def reload() -> None:
         node.reload(replace(config, **read_credentials(key_file, users_file)))
 
-    files = {"key": key_file, "users": users_file, "cluster": cluster_file}
     certificates = list(filter(None, [*placement.certificates, config.tls_certificate]))
     reloader = Reloader("node", config.aeron_dir, reload, files=files, certificates=lambda: certificates)
     with spare_children(config, is_member=cluster_file is not None), stop_signals() as stopped, reloader:

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from enum import Enum, auto
 
 from seriatim.cluster.config import ClusterConfig
-from seriatim.cluster.peer_service import requests
+from seriatim.cluster.peer_service.calls import START_TIMEOUT_S
 from seriatim.cluster.peer_service.protocol import PeerError
 from seriatim.cluster.peer_service.source import Source
 from seriatim.cluster.status import Status, local_tls, query_members, serving_leader
@@ -94,7 +94,7 @@ class LeaderClient:
     def _request(self, leader_id: int, operation: str, member_id: int) -> tuple[_Result, str]:
         """Return the result, and a text that explains it."""
         try:
-            source = Source(self._cluster, leader_id, self._tls, 2 * requests.TIMEOUT_S, threading.Event())
+            source = Source(self._cluster, leader_id, self._tls, 2 * START_TIMEOUT_S, threading.Event())
         except PeerError as error:
             return _Result.TRY_AGAIN, f"cannot connect to the leader, member {leader_id}: {error}"
         with source:

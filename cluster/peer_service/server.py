@@ -18,11 +18,13 @@ from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
 from seriatim._reload.apply import apply_for_member
 from seriatim.cluster.certificates import tls_context
+from seriatim.cluster.peer_service.calls import OPERATIONS, START_TIMEOUT_S, Call, Caller, is_member, relay
 from seriatim.cluster.peer_service.intact_blocks import IntactBlocks
 from seriatim.cluster.peer_service.peer_claims import PeerClaims, StandbyClaims
 from seriatim.cluster.peer_service.protocol import (
     BATCH_BYTES,
     REQUEST_BYTES_MAX,
+    RESPONSE_BYTES_MAX,
     Fields,
     PeerError,
     join_values,
@@ -30,7 +32,6 @@ from seriatim.cluster.peer_service.protocol import (
     send_message,
 )
 from seriatim.cluster.peer_service.publisher_state import publisher_snapshot_path, publisher_snapshots
-from seriatim.cluster.peer_service.requests import OPERATIONS, RequestRelay
 from seriatim.cluster.peer_service.service import MESSAGE_BYTES_MAX, ServerSettings
 from seriatim.errors import ConfigError
 from seriatim.journal import JournalError, Meta
@@ -49,7 +50,7 @@ class PeerServer:
     """Serves one member's journal and status."""
 
     def __init__(self, settings: ServerSettings, parent: socket.socket) -> None:
-        self._parent, self._requests = parent, RequestRelay(parent)
+        self._parent, self._calls = parent, socket.socket(fileno=settings.calls_fd)
         self._journal = Path(settings.journal)
         self._tls_files = Path(settings.certificate), Path(settings.key), Path(settings.ca)
         self._tls = tls_context(*self._tls_files, is_server=True)
@@ -70,10 +71,8 @@ class PeerServer:
         while not (events := dict(poller.poll())).get(parent.fileno(), 0) & select.POLLHUP:
             if parent.fileno() not in events:
                 self._accept(listener)
-            elif "response" in (message := json.loads(parent.recv(MESSAGE_BYTES_MAX))):
-                self._requests.deliver(message["response"], message["result"])
             else:
-                self._set_status(message)
+                self._set_status(json.loads(parent.recv(MESSAGE_BYTES_MAX)))
 
     def _set_status(self, latest: Fields) -> None:
         if latest["reloads"] != self._latest.get("reloads", 0):
@@ -125,15 +124,15 @@ class PeerServer:
                 names = self._handshake(connection)
                 connection.settimeout(IDLE_TIMEOUT_S)
                 connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-                self._authorize(names)
+                bytes_max = RESPONSE_BYTES_MAX if is_member(self._authorize(names)) else REQUEST_BYTES_MAX
                 while True:
-                    request, _ = receive_message(connection.recv_into, REQUEST_BYTES_MAX)
+                    request, _ = receive_message(connection.recv_into, bytes_max)
                     if not self._is_trusted(connection):
                         return None
-                    is_member = self._authorize(names)
-                    if is_member and request.get("get") == "watch":
+                    caller = self._authorize(names)
+                    if is_member(caller) and request.get("get") == "watch":
                         return self._pass_to_member(connection, request)
-                    send_message(connection, *self._respond(request, is_member=is_member))
+                    send_message(connection, *self._respond(request, caller))
             except (ConnectionError, TimeoutError, ssl.SSLEOFError, ssl.SSLZeroReturnError):
                 pass
             except (OSError, PeerError) as error:
@@ -157,29 +156,31 @@ class PeerServer:
         names: Any = (connection.getpeercert() or {}).get("subjectAltName", ())
         return [name for kind, name in names if kind == "DNS"]
 
-    def _authorize(self, names: list[str]) -> bool:
-        """Return True for a member, and False for a standby. Raises PeerError if it is not in the cluster file."""
+    def _authorize(self, names: list[str]) -> Caller:
+        """Return the certificate's owner. Raises PeerError if it is not in the cluster file."""
         listed = self._latest["names"]
         if not any(name in listed for name in names):
             raise PeerError("its certificate does not belong to a member of this cluster")
-        return any(map(listed.get, names))
+        return min(Caller(*listed[name]) for name in names if name in listed)
 
-    def _respond(self, request: Fields, *, is_member: bool) -> tuple[Fields, bytes]:
-        if "do" in request and not is_member:
+    def _respond(self, request: Fields, caller: Caller) -> tuple[Fields, bytes]:
+        if "do" in request and not is_member(caller):
             return {"refused": "this needs a member's key, not a standby's", "temporary": False}, b""
         try:
-            return self._serve_request(request)
+            return self._serve_request(request, caller)
         except (JournalError, OSError, lmdb.Error) as error:
             self._log.warning("the peer service cannot serve a request", error=str(error))
             return {"error": str(error)}, b""
 
-    def _serve_request(self, request: Fields) -> tuple[Fields, bytes]:  # noqa: PLR0911 - one per request
+    def _serve_request(self, request: Fields, caller: Caller) -> tuple[Fields, bytes]:  # noqa: C901, PLR0911
         match request:
             case {"get": "status"}:
                 latest = self._latest
                 return {"status": latest["status"], "age_ms": round(1e3 * (time.monotonic() - latest["at"]))}, b""
             case {"do": str(operation), "member": int(member)} if operation in OPERATIONS and 0 <= member < 1 << 63:
-                return self._requests.forward(operation, member), b""
+                return relay(self._calls, "operate", Call(request, caller), START_TIMEOUT_S), b""
+            case {"call": str(name), "fields": dict(fields)}:
+                return relay(self._calls, name, Call(fields, caller)), b""
             case {"do": "change", "change": dict(fields)}:
                 return self._change(fields), b""
             case {"get": "inventory"}:

@@ -8,6 +8,7 @@ import json
 import socket
 import subprocess
 import sys
+import threading
 import time
 from collections.abc import Callable
 from dataclasses import asdict, dataclass
@@ -21,8 +22,8 @@ from seriatim.cluster.config import ClusterConfig, MemberConfig, StandbyConfig, 
 from seriatim.cluster.file_watch import ClusterFileWatch
 from seriatim.cluster.listening import local_address
 from seriatim.cluster.peer_addresses import PeerAddresses
+from seriatim.cluster.peer_service.calls import Call, Caller, Handler, is_administrator, serve_calls
 from seriatim.cluster.peer_service.protocol import Fields
-from seriatim.cluster.peer_service.requests import NOT_RUNNING
 from seriatim.cluster.peer_service.watchers import Watchers
 from seriatim.errors import ConfigError
 
@@ -49,10 +50,11 @@ class ServerSettings:
     ca: str
     certificate: str
     key: str
-    names: dict[str, bool]
-    """The certificate names in the cluster file, mapped to True for members and False for standbys."""
+    names: dict[str, Caller]
+    """The certificate names in the cluster file, mapped to their owners."""
     listener_fd: int
     parent_fd: int
+    calls_fd: int
 
 
 class PeerService(Closeable):
@@ -71,6 +73,12 @@ class PeerService(Closeable):
         tls_context(self._member.certificate, self._member.key, cluster.ca, is_server=True)
         self.reloads = 0
         """Increment it to make the child read its certificate files again."""
+        self.status: Fields = {}
+        """The last status that was published."""
+        self.handlers = {"operate": Handler(self._serve_operation, is_administrator)}
+        """The handlers of calls, by name."""
+        self._operate: OperatorRequestHandler | None = None
+        self._operation_lock = threading.Lock()
         self._watchers = Watchers()
         self._listener = _listen(self._member)
         try:
@@ -84,17 +92,20 @@ class PeerService(Closeable):
         """The cluster file as of the last `set_status`, plus the current members that the file no longer lists."""
         return self._addresses.cluster
 
-    def _names(self) -> dict[str, bool]:
+    def _names(self) -> dict[str, Caller]:
         cluster = self.cluster
-        return {certificate_name(cluster.cluster_id, node.id): node in cluster.members for node in cluster.nodes}
+        callers = (Caller("member" if node in cluster.members else "standby", node.id) for node in cluster.nodes)
+        return {certificate_name(cluster.cluster_id, caller.node_id): caller for caller in callers}
 
     def _start(self) -> None:
         cluster, member = self.cluster, self._member
         self._channel, child_end = socket.socketpair(type=socket.SOCK_SEQPACKET)
         self._channel.setblocking(False)
         self._started_at = time.monotonic()
-        with child_end:
-            fds = self._listener.fileno(), child_end.fileno()
+        calls, calls_end = socket.socketpair(type=socket.SOCK_SEQPACKET)
+        threading.Thread(target=serve_calls, args=(calls, self.handlers), name="seriatim-calls", daemon=True).start()
+        with child_end, calls_end:
+            fds = self._listener.fileno(), child_end.fileno(), calls_end.fileno()
             settings = ServerSettings(
                 journal=str(member.journal),
                 ca=str(cluster.ca),
@@ -103,6 +114,7 @@ class PeerService(Closeable):
                 names=self._names(),
                 listener_fd=fds[0],
                 parent_fd=fds[1],
+                calls_fd=fds[2],
             )
             command = [sys.executable, "-m", SERVER_MODULE, json.dumps(asdict(settings))]
             self._child = start_process(command, pass_fds=fds, **SERVER_OPTIONS)
@@ -114,14 +126,13 @@ class PeerService(Closeable):
         It also forwards the child's log, passes an operator's requests to `operate`, reads a changed cluster file,
         takes over the connections of failure detectors, and restarts a child that has died.
         """
+        self.status, self._operate = status, operate
         self._watch.poll()
         self._addresses.update(self._watch.cluster, status)
         with contextlib.suppress(OSError):
             while (received := socket.recv_fds(self._channel, MESSAGE_BYTES_MAX, 1))[0]:
                 details, fds = json.loads(received[0]), received[1]
-                if "request" in details:
-                    self._respond(details, operate)
-                elif "event" in details:
+                if "event" in details:
                     self._log.warning(details.pop("event"), **details)
                 elif fds:
                     self._watchers.add(details["watcher"], fds[0])
@@ -135,14 +146,15 @@ class PeerService(Closeable):
             latest = {"status": status, "at": time.monotonic(), "names": self._names(), "reloads": self.reloads}
             self._channel.send(json.dumps(latest).encode())
 
-    def _respond(self, request: Fields, operate: OperatorRequestHandler | None) -> None:
-        result = NOT_RUNNING
-        if operate is not None and time.monotonic() < request["until"]:
-            reason, is_temporary = operate(request["do"], request["member"]) or (None, False)
-            result = {"refused": reason, "temporary": is_temporary}
-            if reason is None:
-                self._log.info("operator's request accepted", request=request["do"], member=request["member"])
-        self._channel.send(json.dumps({"response": request["request"], "result": result}).encode())
+    def _serve_operation(self, call: Call) -> Fields:
+        operation, member_id = call.fields["do"], call.fields["member"]
+        with self._operation_lock:
+            if (operate := self._operate) is None:
+                return {"refused": "the leader has changed or is hung; try again", "temporary": True}
+            reason, is_temporary = operate(operation, member_id) or (None, False)
+        if reason is None:
+            self._log.info("operator's request accepted", request=operation, member=member_id)
+        return {"refused": reason, "temporary": is_temporary}
 
     def close(self) -> None:
         """Stop the child. Killing it is safe, because none of its writes can be torn."""

@@ -10,6 +10,7 @@ from typing import Any
 
 from seriatim._common.closeable import Closeable
 from seriatim.cluster.config import ClusterConfig, certificate_name
+from seriatim.cluster.peer_service.calls import ERRORS
 from seriatim.cluster.peer_service.dial import dial
 from seriatim.cluster.peer_service.protocol import (
     RESPONSE_BYTES_MAX,
@@ -65,7 +66,6 @@ class Source(Closeable):
                 self._connection = tls.wrap_socket(plain, server_hostname=name)
         except OSError as error:
             raise PeerError(_describe(error)) from None
-        self._connection.settimeout(POLL_S)
 
     def status(self) -> Fields:
         """The member's last status, with its age as `age_ms`."""
@@ -86,6 +86,10 @@ class Source(Closeable):
     def operate(self, operation: str, member_id: int) -> Fields:
         """Send an operator's request. The result has `refused` (a reason or None) and `temporary` (worth a retry)."""
         return self._request(do=operation, member=member_id)[0]
+
+    def call(self, name: str, /, **fields: Any) -> Fields:
+        """Call a handler of the node. Also raises the handler's `ERRORS`."""
+        return self._request(call=name, fields=fields)[0]
 
     def change(self, fields: Fields) -> list[list[Any]]:
         """Apply a change of settings on the member's machine, and return the fields of each outcome."""
@@ -126,12 +130,14 @@ class Source(Closeable):
 
     def _request(self, **request: Any) -> tuple[Fields, memoryview]:
         try:
+            self._connection.settimeout(self._timeout_s)
             send_message(self._connection, request)
+            self._connection.settimeout(POLL_S)
             fields, payload = receive_message(self._read_into, RESPONSE_BYTES_MAX)
         except OSError as error:
             raise PeerError(_describe(error)) from None
         if "error" in fields:
-            raise NotSupplied(fields["error"])
+            raise ERRORS.get(fields.get("kind", ""), NotSupplied)(fields["error"])
         return fields, payload
 
     def _read_into(self, buffer: memoryview) -> int:

@@ -311,9 +311,9 @@ impl Consensus {
         self.role() == MemberRole::Leader && self.term() == term
     }
 
-    /// Returns true if this member stores blocks: its disk is healthy, and it is not stopping.
+    /// Returns true if this member could serve: its disk is healthy, it has the settings, and it is not stopping.
     pub(crate) fn is_healthy(&self) -> bool {
-        self.is_disk_healthy && !self.is_stopping
+        self.is_disk_healthy && !self.is_stopping && !self.health.lacks_settings
     }
 
     /// Returns true if this member may lead.
@@ -427,7 +427,7 @@ impl Consensus {
     fn may_campaign(&self) -> bool {
         let voters = self.membership.voters;
         let Some(rank) = voters.iter().position(|id| id == self.config.id) else { return false };
-        let is_healthy = self.is_disk_healthy && !self.is_on_probation();
+        let is_healthy = self.is_disk_healthy && !self.health.lacks_settings && !self.is_on_probation();
         let delay_ticks = RANK_DELAY_TICKS * rank + if is_healthy { 0 } else { UNHEALTHY_DELAY_TICKS };
         // A sole voter wins without waiting for its disk, but raft-rs requires a new leader's log to be durable.
         let is_durable = voters.count() > 1 || self.persistence.waiting_since_ns().is_none();

@@ -5,6 +5,7 @@ mod announcements;
 mod leader;
 mod operations;
 mod reports;
+mod settings;
 
 use crate::config::{ClusterConfig, EpochConfig};
 use crate::consensus::{Consensus, StoredLog};
@@ -22,6 +23,7 @@ use sequencer::node::redirector::Redirector;
 use sequencer::node::responses::ResponseStreams;
 use sequencer::node::{Node, NodeObserver};
 use sequencer::replica::{LogPosition, Replica};
+use settings::Enforcement;
 
 /// Bytes of frames after which a follower's duty cycle stops applying blocks, so that it keeps responding.
 const APPLY_BYTES_PER_CYCLE: usize = BLOCK_BODY_BYTES_MAX / 4;
@@ -55,6 +57,7 @@ pub struct Member<A> {
     pub consensus: Consensus,
     role: Role<A>,
     epoch_config: EpochConfig,
+    enforcement: Enforcement,
     codec: BlockCodec,
     hashes: StateHashes,
     announcements: Announcements,
@@ -89,6 +92,7 @@ impl<A: ResponseStreams> Member<A> {
             announcements: Announcements::default(),
             role: Role::Follower(Box::new(Follower { redirector: Redirector::new(connections, seq), replica })),
             epoch_config,
+            enforcement: Enforcement::default(),
             codec: BlockCodec::default(),
             next_report_ns: now.steady_ns,
             reported_membership: MembershipVersion::default(),
@@ -126,6 +130,7 @@ impl<A: ResponseStreams> Member<A> {
             || self.consensus.durable_membership().version != self.reported_membership
         {
             self.count_present_hosts(now, io.ingress);
+            self.check_enforcement(now);
             self.exchange_reports(io.peers)?;
             self.step_time_if_behind();
             self.promote_learner();
@@ -166,7 +171,7 @@ impl<A: ResponseStreams> Member<A> {
         // wait in their streams.
         if replica.log_position().index == self.consensus.end().index && self.stop_ns.is_none() {
             self.consensus.read_wall_clocks();
-            if self.consensus.clock.can_lead() {
+            if self.consensus.clock.can_lead() && self.enforces_settings() {
                 self.promote(now);
                 work += 1;
             }

@@ -28,6 +28,8 @@ pub enum Problem {
     Forked(MemberSet),
     /// The connected voters' wall clocks are far apart, and no majority agrees.
     Clocks,
+    /// This member has not decrypted and applied the log's settings.
+    NoSettings,
 }
 
 impl Problem {
@@ -53,6 +55,9 @@ impl fmt::Display for Problem {
                     _ => format!("start or reconnect {}", names(awaited)),
                 };
                 format!("it may have acknowledged block {index}, cannot read it, and waits for a copy; {remedy}")
+            }
+            Self::NoSettings => {
+                "it waits for the key of the cluster's settings; let it reach the others over TCP".into()
             }
             Self::Clocks => "no majority's clocks agree, so the log's time may be behind; correct them".into(),
             Self::Forked(peers) => {

@@ -25,6 +25,8 @@ from seriatim.cluster.catch_up.sources import CopyProgress, Sources
 from seriatim.cluster.config import ClusterConfig
 from seriatim.cluster.peer_service.service import PeerService
 from seriatim.cluster.peer_service.source import Stopped
+from seriatim.cluster.settings.keeper import SettingsKeeper
+from seriatim.cluster.settings.operator_key import follow_operator_key
 from seriatim.cluster.standby.monitor import FRESH_S, Monitor, Progress
 from seriatim.config import NodeConfig
 from seriatim.errors import ConfigError
@@ -49,7 +51,9 @@ class Standby(Closeable):
     standby's or its address cannot be used, and `JournalLocked`.
     """
 
-    def __init__(self, config: NodeConfig, cluster: ClusterConfig, standby_id: int) -> None:
+    def __init__(
+        self, config: NodeConfig, cluster: ClusterConfig, standby_id: int, *, _key_file: Path | None = None
+    ) -> None:
         self._config, self._cluster, self._id = config, cluster, standby_id
         check_unlocked(config.journal)
         _check_journal(config.journal, self._cluster, standby_id)
@@ -64,6 +68,9 @@ class Standby(Closeable):
         """The report to reach in order to count as in sync. Under load a standby never reaches the latest one."""
         with ExitStack() as stack:
             self._service = stack.enter_context(PeerService(self._cluster, standby_id))
+            self._keeper = stack.enter_context(SettingsKeeper(self._service, standby_id))
+            if _key_file:
+                follow_operator_key(self._keeper, _key_file, config.aeron_dir)
             self._counts = stack.enter_context(Counts("standby", str(standby_id), config.aeron_dir))
             self._retention = start_retention(stack, config, log)
             self._monitor = self._new_monitor()
@@ -108,6 +115,7 @@ class Standby(Closeable):
             "last_index": position.index,
             "checkpointed": position.index,
             "seq": seq,
+            "settings_revision": self._keeper.store.read().revision,
             "lag_commands": self._known_seq - seq,
             "lag_ns": 0 if is_caught_up or not position.time_ns else max(0, time.time_ns() - position.time_ns),
         }

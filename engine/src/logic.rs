@@ -3,7 +3,7 @@
 //! change gets the next number, a constant here, and tests of both the old and the new behaviour.
 
 /// The latest logic version.
-pub const LOGIC_VERSION: u32 = 7;
+pub const LOGIC_VERSION: u32 = 8;
 
 /// The oldest supported logic version.
 pub const LOGIC_VERSION_MIN: u32 = 1;
@@ -87,6 +87,9 @@ pub const REASSIGNMENT: u32 = 7;
 
 /// An instrument can be amended and delisted.
 pub const LIFE_CYCLES: u32 = 7;
+
+/// The log holds a cluster's settings.
+pub const SETTINGS: u32 = 8;
 
 /// The schema version that introduced keys. From [`KEYS_ACROSS_SCHEMAS`] on, a keyed command is checksummed as if its
 /// header had this version. Senders put this version in the header if duplicates must also be detected under older

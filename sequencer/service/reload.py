@@ -1,5 +1,7 @@
 """The settings that a running node, member or recorder can replace."""
 
+from pathlib import Path
+
 from seriatim._common.validation import check_reloadable
 from seriatim.config import NodeConfig, RecorderConfig
 from seriatim.errors import ConfigError
@@ -20,7 +22,12 @@ def check_reload(old: NodeConfig | RecorderConfig, new: NodeConfig | RecorderCon
         return
     if not (old.key and new.key):
         raise ConfigError("adding or removing the operator's key needs a restart")
-    with Meta(old.journal) as meta:
+    check_no_skips(old.journal)
+
+
+def check_no_skips(journal: Path) -> None:
+    """Raise ConfigError if the operator's key cannot be rotated while the venue runs."""
+    with Meta(journal) as meta:
         if meta.skips():
             raise ConfigError(
                 "the operator's key has signed a skipped command, so changing it needs a restart: stop the venue, and "

@@ -7,6 +7,7 @@ mod gateway;
 pub mod generation;
 pub(crate) mod prefetcher;
 pub mod recipients;
+pub mod settings;
 pub mod snapshot;
 
 use crate::limits::BLOCK_HEADER_BYTES;
@@ -15,6 +16,7 @@ use crate::log::frame::{CommandFrame, MESSAGE_HEADER_BYTES, ORDER_TEMPLATES, Seq
 pub use crate::replica::epoch_settings::EpochSettings;
 use crate::replica::prefetcher::FramePrefetcher;
 use crate::replica::recipients::for_each_recipient;
+use crate::replica::settings::{SettingPart, Settings, SettingsState};
 use crate::session::drop_copies::DropCopies;
 use crate::session::gateway_numbers::GatewayNumbers;
 use crate::session::idempotency::IdempotencyKeys;
@@ -27,13 +29,15 @@ use crate::session::users::{self, User};
 use engine::Engine;
 use engine::event::Event;
 use engine::hash;
-use engine::logic::{EVENT_NUMBERS, GATEWAYS, OWNERSHIP, PERSISTENT_SESSIONS, QUOTAS, TENANTS, VENUE_CONTROLS};
+use engine::logic::{
+    EVENT_NUMBERS, GATEWAYS, OWNERSHIP, PERSISTENT_SESSIONS, QUOTAS, SETTINGS, TENANTS, VENUE_CONTROLS,
+};
 use messages::boolean::Boolean;
 use messages::durability::Durability;
 use messages::session_end::SessionEnd;
 use messages::{
-    ReadBuf, assign_to_user_codec, close_session_codec, drop_copy_codec, grant_sessions_codec, list_user_codec,
-    logoff_codec, open_epoch_codec, open_session_codec, set_numbers_codec, tick_codec,
+    ReadBuf, assign_to_user_codec, change_setting_codec, close_session_codec, drop_copy_codec, grant_sessions_codec,
+    list_user_codec, logoff_codec, open_epoch_codec, open_session_codec, set_numbers_codec, tick_codec,
 };
 use std::collections::{BTreeMap, TryReserveError};
 
@@ -120,6 +124,7 @@ pub struct Replica {
     pub(crate) log: LogPosition,
     pub(crate) logic_version: u32,
     pub(crate) epoch_settings: EpochSettings,
+    settings: SettingsState,
     /// 0 until the first restore.
     generation: u32,
     /// The generation that the next epoch is to open. Not replicated.
@@ -187,6 +192,12 @@ impl Replica {
             logic_version: self.logic_version,
             generation: self.generation(),
         })
+    }
+
+    /// Returns the cluster's settings.
+    #[inline]
+    pub fn settings(&self) -> &Settings {
+        &self.settings.current
     }
 
     /// Returns the idempotency keys.
@@ -442,22 +453,7 @@ impl Replica {
             }
             (open_epoch_codec::SBE_TEMPLATE_ID, 21..) => {
                 let fields = open_epoch_codec::OpenEpochDecoder::default().wrap(buffer, offset, 0, 0);
-                self.switch_logic_version(fields.logic_version())?;
-                self.open_generation_on_epoch_jump(frame.epoch)?;
-                let keeps_logons = self.keeps_logons(frame.epoch, fields.durability());
-                self.epoch_settings = EpochSettings {
-                    durability: fields.durability(),
-                    first_session: fields.first_session(),
-                    session_expiry_ns: fields.session_expiry(),
-                };
-                if keeps_logons {
-                    self.sessions.set_new_id_min(self.sessions.new_id_min().max(fields.first_session()));
-                    return Ok(Applied::Nothing);
-                }
-                for session in self.sessions.open_epoch(self.epoch_settings.first_session, frame.time_ns) {
-                    self.engine.session_closed(session, SessionEnd::Disconnected, &mut self.events);
-                }
-                Ok(Applied::Nothing)
+                self.open_epoch(frame, &fields)
             }
             (assign_to_user_codec::SBE_TEMPLATE_ID, 25..) => {
                 let fields = assign_to_user_codec::AssignToUserDecoder::default().wrap(buffer, offset, 0, 0);
@@ -481,12 +477,40 @@ impl Replica {
                 let is_valid = self.engine.set_listed(fields.user(), fields.listed() == Boolean::True);
                 if is_valid { Ok(Applied::Nothing) } else { Err(BlockError::Frame) }
             }
+            (change_setting_codec::SBE_TEMPLATE_ID, _) if self.logic_version >= SETTINGS => {
+                self.settings.apply(frame.seq, SettingPart::read(body).ok_or(BlockError::Frame)?);
+                Ok(Applied::Nothing)
+            }
             (tick_codec::SBE_TEMPLATE_ID, _) => {
                 self.engine.tick(&mut self.events);
                 Ok(Applied::Nothing)
             }
             _ => Err(BlockError::Frame),
         }
+    }
+
+    fn open_epoch(
+        &mut self,
+        frame: &SequencedFrame,
+        fields: &open_epoch_codec::OpenEpochDecoder,
+    ) -> Result<Applied, BlockError> {
+        self.switch_logic_version(fields.logic_version())?;
+        self.open_generation_on_epoch_jump(frame.epoch)?;
+        self.settings.incomplete.clear();
+        let keeps_logons = self.keeps_logons(frame.epoch, fields.durability());
+        self.epoch_settings = EpochSettings {
+            durability: fields.durability(),
+            first_session: fields.first_session(),
+            session_expiry_ns: fields.session_expiry(),
+        };
+        if keeps_logons {
+            self.sessions.set_new_id_min(self.sessions.new_id_min().max(fields.first_session()));
+            return Ok(Applied::Nothing);
+        }
+        for session in self.sessions.open_epoch(self.epoch_settings.first_session, frame.time_ns) {
+            self.engine.session_closed(session, SessionEnd::Disconnected, &mut self.events);
+        }
+        Ok(Applied::Nothing)
     }
 
     /// Switches to a new epoch's logic version. On the upgrade to `OWNERSHIP` the engine is given the owner of every

@@ -1,28 +1,25 @@
 """`seriatim admin reload`, and the delivery of a settings change to a node or to all members of a cluster."""
 
 import json
-import threading
-from collections.abc import Iterator, Sequence
-from dataclasses import asdict
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
 import click
 
-from seriatim._reload.apply import TIMEOUT_S, Outcome, apply, venue_processes
+from seriatim._reload.apply import Outcome, apply, venue_processes
 from seriatim._reload.change import Change
+from seriatim.cluster.admin.credentials import Delivery, check_size
 from seriatim.cluster.config import load_cluster
-from seriatim.cluster.peer_service.protocol import REQUEST_BYTES_MAX, PeerError
-from seriatim.cluster.peer_service.source import Source
-from seriatim.cluster.status import local_tls, query_members
 from seriatim.errors import ConfigError
 from seriatim.tools.options.shared import FILE, driver_option, is_given, json_option, option, stacked
 
-CONNECT_TIMEOUT_S = 10.0
-MEMBER_TIMEOUT_S = 4 * TIMEOUT_S
-"""Exceeds the time that a member waits for its processes, so that the member can report which ones hang."""
+ALREADY_IN_USE = "That secret was already in use, and stays valid. To replace it, name a new file."
 RELOAD_GATEWAYS = Change("reload", "gateways")
 READERS = {"http": "HTTP gateway with --config", "fix": "FIX gateway with --config"}
+
+Row = tuple[int | None, Outcome]
+"""An outcome, and the member on whose machine it occurred."""
 
 change_options = stacked(
     option(
@@ -56,29 +53,56 @@ def deliver(*changes: Change, cluster_file: Path | None, aeron_dir: str, as_json
     """Apply each change everywhere before the next, and print the outcomes. Raises ConfigError unless all succeed."""
     if cluster_file is not None and is_given("aeron_dir"):
         raise click.UsageError("Each member uses its own media driver; omit --aeron-dir with --cluster.")
-    rows: list[tuple[int | None, Outcome]] = []
-    for member, outcome in _on_members(changes, cluster_file) if cluster_file else _locally(changes, aeron_dir):
+    if cluster_file is None:
+        return _report(changes, _locally(changes, aeron_dir), f"with the media driver {aeron_dir}", as_json=as_json)
+    check_size(changes[0])
+    delivery = Delivery(load_cluster(cluster_file))
+    if (result := delivery.commit(changes[0])) is None:
+        return _report(changes, delivery.change_files(changes), "on the members' machines", as_json=as_json)
+    return _report_commit(changes, delivery, result, as_json=as_json)
+
+
+def _report_commit(changes: Sequence[Change], delivery: Delivery, result: dict[str, Any], *, as_json: bool) -> None:
+    """Report a change that the log has. Files follow it where they can; one that does not has no effect."""
+    if not as_json:
+        click.echo(f"The cluster has the change, as of seq {result['revision']}.")
+    outcomes = (row for row in delivery.change_files(changes) if row[1].result in ("changed", "reloaded"))
+    lacking = delivery.standbys_lacking(result["revision"], result["standbys"])
+    _print(outcomes, as_json=as_json, seq=result["revision"], standbys_lacking=lacking)
+    for standby in lacking:
+        click.echo(f"Standby {standby} still lacks the change; a recovery from it would lose it.", err=True)
+    if changes[0].action == "rotate" and not result["is_new"]:
+        click.echo(ALREADY_IN_USE, err=True)
+
+
+def _print(outcomes: Iterable[Row], *, as_json: bool, **fields: Any) -> list[Row]:
+    rows: list[Row] = []
+    for member, outcome in outcomes:
         rows.append((member, outcome))
         if not as_json:
             click.echo(": ".join(filter(None, (f"member {member}" if member else "", *outcome))))
     if as_json:
-        click.echo(json.dumps({"outcomes": [{"member": member, **outcome._asdict()} for member, outcome in rows]}))
+        click.echo(json.dumps({"outcomes": [{"member": member, **each._asdict()} for member, each in rows], **fields}))
+    return rows
+
+
+def _report(changes: Sequence[Change], outcomes: Iterable[Row], place: str, *, as_json: bool) -> None:
+    rows = _print(outcomes, as_json=as_json)
     results = {outcome.result for _, outcome in rows}
     if failed := [f"member {member}" if member else each.subject for member, each in rows if each.result == "failed"]:
         raise ConfigError(f"not applied by {', '.join(dict.fromkeys(failed))}; fix the cause, and repeat the command")
     if "not found" in results and "changed" not in results:
         raise ConfigError(f"no settings file lists {changes[0].name!r}; check the name")
     if not rows:
-        place = "on the members' machines" if cluster_file else f"with the media driver {aeron_dir}"
         raise ConfigError(
             f"no {READERS.get(changes[0].target, 'node')} is running under this system account {place}; start it, "
             "or run this command on the same machine, with the same account and --aeron-dir"
         )
     if changes[0].action == "rotate" and "changed" not in results:
-        click.echo("That secret was already in use, and stays valid. To replace it, name a new file.", err=True)
+        click.echo(ALREADY_IN_USE, err=True)
 
 
-def _locally(changes: Sequence[Change], aeron_dir: str) -> Iterator[tuple[int | None, Outcome]]:
+def _locally(changes: Sequence[Change], aeron_dir: str) -> Iterator[Row]:
     processes = venue_processes(aeron_dir)
     for process in processes:
         if process.kind in ("node", "up") and "cluster" in process.files and changes[0].target in ("users", "key"):
@@ -88,23 +112,3 @@ def _locally(changes: Sequence[Change], aeron_dir: str) -> Iterator[tuple[int | 
         if not outcomes and change.action != "reload":
             return  # no process reads that file, and the gateways' reloads would look like success
         yield from ((None, outcome) for outcome in outcomes)
-
-
-def _on_members(changes: Sequence[Change], cluster_file: Path) -> Iterator[tuple[int | None, Outcome]]:
-    if any(len(json.dumps({"do": "change", "change": asdict(change)})) > REQUEST_BYTES_MAX for change in changes):
-        raise ConfigError(f"the change exceeds {REQUEST_BYTES_MAX} bytes; edit each member's file, and reload")
-    cluster = load_cluster(cluster_file)
-    tls = local_tls(cluster, cluster.members)
-    statuses = query_members(cluster, [member.id for member in cluster.members], tls, CONNECT_TIMEOUT_S)
-    statuses.sort(key=lambda status: not status.get("serving"))  # the leader first, because it ends the logons
-    errors = {status["id"]: status["error"] for status in statuses if not status["responds"]}
-    known = {member for status in statuses for member in (*status.get("voters", ()), *status.get("learners", ()))}
-    errors |= dict.fromkeys(known - {member.id for member in cluster.members}, f"{cluster_file} does not list it")
-    for change in changes:
-        for member in [status["id"] for status in statuses if status["id"] not in errors]:
-            try:
-                with Source(cluster, member, tls, MEMBER_TIMEOUT_S, threading.Event()) as source:
-                    yield from ((member, Outcome(*fields)) for fields in source.change(asdict(change)))
-            except PeerError as error:
-                errors[member] = str(error)
-    yield from ((member, Outcome("node", "failed", f"not reached: {error}")) for member, error in errors.items())

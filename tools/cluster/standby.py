@@ -97,7 +97,7 @@ def run_command(
     cluster = load_cluster(file)
     chosen = _choose(cluster, standby_id)
     config = NodeConfig(journal=chosen.journal, key=read_key(key_file), segment_bytes=segment_mib << 20, **settings)
-    with stop_signals() as stopped, Standby(config, cluster, chosen.id) as standby:
+    with stop_signals() as stopped, Standby(config, cluster, chosen.id, _key_file=key_file) as standby:
         notify_serving()
         return standby.run(lambda: stopped.is_set() or parent_exited())
 

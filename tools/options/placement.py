@@ -26,10 +26,10 @@ class Placement(NamedTuple):
 
 
 def place_node(
-    journal: Path | None, ingress: tuple[str, ...], aeron_dir: str, cluster_file: Path | None, member_id: int | None
+    journal: Path | None, ingress: tuple[str, ...], aeron_dir: str, files: dict[str, Path | None], member_id: int | None
 ) -> Placement:
     """Resolve the options. Raises `click.UsageError` for a combination that cannot be honoured."""
-    if cluster_file is None:
+    if (cluster_file := files["cluster"]) is None:
         if journal is None:
             raise click.UsageError("Missing argument 'JOURNAL'.")
         if member_id is not None:
@@ -48,7 +48,7 @@ def place_node(
     member = cluster.member(_local_member(cluster) if member_id is None else member_id)
     if member.aeron_dir is not None and not is_given("aeron_dir"):
         aeron_dir = member.aeron_dir
-    create = partial(ClusterMember, cluster=cluster, member_id=member.id)
+    create = partial(ClusterMember, cluster=cluster, member_id=member.id, _files=files)
     ingress = tuple(local_channel(member.listen, channel) for channel in member.ingress)
     return Placement(member.journal, ingress, aeron_dir, create, (member.certificate, cluster.ca))
 

@@ -1,7 +1,7 @@
 //! A member's agent thread: runs the core's duty cycle over Aeron and the disk thread, and does the housekeeping.
 
 use crate::Member;
-use crate::control::Control;
+use crate::control::{Control, NewUsers};
 use crate::disk::{self, Disk};
 use crate::error::{member_error, wal_error};
 use crate::peers::AeronPeers;
@@ -218,11 +218,12 @@ impl Agent {
     fn read_inbox(&mut self, control: &Control) -> Result<usize, Error> {
         control.credentials.poll(|credentials| self.peers.set_credentials(credentials));
         let mut work = 0;
-        control.users.poll(|(list, settings_digest)| {
+        control.users.poll(|NewUsers { list, digest, revision }| {
             let names = list.users.names();
             if let Some(revoked) = self.member.connections().map(|connections| connections.replace_users(list.users)) {
                 self.member.replace_users(names, list.assigned, revoked.predicate());
-                self.member.consensus.set_settings_digest(settings_digest);
+                self.member.consensus.set_settings_digest(digest);
+                self.member.set_enforced_revision(revision);
                 work += 1;
             }
         });
@@ -232,6 +233,9 @@ impl Agent {
             let own = self.member.consensus.config().id;
             let peers: Vec<_> = endpoints.iter().map(|(id, _)| *id).filter(|id| *id != own).collect();
             self.member.consensus.set_peers(&peers);
+        }
+        for (revision, changes) in inbox.proposals.drain(..) {
+            work += usize::from(self.member.change_settings(revision, &changes));
         }
         inbox.suspects.drain(..).for_each(|(member, silence_ns)| self.member.consensus.suspect(member, silence_ns));
         let Some((request, result)) = inbox.request.take() else { return Ok(work) };

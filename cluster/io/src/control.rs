@@ -9,6 +9,8 @@ use cluster::consensus::ConsensusCounts;
 use cluster::problem::Problem;
 use cluster::request::{Refusal, Request};
 use cluster::wire::Status;
+use sequencer::replica::settings::{SettingChanges, Settings};
+use sequencer::session::users::UserName;
 use sequencer_io::mailbox::Mailbox;
 use sequencer_io::node::notices::Notices;
 use sequencer_io::node::users::UserList;
@@ -31,8 +33,20 @@ pub(crate) struct Inbox {
     pub endpoints: Option<Vec<(MemberId, String)>>,
     /// Members that seem dead, each with the length of silence that confirms the suspicion.
     pub suspects: Vec<(MemberId, i64)>,
+    /// Changes of the settings, each with the revision on which it is based.
+    pub proposals: Vec<(u64, SettingChanges)>,
     /// An operator's request, and the channel for its result.
     pub request: Option<(Request, SyncSender<Result<(), Refusal>>)>,
+}
+
+/// The users that a member is to accept.
+pub struct NewUsers {
+    /// Their keys, roles and accounts.
+    pub list: UserList,
+    /// A digest of the settings that must be equal on all members.
+    pub digest: u64,
+    /// The revision of the log's settings that the list reflects.
+    pub revision: u64,
 }
 
 /// A line for the member's log.
@@ -73,6 +87,12 @@ pub struct Progress {
     pub is_membership_committed: bool,
     /// The logic version at the last executed block.
     pub logic_version: u32,
+    /// The settings at the last executed command.
+    pub settings: Settings,
+    /// The revision of the settings whose users the member accepts.
+    pub enforced_revision: u64,
+    /// The users that were removed before the log held any settings.
+    pub removed_users: Vec<UserName>,
     /// Percentage of the write-ahead log that is in use.
     pub wal_used_percent: u64,
     /// Raft's counters since the member started.
@@ -87,8 +107,7 @@ pub struct Control {
     pub disk: DiskState,
     /// Warnings about clients.
     pub notices: Notices,
-    /// A reloaded user list, with the digest of the new settings.
-    pub users: Mailbox<(UserList, u64)>,
+    pub(crate) users: Mailbox<NewUsers>,
     /// Reloaded certificates for the connections to the peers.
     pub credentials: Mailbox<Credentials>,
     /// The failure detector's prober, for which the agent names the leader.
@@ -99,6 +118,8 @@ pub struct Control {
     events: Mutex<VecDeque<LogEvent>>,
     event_logged: Condvar,
     is_stopping: AtomicBool,
+    /// True if the supervisor must not wait for its next report.
+    has_news: AtomicBool,
 }
 
 impl Control {
@@ -106,14 +127,32 @@ impl Control {
     pub fn new(agent: Unparker, checkpointed: u64) -> Self {
         let (disk, notices, progress, inbox, events, is_stopping): (DiskState, _, _, _, _, _) = Default::default();
         disk.checkpointed.store(checkpointed, Ordering::Relaxed);
-        let (users, credentials, prober, event_logged) = Default::default();
-        Self { disk, notices, users, credentials, prober, agent, progress, inbox, events, event_logged, is_stopping }
+        let (users, credentials, prober, event_logged, has_news) = Default::default();
+        Self {
+            disk,
+            notices,
+            users,
+            credentials,
+            prober,
+            agent,
+            progress,
+            inbox,
+            events,
+            event_logged,
+            is_stopping,
+            has_news,
+        }
     }
 
     /// Asks the agent to hand over and end.
     pub fn stop(&self) {
         self.is_stopping.store(true, Ordering::Relaxed);
         self.agent.unpark_local();
+        self.wake_supervisor();
+    }
+
+    pub(crate) fn wake_supervisor(&self) {
+        self.has_news.store(true, Ordering::Relaxed);
         let _events = self.events.lock(); // a supervisor has either not checked yet, or is waiting
         self.event_logged.notify_all();
     }
@@ -128,6 +167,19 @@ impl Control {
     /// Gives the agent new addresses of the members.
     pub fn set_endpoints(&self, endpoints: Vec<(MemberId, String)>) {
         self.inbox().endpoints = Some(endpoints);
+    }
+
+    /// Gives the agent new users, and waits up to `timeout` until it accepts them.
+    pub fn replace_users(&self, users: NewUsers, timeout: Duration) {
+        self.users.send(users, Duration::ZERO);
+        self.agent.unpark_local();
+        self.users.wait(timeout);
+    }
+
+    /// Passes a change to [`cluster::member::Member::change_settings`]. The next revision shows whether it was taken.
+    pub fn propose(&self, revision: u64, changes: SettingChanges) {
+        self.inbox().proposals.push((revision, changes));
+        self.agent.unpark_local();
     }
 
     /// Passes evidence of a peer's failure to [`cluster::consensus::Consensus::suspect`].
@@ -161,10 +213,12 @@ impl Control {
         self.progress.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Waits until there is an event, or the member is asked to stop.
+    /// Waits until there is an event, the settings change, or the member is asked to stop.
     pub fn await_event(&self, timeout: Duration) {
         let events = self.events.lock().unwrap_or_else(PoisonError::into_inner);
-        drop(self.event_logged.wait_timeout_while(events, timeout, |events| events.is_empty() && !self.is_stopping()));
+        drop(self.event_logged.wait_timeout_while(events, timeout, |events| {
+            !self.has_news.swap(false, Ordering::Relaxed) && events.is_empty() && !self.is_stopping()
+        }));
     }
 
     /// Takes the oldest event.

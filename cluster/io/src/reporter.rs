@@ -1,6 +1,6 @@
 //! Reports a member's state: counters, progress, and a log event for each change that an operator should know of.
 
-use crate::control::{Control, LogEvent, PeerProgress};
+use crate::control::{Control, LogEvent, PeerProgress, Progress};
 use crate::{Member, peers::AeronPeers};
 use cluster::config::MemberId;
 use cluster::problem::Problem;
@@ -11,11 +11,14 @@ use sequencer::replica::{Applied, Replica};
 use sequencer_io::node::counters::Counters;
 use sequencer_io::node::handoff::CommitTracker;
 use sequencer_io::node::statistics::CommandStatistics;
+use std::collections::BTreeMap;
 
 /// Interval at which the per-reason and latency counters are published.
 const DETAILS_INTERVAL_NS: i64 = 100_000_000;
 /// Minimum interval between warnings about invalid messages.
 const REJECTION_INTERVAL_NS: i64 = 10_000_000_000;
+/// Time for which members' settings may differ without a warning, as they do while a change spreads.
+const DIFFERENCE_GRACE_NS: i64 = 3_000_000_000;
 
 /// A member's statistics, and its state as last logged.
 pub struct Reporter {
@@ -30,8 +33,10 @@ pub struct Reporter {
     is_serving: bool,
     is_disk_healthy: bool,
     problem: Option<Problem>,
-    /// The peers whose settings differ.
-    differing: Vec<MemberId>,
+    /// The peers whose settings differ, each with the steady time at which that is logged.
+    differing: BTreeMap<MemberId, i64>,
+    /// The engine's status revision at which the removed users were reported.
+    status_revision: Option<u64>,
 }
 
 impl Reporter {
@@ -49,6 +54,7 @@ impl Reporter {
             is_disk_healthy: true,
             problem: None,
             differing,
+            status_revision: None,
         }
     }
 
@@ -58,6 +64,7 @@ impl Reporter {
         self.log_changes(member, peers, control, steady_ns);
         self.publish_counters(member, steady_ns);
         let Ok(mut progress) = progress else { return };
+        self.report_settings(member, &mut progress, control);
         let consensus = &member.consensus;
         (progress.status, progress.is_serving, progress.counts) = (member.status(), self.is_serving, consensus.counts);
         progress.problem = self.problem;
@@ -70,6 +77,21 @@ impl Reporter {
             is_connected: consensus.recent(report).is_some(),
             status: report.status.map(|(status, _)| status).unwrap_or_default(),
         }));
+    }
+
+    fn report_settings(&mut self, member: &Member, progress: &mut Progress, control: &Control) {
+        let Some(replica) = member.replica() else { return };
+        let (settings, engine) = (replica.settings(), replica.engine());
+        if settings.revision == 0 && has_changed(&mut self.status_revision, Some(engine.status_revision())) {
+            progress.removed_users = engine.removed_users().copied().collect();
+        }
+        if settings.revision != progress.settings.revision {
+            progress.settings = settings.clone();
+            control.wake_supervisor();
+        }
+        if has_changed(&mut progress.enforced_revision, member.enforced_revision()) {
+            control.wake_supervisor();
+        }
     }
 
     fn publish_counters(&mut self, member: &mut Member, steady_ns: i64) {
@@ -122,12 +144,13 @@ impl Reporter {
             log(true, "invalid peer message dropped", format!("from member {sender}: {reason:?}"));
         }
         for report in consensus.reports() {
-            let differs =
-                report.status.is_some_and(|(status, _)| status.settings_digest != consensus.config().settings_digest);
+            let differs = consensus
+                .recent(report)
+                .is_some_and(|status| status.settings_digest != consensus.config().settings_digest);
             if !differs {
-                self.differing.retain(|id| *id != report.id);
-            } else if !self.differing.contains(&report.id) {
-                self.differing.push(report.id);
+                self.differing.remove(&report.id);
+            } else if steady_ns >= *self.differing.entry(report.id).or_insert(steady_ns + DIFFERENCE_GRACE_NS) {
+                self.differing.insert(report.id, i64::MAX);
                 let detail = format!(
                     "member {} has different keys, users or session settings, which apply while it leads",
                     report.id

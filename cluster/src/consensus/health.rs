@@ -25,6 +25,8 @@ const PROBATION_TIMEOUTS: (i64, i64) = (16, 64);
 pub(crate) struct Health {
     /// Number of hosts with present clients: on a leader those in its roll call, and on a follower stranded ones.
     pub present_hosts: u16,
+    /// True while this member cannot enforce the log's settings.
+    pub lacks_settings: bool,
     /// Ticks for which more hosts have been stranded than present at this leader.
     stranded_ticks: usize,
     /// Ticks for which `progress` has not changed, although it should.
@@ -51,6 +53,7 @@ impl Consensus {
         match self.lost.filter(|_| !self.is_log_complete()) {
             Some(lost) => Some(Problem::LostBlocks { index: lost.index, awaited: self.awaited_voters(lost) }),
             None if self.forked.count() > 0 => Some(Problem::Forked(self.forked)),
+            None if self.health.lacks_settings => Some(Problem::NoSettings),
             None if self.role() == MemberRole::Leader => {
                 self.leader_problem().or(self.clock.is_disputed().then_some(Problem::Clocks))
             }

@@ -42,7 +42,7 @@ SINCE = {b"USER": 5, b"TENA": 7, b"STAT": 7}
 
 def format_of(logic_version: int) -> int:
     """Return the snapshot format version: 2 added users, 3 added tenants and statuses."""
-    return 1 if logic_version < 5 else 2 if logic_version < 7 else 3
+    return 1 if logic_version < 5 else 2 if logic_version < 7 else 3 if logic_version < 8 else 4
 
 
 def sections_of(state: EngineState) -> SectionCodecs:

@@ -21,6 +21,11 @@ impl Engine {
         self.users.by_name().filter(|&(_, user)| self.statuses.of(user).listed).map(|(name, _)| name)
     }
 
+    /// Returns the users that the log records as removed from the list, sorted by name.
+    pub fn removed_users(&self) -> impl Iterator<Item = &UserName> {
+        self.users.by_name().filter(|&(_, user)| self.statuses.of(user).removed).map(|(name, _)| name)
+    }
+
     /// Returns a counter that changes whenever a user's status is set.
     #[inline]
     pub fn status_revision(&self) -> u64 {

@@ -1,15 +1,17 @@
 //! Snapshot format versions.
 
-use crate::logic::{OWNERSHIP, USER_STATUS};
+use crate::logic::{OWNERSHIP, SETTINGS, USER_STATUS};
 
 /// The latest format version. Later ones are rejected.
-pub const FORMAT_VERSION: u32 = 3;
+pub const FORMAT_VERSION: u32 = 4;
 
-/// Returns the format version for a logic version. Format 2 added ownership, and format 3 tenants and user statuses.
+/// Returns the format version for a logic version. Format 2 added ownership, format 3 tenants and user statuses, and
+/// format 4 a cluster's settings.
 pub fn format_version(logic_version: u32) -> u32 {
     match logic_version {
         ..OWNERSHIP => 1,
         OWNERSHIP..USER_STATUS => 2,
-        USER_STATUS.. => FORMAT_VERSION,
+        USER_STATUS..SETTINGS => 3,
+        SETTINGS.. => FORMAT_VERSION,
     }
 }

@@ -7,13 +7,14 @@ use super::journal::file_call;
 use super::node::{NoticeFields, notices};
 use super::node_config::{NodeConfig, NodeParts};
 use super::replica::ReplicaHandle;
+use super::settings::{SettingsFields, settings_fields};
 use crate::sequencer::replica::State;
 use cluster::config::{ClusterConfig, ClusterId, EpochConfig, MemberId};
 use cluster::consensus::StoredLog;
 use cluster::request::Request;
 use cluster::wire::Status;
 use cluster_io::agent::{Agent, ExitReason, now};
-use cluster_io::control::Control;
+use cluster_io::control::{Control, NewUsers};
 use cluster_io::error::{damage_error, wal_error};
 use cluster_io::peers::{AeronPeers, Credentials, PeersConfig};
 use cluster_io::prober::Prober;
@@ -24,6 +25,7 @@ use journal_io::WalFiles;
 use pyo3::prelude::*;
 use sequencer::log::end::LogEnd;
 use sequencer::replica::Replica;
+use sequencer::replica::settings::SettingChanges;
 use sequencer_io::error::Error;
 use std::mem::ManuallyDrop;
 use std::sync::atomic::Ordering;
@@ -73,6 +75,7 @@ struct MemberStatus {
     healthy: bool,
     connected: bool,
     logic_version_max: u32,
+    settings_digest: u64,
 }
 
 impl MemberStatus {
@@ -92,6 +95,7 @@ impl MemberStatus {
             healthy,
             connected,
             logic_version_max,
+            settings_digest: status.settings_digest,
         }
     }
 }
@@ -114,6 +118,8 @@ struct Progress {
     membership_committed: bool,
     problem: Option<String>,
     lost_index: u64,
+    settings_revision: u64,
+    enforced_revision: u64,
 }
 
 /// A line for the member's log: warning flag, text, detail, term and leader.
@@ -190,11 +196,29 @@ impl MemberHandle {
         self.0.get(py).map(|member| member.control.set_endpoints(members))
     }
 
-    fn replace_users(&self, py: Python<'_>, config: NodeConfig, settings_digest: u64, timeout_ms: u64) -> PyResult<()> {
+    fn replace_users(
+        &self,
+        py: Python<'_>,
+        config: NodeConfig,
+        digest: u64,
+        revision: u64,
+        timeout_ms: u64,
+    ) -> PyResult<()> {
         let timeout = Duration::from_millis(timeout_ms);
         self.call(py, |member| {
-            config.user_list().map(|list| member.control.users.send((list, settings_digest), timeout))
+            config.user_list().map(|list| member.control.replace_users(NewUsers { list, digest, revision }, timeout))
         })
+    }
+
+    fn settings(&self, py: Python<'_>) -> PyResult<SettingsFields> {
+        self.call(py, |member| {
+            let progress = member.control.progress();
+            Ok(settings_fields(&progress.settings, progress.removed_users.clone()))
+        })
+    }
+
+    fn propose(&self, py: Python<'_>, revision: u64, changes: SettingChanges) -> PyResult<()> {
+        self.0.get(py).map(|member| member.control.propose(revision, changes))
     }
 
     fn replace_credentials(
@@ -243,6 +267,8 @@ impl MemberHandle {
                 voters: voters.iter().collect(),
                 learners: learners.iter().collect(),
                 last_id,
+                settings_revision: progress.settings.revision,
+                enforced_revision: progress.enforced_revision,
                 membership_version: (version.term, version.number),
                 membership_committed: progress.is_membership_committed,
                 problem: progress.problem.map(|problem| problem.to_string()),

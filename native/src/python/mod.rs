@@ -32,6 +32,7 @@ mod recording;
 mod replica;
 mod route;
 mod seal;
+mod settings;
 mod simulator;
 mod tables;
 mod tls;
@@ -94,6 +95,8 @@ mod seriatim_core {
     use super::route::route;
     #[pymodule_export]
     use super::seal::seal;
+    #[pymodule_export]
+    use super::settings::settings;
     #[pymodule_export]
     use super::simulator::simulator;
     #[pymodule_export]

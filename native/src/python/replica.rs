@@ -3,6 +3,7 @@
 use super::buffer::{Buffer, Plain, row_bytes};
 use super::call::{ForkAwareMutex, detached, lock};
 use super::engine::class::{Rows, flag, level_rows};
+use super::settings::{SettingsFields, settings_fields};
 use crate::engine::instruments::LinkedRow;
 use crate::engine::orders::LiveOrderRow;
 use crate::sequencer::replica::{State, apply_block, loaded_replica, new_replica};
@@ -101,6 +102,12 @@ impl ReplicaHandle {
 
     fn save(&self, py: Python<'_>, cluster_id: ClusterId) -> PyResult<Vec<u8>> {
         self.read(py, |replica| replica.save(&cluster_id))
+    }
+
+    fn settings(&self, py: Python<'_>) -> PyResult<SettingsFields> {
+        self.read(py, |replica| {
+            settings_fields(replica.settings(), replica.engine().removed_users().copied().collect())
+        })
     }
 
     fn plan_generation(&self, py: Python<'_>, created_ns: i64, now_ns: i64) -> PyResult<Option<u32>> {

@@ -244,6 +244,9 @@ fn sessions() -> Vec<Vector> {
         vector!(list_user_codec::ListUser, ListUserEncoder, ListUserDecoder, {
             user: b"desk\0\0\0\0\0\0\0\0\0\0\0\0", listed: Boolean::True,
         }),
+        vector!(change_setting_codec::ChangeSetting, ChangeSettingEncoder, ChangeSettingDecoder, {
+            name: &[b'k'; 64], part: &[7; 112], part_bytes: 90, completes: Boolean::True,
+        }),
     ]
 }
 

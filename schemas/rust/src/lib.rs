@@ -22,6 +22,7 @@ pub mod cancel_order_extended_codec;
 pub mod cancel_reason;
 pub mod cancelled_codec;
 pub mod challenge_codec;
+pub mod change_setting_codec;
 pub mod checkpoint_request_codec;
 pub mod claim_codec;
 pub mod clear_schedule_codec;

@@ -18,8 +18,13 @@ impl<T> Default for Mailbox<T> {
 impl<T> Mailbox<T> {
     /// Stores a value, and waits up to `timeout` until it is applied. After a timeout it is still applied later.
     pub fn send(&self, value: T, timeout: Duration) {
-        let mut slot = self.value.lock().unwrap_or_else(PoisonError::into_inner);
-        *slot = Some(value);
+        *self.value.lock().unwrap_or_else(PoisonError::into_inner) = Some(value);
+        self.wait(timeout);
+    }
+
+    /// Waits up to `timeout` until no value is pending.
+    pub fn wait(&self, timeout: Duration) {
+        let slot = self.value.lock().unwrap_or_else(PoisonError::into_inner);
         drop(self.applied.wait_timeout_while(slot, timeout, |slot| slot.is_some()));
     }
 

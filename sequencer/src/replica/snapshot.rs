@@ -4,6 +4,7 @@
 
 use crate::limits;
 use crate::replica::generation::FIRST_GENERATION;
+use crate::replica::settings::SettingsState;
 use crate::replica::{EpochSettings, LogPosition, Position, Replica};
 use crate::session::gateway_numbers::GatewayNumbers;
 use crate::session::idempotency::{IdempotencyKeys, KeyedOutcome};
@@ -32,6 +33,7 @@ const SESSIONS: [u8; 4] = *b"SESS";
 const COPIES: [u8; 4] = *b"COPY";
 const GENERATION: [u8; 4] = *b"GENR";
 const KEYS: [u8; 4] = *b"KEYS";
+const SETTINGS: [u8; 4] = *b"SETT";
 const ENGINE: [u8; 4] = *b"ENGN";
 const LEDGER: [u8; 4] = *b"LEDG";
 
@@ -74,6 +76,9 @@ impl Replica {
         if self.logic_version >= GATEWAYS {
             writer.section(KEYS, |out| save_keys(&self.keys, self.logic_version, out));
         }
+        if self.logic_version >= engine::logic::SETTINGS {
+            writer.section(SETTINGS, |out| self.settings.save(out));
+        }
         let engine = self.engine.snapshot();
         writer.section(ENGINE, |out| out.bytes(&engine));
         if let Some(ledger) = ledger.filter(|_| self.logic_version >= GENERATIONS) {
@@ -101,6 +106,9 @@ impl Replica {
         sections.read(COPIES, |reader| load_copies(&mut replica.sessions, reader))?;
         if replica.logic_version >= GATEWAYS {
             replica.keys = sections.read(KEYS, |reader| load_keys(&replica.sessions, replica.logic_version, reader))?;
+        }
+        if replica.logic_version >= engine::logic::SETTINGS {
+            replica.settings = sections.read(SETTINGS, |reader| SettingsState::load(reader, replica.position.seq))?;
         }
         replica.engine = sections.read(ENGINE, |reader| {
             let first = reader.offset();

@@ -2,9 +2,10 @@
 
 use super::Sequencer;
 use crate::ingress::intake::{Claim, ConnectionId};
+use crate::replica::settings::{SettingChanges, SettingPart};
 use crate::sequencer::node_commands::{self, NODE_COMMAND_BYTES_MAX};
 use crate::session::users::{Assignment, OPERATOR, UserName};
-use engine::logic::{REASSIGNMENT, USER_STATUS};
+use engine::logic::{REASSIGNMENT, SETTINGS, USER_STATUS};
 use messages::assigned_kind::AssignedKind;
 use messages::refusal_reason::RefusalReason;
 use messages::session_end::SessionEnd;
@@ -14,11 +15,12 @@ use std::collections::{BTreeSet, VecDeque};
 const CLEAR_ASSIGNMENTS: Assignment =
     Assignment { user: OPERATOR, kind: AssignedKind::Account, first: 1, last: u32::MAX };
 
-/// A node command needed to apply a new user list.
+/// A node command needed to apply a new user list, or to change the settings.
 enum Change {
     List { user: UserName, is_listed: bool },
     Assign(Assignment),
     Close { session: u32, epoch: u32 },
+    Setting(SettingPart),
 }
 
 /// The node's user list, and the progress of logging off disabled users.
@@ -31,6 +33,8 @@ pub(super) struct Access {
     pending: VecDeque<Change>,
     /// The engine's status revision at which no disabled user was logged on.
     enforced_revision: u64,
+    /// The revision of the settings on which this epoch's last change was based.
+    changed_revision: Option<u64>,
 }
 
 impl Sequencer {
@@ -83,6 +87,19 @@ impl Sequencer {
         self.stamp_access_changes();
     }
 
+    /// Stamps a change of the settings at `revision`. Returns false if another change has come first, or if this epoch
+    /// takes none.
+    pub fn change_settings(&mut self, revision: u64, changes: &SettingChanges) -> bool {
+        let is_current = revision == self.replica.settings().revision && self.access.changed_revision != Some(revision);
+        if !is_current || changes.is_empty() || self.draining || self.config.logic_version < SETTINGS {
+            return false;
+        }
+        self.access.changed_revision = Some(revision);
+        self.access.pending.extend(SettingPart::split(changes).into_iter().map(Change::Setting));
+        self.stamp_access_changes();
+        true
+    }
+
     /// Stamps as many pending changes as fit. A draining node leaves them to the next epoch.
     #[inline]
     pub(super) fn stamp_access_changes(&mut self) {
@@ -99,6 +116,7 @@ impl Sequencer {
             }
             Some(Change::Assign(range)) => self.stamp_node_command(|body| node_commands::assign_to_user(&range, body)),
             Some(Change::Close { session, epoch }) => self.stamp_close(session, epoch, SessionEnd::UserDisabled),
+            Some(Change::Setting(part)) => self.stamp_node_command(|body| part.write(body)),
             None => {}
         }
     }

@@ -45,8 +45,16 @@ class Member:
     def set_members(self, members: Sequence[tuple[int, str]]) -> None:
         """Replace the ids and addresses of the members."""
 
-    def replace_users(self, config: dict[str, Any], settings_digest: int, timeout_ms: int) -> None:
-        """Pass the users and assignments in `config` to the agent, and wait up to the timeout until they apply."""
+    def replace_users(self, config: dict[str, Any], digest: int, revision: int, timeout_ms: int) -> None:
+        """Pass the users and assignments in `config` to the agent, and wait up to the timeout until they apply. The
+        member leads only while `revision` is that of the log's settings.
+        """
+
+    def settings(self) -> tuple[int, dict[bytes, bytes], list[bytes]]:
+        """Like `Replica.settings`. The removed users are known only while the revision is 0."""
+
+    def propose(self, revision: int, changes: dict[bytes, bytes]) -> None:
+        """Propose new sealed values. They are dropped unless the member leads, and the settings have this revision."""
 
     def replace_credentials(self, cluster_id: bytes, member_id: int, pems: list[bytes]) -> None:
         """Connect to the peers again, with this authority, certificate and key."""

@@ -72,6 +72,19 @@ def apply(change: Change, processes: Sequence[LocalProcess]) -> list[Outcome]:
     return outcomes
 
 
+def write_files(file: Path, writes: Writes) -> None:
+    """Write `file` and its companions, but not during another change. Raises OSError."""
+    with _locked(file.resolve().parent):
+        for path, content in writes.items():
+            if content != _content(path):
+                _write(path, content)
+
+
+def reload_processes(aeron_dir: str, cluster_file: Path | None) -> list[Outcome]:
+    """Reload all `venue_processes`."""
+    return list(map(_reload, venue_processes(aeron_dir, cluster_file and str(cluster_file))))
+
+
 def _change_file(change: Change, file: Path, readers: Sequence[LocalProcess]) -> list[Outcome]:
     """Change a file and reload its readers. If the first reader refuses, undo the change, so that a restart works."""
     try:

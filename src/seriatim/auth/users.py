@@ -14,7 +14,7 @@ The operator has the node's key, no name, every role, and may log on to any sess
 """
 
 from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
@@ -163,14 +163,20 @@ def _read_user(path: Path, name: str, table: Any) -> User:
             f"user {name!r} needs {' and '.join(sorted(FIELDS))}, may have {' and '.join(OWNED)}, and nothing else"
             + (f": remove {unknown[0]!r}" if unknown else "")
         )
-    key_file, role_names = path_in(path.parent, f"user {name!r}: key-file", table["key-file"]), table["roles"]
+    key_file = path_in(path.parent, f"user {name!r}: key-file", table["key-file"])
+    user = _user_from_table(name, table, b"unread")  # a fault of the table is reported before one of the key file
+    return replace(user, key=read_key(key_file), retiring_key=read_retiring_key(key_file))
+
+
+def _user_from_table(name: str, table: dict[str, Any], key: bytes) -> User:
+    role_names = table.get("roles")
     if not isinstance(role_names, list) or not all(isinstance(role, str) and role in ROLES for role in role_names):
         raise ConfigError(f"user {name!r}: roles is {role_names!r}; it must be a list of any of {', '.join(ROLES)}")
     roles = Roles(0)
     for role in role_names:
         roles |= ROLES[role]
     accounts, groups = (read_numbers(table.get(field, []), f"user {name!r}: {field}") for field in OWNED)
-    return User(name, read_key(key_file), roles, accounts, groups, read_retiring_key(key_file))
+    return User(name, key, roles, accounts, groups)
 
 
 add_aliases(globals())

@@ -1,0 +1,1 @@
+"""The settings that a cluster holds in its log (docs/internals/cluster-settings.md). Internal."""

@@ -1,0 +1,181 @@
+"""A member's or standby's copy of the settings, and its way to change them."""
+
+import threading
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from typing import Any
+
+from seriatim._common.closeable import Closeable
+from seriatim._common.throttled_log import ThrottledLog
+from seriatim.cluster.config import ClusterConfig
+from seriatim.cluster.peer_service.calls import Call, Caller, Handler, is_member, is_node
+from seriatim.cluster.peer_service.protocol import Fields, PeerError
+from seriatim.cluster.peer_service.service import PeerService
+from seriatim.cluster.peer_service.source import Source, Stopped
+from seriatim.cluster.settings.store import SettingsStore
+from seriatim.cluster.settings.table import SETTINGS_LOGIC_VERSION, Plan, Settings, SettingsNotHeld
+from seriatim.cluster.status import local_tls
+from seriatim.errors import NoAnswer, SeriatimError
+
+DUTY_INTERVAL_S = 1.0
+CONNECT_TIMEOUT_S = 1.0
+CALL_TIMEOUT_S = 5.0
+UPDATE_TIMEOUT_S = 15.0
+RETRY_S = 0.1
+
+Duty = Callable[[Settings], None]
+
+
+class SettingsKeeper(Closeable):
+    """Keeps the newest settings on this machine. A node that cannot get them from its log fetches them from its peers.
+    Thread-safe.
+    """
+
+    def __init__(self, service: PeerService, node_id: int) -> None:
+        self.service, self.node_id = service, node_id
+        self.store = SettingsStore(service.cluster.node(node_id).journal)
+        self.current = self.store.read()
+        self.stopping = threading.Event()
+        self._changed = threading.Condition()
+        self._log = ThrottledLog("seriatim.cluster")
+        self._threads: list[threading.Thread] = []
+        self._sources: dict[int, Source] = {}
+        service.handlers["settings"] = Handler(self._serve_settings, is_node)
+        service.handlers["store key"] = Handler(self._store_key, is_member)
+        self.add_duty("fetch the cluster's settings", self._fetch)
+        self.add_duty("store the cluster's settings", self.publish)
+
+    @property
+    def cluster(self) -> ClusterConfig:
+        """The members and standbys."""
+        return self.service.cluster
+
+    def add_duty(self, purpose: str, duty: Duty) -> None:
+        """Call `duty` on a thread of its own after each change, and once a second. It may block. Its errors are logged
+        as "cannot PURPOSE".
+        """
+        self._threads.append(
+            threading.Thread(target=self._run, args=(purpose, duty), name="seriatim-duty", daemon=True)
+        )
+        self._threads[-1].start()
+
+    def publish(self, settings: Settings) -> None:
+        """Make these the `current` settings, unless they are older. Raises OSError if they are only in memory."""
+        with self._changed:
+            if settings.revision > self.current.revision:
+                self.current = settings
+                self._changed.notify_all()
+            if self.current.revision != self.store.read().revision:
+                self.store.write(self.current)
+
+    def wake(self) -> None:
+        """Run the duties now."""
+        with self._changed:
+            self._changed.notify_all()
+
+    def await_change(self, revision: int, timeout_s: float) -> Settings:
+        """Return the current settings once they are newer than `revision`, or after the timeout."""
+        with self._changed:
+            self._changed.wait_for(lambda: self.current.revision > revision or self.stopping.is_set(), timeout_s)
+            return self.current
+
+    def update(self, plan: Plan, timeout_s: float = UPDATE_TIMEOUT_S) -> Settings:
+        """Change the settings atomically, through the leader. Return them once they are committed, and the leader
+        enforces them. Raises the errors of `plan`, ConfigError, SettingsNotHeld, or NoAnswer if the outcome is unknown.
+        """
+        deadline = time.monotonic() + timeout_s
+        while True:
+            if not self.current.revision and 0 < self.service.status.get("logic_version", 0) < SETTINGS_LOGIC_VERSION:
+                raise SettingsNotHeld("the cluster holds its settings only after `seriatim cluster upgrade`")
+            try:
+                settings = self._update(plan)
+            except PeerError as error:
+                if time.monotonic() < deadline and not self.stopping.wait(RETRY_S):
+                    continue
+                raise NoAnswer(
+                    f"the change is not confirmed, but may still take effect: {error}; see `seriatim cluster status`, "
+                    "and repeat it"
+                ) from None
+            with suppress(OSError):
+                self.publish(settings)
+            return settings
+
+    def call(self, node_id: int, name: str, /, **fields: Any) -> Fields:
+        """Call a handler of any node, this one included. Raises PeerError, and the handler's errors."""
+        if node_id == self.node_id:
+            return self.service.handlers[name].serve(Call(fields, Caller("member", node_id)))
+        try:
+            with self._connect(node_id) as source:
+                return source.call(name, **fields)
+        except Stopped:
+            raise PeerError("this node is stopping") from None
+
+    def close(self) -> None:
+        """End the duties."""
+        self.stopping.set()
+        self.wake()
+        deadline = time.monotonic() + CONNECT_TIMEOUT_S
+        for thread in self._threads:
+            thread.join(deadline - time.monotonic())
+        self._disconnect()
+
+    def _update(self, plan: Plan) -> Settings:
+        if not (leader := self.service.status.get("leader")):
+            raise PeerError("there is no leader")
+        before = Settings(**self.call(leader, "change settings", revision=0, changes={}))
+        if not (changes := before.differing(plan(before))):
+            return before
+        after = Settings(**self.call(leader, "change settings", revision=before.revision, changes=changes))
+        if after.differing(changes):
+            raise PeerError("the leader has not committed it")
+        return after
+
+    def _connect(self, node_id: int) -> Source:
+        cluster = self.cluster
+        if all(node.id != node_id for node in cluster.nodes):
+            raise PeerError(f"the address of member {node_id} is unknown")
+        tls = local_tls(cluster, [cluster.node(self.node_id)])
+        return Source(cluster, node_id, tls, CALL_TIMEOUT_S, self.stopping, connect_timeout_s=CONNECT_TIMEOUT_S)
+
+    def _disconnect(self) -> None:
+        sources, self._sources = self._sources, {}
+        for source in list(sources.values()):
+            source.close()
+
+    def _run(self, purpose: str, duty: Duty) -> None:
+        settings = self.current
+        while not self.stopping.is_set():
+            try:
+                duty(settings)
+            except Exception as error:  # the duty is tried again, and must never stop a member
+                if not self.stopping.is_set():
+                    reason = str(error) if isinstance(error, SeriatimError | OSError) else repr(error)
+                    self._log.warning(f"cannot {purpose}", error=reason)
+            with self._changed:
+                if self.current is settings and not self.stopping.is_set():
+                    self._changed.wait(DUTY_INTERVAL_S)
+                settings = self.current
+
+    def _fetch(self, settings: Settings) -> None:
+        status = self.service.status
+        is_following = status.get("state") == "running" and status.get("leader")
+        if not status or (is_following and status["settings_revision"] <= settings.revision):
+            return self._disconnect()
+        for node_id in {node.id for node in self.cluster.nodes} - {self.node_id}:
+            try:
+                if node_id not in self._sources:
+                    self._sources[node_id] = self._connect(node_id)
+                self.publish(Settings(**self._sources[node_id].call("settings", after=self.current.revision)))
+            except (PeerError, NoAnswer):
+                if source := self._sources.pop(node_id, None):
+                    source.close()
+        return None
+
+    def _serve_settings(self, call: Call) -> Fields:
+        settings = self.current
+        return settings.as_json() if settings.revision > call.fields["after"] else {}
+
+    def _store_key(self, call: Call) -> Fields:
+        self.store.add_key(call.fields["key"])
+        return {}

@@ -1,0 +1,74 @@
+"""Encrypts settings for the log, which analysts and auditors may read."""
+
+import hashlib
+import hmac
+import json
+import os
+from collections.abc import Mapping
+from typing import Any, NamedTuple
+
+from seriatim._core.settings import decrypt, encrypt
+from seriatim.cluster.settings.table import Changes, Settings
+from seriatim.errors import ConfigError
+
+NAME_BYTES, NONCE_BYTES = 64, 12
+PADDING_BYTES = 256
+"""A value is padded to a multiple of this, so that its length does not reveal a password's."""
+KEY_ENTRY = b"key".ljust(NAME_BYTES, b"\0")
+"""The one entry that is not encrypted. It holds the id of the key."""
+PUBLIC_KINDS = "user", "removed", "node"
+"""The kinds whose names stay readable. Any other name is replaced by a keyed hash."""
+
+
+class SealedSettings(NamedTuple):
+    """The settings as a replica has them."""
+
+    revision: int
+    entries: Mapping[bytes, bytes]
+    removed_users: list[bytes]
+    """The users that the engine knows as removed."""
+
+    @property
+    def key_id(self) -> str:
+        """The id of the key that decrypts the entries."""
+        return self.entries.get(KEY_ENTRY, b"").decode()
+
+
+def key_id(key: str) -> str:
+    """The public name of a key."""
+    return hashlib.sha256(b"seriatim settings key" + bytes.fromhex(key)).hexdigest()[:16]
+
+
+class Cipher:
+    """Encrypts and decrypts entries with one key. It decrypts only those that have changed since the last call."""
+
+    def __init__(self, key: str) -> None:
+        self.key, self.key_id = key, key_id(key)
+        self._name_key = hmac.digest(bytes.fromhex(key), b"names", "sha256")
+        self._value_key = hmac.digest(bytes.fromhex(key), b"values", "sha256")
+        self._opened: dict[bytes, tuple[str, Any]] = {}
+
+    def seal(self, changes: Changes) -> dict[bytes, bytes]:
+        """The changes in the form of the log."""
+        return dict(self._seal(name, value) for name, value in changes.items())
+
+    def open(self, sealed: SealedSettings) -> Settings:
+        """Decrypt the settings. Raises ConfigError."""
+        values = ((name, value) for name, value in sealed.entries.items() if name != KEY_ENTRY)
+        self._opened = {value: self._opened.get(value) or self._open(name, value) for name, value in values}
+        return Settings(sealed.revision, dict(self._opened.values()), self.key)
+
+    def _seal(self, name: str, value: Any) -> tuple[bytes, bytes]:
+        kind, digest = name.partition("/")[0], hmac.digest(self._name_key, name.encode(), "sha256")[:16]
+        logged_name = (name if kind in PUBLIC_KINDS else f"{kind}/{digest.hex()}").encode().ljust(NAME_BYTES, b"\0")
+        if value is None:
+            return logged_name, b""
+        plain, nonce = json.dumps([name, value], separators=(",", ":")).encode(), os.urandom(NONCE_BYTES)
+        padded = plain + b" " * (-len(plain) % PADDING_BYTES)
+        return logged_name, nonce + encrypt(self._value_key, nonce, logged_name, padded)
+
+    def _open(self, logged_name: bytes, value: bytes) -> tuple[str, Any]:
+        plain = decrypt(self._value_key, value[:NONCE_BYTES], logged_name, value[NONCE_BYTES:])
+        if plain is None:
+            raise ConfigError(f"the log's settings cannot be decrypted with the key {self.key_id}")
+        return tuple(json.loads(plain))

@@ -1,0 +1,84 @@
+"""The directory beside a journal in which a member or standby keeps the secrets that the journal must not have."""
+
+import json
+import os
+import tempfile
+from contextlib import suppress
+from pathlib import Path
+from typing import Any
+
+from seriatim.cluster.settings.sealing import key_id
+from seriatim.cluster.settings.table import Changes, Settings
+from seriatim.errors import ConfigError
+from seriatim.journal.format.layout import sync_parent
+
+FORMAT_VERSION = 1
+
+
+class SettingsStore:
+    """The files in `JOURNAL-settings`. Each is replaced atomically and durably; a write raises OSError."""
+
+    def __init__(self, journal: Path) -> None:
+        self.folder = Path(f"{os.path.realpath(journal)}-settings")
+        self._cached: tuple[object, Settings] = None, Settings()
+
+    def read(self) -> Settings:
+        """The newest settings that have reached this machine. It costs a `stat` unless they have changed."""
+        with suppress(OSError, TypeError):
+            status = self._path("current").stat()
+            if (identity := (status.st_ino, status.st_mtime_ns, status.st_size)) != self._cached[0]:
+                self._cached = identity, Settings(**self.load("current"))
+        return self._cached[1]
+
+    def write(self, settings: Settings) -> None:
+        """Store the settings and their key."""
+        self.add_key(settings.key)
+        self.save("current", settings.as_json())
+
+    def key(self, wanted_id: str) -> str | None:
+        """The key with this id, if it is here."""
+        with suppress(TypeError, ValueError):
+            if key_id(key := self.load(f"key-{wanted_id}")) == wanted_id:
+                return key
+        return None
+
+    def add_key(self, key: str) -> None:
+        """Store a key. Earlier ones stay, for the backups that need them."""
+        if self.key(key_id(key)) is None:
+            self.save(f"key-{key_id(key)}", key)
+
+    def seed(self, entries: Changes, replaces_revision: int = 0) -> None:
+        """Give a new cluster's only voter the entries with which it begins. They supersede the settings that its
+        journal has from an earlier cluster, through `replaces_revision`.
+        """
+        self.save("seed", {"entries": entries, "replaces_revision": replaces_revision})
+        self.save("current", Settings().as_json())
+
+    def load(self, name: str) -> Any:
+        """The value of a file; None if it is missing or damaged. Raises ConfigError for that of a later release."""
+        try:
+            content = json.loads(self._path(name).read_bytes())
+            if content["format"] > FORMAT_VERSION:
+                raise ConfigError(f"{self._path(name)} was written by a later release; install that release")
+            return content["value"]
+        except (OSError, ValueError, LookupError, TypeError):
+            return None
+
+    def save(self, name: str, value: Any) -> None:
+        """Write a file that only this system account can read."""
+        if not self.folder.exists():
+            self.folder.mkdir(0o700, exist_ok=True)
+            sync_parent(self.folder)
+        descriptor, draft = tempfile.mkstemp(dir=self.folder, prefix=".")
+        try:
+            with open(descriptor, "w", encoding="ascii") as file:
+                file.write(json.dumps({"format": FORMAT_VERSION, "value": value}))
+                file.flush()
+                os.fsync(descriptor)
+            os.replace(draft, self._path(name))
+        finally:
+            Path(draft).unlink(missing_ok=True)
+        sync_parent(self._path(name))
+
+    def _path(self, name: str) -> Path:
+        return self.folder / f"{name}.json"

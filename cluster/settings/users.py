@@ -1,0 +1,112 @@
+"""The entries for users.
+
+user/NAME             its `keys` (the current one, and a retiring one), `roles`, `accounts` and `groups`
+user/                 the operator's `keys`
+removed/NAME          true, for a name that was listed once
+revoked/FINGERPRINT   what has revoked a credential: a "file" or a "command"
+"""
+
+import hashlib
+from dataclasses import replace
+from typing import Any, Literal, TypeVar
+
+from seriatim._reload.change import Change, UnknownName
+from seriatim.auth.users import User, _user_from_table
+from seriatim.cluster.settings.table import Changes, Settings
+from seriatim.config import NodeConfig, RecorderConfig
+from seriatim.errors import ConfigError
+from seriatim.schemas import AssignedKind, Roles
+
+OPERATOR = ""
+
+C = TypeVar("C", NodeConfig, RecorderConfig)
+Entry = dict[str, Any]
+Revoker = Literal["file", "command"]
+
+
+def entries_of(config: NodeConfig | RecorderConfig) -> dict[str, Entry]:
+    """The operator and the users of a process's own files, by name."""
+    return {OPERATOR: {"keys": _keys(config)}} | {user.name: _entry(user) for user in config.users}
+
+
+def with_users(config: C, entries: dict[str, Entry]) -> C:
+    """`config` with these users and this operator. Raises ConfigError if they contradict each other."""
+    users = tuple(_user(name, entry) for name, entry in sorted(entries.items()) if name != OPERATOR)
+    return replace(config, users=users, **_key_fields(entries[OPERATOR]))
+
+
+def revocation(name: str, key: str) -> str:
+    """The name of the entry that marks a user's key as revoked."""
+    return f"revoked/{hashlib.sha256(f'user {name} {key}'.encode()).hexdigest()}"
+
+
+def replace_user(settings: Settings, name: str, entry: Entry | None, revoker: Revoker) -> Changes:
+    """The changes that set or remove a user, and revoke the keys that it loses."""
+    old_keys = settings.entries.get(f"user/{name}", {"keys": []})["keys"]
+    changes: Changes = {revocation(name, key): revoker for key in old_keys}
+    changes |= {revocation(name, key): None for key in (entry["keys"] if entry else ())}
+    return changes | {f"user/{name}": entry, f"removed/{name}": None if entry else True}
+
+
+def plan_command(change: Change, settings: Settings) -> Changes:
+    """The changes for an operator's command about a user or the operator's key. Raises ConfigError."""
+    name, key = change.name, change.secret.encode()
+    if (name == OPERATOR) != (change.target == "key"):
+        raise ConfigError("a user has no name; the empty name is reserved for the operator")
+    old = settings.entries.get(f"user/{name}")
+    if change.action == "add":
+        new = _entry(_user_from_table(name, change.table, key))
+        if old not in (None, new):
+            raise ConfigError(f"{name!r} exists with other settings; rotate its key, or remove it first")
+    elif change.action == "remove" and (old or f"removed/{name}" in settings.entries):
+        new = None
+    elif old is None:
+        raise UnknownName(f"the cluster has no user {name!r}; check the name")
+    else:
+        new = old | {"keys": _rotated(old["keys"], key.hex(), change)}
+    return replace_user(settings, name, new, "command")
+
+
+def recorder_users(config: RecorderConfig, settings: Settings) -> RecorderConfig:
+    """`config` with the cluster's users. A name or an operator's key that only this recorder has ever had stays."""
+    if not settings.revision or not config.key:
+        return config
+    own, held = entries_of(config), settings.section("user")
+    if (
+        config.key.hex() not in held[OPERATOR]["keys"]
+        and revocation(OPERATOR, config.key.hex()) not in settings.entries
+    ):
+        held[OPERATOR] = {"keys": [config.key.hex(), *held[OPERATOR]["keys"][:1]]}
+    try:
+        return with_users(config, {name: own[name] for name in own.keys() - settings.section("removed")} | held)
+    except ConfigError:
+        return with_users(config, settings.section("user"))
+
+
+def _rotated(keys: list[str], new_key: str, change: Change) -> list[str]:
+    if change.action == "revoke-old":
+        return keys[:1]
+    if not change.keeps_old:
+        return [new_key]
+    if keys[0] != new_key and keys[1:]:
+        raise ConfigError("an old key is still accepted; end that rotation first, with revoke-old")
+    return keys if keys[0] == new_key else [new_key, *keys]
+
+
+def _keys(owner: User | NodeConfig | RecorderConfig) -> list[str]:
+    return list(dict.fromkeys(key.hex() for key in (owner.key, owner.retiring_key) if key))
+
+
+def _key_fields(entry: Entry) -> dict[str, bytes]:
+    return dict(zip(("key", "retiring_key"), map(bytes.fromhex, [*entry["keys"], "", ""]), strict=False))
+
+
+def _entry(user: User) -> Entry:
+    kinds = {"accounts": AssignedKind.ACCOUNT, "groups": AssignedKind.SELF_TRADE_GROUP}
+    owned = {field: list(map(list, user.owned(kind))) for field, kind in kinds.items()}
+    return {"keys": _keys(user), "roles": int(user.roles), **owned}
+
+
+def _user(name: str, entry: Entry) -> User:
+    accounts, groups = ([range(first, last + 1) for first, last in entry[field]] for field in ("accounts", "groups"))
+    return User(name, roles=Roles(entry["roles"]), accounts=accounts, self_trade_groups=groups, **_key_fields(entry))
