@@ -8,7 +8,7 @@ from pathlib import Path
 import lmdb
 
 from seriatim.journal.errors import HistoryTruncated, JournalDamaged, JournalError, NotAJournal
-from seriatim.journal.format.layout import check_utf8_path, scan, sync_parent
+from seriatim.journal.format.layout import check_utf8_path, is_vacant, scan, sync_parent
 from seriatim.journal.format.position import START
 from seriatim.journal.storage.lock import WriterLock
 from seriatim.journal.storage.meta import Meta, create_member_meta
@@ -61,7 +61,7 @@ def create_member_journal(
     try:
         missing = [path for path in (folder, *folder.parents) if not path.exists()]
         make_folder(folder)
-        if any(folder.iterdir()):
+        if not is_vacant(folder):
             raise NotAJournal(f"{folder} is not empty; specify a new or empty directory for member {member_id}")
         for path in missing or [folder]:
             sync_parent(path)

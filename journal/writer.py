@@ -37,6 +37,7 @@ from seriatim.journal.format.layout import (
     WAL_NAME,
     check_utf8_path,
     lock_path,
+    own_paths,
     scan,
     segment_path,
     sync_parent,
@@ -617,7 +618,7 @@ class JournalWriter(Closeable):
         with contextlib.suppress(JournalError, OSError):  # another process has started using it
             lock = WriterLock(self.folder)
             self._closers.append(lock.close)
-            for path in set(self.folder.iterdir()).difference(scan(self.folder).foreign):
+            for path in set(own_paths(self.folder)).difference(scan(self.folder).foreign):
                 path.unlink()
             for folder in self._created_folders:
                 folder.rmdir()

@@ -50,7 +50,7 @@ WAL_NAME, WAL_INDEX_NAME = "wal", "wal-index"
 LOST_AND_FOUND = "lost+found"
 """An empty ext4 volume has this directory."""
 _MARKER_NAMES = WRITER_LOCK_NAME, RUNNING_NAME, IN_SYNC_NAME
-_AUXILIARY_NAMES = *_MARKER_NAMES, ORPHAN_NAME, TAIL_NAME, TAIL_END_NAME, WAL_NAME, WAL_INDEX_NAME
+_AUXILIARY_NAMES = *_MARKER_NAMES, ORPHAN_NAME, TAIL_NAME, TAIL_END_NAME, WAL_NAME, WAL_INDEX_NAME, LOST_AND_FOUND
 
 _SUFFIX = ".lmdb"
 _SNAPSHOT_SUFFIX = ".snapshot"
@@ -149,6 +149,16 @@ def scan(folder: Path) -> Contents:
             foreign.append(folder / name)
     files = map(sorted, (claims, spares, unfinished, foreign))
     return Contents(has_meta, sorted(segments), sorted(snapshots), *files)
+
+
+def own_paths(folder: Path) -> list[Path]:
+    """The entries of a directory, without the one that belongs to a volume that is mounted there."""
+    return sorted(path for path in folder.iterdir() if path.name != LOST_AND_FOUND)
+
+
+def is_vacant(folder: Path) -> bool:
+    """True for a missing or empty directory, and for the root of an empty volume."""
+    return not folder.exists() or (folder.is_dir() and not own_paths(folder))
 
 
 def _index(name: str, suffix: str) -> int | None:

@@ -22,7 +22,6 @@ from seriatim.journal.errors import HistoryTruncated, JournalDamaged, JournalFai
 from seriatim.journal.format.block import Block
 from seriatim.journal.format.layout import (
     KEY,
-    LOST_AND_FOUND,
     scan,
     segment_path,
     snapshot_path,
@@ -127,7 +126,7 @@ def _prepare_target(reader: JournalReader, target: Path, first_index: int) -> No
         raise NotAJournal(f"{target} is the journal itself; specify another directory for the copy")
     contents = scan(target)
     if not contents.has_meta:
-        if set(contents.foreign) - {target / LOST_AND_FOUND} or contents.segments:
+        if contents.foreign or contents.segments:
             raise NotAJournal(f"{target} is not a copy of a journal; specify a new or empty directory")
         sync_parent(target)
         copy_meta(reader.meta, target, first_segment=first_index, newest_segment=0, committed_index=0)

@@ -5,6 +5,7 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 
 from seriatim.journal.errors import JournalDamaged, NotAJournal
+from seriatim.journal.format.layout import is_vacant
 from seriatim.journal.maintenance.backup import BackupResult, copy_parts
 from seriatim.journal.maintenance.inventory import Gap
 from seriatim.journal.reader import JournalReader
@@ -44,7 +45,7 @@ def salvage_copy(
     Raises `JournalDamaged` after setting all blocks aside if there is no such part, `NotAJournal` if the target is not
     empty, and any error that `backup` raises.
     """
-    if target.exists() and any(target.iterdir()):
+    if not is_vacant(target):
         raise NotAJournal(f"{target} is not empty; specify a new directory for the salvaged part of {folder}")
     if target.resolve().is_relative_to(folder.resolve()):
         raise NotAJournal(f"{target} is inside the damaged journal; specify a directory elsewhere")

@@ -11,6 +11,7 @@ import seriatim
 from seriatim.auth.keys import read_key, write_key
 from seriatim.config import IPC, ClientConfig
 from seriatim.errors import ConfigError, NodeFailed
+from seriatim.journal.format.layout import is_vacant
 from seriatim.venue.supervisor.driver import fresh_aeron_dir
 from seriatim.venue.supervisor.process import SERIATIM, SupervisedProcess
 
@@ -19,7 +20,7 @@ UDP_INGRESS = "aeron:udp?endpoint=127.0.0.1:{port}"
 
 def require_empty(journal: Path | None) -> None:
     """Raise ConfigError unless `journal` is absent or empty, so that a new run never continues an existing log."""
-    if journal is not None and journal.exists() and (not journal.is_dir() or any(journal.iterdir())):
+    if journal is not None and not is_vacant(journal):
         raise ConfigError(f"{journal} is not empty; this command starts a new journal, so name a new directory")
 
 
