@@ -98,6 +98,7 @@ nav:
       - internals/contributing.md
       - internals/dependencies.md
       - internals/follower.md
+      - internals/cluster-settings.md
       - internals/journal-format.md
       - internals/snapshot-format.md
       - internals/seal-format.md

@@ -64,6 +64,7 @@ class Recorder(LogBuilder[Endpoints]):
         check_reload(self.config, config)
         reload_server_certificate(self._certificate, config.tls_certificate, config.tls_key)
         self.config = config
+        self._follow_cluster_users()
         self._set_users()
 
     def _set_users(self) -> None:

@@ -6,6 +6,7 @@ from pathlib import Path
 
 from seriatim import _build
 from seriatim._core import formats
+from seriatim.cluster.settings import store as settings
 from seriatim.dataset.seal import statement as seal
 from seriatim.engine import LOGIC_VERSION
 from seriatim.journal.format import layout as journal
@@ -50,6 +51,7 @@ def _format_versions() -> dict[str, int]:
         "schema": SCHEMA.version,
         "logic": LOGIC_VERSION,
         "peer wire": formats.PEER_WIRE,
+        "cluster settings": settings.FORMAT_VERSION,
         "Parquet": PARQUET_FORMAT,
         "Redis": REDIS_FORMAT,
         "PostgreSQL migrations": len(MIGRATIONS),

@@ -13,6 +13,7 @@ import pytest
 
 from seriatim._common.ports import free_ports
 from seriatim.cluster.admin.operations import LeaderClient
+from seriatim.cluster.settings.store import SettingsStore
 from seriatim.engine import LOGIC_VERSION, EventKind
 from seriatim.metrics.counters import node_counts
 from seriatim.recorder.event_log import examine
@@ -24,6 +25,7 @@ from seriatim.tools.journal.replicas import compare_replicas
 from seriatim.venue.supervisor.cluster import SupervisedCluster
 from seriatim.venue.supervisor.process import SupervisedProcess
 from seriatim.venue.supervisor.venue import SupervisedVenue
+from tests.cluster.test_replicated_users import admitted, give_own_files, list_users
 from tests.command_line import run_main
 from tests.recorder.recorder_help import logged, replayed_events
 from tests.waiting import TIMEOUT_S, wait_for
@@ -76,6 +78,7 @@ class MixedCluster:
         options = "--segment-mib", "1", "--snapshot-every", "5000"
         machines = zip(self.cluster.members, venue.add_recorders(*options), venue.add_publishers(*options), strict=True)
         self.machines = {machine[0].id: machine for machine in machines}
+        give_own_files(self.cluster, "desk", "leaver")
         self._start(OLD, venue.add_driver(), *self.cluster.members)
         self._start(OLD, *(service for machine in self.machines.values() for service in machine[1:]))
 
@@ -123,11 +126,23 @@ class MixedCluster:
         assert completed.returncode == 0, completed.stderr
         assert leader.status()["logic_version"] == LOGIC_VERSION
 
+    def let_users_drift(self) -> None:
+        """Change the users on all machines but the first."""
+        for member_id in 2, 3:
+            list_users(member_id, "desk", "joiner")
+        run(OLD, "-m", "seriatim", "admin", "reload", "--cluster", self.cluster.file)
+
+    def check_users(self) -> None:
+        for member in self.cluster.members:
+            wait_for(lambda journal=member.journal: SettingsStore(journal).load("user-files")["is_merged"])
+            assert admitted(self.cluster, member) == {"desk", "joiner"}
+
 
 def upgrade_in_steps(mixed: MixedCluster, traders: Traders) -> None:
     """Both releases lead in each mix, with both as followers. The clients are served after every step."""
     steps = {
         "an old leader": lambda: mixed.lead(1, OLD),
+        "its users file misses a change": mixed.let_users_drift,
         "one new follower": lambda: mixed.restart(3, NEW),
         "a new leader of old followers": lambda: mixed.lead(3, OLD),
         "that leader is rolled back": lambda: mixed.restart(3, OLD),
@@ -137,7 +152,9 @@ def upgrade_in_steps(mixed: MixedCluster, traders: Traders) -> None:
         "the last old member catches up from new ones": lambda: mixed.restart(1, OLD),
         "an old leader of new followers": lambda: mixed.lead(1, NEW),
         "it hands over, and is upgraded": lambda: mixed.restart(1, NEW),
+        "it leads with its outdated users": lambda: mixed.lead(1, NEW),
         "the new logic version": mixed.finish_upgrade,
+        "each member leads with the right users": mixed.check_users,
     }
     for name, step in steps.items():
         print(name)

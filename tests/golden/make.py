@@ -15,12 +15,13 @@ key is `KEY`.
 - `tight`: the same with format 3.
 - `wal`: version 7; journal format 4, as a killed node leaves it: with blocks only in its write-ahead log.
 - `addressed`: version 6, then 7, see `addressed.py`; with a snapshot of tenants and statuses.
-
+- `settings`: version 8, a backup of a cluster whose users have changed; with a snapshot and its settings directory.
 """
 
 import io
 import lzma
 import os
+import shutil
 import subprocess
 import sys
 import tarfile
@@ -32,6 +33,7 @@ from pathlib import Path
 import numpy as np
 
 from seriatim.client import Client
+from seriatim.cluster.settings.store import SettingsStore
 from seriatim.config import ClientConfig
 from seriatim.engine import (
     COMMAND,
@@ -48,6 +50,9 @@ from seriatim.schemas import Decimal, DefineInstrument, Logoff, NewOrder, Option
 from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.tools.journal.state import journal_state
 from seriatim.venue.supervisor.node import SupervisedNode
+from tests.cluster.cluster_help import new_cluster
+from tests.cluster.cluster_help import trade as trade_at_cluster
+from tests.command_line import output_of
 from tests.golden import addressed, day, halts, numbered, owned
 from tests.waiting import TIMEOUT_S
 
@@ -345,6 +350,26 @@ def write_addressed(venue: SupervisedNode) -> int:
     return snapshot_seq
 
 
+def write_settings(venue: SupervisedNode) -> int:
+    """Replace the node's journal by a cluster's. Return the seq of the snapshot to keep."""
+    venue.stop()
+    shutil.rmtree(venue.journal)
+    cluster = new_cluster(venue.journal.parent)
+    cluster.key_file.write_bytes(KEY)
+    cluster.key, key_file = KEY, venue.journal.with_name("user.key")
+    with cluster:
+        for name in ("leaver", "desk"):
+            key_file.write_text(name * 4)
+            output_of("admin", "user", "add", name, key_file, "--cluster", cluster.file)
+        snapshot_seq = trade_at_cluster(cluster, 1, 500)
+        output_of("admin", "user", "remove", "leaver", "--cluster", cluster.file)
+        journal = cluster.leader().journal
+        cluster.stop()
+    output_of("journal", "backup", journal, venue.journal)
+    pack(SettingsStore(journal).folder, HERE / "settings-store.txz")
+    return snapshot_seq
+
+
 WRITERS = {
     "fsync": (write_fsync, "fsync", 1),
     "relaxed": (write_relaxed, "relaxed", 2),
@@ -357,6 +382,7 @@ WRITERS = {
     "wal": (write_wal, "fsync", 7),
     "schema7": (write_wal, "fsync", 7),
     "addressed": (write_addressed, "fsync", 6),
+    "settings": (write_settings, "fsync", 8),
 }
 """By name: the function that writes the journal, its durability, and its initial logic version."""
 
@@ -387,7 +413,7 @@ def skip(journal: Path, seq: int) -> None:
 def pack(journal: Path, target: Path) -> None:
     """Archive the journal's segments, metadata and write-ahead log, without LMDB lock files and spare segments."""
     with tarfile.open(target, "w:xz") as archive:
-        for path in sorted([*journal.glob("*.lmdb"), *journal.glob("wal*")]):
+        for path in sorted([*journal.glob("*.lmdb"), *journal.glob("wal*"), *journal.glob("*.json")]):
             if not path.name.startswith("spare-"):
                 entry = tarfile.TarInfo(path.name)
                 entry.size = path.stat().st_size

@@ -20,6 +20,7 @@ from seriatim.journal.format.block import Frame
 from seriatim.schemas import (
     AssignToUser,
     Boolean,
+    ChangeSetting,
     CloseSession,
     Command,
     Durability,
@@ -119,8 +120,8 @@ class ReferenceReplica:
 
     def _sequencer_frame(self, template: int, body: bytes) -> list[Event]:
         """Execute a frame that the sequencer generated."""
-        if template == Tick.TEMPLATE_ID:
-            return self.engine.tick()
+        if template in (Tick.TEMPLATE_ID, ChangeSetting.TEMPLATE_ID):
+            return self.engine.tick() if template == Tick.TEMPLATE_ID else []
         if template == OpenSession.TEMPLATE_ID:
             return self._opened(OpenSession.wrap(body))
         if template == CloseSession.TEMPLATE_ID:

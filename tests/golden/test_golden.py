@@ -10,6 +10,10 @@ import pytest
 
 import seriatim
 from seriatim.client import Client
+from seriatim.cluster.settings.sealing import Cipher, SealedSettings
+from seriatim.cluster.settings.store import SettingsStore
+from seriatim.cluster.settings.users import with_users
+from seriatim.config import NodeConfig
 from seriatim.engine import EventKind, NewOrder, PhaseChanged, Rejected, RejectReason, Side, TradingPhase
 from seriatim.engine.reference import ReferenceEngine
 from seriatim.engine.settings import settings_of
@@ -41,6 +45,7 @@ SCHEMA_VERSIONS = {
     "addressed": 6,
     "wal": 6,
     "schema7": 7,
+    "settings": 7,
 }
 """Schema version with which each journal was written, if not 0."""
 BYTES_MAX = 1 << 20
@@ -59,9 +64,12 @@ def journal(name: str, tmp_path: Path) -> Path:
 
 
 def unpacked(name: str, into: Path) -> Path:
-    folder = into / "journal"
+    return unpack(HERE / f"{name}.tar.xz", into / "journal")
+
+
+def unpack(file: Path, folder: Path) -> Path:
     folder.mkdir()
-    with tarfile.open(HERE / f"{name}.tar.xz") as archive:
+    with tarfile.open(file) as archive:
         for member in archive:
             content = archive.extractfile(member)
             assert content is not None
@@ -82,9 +90,8 @@ def test_a_replay_reproduces_the_recorded_results(name: str, journal: Path):
 
 def test_only_journals_of_format_2_or_later_hold_packed_blocks(name: str, journal: Path):
     actual = journal_info(journal).format_version, packed_blocks(journal) > 0
-    assert actual == {"packed": (2, True), "tight": (3, True), "wal": (4, True), "schema7": (4, True)}.get(
-        name, (1, False)
-    )
+    version = {"packed": 2, "tight": 3, "wal": 4, "schema7": 4, "settings": 4}.get(name, 1)
+    assert actual == (version, version > 1)
 
 
 def test_the_newest_blocks_of_the_wal_journal_are_only_in_its_write_ahead_log(tmp_path: Path):
@@ -107,7 +114,7 @@ def test_meta_has_a_checksum_only_in_format_4(name: str, journal: Path):
     """Older releases would not update the checksum."""
     with Meta(journal) as meta:
         meta.set_vote(meta.vote)
-        assert (b"checksum" in meta.entries()) == (name in ("wal", "schema7"))
+        assert (b"checksum" in meta.entries()) == (name in ("wal", "schema7", "settings"))
 
 
 def frames(journal: Path):
@@ -229,6 +236,16 @@ def test_the_reference_engine_reproduces_a_released_snapshot_and_continues_from_
                 assert reference.engine.snapshot() == engine_section
                 reference.engine = ReferenceEngine.load(engine_section)
     assert f"{reference.engine.outcome_hash:016x}" == recorded_results(name)["outcome_hash"]
+
+
+def test_a_clusters_settings_are_decrypted_with_the_key_in_its_store(tmp_path: Path):
+    store = SettingsStore(journal := unpacked("settings", tmp_path))
+    unpack(HERE / "settings-store.txz", store.folder)
+    with replayed_journal(journal, key=KEY) as (replica, _):
+        sealed = SealedSettings(*replica.release().settings())
+    assert Cipher(store.key(sealed.key_id)).open(sealed) == store.read()
+    config = with_users(NodeConfig(journal=journal), store.read().section("user"))
+    assert (config.key, [(user.name, user.key) for user in config.users]) == (KEY, [("desk", b"desk" * 4)])
 
 
 def test_the_logic_version_of_a_journal_affects_its_outcome(tmp_path: Path):

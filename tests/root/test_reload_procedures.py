@@ -1,6 +1,5 @@
 """The procedures of docs/operations/reloading.md run as printed on three members, while other clients keep trading."""
 
-import json
 import shutil
 import signal
 from collections.abc import Iterator
@@ -18,7 +17,6 @@ from seriatim import Client, ClientConfig
 from seriatim.auth.keys import read_key
 from seriatim.cluster.certificates import generate
 from seriatim.cluster.clients import client_config
-from seriatim.cluster.status import cluster_status
 from seriatim.engine import EventKind, NewOrder, Side
 from seriatim.errors import Disconnected, FollowRefused, LogonRefused
 from seriatim.gateways.fix.client import FixClient
@@ -26,7 +24,7 @@ from seriatim.gateways.http.keys import hash_of
 from seriatim.venue.supervisor.venue import Stage, SupervisedVenue
 from tests.bus.bus_help import instrument, popen
 from tests.cluster.cluster_help import followers, logons, new_cluster
-from tests.command_line import output_of, run_main
+from tests.command_line import output_of
 from tests.gateways.deployment import order
 from tests.gateways.http_venue import KEYS, HttpClient
 from tests.waiting import TIMEOUT_S, wait_for
@@ -187,13 +185,8 @@ def rotate_log(venue: Venue) -> None:
 def add_user_while_a_member_is_down(venue: Venue) -> None:
     absent = followers(venue.cluster)[-1]
     absent.stop()
-    result = run_main("admin", "user", "add", "late", "late.key", "--cluster", venue.cluster.file, "--json")
-    failed = [each["member"] for each in json.loads(result.stdout)["outcomes"] if each["result"] == "failed"]
-    assert (result.returncode, failed) == (1, [absent.id])
-    assert f"not applied by member {absent.id};" in result.stderr
-    absent.start()
-    wait_for(lambda: all(member["responds"] for member in cluster_status(venue.cluster.config)["members"]))
     venue.admin("user add late late.key")
+    absent.start()
     venue.cluster.await_caught_up()
     output_of("cluster", "transfer", venue.cluster.file, "--to", absent.id)
     assert venue.can_trade("late", "late.key")

@@ -3,6 +3,7 @@
 
 mod deadlines;
 mod forks;
+mod settings;
 
 use cluster::config::{ClusterConfig, EpochConfig, MemberId};
 use cluster::consensus::StoredLog;

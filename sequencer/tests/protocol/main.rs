@@ -28,6 +28,7 @@ mod release;
 mod runs;
 mod session_commands;
 mod sessions;
+mod settings;
 mod shared_memory;
 mod snapshots;
 mod steady_time;

@@ -1,0 +1,62 @@
+//! A cluster's settings in the log.
+
+use crate::harness::TestSequencer;
+use engine::logic::SETTINGS;
+use messages::durability::Durability;
+use sequencer::replica::Replica;
+use sequencer::replica::settings::SettingChanges;
+
+fn changes(values: &[(u8, usize)]) -> SettingChanges {
+    values.iter().map(|&(name, length)| ([name; 64], (0..length).map(|byte| (byte % 251) as u8).collect())).collect()
+}
+
+fn entries(replica: &Replica) -> SettingChanges {
+    replica.settings().entries.iter().map(|(name, value)| (*name, value.to_vec())).collect()
+}
+
+fn change(node: &mut TestSequencer, values: &[(u8, usize)]) {
+    let revision = node.sequencer.replica().settings().revision;
+    assert!(node.sequencer.change_settings(revision, &changes(values)));
+    node.advance_and_settle();
+}
+
+#[test]
+fn entries_of_any_length_are_set_replaced_and_deleted() {
+    let mut node = TestSequencer::new(Durability::Fsync);
+    change(&mut node, &[(1, 1), (2, 112), (3, 113), (4, 500)]);
+    change(&mut node, &[(1, 0), (4, 7), (9, 0)]);
+    let replayed = node.replayed();
+    assert_eq!(entries(&replayed), changes(&[(2, 112), (3, 113), (4, 7)]));
+    assert_eq!(replayed.settings().revision, replayed.position().seq);
+    assert_eq!(replayed.state_hash(), node.sequencer.replica().state_hash());
+}
+
+#[test]
+fn only_the_first_change_of_a_revision_is_taken() {
+    let mut node = TestSequencer::new(Durability::Fsync);
+    assert!(node.sequencer.change_settings(0, &changes(&[(1, 1)])));
+    assert!(!node.sequencer.change_settings(0, &changes(&[(2, 1)])));
+    node.advance_and_settle();
+    assert!(!node.restarted(Durability::Fsync).sequencer.change_settings(0, &changes(&[(2, 1)])));
+}
+
+#[test]
+fn an_older_logic_version_takes_no_change() {
+    let mut node = TestSequencer::with_logic_version(SETTINGS - 1, Durability::Fsync, Replica::default(), Vec::new());
+    assert!(!node.sequencer.change_settings(0, &changes(&[(1, 1)])));
+}
+
+#[test]
+fn a_change_across_blocks_survives_a_snapshot_whole_and_a_crash_not_at_all() {
+    let (mut node, large) = (TestSequencer::new(Durability::Fsync), [(1, 5), (2, 600_000)]);
+    change(&mut node, &large);
+    let last_block = node.log.pop().unwrap();
+    let mut loaded = Replica::load(&node.replayed().save(&[0; 16]), &[0; 16]).unwrap();
+    assert!(loaded.position().seq > 2 && entries(&loaded).is_empty());
+    loaded.apply_block(&last_block, |_, _, _| {}).unwrap();
+    assert_eq!(entries(&Replica::load(&loaded.save(&[0; 16]), &[0; 16]).unwrap()), changes(&large));
+
+    let mut node = node.restarted(Durability::Fsync);
+    change(&mut node, &[(2, 3)]);
+    assert_eq!(entries(&node.replayed()), changes(&[(2, 3)]));
+}

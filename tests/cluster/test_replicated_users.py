@@ -1,0 +1,116 @@
+"""Members with their own users files agree on who may log on."""
+
+import json
+import shutil
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
+from pathlib import Path
+
+import pytest
+
+from seriatim import Client, ClientConfig
+from seriatim.auth.keys import read_key, write_key
+from seriatim.cluster.admin.operations import transfer
+from seriatim.cluster.settings.store import SettingsStore
+from seriatim.errors import LogonRefused
+from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
+from tests.cluster.cluster_help import new_cluster, standby_process, wait_logged
+from tests.command_line import output_of, run_main
+from tests.waiting import TIMEOUT_S, wait_for
+
+pytestmark = pytest.mark.system
+
+
+@pytest.fixture(autouse=True)
+def in_own_folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def list_users(member_id: int, *names: str) -> None:
+    for name in names:
+        if not Path(f"{name}.key").exists():
+            write_key(Path(f"{name}.key"))
+    tables = "".join(f'[{name}]\nkey-file = "../{name}.key"\nroles = ["trade"]\n' for name in names)
+    Path(f"machine-{member_id}/users.toml").write_text(f"# Our users.\n{tables}")
+
+
+def give_own_files(cluster: SupervisedCluster, *names: str) -> None:
+    for member in cluster.members:
+        (machine := Path(f"machine-{member.id}")).mkdir()
+        list_users(member.id, *names)
+        member.command += ["--key-file", shutil.copy(cluster.key_file, machine), "--users", f"{machine}/users.toml"]
+
+
+@contextmanager
+def running(*names: str) -> Iterator[SupervisedCluster]:
+    give_own_files(cluster := new_cluster(Path.cwd()), *names)
+    with cluster:
+        for member in cluster.members:
+            wait_for(lambda journal=member.journal: SettingsStore(journal).load("user-files")["is_merged"])
+        yield cluster
+
+
+def admin(cluster: SupervisedCluster, line: str) -> str:
+    return output_of("admin", *line.split(), "--cluster", cluster.file)
+
+
+def logs_on(member: SupervisedMember, user: str, key_file: Path) -> bool:
+    try:
+        with Client(ClientConfig(aeron_dir=member.aeron_dir, user=user, key_file=key_file, timeout_s=TIMEOUT_S)):
+            return True
+    except LogonRefused:
+        return False
+
+
+def admitted(cluster: SupervisedCluster, member: SupervisedMember) -> set[str]:
+    """Make a member the leader, and return the users with a key file that can log on."""
+    transfer(cluster.config, member.id, timeout_s=TIMEOUT_S)
+    return {file.stem for file in Path().glob("*.key") if logs_on(member, file.stem, file)}
+
+
+@pytest.mark.smoke
+def test_a_member_that_was_down_leads_with_the_changes_that_it_has_missed():
+    with running("leaver") as cluster:
+        (absent := cluster.members[2]).stop()
+        shutil.rmtree(SettingsStore(absent.journal).folder)
+        for line in ("user remove leaver", "user add joiner joiner.key", "operator-key rotate new.secret"):
+            admin(cluster, line)
+        absent.start()
+        assert admitted(cluster, absent) == {"joiner"}
+        assert [logs_on(absent, "", file) for file in (cluster.key_file, Path("new.secret"))] == [False, True]
+        wait_for(lambda: read_key("machine-3/operator.key") == read_key("new.secret"))
+    stored = b"".join(file.read_bytes() for file in absent.journal.iterdir() if file.is_file())
+    assert b"user/joiner" in stored
+    for key in map(read_key, ("leaver.key", "joiner.key", "new.secret")):
+        assert not any(form in stored for form in (key, key.hex().encode(), bytes.fromhex(key.decode())))
+
+
+def test_an_edit_of_one_file_applies_everywhere_but_an_old_copy_or_a_missing_option_does_not():
+    with running("ann", "bob") as cluster:
+        first, second, third = cluster.members
+        list_users(2, "bob", "cy")
+        output_of("admin", "reload", "--aeron-dir", second.aeron_dir)
+        assert admitted(cluster, first) == {"bob", "cy"}
+        cluster.stop()
+        del first.command[-2:]
+        list_users(2, "ann", "bob")
+        list_users(3, "ann", "bob", "dan")
+        cluster.start()
+        wait_logged(second, "old copy")
+        wait_logged(third, "outdated")
+        assert [admitted(cluster, member) for member in cluster.members] == [{"bob", "cy", "dan"}] * 3
+
+
+def test_a_change_without_a_majority_is_not_acknowledged():
+    with running("ann") as cluster:
+        for member in cluster.members[1:]:
+            member.kill()
+        result = run_main("admin", "user", "remove", "ann", "--cluster", cluster.file)
+        assert (result.returncode, "not confirmed" in result.stderr) == (1, True)
+
+
+def test_a_command_names_a_standby_until_it_has_the_change():
+    with running("ann") as cluster, closing(standby_process(cluster)) as standby:
+        wait_for(lambda: json.loads(admin(cluster, "user remove ann --json"))["standbys_lacking"] == [101])
+        standby.start()
+        wait_for(lambda: json.loads(admin(cluster, "user remove ann --json"))["standbys_lacking"] == [])

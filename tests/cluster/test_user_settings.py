@@ -1,0 +1,155 @@
+"""The rules by which commands and members' files change a cluster's users, and the encryption of the result."""
+
+import hashlib
+import json
+from pathlib import Path
+
+import pytest
+
+from seriatim._reload.change import Change
+from seriatim.auth.users import User
+from seriatim.cluster.settings.sealing import Cipher, SealedSettings, key_id
+from seriatim.cluster.settings.store import SettingsStore
+from seriatim.cluster.settings.table import Settings
+from seriatim.cluster.settings.user_edits import Baseline, plan_edits
+from seriatim.cluster.settings.users import entries_of, plan_command, recorder_users, with_users
+from seriatim.config import NodeConfig, RecorderConfig
+from seriatim.errors import ConfigError
+from seriatim.schemas import Roles
+
+KEY = "ab" * 32
+NODE = NodeConfig(journal=Path("journal"), key=b"operator")
+
+
+def users_of(roles: Roles = Roles.TRADE, **keys: str) -> tuple[User, ...]:
+    """Each value is a key, and optionally a retiring one after a space."""
+    pairs = {name: text.encode().partition(b" ") for name, text in keys.items()}
+    return tuple(User(name, key, roles, retiring_key=old) for name, (key, _, old) in pairs.items())
+
+
+class Cluster:
+    """The settings, and the files of members 1 and 2, which both begin with `ann`."""
+
+    def __init__(self) -> None:
+        self.settings, self.baselines = Settings(1), {}
+        self.read(1, ann="a1")
+        self.read(2, ann="a1")
+
+    def read(self, member: int, *, is_reload: bool = False, **keys) -> None:
+        users = entries_of(NodeConfig(journal=NODE.journal, key=NODE.key, users=users_of(**keys)))
+        baseline = self.baselines.get(member) or Baseline(users)
+        self.settings = self.settings.changed(plan_edits(baseline, users, self.settings, is_reload=is_reload))
+        assert plan_edits(baseline, users, self.settings, is_reload=is_reload) == {}  # as after a lost response
+        self.baselines[member] = baseline.advanced(users)
+
+    def command(self, action: str, name: str, key: str = "", **fields) -> None:
+        change = Change(action, "users", name, key, {"roles": ["trade"]}, **fields)
+        self.settings = self.settings.changed(plan_command(change, self.settings))
+        assert self.settings.differing(plan_command(change, self.settings)) == {}
+
+    def check(self, **expected) -> None:
+        assert entries_of(with_users(NODE, self.settings.section("user"))) == entries_of(
+            NodeConfig(journal=NODE.journal, key=NODE.key, users=users_of(**expected))
+        )
+
+
+@pytest.fixture
+def held() -> Cluster:
+    return Cluster()
+
+
+@pytest.mark.parametrize("member", [2, 3], ids=["a file that has missed them", "a file read for the first time"])
+@pytest.mark.parametrize(("change", "ann"), [(("remove", "ann"), {}), (("rotate", "ann", "a2"), {"ann": "a2"})])
+def test_an_outdated_file_adds_its_new_user_and_undoes_no_command(held: Cluster, member: int, change, ann):
+    held.command(*change)
+    held.command("add", "bob", "b1")
+    held.read(member, ann="a1", cy="c1")
+    held.check(**ann, bob="b1", cy="c1")
+
+
+def test_a_first_read_brings_back_no_name_and_no_key_that_the_log_has_never_seen(held: Cluster):
+    held.read(3, ann="a0")
+    held.check(ann="a1")
+    held.command("remove", "ann")
+    held.read(4, ann="a0")
+    held.check()
+
+
+def test_edits_apply_from_one_file_or_from_all(held: Cluster):
+    for keys in ({"ann": "a2 a1"}, {"ann": "a2"}, {"bob": "a2"}):
+        for member in (1, 2):
+            held.read(member, **keys)
+            held.check(**keys)
+
+
+def test_an_edit_of_an_outdated_entry_changes_only_what_was_edited(held: Cluster):
+    held.read(1, ann="a2", roles=Roles.GATEWAY)
+    held.read(2, ann="a1", roles=Roles.TRADE | Roles.OBSERVE)
+    held.check(ann="a2", roles=Roles.GATEWAY | Roles.OBSERVE)
+    held.read(2, ann="a3 a1", roles=Roles.TRADE | Roles.OBSERVE)
+    held.check(ann="a3", roles=Roles.GATEWAY | Roles.OBSERVE)
+
+
+@pytest.mark.parametrize("is_reload", [False, True])
+def test_only_a_command_restores_what_a_command_has_revoked(held: Cluster, is_reload: bool):
+    held.command("remove", "ann")
+    held.read(1)
+    with pytest.raises(ConfigError, match="old copy"):
+        held.read(1, is_reload=is_reload, ann="a1")
+    held.command("add", "ann", "a1")
+    held.check(ann="a1")
+
+
+def test_a_files_revocation_is_undone_only_by_a_reload_of_that_file(held: Cluster):
+    held.read(1, ann="a1", bob="b1")
+    held.read(1, ann="a1")
+    for member, is_reload in ((1, False), (2, True)):
+        with pytest.raises(ConfigError, match="'bob'"):
+            held.read(member, is_reload=is_reload, ann="a1", bob="b1")
+    held.read(1, is_reload=True, ann="a1", bob="b1")
+    held.check(ann="a1", bob="b1")
+
+
+@pytest.mark.parametrize("change", [("add", "ann", "a3"), ("rotate", "ann", "a3"), ("remove", "typo"), ("remove", "")])
+def test_a_command_that_does_not_fit_is_refused(held: Cluster, change):
+    held.command("rotate", "ann", "a2", keeps_old=True)
+    with pytest.raises(ConfigError):
+        held.command(*change, keeps_old=True)
+
+
+def test_a_recorder_follows_the_cluster_and_keeps_its_own_users(held: Cluster):
+    held.command("remove", "ann")
+    held.command("add", "bob", "b2")
+    own = RecorderConfig(
+        journal=NODE.journal, log=Path("log"), key=NODE.key, users=users_of(ann="a1", bob="b1", cy="c")
+    )
+    assert {user.name: user.key for user in recorder_users(own, held.settings).users} == {"bob": b"b2", "cy": b"c"}
+
+
+def test_sealed_entries_show_neither_a_secret_nor_its_hash_nor_its_length():
+    digest = hashlib.sha256(b"hunter2").hexdigest()
+    entries = {"user/ann": "hunter2", "user/bob": "hunter2" * 9, f"revoked/{digest}": "file", f"fix/{'é' * 99}": 1}
+    sealed = Cipher(KEY).seal(entries)
+    assert "hunter2" not in str(sealed)
+    assert digest[:16] not in str(sealed)
+    assert len({len(value) for name, value in sealed.items() if name.startswith(b"user/")}) == 1
+    assert Cipher(KEY).open(SealedSettings(5, sealed, [])) == Settings(5, entries, KEY)
+    swapped = dict(zip(sealed, reversed(sealed.values()), strict=True))
+    for key, values in (("cd" * 32, sealed), (KEY, swapped)):
+        with pytest.raises(ConfigError):
+            Cipher(key).open(SealedSettings(5, values, []))
+
+
+@pytest.mark.parametrize("damage", ["", "[]", '{"format": 1, "value": "00"}', '{"format": 1, "value": {"x": 1}}'])
+def test_a_damaged_store_counts_as_empty_and_is_written_again(tmp_path: Path, damage: str):
+    store, settings = SettingsStore(tmp_path / "journal"), Settings(5, {"a/b": 1}, KEY)
+    store.write(settings)
+    for file in store.folder.iterdir():
+        assert file.stat().st_mode & 0o077 == 0
+        file.write_text(damage)
+    assert (store.read(), store.key(key_id(KEY))) == (Settings(), None)
+    store.write(settings)
+    assert (store.read(), store.key(key_id(KEY))) == (settings, KEY)
+    (store.folder / "current.json").write_text(json.dumps({"format": 2}))
+    with pytest.raises(ConfigError, match="later release"):
+        store.read()
