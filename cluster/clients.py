@@ -18,6 +18,8 @@ def client_config(cluster: ClusterConfig, **settings: Any) -> ClientConfig:
     `settings` are other fields of `ClientConfig`. The media driver in `aeron_dir` should not be embedded in a member,
     or the client loses its driver when that member stops.
     """
+    if cluster.require_tls and settings.get("tls_ca") is None and settings.get("tls_ca_file") is None:
+        settings["tls_ca_file"] = cluster.ca
     if settings.get("recorder") is None:
         settings.setdefault("recorders", _recorders(cluster))
     return ClientConfig(members=_members(cluster), member_source=_WatchedMembers(cluster), **settings)

@@ -131,6 +131,8 @@ class ClusterConfig:
         stall_timeout_ns: Time for which a leader's disk may hang before it hands over.
         file: The file that the settings were read from, which a running member reads again when it changes.
         standbys: The standbys, in the order of their ids.
+        require_tls: True if members and recorders refuse plain UDP clients. They identify themselves with the members'
+            certificates, and clients trust `ca`, unless they are given others.
     """
 
     cluster_id: bytes
@@ -140,6 +142,7 @@ class ClusterConfig:
     stall_timeout_ns: Annotated[int, TIMEOUT_NS] = 1_000_000_000
     file: Path | None = field(default=None, compare=False)
     standbys: tuple[StandbyConfig, ...] = ()
+    require_tls: bool = False
 
     def __post_init__(self) -> None:
         check_types(self)
@@ -219,6 +222,7 @@ class _TopLevel:
     ca: Path
     election_timeout_ms: Annotated[int, TIMEOUT_MS] = 500
     stall_timeout_ms: Annotated[int, TIMEOUT_MS] = 1_000
+    require_tls: bool = False
 
     def __post_init__(self) -> None:
         check_types(self, "")
@@ -237,6 +241,7 @@ def read_cluster(table: dict[str, Any], file: Path) -> ClusterConfig:
         election_timeout_ns=top.election_timeout_ms * 1_000_000,
         stall_timeout_ns=top.stall_timeout_ms * 1_000_000,
         file=file,
+        require_tls=top.require_tls,
         standbys=tuple(_read_standby(name, standby, folder) for name, standby in named_tables(table, "standby")),
     )
 

@@ -205,7 +205,7 @@ def _source(
         aeron_dir=aeron_dir,
         key=read_key(key_file),
         user=user,
-        tls_ca=tls_ca,
+        tls_ca=tls_ca or resolve_ca(None, config.ca if config.require_tls else None),
     )
 
 

@@ -124,7 +124,9 @@ def make_folders(folder: Path, undo: contextlib.ExitStack) -> None:
         sync_parent(missing)
 
 
-def cluster_text(cluster_id: bytes, members: Mapping[int, Settings], timeouts_ms: tuple[int, int]) -> str:
+def cluster_text(
+    cluster_id: bytes, members: Mapping[int, Settings], timeouts_ms: tuple[int, int], *, require_tls: bool = False
+) -> str:
     """The text of a new cluster file. `members` maps each id to its addresses and an optional journal path.
     `timeouts_ms` holds the election timeout and the stall timeout.
     """
@@ -132,6 +134,7 @@ def cluster_text(cluster_id: bytes, members: Mapping[int, Settings], timeouts_ms
         "# A Seriatim cluster. All members use the same file; paths are relative to its directory.",
         f'id = "{cluster_id.hex()}"',
         f'ca = "{CA_FILE}"',
+        *(["require-tls = true"] if require_tls else []),
         f"election-timeout-ms = {timeouts_ms[0]}",
         f"stall-timeout-ms = {timeouts_ms[1]}\n",
     ]

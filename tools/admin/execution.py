@@ -75,6 +75,8 @@ def sends_command(build_command: Callable[..., Command | Action]) -> Callable[..
         **options: Any,
     ) -> None:
         command = build_command(**options)
+        if cluster_file and not (key_file or user) and (beside := cluster_file.with_name("operator.key")).exists():
+            key_file = beside
         key = read_key(key_file)
         if cluster_file is not None and ingress != IPC:
             raise click.UsageError("--cluster names the members; omit --ingress")
