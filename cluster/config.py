@@ -22,6 +22,8 @@ MEMBERS_MAX = 7
 """Maximum number of voters and learners together, as in `journal/src/membership.rs`."""
 CLUSTER_ID_BYTES = 16
 MEMBER_ID_MAX = 65_535
+FIRST_STANDBY_ID = 101
+"""The lowest id of a new standby. Lower ids are left to members."""
 TIMEOUT_MS = Range(20, 60_000)
 """The minimum leaves two duty cycles per Raft tick: a cycle runs about once per millisecond, and Raft ticks ten times
 per election timeout.

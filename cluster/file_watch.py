@@ -6,7 +6,8 @@ from pathlib import Path
 from typing import Any, TypeVar
 
 from seriatim._common.log import Log
-from seriatim.cluster.config import ClusterConfig, load_cluster
+from seriatim._common.text_files import read_text
+from seriatim.cluster.config import ClusterConfig, MemberConfig, StandbyConfig, load_cluster
 from seriatim.errors import ConfigError
 
 T = TypeVar("T")
@@ -21,6 +22,10 @@ class ClusterFileWatch:
 
     def __init__(self, cluster: ClusterConfig, node_id: int | None = None) -> None:
         self.cluster = cluster
+        self.text = ""
+        """The text of that version, once it has been read here."""
+        self.allows_moves = False
+        """True to accept a version that changes only the addresses of the node."""
         self._own = None if node_id is None else cluster.node(node_id)
         self._seen: bytes | str | None = None
         self._handled: bytes | str | None = None
@@ -46,16 +51,25 @@ class ClusterFileWatch:
             self._handled = content
             self._load(file)
 
+    def _is_own(self, node: MemberConfig | StandbyConfig) -> bool:
+        local = ("id", "journal", "certificate", "key", "aeron_dir", "listen")
+        is_moved = all(getattr(node, name, None) == getattr(self._own, name, None) for name in local)
+        return node == self._own or (self.allows_moves and is_moved and type(node) is type(self._own))
+
     def _load(self, file: Path) -> None:
         try:
-            cluster = load_cluster(file)
+            text, cluster = read_text(file), load_cluster(file)
+            if text != read_text(file):
+                self._handled = None
+                return
             if cluster.cluster_id != self.cluster.cluster_id:
                 raise ConfigError(f"{file} names another cluster, which needs a restart")
-            if self._own is not None and self._own not in cluster.nodes:
+            if self._own is not None and not any(map(self._is_own, cluster.nodes)):
                 raise ConfigError(f"{file} changes or removes this node (id {self._own.id}), which needs a restart")
-        except ConfigError as error:
+        except (ConfigError, OSError) as error:
             log.warning("cluster file change rejected", error=str(error))
             return
+        self.text = text
         if cluster != self.cluster:
             self.cluster = cluster
             log.info("cluster file reloaded", members=[member.id for member in cluster.members])

@@ -21,6 +21,7 @@ from typing import Any, TypeVar
 from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
 from seriatim.auth._tls import read_server_certificate, reload_server_certificate
+from seriatim.cluster.admin.admission import serve_node_changes
 from seriatim.cluster.catch_up import catch_up
 from seriatim.cluster.catch_up.counters import CopyCounters
 from seriatim.cluster.catch_up.scrubber import Scrubber
@@ -32,6 +33,7 @@ from seriatim.cluster.identity import check_identity
 from seriatim.cluster.member_run import MemberRun
 from seriatim.cluster.peer_service.calls import Handler, is_administrator
 from seriatim.cluster.peer_service.service import PeerService
+from seriatim.cluster.settings.addresses_file import AddressFile
 from seriatim.cluster.settings.commands import commit_change
 from seriatim.cluster.settings.keeper import SettingsKeeper
 from seriatim.cluster.settings.logged import LoggedSettings
@@ -113,6 +115,7 @@ class ClusterMember(NodeLifecycle):
             check_driver(stack, self.config)
             start_embedded_driver(stack, self.config)
             self._service = stack.enter_context(PeerService(self.cluster, self.member_id))
+            self.cluster = self._service.cluster
             self._start_settings(stack.enter_context(SettingsKeeper(self._service, self.member_id)))
             self._retention = start_retention(stack, self.config, log)
             with suppress(JournalDamaged, PoisonMessage):  # the supervisor asks the other members, and may wait
@@ -128,7 +131,8 @@ class ClusterMember(NodeLifecycle):
     def _start_settings(self, keeper: SettingsKeeper) -> None:
         has_users_file = self._files is None or self._files["users"] is not None
         self._user_files = UserFiles(keeper, self.config, has_users_file=has_users_file)
-        self._settings = LoggedSettings(keeper, self._user_files)
+        self._settings = LoggedSettings(keeper, self._user_files, AddressFile(keeper))
+        serve_node_changes(keeper)
         self._service.handlers["commit change"] = Handler(partial(commit_change, keeper), is_administrator)
         if key_file := self._files and self._files["key"]:
             follow_operator_key(keeper, key_file, self.config.aeron_dir)

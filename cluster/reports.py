@@ -38,7 +38,7 @@ CLUSTER_FIELDS = (
     "serving", "logic_version", "voters", "learners", "last_id", "membership_version", "membership_committed",
     "problem", "lost_index", "settings_revision",
 )  # fmt: skip
-PEER_FIELDS = ("id", "connected", "healthy", "checkpointed", "logic_version_max")
+PEER_FIELDS = ("id", "connected", "healthy", "checkpointed", "logic_version_max", "settings_digest")
 
 
 class MemberReports:
@@ -72,6 +72,7 @@ class MemberReports:
             "id": self._member_id,
             "role": role,
             "state_hash": format(own["state_hash"], "016x"),
+            "settings_digest": own["settings_digest"],
             "state": "running",
             "peers": [{name: peer[name] for name in PEER_FIELDS} for peer in peers],
         }
@@ -89,7 +90,7 @@ class MemberReports:
             log.info("membership", voters=progress["voters"], learners=progress["learners"])
             if role == "removed":
                 log.warning("this member has been removed from the cluster; stop it")
-        if unlisted and unlisted != self._unlisted:
+        if unlisted and unlisted != self._unlisted and not progress["settings_revision"]:
             log.warning(FILE_LACKS_MEMBERS, members=unlisted)
         self._unlisted = unlisted
 

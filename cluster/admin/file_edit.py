@@ -6,19 +6,30 @@ import json
 import os
 import re
 import shutil
+import time
 import tomllib
 from collections.abc import Iterator, Mapping
 from pathlib import Path
+from typing import Any
 
-from seriatim._common.text_files import open_text
+from seriatim._common.text_files import read_text
 from seriatim.cluster.config import ClusterConfig, load_cluster, read_cluster
 from seriatim.errors import ConfigError
 from seriatim.journal.format.layout import sync_parent, unfinished_path
 
+LOCK_TIMEOUT_S = 1.0
+"""Time for which a command waits for a node that is updating its cluster file."""
+STRING = r"""(?:"(?:[^"\\\n]|\\.)*"|'[^'\n]*')"""
+VALUE = rf"(?:{STRING}|\[(?:{STRING}|#.*\n|[\s,])*\])"
 
-def table_text(name: str, settings: Mapping[str, str | list[str]]) -> str:
-    """Format one TOML table."""
-    return f"[{name}]\n" + "".join(
+
+class FolderBusy(ConfigError):
+    """Someone else is changing a cluster file."""
+
+
+def table_text(name: str, settings: Mapping[str, Any]) -> str:
+    """Format one TOML table, or without a name the keys at the top level."""
+    return (f"[{name}]\n" if name else "") + "".join(
         f"{key} = {json.dumps(value, ensure_ascii=False)}\n" for key, value in settings.items()
     )
 
@@ -32,34 +43,47 @@ def editing(file: Path) -> Iterator[ClusterConfig]:
 
 
 @contextlib.contextmanager
-def locked_folder(folder: Path) -> Iterator[None]:
-    """Lock a cluster file's directory against other commands. Raises ConfigError if it is already locked."""
+def locked_folder(folder: Path, timeout_s: float = LOCK_TIMEOUT_S) -> Iterator[None]:
+    """Lock a cluster file's directory against other commands. Raises FolderBusy if it stays locked."""
     fd = os.open(folder, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
     try:
-        try:
-            fcntl.flock(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            raise ConfigError(f"another command is using the directory {folder}; try again when it finishes") from None
+        deadline = time.monotonic() + timeout_s
+        while True:
+            with contextlib.suppress(BlockingIOError):
+                fcntl.flock(fd, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                break
+            if time.monotonic() >= deadline:
+                raise FolderBusy(f"another command is using the directory {folder}; try again when it finishes")
+            time.sleep(0.01)
         yield
     finally:
         os.close(fd)
 
 
-def read_text(file: Path) -> str:
-    """The text of a cluster file, whatever its encoding and line ends. Raises ConfigError, OSError."""
-    with open_text(file) as stream:
-        return stream.read()
-
-
-def without_member(file: Path, member_id: int) -> str:
-    """The text of a cluster file without a member's table. The comments after its last key stay. Raises ConfigError."""
-    text = read_text(file)
-    header = rf"^[ \t]*\[[ \t]*member[ \t]*\.[ \t]*[\"']?0*{member_id}[\"']?[ \t]*\].*\n"
-    keys = r"(?:(?:[ \t]*(?:#.*)?\n)*[ \t]*[^\[#\s].*(?:\n|\Z))*\n?"
-    edited, expected = re.sub(header + keys, "", text, flags=re.MULTILINE), tomllib.loads(text)["member"]
-    if tomllib.loads(edited).get("member", {}) != {name: it for name, it in expected.items() if int(name) != member_id}:
-        raise ConfigError(f"{file} cannot be edited; write member {member_id} as a table [member.{member_id}]")
+def without_node(file: Path, text: str, kind: str, node_id: int) -> str:
+    """The `text` of `file` without a node's table. The comments after its last key stay. Raises ConfigError."""
+    edited = re.sub(_table_pattern(kind, node_id) + r"\n?", "", text)
+    expected = {name: table for name, table in tomllib.loads(text).get(kind, {}).items() if int(name) != node_id}
+    if tomllib.loads(edited).get(kind, {}) != expected:
+        raise ConfigError(f"{file} cannot be edited; write {kind} {node_id} as a table [{kind}.{node_id}]")
     return edited
+
+
+def with_key(text: str, kind: str, node_id: int, key: str, value: str | list[str] | None) -> str:
+    """`text` with a key of a node's table set, or deleted if `value` is empty. The caller must check the result."""
+    line = table_text("", {key: value}).rstrip() if value else ""
+
+    def edit(table: re.Match[str]) -> str:
+        pattern = rf"(?m)^([ \t]*)[\"']?{key}[\"']?[ \t]*=[ \t]*{VALUE}" + ("" if line else r"\n?")
+        edited, count = re.subn(pattern, lambda match: match[1] + line, table[0])
+        return edited if count else f"{edited.rstrip()}\n{line}\n"
+
+    return re.sub(_table_pattern(kind, node_id), edit, text)
+
+
+def _table_pattern(kind: str, node_id: int) -> str:
+    header = rf"(?m)^[ \t]*\[[ \t]*{kind}[ \t]*\.[ \t]*[\"']?0*{node_id}[\"']?[ \t]*\].*\n"
+    return header + r"(?:(?:[ \t]*(?:#.*)?\n)*[ \t]*[^\[#\s].*(?:\n|\Z))*"
 
 
 def check_text(file: Path, text: str) -> ClusterConfig:
@@ -75,8 +99,10 @@ def load_draft(draft: Path) -> ClusterConfig:
         raise ConfigError(str(error).removeprefix(f"{draft}: ")) from None
 
 
-def replace_file(file: Path, text: str) -> ClusterConfig:
-    """Replace a cluster file atomically and durably. Raises ConfigError, and changes nothing, if `text` is invalid."""
+def replace_file(file: Path, text: str, old_text: str | None = None) -> ClusterConfig:
+    """Replace a cluster file atomically and durably. Raises ConfigError, and changes nothing, if `text` is invalid
+    or the file no longer has the given `old_text`.
+    """
     file = file.resolve()
     draft = unfinished_path(file)
     try:
@@ -88,6 +114,8 @@ def replace_file(file: Path, text: str) -> ClusterConfig:
             stream.flush()
             os.fsync(stream.fileno())
         cluster = load_draft(draft)
+        if old_text is not None and read_text(file) != old_text:  # an editor takes no lock
+            raise FolderBusy(f"{file} is being edited")
         draft.replace(file)
     finally:
         draft.unlink(missing_ok=True)

@@ -11,10 +11,18 @@ import tomllib
 from dataclasses import replace as replace_fields
 from pathlib import Path
 
+from seriatim._common.text_files import read_text
 from seriatim.cluster.admin.addresses import AddressPlan, Settings
-from seriatim.cluster.admin.file_edit import check_text, editing, read_text, replace_file, table_text, without_member
+from seriatim.cluster.admin.file_edit import check_text, editing, replace_file, table_text, without_node
 from seriatim.cluster.admin.init import create_journal, member_driver_name, member_folder, member_paths, write_identity
-from seriatim.cluster.admin.operations import TIMEOUT_S, LeaderClient, check_not_sole_voter
+from seriatim.cluster.admin.operations import (
+    TIMEOUT_S,
+    LeaderClient,
+    check_not_sole_voter,
+    check_replaceable,
+    leave,
+    member_ids,
+)
 from seriatim.cluster.certificates import issue
 from seriatim.cluster.config import ClusterConfig, MemberConfig
 from seriatim.cluster.status import Status
@@ -54,42 +62,24 @@ def remove(file: Path, member_id: int, *, timeout_s: float = TIMEOUT_S) -> Statu
     """Remove a member from the cluster and its file; a leader hands over first. Return the leader's status."""
     with editing(file) as cluster:
         client = LeaderClient(cluster, timeout_s)
-        if member_id not in _members(leader := client.status()):
+        if member_id not in member_ids(leader := client.status()):
             cluster.member(member_id)  # raises if the file does not list it either
         if unlisted := _unlisted(cluster, leader) - {member_id}:
             raise _outdated(file, min(unlisted))
         check_not_sole_voter(leader, member_id)
-        text = without_member(file, member_id)
-        leader = _leave(client, member_id)
+        text = without_node(file, read_text(file), "member", member_id)
+        leader = leave(client, member_id)
         replace_file(file, text)
     return leader
 
 
-def _members(leader: Status) -> set[int]:
-    return {*leader["voters"], *leader["learners"]}
-
-
 def _unlisted(cluster: ClusterConfig, leader: Status) -> set[int]:
-    return _members(leader) - {member.id for member in cluster.members}
+    return member_ids(leader) - {member.id for member in cluster.members}
 
 
 def _outdated(file: Path, member_id: int) -> ConfigError:
     return ConfigError(
         f"the cluster has a member {member_id} that {file} lacks; use the current cluster file, or remove that member"
-    )
-
-
-def _check_replaceable(leader: Status, member_id: int, new_id: int) -> None:
-    """Refuse to replace a running voter while a learner is pending. Repeating that would leave a single voter."""
-    check_not_sole_voter(leader, member_id)
-    running = {leader["id"], *(peer["id"] for peer in leader["peers"] if peer["connected"])}
-    if (learners := set(leader["learners"]) - {new_id}) and member_id in running & set(leader["voters"]):
-        raise OperationRefused(f"member {min(learners)} is not a voter yet; start it or remove it first")
-
-
-def _leave(client: LeaderClient, member_id: int) -> Status:
-    return client.execute(
-        "remove", member_id, lambda leader: member_id not in _members(leader) and leader["membership_committed"]
     )
 
 
@@ -99,20 +89,20 @@ def _join(
     client = LeaderClient(cluster, timeout_s)
     member_id = _next_id(file, cluster, leader := client.status())
     if replaced_id is not None:
-        _check_replaceable(leader, replaced_id, member_id)
-    others = read_text(file) if replaced_id is None else without_member(file, replaced_id)
+        check_replaceable(leader, replaced_id, member_id)
+    others = read_text(file) if replaced_id is None else without_node(file, read_text(file), "member", replaced_id)
     text = f"{others.rstrip()}\n\n{table_text(f'member.{member_id}', _table(cluster, member_id, settings))}"
     member = check_text(file, text).member(member_id)
     if not _is_created(member.journal, cluster, member_id):
         _create(cluster, member, ca_key)
 
     def is_added(leader: Status) -> bool:
-        return member_id in _members(leader) and leader["membership_committed"]
+        return member_id in member_ids(leader) and leader["membership_committed"]
 
-    was_added, is_removed = member_id in _members(leader), False
+    was_added, is_removed = member_id in member_ids(leader), False
     try:
         if replaced_id is not None:
-            _leave(client, replaced_id)
+            leave(client, replaced_id)
             is_removed = True
         client.execute("add", member_id, is_added, was_accepted=was_added)
     except (OperationRefused, NoAnswer) as error:

@@ -114,6 +114,26 @@ def transfer(cluster: ClusterConfig, to: int | None = None, *, timeout_s: float 
     return client.execute("transfer", successor, lambda leader: leader["id"] == successor)
 
 
+def member_ids(status: Status) -> set[int]:
+    """The voters and learners."""
+    return {*status["voters"], *status["learners"]}
+
+
+def leave(client: LeaderClient, member_id: int) -> Status:
+    """Remove a voter or learner. Return the leader's status."""
+    return client.execute(
+        "remove", member_id, lambda leader: member_id not in member_ids(leader) and leader["membership_committed"]
+    )
+
+
+def check_replaceable(leader: Status, member_id: int, new_id: int = 0) -> None:
+    """Refuse to replace a running voter while a learner is pending. Repeating that would leave a single voter."""
+    check_not_sole_voter(leader, member_id)
+    running = {leader["id"], *(peer["id"] for peer in leader["peers"] if peer["connected"])}
+    if (learners := set(leader["learners"]) - {new_id}) and member_id in running & set(leader["voters"]):
+        raise OperationRefused(f"member {min(learners)} is not a voter yet; start it or remove it first")
+
+
 def check_not_sole_voter(leader: Status, member_id: int) -> None:
     """Raise OperationRefused if no other member could lead."""
     if leader["voters"] == [member_id]:

@@ -5,15 +5,13 @@ import itertools
 import os
 from pathlib import Path
 
-from seriatim.cluster.admin.file_edit import editing, read_text, replace_file, table_text
+from seriatim._common.text_files import read_text
+from seriatim.cluster.admin.file_edit import editing, replace_file, table_text
 from seriatim.cluster.admin.init import create_journal, write_identity
 from seriatim.cluster.certificates import issue
-from seriatim.cluster.config import ClusterConfig, StandbyConfig, split_address
+from seriatim.cluster.config import FIRST_STANDBY_ID, ClusterConfig, StandbyConfig, split_address
 from seriatim.journal import SEGMENT_BYTES, Meta
 from seriatim.journal.member import MEMBER_WAL_BYTES_MIN
-
-FIRST_ID = 101
-"""The lowest id of a new standby. Lower ids are left to members."""
 
 
 def add_standby(file: Path, peer: str, ca_key: Path, *, segment_bytes: int = SEGMENT_BYTES) -> StandbyConfig:
@@ -29,7 +27,7 @@ def add_standby(file: Path, peer: str, ca_key: Path, *, segment_bytes: int = SEG
 def _add(file: Path, cluster: ClusterConfig, peer: str, ca_key: Path, segment_bytes: int) -> StandbyConfig:
     folder = file.absolute().parent
     split_address(peer, "the standby's address")
-    ids = itertools.count(max(FIRST_ID, *(node.id + 1 for node in cluster.nodes)))
+    ids = itertools.count(max(FIRST_STANDBY_ID, *(node.id + 1 for node in cluster.nodes)))
     # A promoted standby is a member, but keeps its directory's name.
     taken = {*os.listdir(folder), *(member.journal.parent.name for member in cluster.members)}
     standby_id = next(number for number in ids if f"standby-{number}" not in taken)

@@ -29,7 +29,10 @@ class PeerClaims:
 
     def release_removed(self, members: set[int], last_id: int) -> None:
         """Delete the claims of removed members: ids 1 to `last_id` that are not in `members`. Raises OSError."""
-        removed = set(range(1, last_id + 1)) - members
+        self.release(set(range(1, last_id + 1)) - members)
+
+    def release(self, removed: set[int]) -> None:
+        """Delete the claims of these peers for good. Raises OSError."""
         for peer in removed - self._released:
             self.update(peer, is_connected=False, checkpointed=0)
             claim_path(self._journal, f"{self._kind}-{peer}").unlink(missing_ok=True)
@@ -40,7 +43,7 @@ class PeerClaims:
         claim = self._held.get(peer)
         if claim is not None and not (is_connected and claim.path.exists()):
             self._held.pop(peer).close()
-        if is_connected:
+        if is_connected and peer not in self._released:
             if peer not in self._held:
                 self._held[peer] = claim_for(self._journal, peer, self._kind)
             if checkpointed > self._held[peer].index:
@@ -60,6 +63,11 @@ class StandbyClaims:
         with self._lock:
             self._renewed_at[standby] = time.monotonic()
             self._claims.update(standby, is_connected=True, checkpointed=index)
+
+    def release(self, removed: list[int]) -> None:
+        """Delete the claims of removed standbys. Raises OSError."""
+        with self._lock:
+            self._claims.release(set(removed))
 
     def unlock_silent(self) -> None:
         """Unlock the claims that were not renewed, so that they can lapse or be released."""

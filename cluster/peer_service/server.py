@@ -82,6 +82,7 @@ class PeerServer:
         self._blocks.expire()
         status = latest["status"]
         try:
+            self._standby_claims.release(latest["removed"])
             if status.get("voters"):
                 self._claims.release_removed({*status["voters"], *status["learners"]}, status["last_id"])
             for peer in status.get("peers", ()):

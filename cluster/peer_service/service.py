@@ -19,7 +19,6 @@ from seriatim._common.log import Log
 from seriatim._common.spares import start_process
 from seriatim.cluster.certificates import tls_context
 from seriatim.cluster.config import ClusterConfig, MemberConfig, StandbyConfig, certificate_name
-from seriatim.cluster.file_watch import ClusterFileWatch
 from seriatim.cluster.listening import local_address
 from seriatim.cluster.peer_addresses import PeerAddresses
 from seriatim.cluster.peer_service.calls import Call, Caller, Handler, is_administrator, serve_calls
@@ -66,8 +65,7 @@ class PeerService(Closeable):
     """
 
     def __init__(self, cluster: ClusterConfig, member_id: int) -> None:
-        self._watch = ClusterFileWatch(cluster, member_id)
-        self._addresses = PeerAddresses(cluster, member_id)
+        self.addresses = PeerAddresses(cluster, member_id)
         self._member = cluster.node(member_id)
         self._log = Log("seriatim.cluster")
         tls_context(self._member.certificate, self._member.key, cluster.ca, is_server=True)
@@ -77,6 +75,8 @@ class PeerService(Closeable):
         """The last status that was published."""
         self.handlers = {"operate": Handler(self._serve_operation, is_administrator)}
         """The handlers of calls, by name."""
+        self.host_reports: dict[str, Callable[[], Any]] = {}
+        """Further fields for `cluster status`, which are computed on request."""
         self._operate: OperatorRequestHandler | None = None
         self._operation_lock = threading.Lock()
         self._watchers = Watchers()
@@ -89,8 +89,8 @@ class PeerService(Closeable):
 
     @property
     def cluster(self) -> ClusterConfig:
-        """The cluster file as of the last `set_status`, plus the current members that the file no longer lists."""
-        return self._addresses.cluster
+        """The members and standbys as of the last `set_status`."""
+        return self.addresses.cluster
 
     def _names(self) -> dict[str, Caller]:
         cluster = self.cluster
@@ -127,8 +127,7 @@ class PeerService(Closeable):
         takes over the connections of failure detectors, and restarts a child that has died.
         """
         self.status, self._operate = status, operate
-        self._watch.poll()
-        self._addresses.update(self._watch.cluster, status)
+        self.addresses.update(status)
         with contextlib.suppress(OSError):
             while (received := socket.recv_fds(self._channel, MESSAGE_BYTES_MAX, 1))[0]:
                 details, fds = json.loads(received[0]), received[1]
@@ -144,7 +143,7 @@ class PeerService(Closeable):
                 self._start()
         with contextlib.suppress(OSError):  # the next status replaces one that is dropped
             latest = {"status": status, "at": time.monotonic(), "names": self._names(), "reloads": self.reloads}
-            self._channel.send(json.dumps(latest).encode())
+            self._channel.send(json.dumps(latest | {"removed": self.addresses.removed_ids}).encode())
 
     def _serve_operation(self, call: Call) -> Fields:
         operation, member_id = call.fields["do"], call.fields["member"]

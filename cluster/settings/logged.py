@@ -10,6 +10,7 @@ from contextlib import suppress
 from seriatim.cluster.member_run import MemberRun
 from seriatim.cluster.peer_service.calls import Call, Handler, is_member
 from seriatim.cluster.peer_service.protocol import RESPONSE_BYTES_MAX, Fields, PeerError
+from seriatim.cluster.settings.addresses_file import AddressFile
 from seriatim.cluster.settings.keeper import SettingsKeeper
 from seriatim.cluster.settings.sealing import KEY_ENTRY, Cipher, SealedSettings, key_id
 from seriatim.cluster.settings.table import SETTINGS_LOGIC_VERSION, Changes, Settings
@@ -24,8 +25,8 @@ SETTINGS_BYTES_MAX = RESPONSE_BYTES_MAX // 2
 class LoggedSettings:
     """The settings at a member's position in the log."""
 
-    def __init__(self, keeper: SettingsKeeper, files: UserFiles) -> None:
-        self._keeper, self._files = keeper, files
+    def __init__(self, keeper: SettingsKeeper, files: UserFiles, addresses: AddressFile) -> None:
+        self._keeper, self._files, self._addresses = keeper, files, addresses
         self.checks: list[Callable[[Settings], object]] = [files.check]
         """Each raises ConfigError for settings that the leader must not propose."""
         self._seed = keeper.store.load("seed") or {"entries": {}, "replaces_revision": 0}
@@ -119,7 +120,7 @@ class LoggedSettings:
         first = self._files.first_settings(
             self._seed["entries"], [name.decode().rstrip("\0") for name in old.removed_users]
         )
-        sealed = cipher.seal(dict(first.entries)) | {KEY_ENTRY: cipher.key_id.encode()}
+        sealed = cipher.seal({**first.entries, **self._addresses.first_entries()}) | {KEY_ENTRY: cipher.key_id.encode()}
         self._propose(old.revision, dict.fromkeys(old.entries, b"") | sealed)
 
     def _distribute(self, key: str, voters: list[int]) -> None:

@@ -25,6 +25,7 @@ from seriatim.cluster.catch_up.sources import CopyProgress, Sources
 from seriatim.cluster.config import ClusterConfig
 from seriatim.cluster.peer_service.service import PeerService
 from seriatim.cluster.peer_service.source import Stopped
+from seriatim.cluster.settings.addresses_file import AddressFile
 from seriatim.cluster.settings.keeper import SettingsKeeper
 from seriatim.cluster.settings.operator_key import follow_operator_key
 from seriatim.cluster.standby.monitor import FRESH_S, Monitor, Progress
@@ -69,6 +70,7 @@ class Standby(Closeable):
         with ExitStack() as stack:
             self._service = stack.enter_context(PeerService(self._cluster, standby_id))
             self._keeper = stack.enter_context(SettingsKeeper(self._service, standby_id))
+            AddressFile(self._keeper)
             if _key_file:
                 follow_operator_key(self._keeper, _key_file, config.aeron_dir)
             self._counts = stack.enter_context(Counts("standby", str(standby_id), config.aeron_dir))

@@ -10,10 +10,11 @@ from typing import Any
 import pytest
 
 from seriatim._common.limits import NODE_SILENCE_S
+from seriatim._common.text_files import read_text
 from seriatim.client import Client, administer
 from seriatim.cluster.admin import membership, operations
 from seriatim.cluster.admin.addresses import AddressPlan
-from seriatim.cluster.admin.file_edit import editing, without_member
+from seriatim.cluster.admin.file_edit import editing, without_node
 from seriatim.cluster.admin.operations import LeaderClient
 from seriatim.cluster.certificates import generate
 from seriatim.cluster.clients import client_config
@@ -287,11 +288,14 @@ peer = "c:1\""""
 @pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
 def test_a_member_table_is_removed_whatever_the_encoding_and_line_endings(tmp_path: Path, encoding: str):
     (file := tmp_path / "cluster.toml").write_text(TABLES, encoding=encoding, newline="\r\n")
-    assert without_member(file, 2) == TABLES[: TABLES.index("[ member")] + TABLES[TABLES.index("# The third") :]
-    assert without_member(file, 3) == TABLES[: TABLES.index("[member.3]")]
+    assert (
+        without_node(file, read_text(file), "member", 2)
+        == TABLES[: TABLES.index("[ member")] + TABLES[TABLES.index("# The third") :]
+    )
+    assert without_node(file, read_text(file), "member", 3) == TABLES[: TABLES.index("[member.3]")]
 
 
 def test_a_member_that_is_not_a_plain_table_is_not_edited(tmp_path: Path):
     (file := tmp_path / "cluster.toml").write_text('[member]\n1 = {peer = "a:1"}\n2 = {peer = "b:1"}\n')
     with pytest.raises(ConfigError, match=r"\[member.2\]"):
-        without_member(file, 2)
+        without_node(file, read_text(file), "member", 2)

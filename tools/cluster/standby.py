@@ -10,6 +10,7 @@ from seriatim.auth.keys import read_key
 from seriatim.cluster.admin.init import CA_KEY_FILE
 from seriatim.cluster.admin.standby import add_standby
 from seriatim.cluster.config import ClusterConfig, StandbyConfig, load_cluster
+from seriatim.cluster.peer_addresses import current_cluster
 from seriatim.cluster.standby.run import Standby
 from seriatim.config import NodeConfig
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
@@ -96,6 +97,7 @@ def run_command(
     """
     cluster = load_cluster(file)
     chosen = _choose(cluster, standby_id)
+    cluster = current_cluster(cluster, chosen.id)
     config = NodeConfig(journal=chosen.journal, key=read_key(key_file), segment_bytes=segment_mib << 20, **settings)
     with stop_signals() as stopped, Standby(config, cluster, chosen.id, _key_file=key_file) as standby:
         notify_serving()

@@ -124,3 +124,9 @@ def _corruption_errors() -> tuple[type[Exception], ...]:
     """The exceptions that decompressors raise for corrupt or truncated input."""
     zstd = sys.modules.get(ZSTD)
     return EOFError, OSError, zlib.error, lzma.LZMAError, zipfile.BadZipFile, *((zstd.ZstdError,) if zstd else ())
+
+
+def read_text(file: Path) -> str:
+    """The text of a file, whatever its encoding and line ends. Raises ConfigError, OSError."""
+    with open_text(file) as stream:
+        return stream.read()
