@@ -13,6 +13,7 @@ import click
 from seriatim.auth.users import read_credentials
 from seriatim.cluster.config import load_cluster
 from seriatim.cluster.listening import local_channel
+from seriatim.cluster.peer_addresses import current_cluster
 from seriatim.config import RecorderConfig
 from seriatim.errors import ConfigError
 from seriatim.journal import Meta
@@ -135,7 +136,7 @@ def member_endpoints(file: Path, journal: Path, serve: tuple[str, ...], aeron_di
             )
         if meta.is_standby:
             return serve, aeron_dir
-        member = cluster.member(meta.node_id)
+        member = current_cluster(cluster, meta.node_id).member(meta.node_id)
     if member.recorder is None:
         raise ConfigError(
             f'{file} names no recorder for member {member.id}; add recorder = "aeron:udp?endpoint=HOST:9501" to it'

@@ -39,13 +39,16 @@ def place_node(
     from seriatim.cluster.config import load_cluster  # noqa: PLC0415
     from seriatim.cluster.listening import local_channel  # noqa: PLC0415
     from seriatim.cluster.member import ClusterMember  # noqa: PLC0415
+    from seriatim.cluster.peer_addresses import current_cluster  # noqa: PLC0415
 
     if journal is not None or is_given("ingress"):
         raise click.UsageError("The cluster file names each member's journal and channels; omit JOURNAL and --ingress.")
     if is_given("durability"):
         raise click.UsageError("A cluster's durability is always quorum; omit --durability.")
     cluster = load_cluster(cluster_file)
-    member = cluster.member(_local_member(cluster) if member_id is None else member_id)
+    member_id = _local_member(cluster) if member_id is None else member_id
+    cluster = current_cluster(cluster, member_id)
+    member = cluster.member(member_id)
     if member.aeron_dir is not None and not is_given("aeron_dir"):
         aeron_dir = member.aeron_dir
     create = partial(ClusterMember, cluster=cluster, member_id=member.id, _files=files)
