@@ -98,6 +98,7 @@ __all__ = [
     "MassCancel",
     "MassCancelResponse",
     "MassCancelled",
+    "MemberAddresses",
     "MemberRole",
     "MemberStatus",
     "MessageHeader",
@@ -2880,6 +2881,34 @@ class StateReport(Message, schema=SCHEMA, template_id=152, block_length=24):
         self._build(correlation_id, seq, instrument, count)
 
 
+class MemberAddresses(Message, schema=SCHEMA, template_id=153, block_length=32):
+    """The advertised channels of one member. One message holds those of all members."""
+
+    __slots__ = ()
+
+    # Random id of a journal, chosen at creation and shared by all nodes of a cluster.
+    cluster = Field(Bytes(16), at=0, id=10081)
+    sender = Field(UINT64, at=16, id=10440)  # Id of a member of a cluster; 0 for none.
+    member = Field(UINT64, at=24, id=10302)  # Id of a member of a cluster; 0 for none.
+    ingress = VarText(UINT16, "utf-8", id=10441)  # its UDP channels, separated by spaces
+    recorder = VarText(UINT16, "utf-8", id=10442)  # empty for none, like the following
+    market_channel = VarText(UINT16, "utf-8", id=10443)
+    market_requests = VarText(UINT16, "utf-8", id=10444)
+
+    def __init__(
+        self,
+        *,
+        cluster: bytes,
+        sender: int,
+        member: int,
+        ingress: str,
+        recorder: str,
+        market_channel: str,
+        market_requests: str,
+    ) -> None:
+        self._build(cluster, sender, member, ingress, recorder, market_channel, market_requests)
+
+
 TEMPLATES: Mapping[int, type[Message]] = {
     Command.TEMPLATE_ID: Command,
     Sequenced.TEMPLATE_ID: Sequenced,
@@ -2990,6 +3019,7 @@ TEMPLATES: Mapping[int, type[Message]] = {
     FixSessionsRequest.TEMPLATE_ID: FixSessionsRequest,
     StateQuery.TEMPLATE_ID: StateQuery,
     StateReport.TEMPLATE_ID: StateReport,
+    MemberAddresses.TEMPLATE_ID: MemberAddresses,
 }
 
 

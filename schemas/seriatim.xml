@@ -205,6 +205,15 @@
         <field name="seq" id="10005" type="SequenceNumber" description="the sender's last executed frame"/>
         <field name="rollCall" id="10410" type="Boolean" sinceVersion="7" description="the leader asks each client for a presence logon"/>
     </sbe:message>
+    <sbe:message name="MemberAddresses" id="153" sinceVersion="7" description="The advertised channels of one member. One message holds those of all members.">
+        <field name="cluster" id="10081" type="ClusterId"/>
+        <field name="sender" id="10440" type="MemberId"/>
+        <field name="member" id="10302" type="MemberId"/>
+        <data name="ingress" id="10441" type="varStringEncoding" description="its UDP channels, separated by spaces"/>
+        <data name="recorder" id="10442" type="varStringEncoding" description="empty for none, like the following"/>
+        <data name="marketChannel" id="10443" type="varStringEncoding"/>
+        <data name="marketRequests" id="10444" type="varStringEncoding"/>
+    </sbe:message>
     <sbe:message name="Resend" id="29" description="From a new leader: the session's events after the Claim's last one follow, and then its SessionOpened.">
         <field name="correlationId" id="10018" type="CorrelationId" description="of the logon"/>
         <field name="copies" id="10303" type="Boolean" description="all drop copies that the client lacks follow too"/>

@@ -123,6 +123,9 @@ SAMPLES: list[Message] = [
         copies_count=2,
     ),
     bus.Leadership(member=2, term=7, leader=3, seq=90, roll_call=bus.Boolean.TRUE),
+    bus.MemberAddresses(
+        cluster=CLUSTER, sender=2, member=3, ingress="a b", recorder="", market_channel="c", market_requests="Zürich"
+    ),
     bus.Resend(correlation_id=7, copies=bus.Boolean.TRUE),
     bus.StateQuery(symbol="OAK"),
     bus.StateReport(correlation_id=7, seq=90, instrument=3, count=1),

@@ -76,6 +76,7 @@ pub mod market_request_kind;
 pub mod mass_cancel_codec;
 pub mod mass_cancel_response;
 pub mod mass_cancelled_codec;
+pub mod member_addresses_codec;
 pub mod member_role;
 pub mod member_status_codec;
 pub mod message_header_codec;
