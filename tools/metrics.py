@@ -34,6 +34,8 @@ REQUEST_TIMEOUT_S = 10
 """Time that an HTTP client has to send its request."""
 STUCK_S = 10.0
 """Silence after which a node counts as stuck. A healthy node stamps at least a tick every second."""
+METRICS_PATHS = "", "/metrics"
+READINESS_PATHS = "/ready", "/readyz", "/health", "/healthz"
 CORE_PROCESSES = ("node", "recorder", "publisher")
 """Processes whose `up` metric is exported even when they are not running."""
 MONOTONIC = {
@@ -123,6 +125,14 @@ def readiness(aeron_dir: str) -> tuple[bool, str]:
     return True, "the venue is accepting orders"
 
 
+def recorder_state(aeron_dir: str) -> dict[str, Any]:
+    """Whether a recorder runs, and its lag behind the node."""
+    recorder = {count.name: count.value for count in counts(aeron_dir) if count.who == "recorder"}
+    if not recorder.keys() >= {"behind seq", "behind ns"}:
+        return {"running": False}
+    return {"running": True, "behind_seq": recorder["behind seq"], "behind_seconds": recorder["behind ns"] / 1e9}
+
+
 @click.command("metrics")
 @option("--listen", metavar="HOST:PORT", default=LISTEN, help="HTTP address to listen on.")
 @driver_option("Media driver directory; the driver may start later or restart")
@@ -131,7 +141,8 @@ def command(*, listen: str, aeron_dir: str, parent_exited: Callable[[], bool]) -
     """Serve Prometheus metrics for all processes of the local venue.
 
     The metrics are at `/metrics`. `/ready` returns 200 while the venue accepts orders, otherwise 503 with the reason.
-    A member of a cluster is ready while it is healthy, knows a leader and is not far behind.
+    A member of a cluster is ready while it is healthy, knows a leader and is not far behind. The body also reports the
+    recorder, which does not affect the status. `/readyz`, `/health` and `/healthz` are the same check.
 
     \b
     Example:
@@ -162,17 +173,23 @@ def serve(listen: str, aeron_dir: str, should_stop: Callable[[], bool]) -> None:
 
 
 def application(aeron_dir: str) -> Callable[..., Any]:
-    """The WSGI application: `/ready`, and the metrics on every other path."""
+    """The WSGI application: the metrics and the readiness check. A probe of any other path must not pass."""
     registry = CollectorRegistry()
     registry.register(CounterCollector(aeron_dir))
     metrics = make_wsgi_app(registry)
 
     def respond(environ: dict[str, Any], start_response: Callable[..., Any]) -> Iterable[bytes]:
-        if environ["PATH_INFO"] != "/ready":
+        path = environ["PATH_INFO"].rstrip("/")
+        if path in METRICS_PATHS:
             return metrics(environ, start_response)
-        is_ready, reason = readiness(aeron_dir)
-        start_response("200 OK" if is_ready else "503 Service Unavailable", [("Content-Type", "application/json")])
-        return [json.dumps({"ready": is_ready, "message": reason}).encode()]
+        if path in READINESS_PATHS:
+            is_ready, reason = readiness(aeron_dir)
+            status = "200 OK" if is_ready else "503 Service Unavailable"
+            body = {"ready": is_ready, "message": reason, "recorder": recorder_state(aeron_dir)}
+        else:
+            status, body = "404 Not Found", {"message": "no such path; use /metrics or /ready"}
+        start_response(status, [("Content-Type", "application/json")])
+        return [json.dumps(body).encode()]
 
     return respond
 

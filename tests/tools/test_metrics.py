@@ -1,6 +1,9 @@
 """The Prometheus metrics of a venue."""
 
+import json
 import urllib.request
+from contextlib import closing
+from http.client import HTTPConnection
 from pathlib import Path
 
 import pytest
@@ -50,6 +53,32 @@ def test_metrics_follow_the_venue_and_show_when_the_node_is_down(tmp_path: Path)
             assert "seriatim_node_outcome_hash" not in samples
             node.kill()
             wait_for(lambda: scrape()["seriatim_node_up"] == 0)
+
+
+def test_probes_pass_only_with_a_node_and_report_the_recorder(tmp_path: Path):
+    port, probes = free_port(), ("/ready", "/ready/", "/readyz", "/health", "/healthz?verbose")
+
+    def get(path: str) -> tuple[int, bytes]:
+        with closing(HTTPConnection("127.0.0.1", port, timeout=TIMEOUT_S)) as connection:
+            connection.request("GET", path)
+            return (response := connection.getresponse()).status, response.read()
+
+    def recorder() -> dict[str, float]:
+        return json.loads(get("/ready")[1])["recorder"]
+
+    with (
+        supervised_driver() as aeron_dir,
+        SupervisedProcess(("metrics", "--listen", f"127.0.0.1:{port}", "--aeron-dir", aeron_dir)),
+    ):
+        assert {get(path)[0] for path in probes} == {503}
+        assert {get(path)[0] for path in ("/livez", "/-/healthy", "/favicon.ico")} == {404}
+        assert all(b"seriatim_node_up 0" in get(path)[1] for path in ("/", "/metrics", "/metrics/"))
+        with small_node(tmp_path / "journal", aeron_dir) as node:
+            wait_for(lambda: {get(path)[0] for path in probes} == {200})
+            assert recorder() == {"running": False}
+            with RecorderProcess(node.journal, tmp_path / "log", aeron_dir=aeron_dir):
+                wait_for(lambda: recorder() == {"running": True, "behind_seq": 0, "behind_seconds": 0})
+            wait_for(lambda: recorder() == {"running": False})
 
 
 def test_a_node_with_its_own_driver_is_up_while_paused_and_down_once_killed(tmp_path: Path):
