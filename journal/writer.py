@@ -35,6 +35,7 @@ from seriatim.journal.format.layout import (
     WAL_FORMAT,
     WAL_INDEX_NAME,
     WAL_NAME,
+    check_not_half_replaced,
     check_utf8_path,
     lock_path,
     own_paths,
@@ -665,6 +666,7 @@ def _make_folder(folder: Path) -> list[Path]:
     make_folder(folder)
     contents = scan(folder)
     if not contents.has_meta:
+        check_not_half_replaced(folder)
         # Sync the parents, or a power cut could lose the directory. Do so even if it already exists: a process may
         # have created it and been killed before syncing.
         for path in missing or [folder]:

@@ -14,6 +14,7 @@ from seriatim._aliases import with_member_aliases
 from seriatim._core.follower import EventOutput, SealedRecord
 from seriatim.aeron import Aeron
 from seriatim.auth._tls import read_server_certificate, reload_server_certificate
+from seriatim.cluster.settings.inherited import check_operator_key, without_revoked
 from seriatim.cluster.settings.store import SettingsStore
 from seriatim.cluster.settings.table import Settings
 from seriatim.cluster.settings.users import recorder_users
@@ -55,6 +56,7 @@ class Recorder(LogBuilder[Endpoints]):
         self.config = config
         self._certificate = read_server_certificate(config.tls_certificate, config.tls_key)
         self._store, self._cluster_settings = SettingsStore(config.journal), Settings()
+        self._has_settings = False
         self._output: EventOutput | None = None
 
     def reload(self, config: RecorderConfig) -> None:
@@ -62,18 +64,26 @@ class Recorder(LogBuilder[Endpoints]):
         duty cycles. Raises ConfigError, and changes nothing, if another setting differs.
         """
         check_reload(self.config, config)
+        if not self._is_member_journal:
+            check_operator_key(config.key, self._cluster_settings.entries)
         reload_server_certificate(self._certificate, config.tls_certificate, config.tls_key)
         self.config = config
         self._follow_cluster_users()
         self._set_users()
 
+    def _with_cluster_users(self) -> RecorderConfig:
+        if self._is_member_journal:
+            return recorder_users(self.config, self._cluster_settings)
+        # Removed names are left to the replica, because a single node can enable them again.
+        return without_revoked(self.config, {f"revoked/{name}" for name in self._cluster_settings.section("revoked")})
+
     def _set_users(self) -> None:
-        config = recorder_users(self.config, self._cluster_settings)
+        config = self._with_cluster_users()
         self._opener.set_users(config)
         self._link.attempt(lambda endpoints: endpoints.set_users(config), None)
 
     def _follow_cluster_users(self) -> None:
-        if self._is_member_journal and (settings := self._store.read()).revision != self._cluster_settings.revision:
+        if self._has_settings and (settings := self._store.read()).revision != self._cluster_settings.revision:
             self._cluster_settings = settings
             self._set_users()
 
@@ -135,8 +145,9 @@ class Recorder(LogBuilder[Endpoints]):
             self.log.warning("no shared memory: local followers get events only after a commit", error=str(error))
         self._follower.agent.set_event_output(output)
         context = RecorderContext(self._recording, self._follower, output, self._committer, lambda: self._is_stale)
-        self._cluster_settings = self._store.read() if self._is_member_journal else Settings()
-        config = recorder_users(self.config, self._cluster_settings)
+        self._has_settings = self._is_member_journal or (self._reader.meta.was_backup and self._store.folder.exists())
+        self._cluster_settings = self._store.read() if self._has_settings else Settings()
+        config = self._with_cluster_users()
         self._opener = EndpointOpener(config, cluster_id, context, self._certificate)
 
     def _segment_checkpoints(self) -> list[Entry]:

@@ -3,7 +3,7 @@ the others are learners with empty journals.
 
 1. The cluster's files are written to a staging directory, from which nothing can start. The journal is checked.
 2. One transaction turns the journal into the first member's, and notes the digest of the staged cluster file.
-3. The files are moved into place, the cluster file last.
+3. The member gets the settings that it begins with. The files are moved into place, the cluster file last.
 
 After a crash before step 2 the next attempt starts over. After a later crash it finds the note, and completes step 3.
 """
@@ -22,7 +22,7 @@ from pathlib import Path
 from typing import Any
 
 from seriatim._common.log import Log
-from seriatim.auth.keys import read_key
+from seriatim.auth.keys import read_key, retiring_file
 from seriatim.cluster.admin import init
 from seriatim.cluster.admin.addresses import AddressPlan
 from seriatim.cluster.admin.file_edit import load_draft, locked_folder
@@ -30,6 +30,10 @@ from seriatim.cluster.admin.generation import open_generation
 from seriatim.cluster.admin.preflight import check_convertible
 from seriatim.cluster.config import MemberConfig, StandbyConfig, check_size, split_address
 from seriatim.cluster.peer_service.peer_claims import claim_for
+from seriatim.cluster.settings.inherited import Inheritance, check_operator_key, inherit
+from seriatim.cluster.settings.store import SettingsStore
+from seriatim.cluster.settings.table import SETTINGS_LOGIC_VERSION
+from seriatim.cluster.settings.users import OPERATOR
 from seriatim.errors import ConfigError
 from seriatim.journal import JournalDamaged, Meta
 from seriatim.journal.conversion import convert_to_member, whole_log_end
@@ -38,12 +42,17 @@ from seriatim.journal.maintenance.inventory import check_complete
 from seriatim.journal.member import MEMBER_WAL_BYTES
 from seriatim.journal.storage.claims import readers
 from seriatim.journal.storage.lock import check_unlocked
+from seriatim.sequencer.recovery.generation import GENERATIONS
 from seriatim.sequencer.recovery.overrides import authenticated_skips, seal
+from seriatim.sequencer.replica import State
 
 log = Log("seriatim.node")
 
 PEER_CLAIMS = "member-", "standby-"
 """Name prefixes of the reader claims that hold back truncation for other members and standbys."""
+SEED_FILE = "seed.json"
+SURVIVORS_NOTES = ["user-files"]
+"""The notes that a survivor keeps, so that its files' edits since it stopped still take effect."""
 SKIPPED_TERMS = 1_000_000
 """A cluster that continues another's log begins this many terms later, so that no term has a leader in both."""
 
@@ -69,15 +78,16 @@ def init_from_journal(
         with Meta(conversion.journal) as meta:
             if meta.is_member:
                 raise ConfigError(f"{journal} already belongs to a cluster; use `seriatim cluster recover` instead")
-            is_backup = meta.is_backup(whole_log_end(conversion.journal).index)
+            is_backup, was_backup = meta.is_backup(whole_log_end(conversion.journal).index), meta.was_backup
         init.check_absent(file.parent, [file.name, init.CA_FILE, init.CA_KEY_FILE])
         conversion.stage(1, timeouts_ms, wal_bytes)
-        driver_folder = conversion.driver_folder if is_backup else None
-        if damage := check_convertible(conversion.journal, conversion.old_key, wal_bytes, driver_folder):
+        if damage := conversion.check(wal_bytes, runs_node=is_backup):
             raise JournalDamaged(f"{journal} is damaged: {damage[0]}. Restore that file, or truncate the journal")
+        for warning in conversion.warnings:
+            log.warning(warning)
         if is_backup:
-            open_generation(conversion.journal, conversion.old_key, conversion.driver_folder, halt=False)
-        conversion.commit({}, skips_terms=is_backup)
+            conversion.run_node(halt=False)
+        conversion.commit({}, skips_terms=was_backup)
     return file
 
 
@@ -94,6 +104,8 @@ class Conversion:
         self.old_key = read_key(self._key_file)
         """The operator's key before the conversion; empty if there was none."""
         self.driver_folder = self._staging / "aeron"
+        self.inherited = Inheritance()
+        self.warnings: list[str] = []
 
     @classmethod
     @contextmanager
@@ -178,19 +190,48 @@ class Conversion:
         init.write_new_file(self._draft, f"{text}\n# Continues a journal; attempt {secrets.token_hex(8)}.\n", undo)
         cluster = load_draft(self._draft)
         init.write_certificates(cluster, undo)
-        if not self._own_key_file.exists():
-            key = init.new_operator_key() if self._key_file is None else self._key_file.read_bytes()
-            init.write_new_file(self._staging / init.OPERATOR_KEY_FILE, key, undo, 0o600)
         for learner in cluster.members[1:]:
             init.create_journal(cluster, learner, [first_id], segment_bytes=segment_bytes, wal_bytes=wal_bytes)
+
+    def check(self, wal_bytes: int, *, runs_node: bool, is_survivor: bool = False) -> list[str]:
+        """Replay the journal, and stage the credentials that it passes on. Return the damage that a snapshot covers."""
+        driver_folder = self.driver_folder if runs_node else None
+        damage, sealed = check_convertible(self.journal, self.old_key, wal_bytes, driver_folder)
+        self.inherited = inherit(self.journal, sealed, is_survivor=is_survivor)
+        self.warnings += filter(None, [self.inherited.warning])
+        entries = self.inherited.entries
+        operator = {f"user/{OPERATOR}": {"keys": self._stage_operator_keys()}}
+        seed = {"entries": entries and entries | operator, "replaces_revision": sealed.revision}
+        seed["kept_notes"] = SURVIVORS_NOTES if is_survivor else []
+        init.write_new_file(self._staging / SEED_FILE, json.dumps(seed), ExitStack(), 0o600)
         sync_folder(self._staging)
-        sync_folder(folder)
+        sync_folder(self._file.parent)
+        return damage
+
+    def _stage_operator_keys(self) -> list[str]:
+        """Stage the operator's key file unless it is up to date. Return the current key and any retiring one."""
+        file, entries = self._staging / init.OPERATOR_KEY_FILE, self.inherited.entries
+        if not (keys := entries.get(f"user/{OPERATOR}", {}).get("keys")):
+            check_operator_key(self.old_key, entries)
+            keys = [(self.old_key or init.new_operator_key().strip().encode()).hex()]
+        if is_outdated := self.old_key.hex() not in ("", keys[0]):
+            self.warnings.append(f"{self._key_file} is outdated; {self._own_key_file} gets the operator's current key")
+        if is_outdated or not self._own_key_file.exists():
+            for path, key in zip((file, retiring_file(file)), keys, strict=False):
+                init.write_new_file(path, bytes.fromhex(key) + b"\n", ExitStack(), 0o600)
+        return keys
+
+    def run_node(self, *, halt: bool) -> State:
+        """Open a generation if the journal is a backup, at a logic version that can hold the staged settings."""
+        version = SETTINGS_LOGIC_VERSION if self.inherited.entries else GENERATIONS
+        return open_generation(self.journal, self.old_key, self.driver_folder, halt=halt, logic_version_min=version)
 
     def commit(self, result: dict[str, Any], *, skips_terms: bool) -> None:
         """Change the journal, which must be a single node's by now, and move the staged files into place."""
         shutil.rmtree(self.driver_folder, ignore_errors=True)
         first, *learners = load_draft(self._draft).members
-        key = self.old_key or read_key(self._staging / init.OPERATOR_KEY_FILE)
+        key_file = self._staging / init.OPERATOR_KEY_FILE
+        key = read_key(key_file) if key_file.exists() else self.old_key
         with Meta(self.journal) as meta, Meta(learners[0].journal) as learner_meta:
             skips = authenticated_skips(meta, self.old_key)
             sealed = {skip.seq: seal(key, meta.cluster_id, skip.seq, skip.crc) for skip in skips}
@@ -209,6 +250,12 @@ class Conversion:
 
     def _publish(self) -> None:
         folder = self._file.parent
+        if (seed_file := self._staging / SEED_FILE).exists():
+            seed, store = json.loads(seed_file.read_bytes()), SettingsStore(self.journal)
+            store.drop_notes(seed.pop("kept_notes"))
+            store.seed(**seed)
+            seed_file.unlink()
+            sync_folder(self._staging)
         for claim in readers(self.journal):
             if claim.name.startswith(PEER_CLAIMS):
                 claim.path.unlink()

@@ -8,8 +8,11 @@ from pathlib import Path
 
 from seriatim._common.log import Log
 from seriatim.cluster.admin.generation import rehearse_generation
+from seriatim.cluster.settings.inherited import sealed_settings
+from seriatim.cluster.settings.sealing import SealedSettings
+from seriatim.cluster.settings.store import SettingsStore
 from seriatim.errors import NodeFailed, OverrideRefused
-from seriatim.journal import JournalDamaged, JournalFull, JournalReader, Meta, verify
+from seriatim.journal import JournalDamaged, JournalFull, JournalReader, JournalReadOnly, Meta, verify
 from seriatim.journal.conversion import uncommitted_blocks
 from seriatim.journal.format.layout import scan
 from seriatim.journal.maintenance.recovery import PAGE_OVERHEAD_FACTOR
@@ -24,14 +27,20 @@ from seriatim.sequencer.recovery.snapshot_store import restore_replica
 log = Log("seriatim.cluster")
 
 
-def check_convertible(journal: Path, key: bytes, wal_bytes: int, driver_folder: Path | None) -> list[str]:
+def check_convertible(
+    journal: Path, key: bytes, wal_bytes: int, driver_folder: Path | None
+) -> tuple[list[str], SealedSettings]:
     """Raise the error on which a conversion or the first member's start would fail. `driver_folder` is given if a
-    generation is to be opened. Return the damage that stops neither, because a snapshot covers it.
+    generation is to be opened. Return the damage that stops neither, because a snapshot covers it, and the settings
+    at the log's end.
     """
+    store = SettingsStore(journal).folder
+    if not os.access(store if store.exists() else store.parent, os.W_OK):
+        raise JournalReadOnly(f"a member keeps its secrets in {store}; create that directory for this user")
     report = verify(journal)
     if is_marked_running(journal) and any(segment.problem for segment in report.segments[-2:]):
         raise JournalDamaged(f"the journal in {journal} is damaged: {'; '.join(report.problems)}")  # as a writer would
-    uncommitted_bytes = _replay_whole_log(journal, key, opens_generation=driver_folder is not None)
+    uncommitted_bytes, settings = _replay_whole_log(journal, key, opens_generation=driver_folder is not None)
     with Meta(journal) as meta:
         segment_bytes = next_segment_bytes(journal, segments_bytes(journal, scan(journal).segments), meta.segment_bytes)
     sizes = [wal_bytes, OTHER_BYTES + PAGE_OVERHEAD_FACTOR * uncommitted_bytes, *[segment_bytes] * (1 + SPARES)]
@@ -39,11 +48,11 @@ def check_convertible(journal: Path, key: bytes, wal_bytes: int, driver_folder: 
         _reserve(reserved, journal, sizes)
         if driver_folder is not None:  # meanwhile, because the driver may share the journal's disk
             rehearse_generation(key, driver_folder)
-    return report.problems
+    return report.problems, settings
 
 
-def _replay_whole_log(journal: Path, key: bytes, *, opens_generation: bool) -> int:
-    """Execute the log as a node will, and return the size of its uncommitted blocks."""
+def _replay_whole_log(journal: Path, key: bytes, *, opens_generation: bool) -> tuple[int, SealedSettings]:
+    """Execute the log as a node will. Return the size of its uncommitted blocks, and its settings."""
     with JournalReader(journal) as reader, restore_replica(reader, key, log) as replica:
         replay(remaining_blocks(reader), replica)
         uncommitted = replay((block.data for block in uncommitted_blocks(journal, replica.state.index)), replica)
@@ -52,7 +61,7 @@ def _replay_whole_log(journal: Path, key: bytes, *, opens_generation: bool) -> i
             raise OverrideRefused(f"{journal} skips seq {ahead[0]}, but ends before it; use a journal that has it")
         if opens_generation and replica.plan_generation(reader.meta.created_ns, time.time_ns()) is None:
             raise NodeFailed(f"{journal} has no ids left for a new generation; check this machine's clock")
-    return uncommitted.bytes
+        return uncommitted.bytes, sealed_settings(replica)
 
 
 def _reserve(stack: ExitStack, journal: Path, sizes_bytes: list[int]) -> None:

@@ -15,13 +15,13 @@ from typing import Any
 
 from seriatim.cluster.admin.addresses import AddressPlan
 from seriatim.cluster.admin.from_journal import Conversion
-from seriatim.cluster.admin.generation import open_generation, replayed_instruments
+from seriatim.cluster.admin.generation import replayed_instruments
 from seriatim.cluster.admin.init import OPERATOR_KEY_FILE
-from seriatim.cluster.admin.preflight import check_convertible
 from seriatim.cluster.certificates import tls_context
 from seriatim.cluster.config import ClusterConfig, MemberConfig, StandbyConfig, check_size, load_cluster
 from seriatim.cluster.peer_service.protocol import PeerError
 from seriatim.cluster.peer_service.source import Source
+from seriatim.cluster.settings.inherited import lost_revocations_warning
 from seriatim.config import NodeConfig
 from seriatim.errors import ConfigError, SeriatimError
 from seriatim.journal import Meta
@@ -91,13 +91,14 @@ def recover_cluster(
         if dry_run or force or not result["objections"]:
             objections, result["would_fail"] = _prepare(conversion, old, own, plan.nodes, wal_bytes)
             result["objections"] += objections
+        result["warnings"] = [lost_revocations_warning(result["last_seq"]), *conversion.warnings]
         if dry_run:
             return result
         if result["would_fail"] or (result["objections"] and not force):
             advice = "" if result["would_fail"] else "; --force overrides this"
             raise RecoveryRefused(f"{'; '.join(result['objections'])}. Nothing was changed{advice}")
         kept = kept or _make_backup_in_place(own.journal, conversion.old_key, is_member=is_member)
-        state = open_generation(own.journal, conversion.old_key, conversion.driver_folder, halt=True)
+        state = conversion.run_node(halt=True)
         result |= _end_fields(Position(**kept["end"]))
         result |= {"generation": state.generation, "halted_before": kept["halted"]}
         conversion.commit(result, skips_terms=True)
@@ -111,7 +112,7 @@ def _prepare(
     timeouts_ms = old.election_timeout_ns // 1_000_000, old.stall_timeout_ns // 1_000_000
     try:
         conversion.stage(_first_id(old, nodes), timeouts_ms, wal_bytes, old.addresses(), own)
-        damage = check_convertible(conversion.journal, conversion.old_key, wal_bytes, conversion.driver_folder)
+        damage = conversion.check(wal_bytes, runs_node=True, is_survivor=True)
     except ConfigError:
         raise
     except (SeriatimError, OSError) as error:

@@ -3,6 +3,7 @@
 import json
 import os
 import tempfile
+from collections.abc import Collection
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
@@ -53,6 +54,12 @@ class SettingsStore:
         """
         self.save("seed", {"entries": entries, "replaces_revision": replaces_revision})
         self.save("current", Settings().as_json())
+
+    def drop_notes(self, kept: Collection[str]) -> None:
+        """Delete all files but the keys and those that are `kept`. The next `save` makes that durable."""
+        for path in self.folder.glob("*.json"):
+            if path.stem not in kept and not path.stem.startswith("key-"):
+                path.unlink()
 
     def load(self, name: str) -> Any:
         """The value of a file; None if it is missing or damaged. Raises ConfigError for that of a later release."""

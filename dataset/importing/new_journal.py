@@ -1,16 +1,15 @@
 """Writes a new journal, with snapshots, so that it appears complete or not at all."""
 
-import fcntl
 import os
-import shutil
 from collections.abc import Iterator
-from contextlib import ExitStack, contextmanager, suppress
+from contextlib import contextmanager
 from pathlib import Path
 
 from seriatim.errors import ConfigError
 from seriatim.journal import Block, JournalWriter
-from seriatim.journal.format.layout import snapshot_path, sync_parent
-from seriatim.journal.system.permissions import file_mode, make_folder
+from seriatim.journal.format.layout import is_vacant, own_paths, snapshot_path
+from seriatim.journal.maintenance.staging import Staging
+from seriatim.journal.system.permissions import file_mode
 from seriatim.schemas import SCHEMA
 from seriatim.schemas.dynamic import bundled_ir
 from seriatim.sequencer.recovery.snapshot_file import write_atomically
@@ -57,30 +56,17 @@ def new_journal(folder: Path) -> Iterator[NewJournal]:
 
 @contextmanager
 def _staged(folder: Path) -> Iterator[Path]:
-    """Yield a hidden directory beside `folder`. Its fixed name lets the next import clean up after a kill."""
+    """Yield a hidden directory. Its fixed name lets the next import clean up after a kill."""
     target = folder.resolve()
-    if target.exists() and (not target.is_dir() or any(target.iterdir())):
+    staging = Staging(target, f".{target.name}.importing")
+    staging.undo_interrupted()
+    _check_vacant(folder, staging)
+    with staging.open() as path:
+        yield path
+        _check_vacant(folder, staging)
+        staging.install()
+
+
+def _check_vacant(folder: Path, staging: Staging) -> None:
+    if not (is_vacant(folder) or (staging.is_inside and own_paths(staging.folder) == [staging.path])):
         raise ConfigError(f"{folder} is not empty: an import creates a journal, so name a new directory")
-    if target.is_mount() or target == Path.cwd():
-        raise ConfigError(f"{folder} cannot be replaced by the finished journal: name a new directory inside it")
-    staging = target.with_name(f".{target.name}.importing")
-    make_folder(staging)
-    with ExitStack() as stack:
-        descriptor = os.open(staging, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW)
-        stack.callback(os.close, descriptor)
-        try:
-            fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
-        except BlockingIOError:
-            raise ConfigError(f"another import into {folder} is running") from None
-        try:
-            for path in staging.iterdir():
-                path.unlink()
-            with suppress(FileNotFoundError, PermissionError):  # keep an existing directory's group and mode
-                os.chown(staging, -1, target.stat().st_gid)
-                shutil.copymode(target, staging)
-            yield staging
-            staging.rename(target)
-        except BaseException:
-            shutil.rmtree(staging, ignore_errors=True)
-            raise
-    sync_parent(target)

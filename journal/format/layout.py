@@ -49,6 +49,8 @@ TAIL_NAME, TAIL_END_NAME = "tail", "tail-end"
 WAL_NAME, WAL_INDEX_NAME = "wal", "wal-index"
 LOST_AND_FOUND = "lost+found"
 """An empty ext4 volume has this directory."""
+REPLACING_NAME, REPLACED_NAME = "replacing", "replaced"
+"""The subdirectories of an unfinished exchange of files (see maintenance/staging.py)."""
 _MARKER_NAMES = WRITER_LOCK_NAME, RUNNING_NAME, IN_SYNC_NAME
 _AUXILIARY_NAMES = *_MARKER_NAMES, ORPHAN_NAME, TAIL_NAME, TAIL_END_NAME, WAL_NAME, WAL_INDEX_NAME, LOST_AND_FOUND
 
@@ -159,6 +161,12 @@ def own_paths(folder: Path) -> list[Path]:
 def is_vacant(folder: Path) -> bool:
     """True for a missing or empty directory, and for the root of an empty volume."""
     return not folder.exists() or (folder.is_dir() and not own_paths(folder))
+
+
+def check_not_half_replaced(folder: Path) -> None:
+    """Raise `NotAJournal` if a directory lacks its `meta.lmdb` because an exchange of its files was interrupted."""
+    if any(os.path.isdir(folder / name) for name in (REPLACING_NAME, REPLACED_NAME)):
+        raise NotAJournal(f"a restore or import into {folder} was interrupted; run it again")
 
 
 def _index(name: str, suffix: str) -> int | None:

@@ -18,6 +18,8 @@
     tail_bytes          u64: the size of that tail; 0 or absent if unknown
     created             u64: time of creation in ns since 1970; absent if made by a cluster or an older release
     backup              u64, only in copies: a node opens a new generation if the log ends at or before this index
+    restored            u64: the last index after a restore or recovery that has opened its generation itself
+    superseded          u64 1, once a single node has continued a log that holds a cluster's settings
     conversion          JSON: the progress of the last `cluster init --from` or `cluster recover`; usually absent
     unfit               UTF-8: the reason why this member must never rejoin; usually absent
     lost                three u64: a member's `LostBlocks` (`journal/src/rebuild.rs`); zeros or absent for none
@@ -48,7 +50,15 @@ from seriatim.journal.errors import (
     UnknownFormat,
 )
 from seriatim.journal.format.block import crc32c
-from seriatim.journal.format.layout import FORMAT_VERSION, META_NAME, NEWEST_FORMAT, WAL_FORMAT, scan, unfinished_path
+from seriatim.journal.format.layout import (
+    FORMAT_VERSION,
+    META_NAME,
+    NEWEST_FORMAT,
+    WAL_FORMAT,
+    check_not_half_replaced,
+    scan,
+    unfinished_path,
+)
 from seriatim.journal.storage.environment import Environment, create_environment, open_environment
 from seriatim.journal.storage.meta_pages import used_bytes
 from seriatim.journal.storage.preallocation import adopt, discard, write_zeros
@@ -64,8 +74,9 @@ DEFAULT_CREATED_NS = 1_767_225_600 * 10**9  # 2026-01-01, before the first relea
 _MEMBER_KEYS = (b"member", b"standby", b"learners", b"unfit", b"lost", b"wal_bytes")
 _LOST_BLOCKS = struct.Struct("<3Q")
 _CHECKSUM = b"checksum"
-_NOT_COPIED = (*_MEMBER_KEYS, b"conversion", _CHECKSUM)
+_NOT_COPIED = (*_MEMBER_KEYS, b"conversion", b"restored", _CHECKSUM)
 _INTEGER_KEYS = b"node member standby segment_bytes commit first newest wal_bytes tail tail_bytes created backup"
+_INTEGER_KEYS += b" restored superseded"
 _VALUE_BYTES = dict.fromkeys(_INTEGER_KEYS.split(), _U64.size) | {b"format": _U32.size, b"cluster": 16, b"vote": 16}
 META_HINT = f"replace {META_NAME} with the one from a backup, then run `seriatim journal backup --salvage`"
 
@@ -107,6 +118,7 @@ class Meta:
         try:
             self._environment: Environment = open_environment(path)
         except (FileNotFoundError, NotADirectoryError):
+            check_not_half_replaced(folder)
             hint = f". To save its segments, {META_HINT}" if folder.is_dir() and scan(folder).segments else ""
             raise NotAJournal(f"there is no journal in {folder}: it has no {META_NAME}{hint}") from None
         self.path = path
@@ -216,7 +228,7 @@ class Meta:
         entries = {b"member": _U64.pack(1), b"learners": _pack_nodes(learners), b"wal_bytes": _U64.pack(wal_bytes)}
         entries |= {b"format": _U32.pack(max(self.format_version, WAL_FORMAT)), b"conversion": note}
         entries |= {_skip_key(seq): override for seq, override in skips.items()}
-        self._put_all(entries | _identity(member_id, [member_id]), removing=[b"backup"])
+        self._put_all(entries | _identity(member_id, [member_id]), removing=[b"backup", b"superseded"])
 
     def become_backup(self, last_seq: int, note: bytes) -> None:
         """Turn a journal whose blocks are all in segments into a backup, as `copy_meta` describes it."""
@@ -245,6 +257,27 @@ class Meta:
     def end_backup(self, last_index: int) -> None:
         """Record that the journal remains a backup until the block after `last_index` is appended."""
         self._put(b"backup", _U64.pack(last_index))
+
+    @property
+    def was_backup(self) -> bool:
+        """True if this single node's journal is a backup, or has begun as one."""
+        return self._get(b"backup") is not None
+
+    def is_newly_restored(self, last_index: int) -> bool:
+        """True if no venue has run on the journal, which ends with block `last_index`, since a restore or recovery."""
+        return self.is_backup(last_index) or last_index == self._optional(b"restored", -1)
+
+    def set_restored(self, last_index: int) -> None:
+        self._put(b"restored", _U64.pack(last_index))
+
+    @property
+    def has_superseded_settings(self) -> bool:
+        """True if a single node's files have replaced the settings that the log has from a cluster."""
+        return self._get(b"superseded") is not None
+
+    def supersede_settings(self) -> None:
+        if not self.has_superseded_settings:
+            self._put(b"superseded", _U64.pack(1))
 
     def committed(self) -> Committed:
         """The commit position and whether it limits readers."""

@@ -12,7 +12,7 @@ import os
 import sys
 import threading
 import traceback
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from contextlib import ExitStack, suppress
 from functools import partial
 from pathlib import Path
@@ -22,6 +22,7 @@ from seriatim._common.log import Log
 from seriatim._core.engine import LOGIC_VERSION
 from seriatim._core.node import Node as NativeNode
 from seriatim.auth._tls import read_server_certificate, reload_server_certificate
+from seriatim.cluster.settings.inherited import check_not_revived, sealed_settings, take_over, without_revoked
 from seriatim.config import NodeConfig, check_settings
 from seriatim.errors import NodeFailed, SeriatimError
 from seriatim.journal import JournalError, JournalFull, JournalMoved, JournalReader, JournalWriter
@@ -38,7 +39,7 @@ from seriatim.sequencer.node.resources import NodeResources, check_driver, nativ
 from seriatim.sequencer.node.retention import start_retention
 from seriatim.sequencer.node.watchdog import CHECK_INTERVAL_S
 from seriatim.sequencer.recovery.clock_check import check_clock, check_clock_before_recovery
-from seriatim.sequencer.recovery.generation import open_generation_if_backup
+from seriatim.sequencer.recovery.generation import open_generation_if_backup, trading_counts, trading_notice
 from seriatim.sequencer.recovery.overrides import check_overrides_reached
 from seriatim.sequencer.recovery.replay import ReplayStatistics, remaining_blocks, replay
 from seriatim.sequencer.recovery.snapshot_store import restore_replica
@@ -75,6 +76,8 @@ class Node(NodeLifecycle):
         self._intake_lock = threading.Lock()
         self._intake_stops: dict[type[JournalError], bool] = {}
         """For each cause, whether it currently stops intake."""
+        self._inherited: Collection[str] = ()
+        """The names of the settings that the journal has from a cluster."""
         super().__init__()
 
     def start(self) -> None:
@@ -110,7 +113,7 @@ class Node(NodeLifecycle):
             replica, self.replayed = recover_replica(self.config, self._on_replay)
             previous_version = replica.state.logic_version
             open_generation_if_backup(self._writer.meta, replica, self.config.logic_version, log)
-            self._native = self._build(replica)
+            self._open_venue(replica)
             self._upgrade_format()
             if self._writer.meta.format_version >= TIGHT_FORMAT:
                 self._native.pack_blocks()
@@ -123,6 +126,15 @@ class Node(NodeLifecycle):
         except BaseException:
             self._shut_down()
             raise
+
+    def _open_venue(self, replica: Replica) -> None:
+        meta, sealed = self._writer.meta, sealed_settings(replica)
+        self._inherited = take_over(self.config, meta, sealed)
+        if meta.is_newly_restored(replica.state.index):
+            log.warning(trading_notice(*trading_counts(replica.linked_listings())))
+        self._native = self._build(replica)
+        if sealed.revision:
+            meta.supersede_settings()
 
     def _upgrade_format(self) -> None:
         """Upgrade the journal's format, unless the logic version is pinned: that implies older readers or a rollback
@@ -197,8 +209,10 @@ class Node(NodeLifecycle):
                 raise NodeFailed("this node is not running; start it first")
             check_reload(self.config, config)
             check_reassignment(self.config, config, config.logic_version)
+            check_not_revived(self.config, config, self._inherited)
             reload_server_certificate(self._certificate, config.tls_certificate, config.tls_key)
-            self._native.replace_users(self._resources.native_config | native_users(config), APPLY_TIMEOUT_MS)
+            users = native_users(without_revoked(config, self._inherited))
+            self._native.replace_users(self._resources.native_config | users, APPLY_TIMEOUT_MS)
             self.config = config
 
     def _is_running(self) -> bool:
@@ -207,7 +221,8 @@ class Node(NodeLifecycle):
     def _build(self, replica: Replica) -> NativeNode:
         retention = start_retention(self._stack, self.config, log)
         start_embedded_driver(self._stack, self.config)
-        self._resources = NodeResources(self._stack, self.config, self._writer.meta.cluster_id, self._certificate)
+        config = without_revoked(self.config, self._inherited)
+        self._resources = NodeResources(self._stack, config, self._writer.meta.cluster_id, self._certificate)
         set_moved = partial(self._set_intake_stopped, JournalMoved)
         self._watchdog = self._resources.watchdog(self._writer, set_moved, retention)
         term = max(self._writer.position.term, 1)  # a cluster's backup has later terms

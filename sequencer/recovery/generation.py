@@ -1,13 +1,18 @@
 """Opens a new generation when a node starts on a backup, so that no id of the lost log is issued again."""
 
 import time
+from typing import TYPE_CHECKING
 
 from seriatim._common.limits import TIME_JUMP_NS
 from seriatim._common.log import Log
 from seriatim.errors import NodeFailed, TimeJump
 from seriatim.journal.storage.meta import DEFAULT_CREATED_NS, Meta
+from seriatim.schemas import TradingPhase
 from seriatim.sequencer.recovery.clock_check import iso_time
 from seriatim.sequencer.replica import Replica
+
+if TYPE_CHECKING:
+    import numpy as np
 
 GENERATIONS = 7
 """The first logic version in which order and trade ids skip ahead."""
@@ -36,6 +41,21 @@ def open_generation_if_backup(meta: Meta, replica: Replica, logic_version: int |
     else:
         log.warning("started on a backup: everything after its end is lost",
                     generation=generation, last_seq=state.seq, last_time=last_time)  # fmt: skip
+
+
+def trading_counts(listings: "np.ndarray") -> tuple[int, int]:
+    """The numbers of listed instruments that are not halted, and that are."""
+    phases = listings["phase"][listings["status"] == 0].tolist()
+    return len(phases) - phases.count(TradingPhase.HALT), phases.count(TradingPhase.HALT)
+
+
+def trading_notice(trading: int, halted: int) -> str:
+    """State whether a restored venue with these `trading_counts` trades."""
+    if trading:
+        return f"the restored venue is open for trading: {trading} of {trading + halted} instruments are not halted"
+    if halted:
+        return "the restored venue is halted until `seriatim admin halt --all --resume`"
+    return "the restored venue has no instruments to trade"
 
 
 def skip_discarded_generations(meta: Meta, replica: Replica, last_epoch: int, last_time_ns: int) -> None:

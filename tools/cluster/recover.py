@@ -95,6 +95,8 @@ def print_loss(result: dict[str, Any]) -> None:
     if result["unreachable"]:
         print(f"No response from {', '.join(result['unreachable'])}. Make sure that they are stopped and stay stopped.")
     print(f"Any command after seq {result['last_seq']} is lost in a recovery, even if it was acknowledged.")
+    for warning in result.get("warnings", ()):
+        print(f"Warning: {warning}.")
     for objection in result["objections"]:
         print(f"Objection: {objection}.")
 

@@ -1,28 +1,28 @@
 """`seriatim journal restore`: replaces a journal with a checked copy of its backup, or of its own beginning."""
 
-import itertools
 import os
-import shutil
+import tempfile
 from collections.abc import Callable
-from dataclasses import asdict, dataclass
+from contextlib import nullcontext, suppress
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 
 import click
 
-from seriatim._common.log import Log
+from seriatim._common.log import Log, only_problems
 from seriatim.auth.keys import read_key
 from seriatim.config import RetentionPolicy
 from seriatim.errors import ConfigError
 from seriatim.journal import HistoryTruncated, JournalError, JournalFull, JournalReader
-from seriatim.journal.format.layout import LOG_META_NAME, scan, sync_parent
+from seriatim.journal.format.layout import LOG_META_NAME, META_NAME, REPLACED_NAME, scan
 from seriatim.journal.maintenance.backup import NO_END, backup
-from seriatim.journal.maintenance.comparison import Comparison, compare
+from seriatim.journal.maintenance.comparison import compare
+from seriatim.journal.maintenance.staging import Staging
 from seriatim.journal.member import check_not_member
 from seriatim.journal.storage.bounds import journal_end, journal_start, last_stamp
 from seriatim.journal.storage.claims import readers
 from seriatim.journal.storage.lock import check_unlocked
 from seriatim.journal.storage.meta import Meta
-from seriatim.journal.system.permissions import make_folder
 from seriatim.tools.journal.options import JOURNAL, KEY_FILE
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
 from seriatim.tools.options.retention import keep_option
@@ -39,9 +39,13 @@ class RestoreResult:
     seq: int
     time_ns: int
     live_orders: int
-    replaced: str | None
+    trading_instruments: int
+    """The number of instruments that are not halted."""
+    halted_instruments: int
+    warnings: list[str]
+    replaced: str | None = None
     """The directory to which the previous journal was moved."""
-    replaced_seq: int | None
+    replaced_seq: int | None = None
     """The last seq of the previous journal, if it can be read."""
 
 
@@ -56,27 +60,47 @@ class RestoreResult:
     metavar="SEQ",
     help="Discard this seq and all later ones, such as those from a time jump on. COPY may then be JOURNAL itself.",
 )
+@option(
+    "--halt", is_flag=True, help="Open the venue with every instrument halted, before any order or overdue auction."
+)
 @KEY_FILE
 @json_option
 def restore_command(
-    source: Path, folder: Path, *, keep_bytes: int | None, before_seq: int | None, key_file: Path | None, as_json: bool
+    source: Path,
+    folder: Path,
+    *,
+    keep_bytes: int | None,
+    before_seq: int | None,
+    halt: bool,
+    key_file: Path | None,
+    as_json: bool,
 ) -> None:
     """Restore the backup in directory COPY to directory JOURNAL, and print the last seq and time that it holds.
 
     Stop the venue first. Everything after the backup's end is lost, so restore only if no node can start on JOURNAL,
-    or to undo a time jump that `journal info` shows. An existing JOURNAL is kept beside it as JOURNAL.replaced-1, and
-    COPY is not changed. The next node on JOURNAL opens a new generation: it never reuses an id, and clients that are
-    ahead of the backup are notified.
+    or to undo a time jump that `journal info` shows. An existing JOURNAL is kept as JOURNAL.replaced-1, or on a mount
+    point as JOURNAL/replaced-1. COPY is not changed. The venue continues in a new generation: it never reuses an id,
+    and clients that are ahead of the backup are notified. Without --halt it trades as soon as it starts.
 
     \b
     Examples:
       seriatim journal restore my-copy my-journal
+      seriatim journal restore my-copy my-journal --halt
       seriatim journal restore my-archive my-journal --keep 20
       seriatim journal restore my-journal my-journal --before 4711
     """
+    from seriatim.sequencer.recovery.generation import trading_notice  # noqa: PLC0415 - loads the engine
+
     with progress("copying", before_seq or journal_end(source)) as advance_to:
-        result = restore(source, folder, read_key(key_file), advance_to, keep_bytes=keep_bytes, before_seq=before_seq)
-    emit(asdict(result), as_json, f"{folder}, restored from {source}")
+        key = read_key(key_file)
+        result = restore(source, folder, key, advance_to, keep_bytes=keep_bytes, before_seq=before_seq, halt=halt)
+    fields = {name: value for name, value in asdict(result).items() if as_json or name != "warnings"}
+    emit(fields, as_json, f"{folder}, restored from {source}")
+    if not as_json:
+        for warning in result.warnings:
+            print(f"Warning: {warning}.")
+        advice = " To open it halted, restore with --halt." if result.trading_instruments else ""
+        print(f"Once started, {trading_notice(result.trading_instruments, result.halted_instruments)}.{advice}")
 
 
 def restore(
@@ -87,45 +111,59 @@ def restore(
     *,
     keep_bytes: int | None = None,
     before_seq: int | None = None,
+    halt: bool = False,
 ) -> RestoreResult:
-    """Copy the backup beside `folder`, replay the copy as a node would, and only then put it in place.
+    """Copy the backup to the disk of `folder`, replay the copy as a node would, and only then put it in place.
 
     Raises `ConfigError`, `JournalError`, or any error of a node's recovery, and then leaves `folder` unchanged.
     """
-    from seriatim.sequencer.recovery.generation import skip_discarded_generations  # noqa: PLC0415
-    from seriatim.sequencer.recovery.replay import remaining_blocks, replay  # noqa: PLC0415 - loads the engine
-    from seriatim.sequencer.recovery.snapshot_store import restore_replica  # noqa: PLC0415
-
     folder = folder.resolve()
-    is_in_place = before_seq is not None and source.resolve() == folder
-    if not is_in_place and (source.resolve().is_relative_to(folder) or folder.is_relative_to(source.resolve())):
-        raise ConfigError(f"{source} and {folder} must be separate directories; specify the backup, then the journal")
-    _check_replaceable(source, folder)
+    staging = Staging(folder, f"{folder.name}.restoring")
+    _check_separate(source.resolve(), staging, may_be_same=before_seq is not None)
+    staging.undo_interrupted()
+    _check_replaceable(source, staging)
     end_index = NO_END if before_seq is None else _first_discarded_block(source, before_seq)
-    staged = folder.with_name(f"{folder.name}.restoring")
-    _make_staging_folder(source, staged, folder)
-    try:
+    with staging.open() as staged:
         _copy(source, staged, keep_bytes, end_index, on_progress)
-        with JournalReader(staged) as reader, restore_replica(reader, key, log) as replica:
-            replay(remaining_blocks(reader), replica)
-            state = replica.state
-            if before_seq is not None and (last := last_stamp(source)) is not None:
-                skip_discarded_generations(reader.meta, replica, last.epoch, last.time_ns)
-        _copy_ownership(staged, folder)
-        _check_replaceable(source, folder)  # a node may have been started meanwhile
-    except BaseException:
-        shutil.rmtree(staged)
-        raise
-    replaced = _move_aside(folder)
-    staged.replace(folder)
-    sync_parent(folder)
-    comparison = Comparison() if replaced is None else compare(folder, replaced)
+        result = _replay(staging, key, cut_from=None if before_seq is None else source)
+        comparison = compare(staged, folder)
+        if halt:
+            _halt(staged, key)
+            halted = result.trading_instruments + result.halted_instruments
+            result = replace(result, trading_instruments=0, halted_instruments=halted)
+        _copy_ownership(staging)
+        _check_replaceable(source, staging)  # a node may have been started meanwhile
+        replaced = staging.install()
     if comparison.has_diverged:
         log.warning(
             "the backup holds commands that an earlier restore has undone. Clients that have continued since may not "
             "notice: have each reload its orders and positions"
         )
-    return RestoreResult(state.seq, state.time_ns, state.live_orders, replaced and str(replaced), comparison.last_seq)
+    return replace(result, replaced=str(replaced), replaced_seq=comparison.last_seq) if replaced else result
+
+
+def _replay(staging: Staging, key: bytes, cut_from: Path | None) -> RestoreResult:
+    """Describe the staged journal. If it is `cut_from` a longer one, it skips that one's generations."""
+    from seriatim.cluster.settings import inherited  # noqa: PLC0415 - loads the engine
+    from seriatim.sequencer.recovery.generation import skip_discarded_generations, trading_counts  # noqa: PLC0415
+    from seriatim.sequencer.recovery.replay import remaining_blocks, replay  # noqa: PLC0415
+    from seriatim.sequencer.recovery.snapshot_store import restore_replica  # noqa: PLC0415
+
+    with JournalReader(staging.path) as reader, restore_replica(reader, key, log) as replica:
+        replay(remaining_blocks(reader), replica)
+        state, counts = replica.state, trading_counts(replica.linked_listings())
+        missing_key = inherited.missing_key_warning(staging.folder, inherited.sealed_settings(replica))
+        if cut_from is not None and (last := last_stamp(cut_from)) is not None:
+            skip_discarded_generations(reader.meta, replica, last.epoch, last.time_ns)
+    warnings = [inherited.lost_revocations_warning(state.seq), *filter(None, [missing_key])]
+    return RestoreResult(state.seq, state.time_ns, state.live_orders, *counts, warnings)
+
+
+def _halt(staged: Path, key: bytes) -> None:
+    from seriatim.cluster.admin.generation import open_generation  # noqa: PLC0415 - loads the engine
+
+    with tempfile.TemporaryDirectory(prefix="seriatim-restore-") as scratch, only_problems():
+        open_generation(staged, key, Path(scratch, "aeron"), halt=True)
 
 
 def _first_discarded_block(source: Path, seq: int) -> int:
@@ -165,19 +203,32 @@ def _copy(
         ) from error
 
 
-def _check_replaceable(source: Path, folder: Path) -> None:
+def _check_separate(source: Path, staging: Staging, *, may_be_same: bool) -> None:
+    folder, staged = staging.folder, staging.path
+    would_move = source.is_relative_to(folder) and not staging.is_inside
+    if (would_move or folder.is_relative_to(source)) and not (may_be_same and source == folder):
+        raise ConfigError(f"{source} and {folder} must be separate directories; specify the backup, then the journal")
+    if staged.exists():  # left by a restore that was killed
+        if source.is_relative_to(staged) or scan(staged).foreign:
+            raise ConfigError(f"a restore needs the name {staged} for its copy; rename that directory")
+        check_unlocked(staged)
+
+
+def _check_replaceable(source: Path, staging: Staging) -> None:
+    folder = staging.folder
     with Meta(source) as meta:
         journal_id = meta.cluster_id
     check_unlocked(source)
     if not folder.exists():
         return
-    if not folder.is_dir() or folder.is_mount():
-        raise ConfigError(f"{folder} is not a directory that can be renamed; restore to a subdirectory, or elsewhere")
+    if not folder.is_dir():
+        raise ConfigError(f"{folder} is not a directory; specify the journal's directory, or a new one")
     check_unlocked(folder)
     if running := [reader.claimed.who for reader in readers(folder) if reader.is_alive]:
         raise ConfigError(f"{folder} is in use; first stop its {' and '.join(running)}")
     contents = scan(folder)
-    if (folder / LOG_META_NAME).exists() or (contents.foreign and not (contents.has_meta or contents.segments)):
+    foreign = [path for path in contents.foreign if path != staging.path and not path.match(f"{REPLACED_NAME}-*")]
+    if (folder / LOG_META_NAME).exists() or (foreign and not (contents.has_meta or contents.segments)):
         raise ConfigError(f"{folder} holds other files, not a journal; specify the journal's directory, or a new one")
     try:
         meta = Meta(folder)
@@ -189,28 +240,12 @@ def _check_replaceable(source: Path, folder: Path) -> None:
             raise ConfigError(f"{source} is a backup of another journal, not of {folder}; move {folder} away first")
 
 
-def _make_staging_folder(source: Path, staged: Path, folder: Path) -> None:
-    """Create the directory with the journal's mode, which decides who may read the files."""
-    if staged.exists():  # left by a restore that was killed
-        if source.resolve().is_relative_to(staged) or scan(staged).foreign:
-            raise ConfigError(f"a restore needs the name {staged} for its copy; rename that directory")
-        check_unlocked(staged)
-        shutil.rmtree(staged)
-    make_folder(staged)
-    if folder.exists():
-        shutil.copymode(folder, staged)
-
-
-def _copy_ownership(staged: Path, folder: Path) -> None:
-    """Keep the journal's owner and group, even if root restores it."""
-    if folder.exists():
-        status = folder.stat()
-        for path in (staged, *staged.iterdir()):
-            os.chown(path, status.st_uid if os.geteuid() == 0 else -1, status.st_gid)
-
-
-def _move_aside(folder: Path) -> Path | None:
-    if not folder.exists() or not any(folder.iterdir()):
-        return None
-    names = (folder.with_name(f"{folder.name}.replaced-{number}") for number in itertools.count(1))
-    return folder.rename(next(path for path in names if not path.exists()))
+def _copy_ownership(staging: Staging) -> None:
+    """Keep the journal's owner and group, even if root restores it. The root of a volume may have others."""
+    meta = staging.folder / META_NAME
+    model = meta if staging.is_inside and meta.exists() else staging.folder
+    if model.exists():
+        status = model.stat()
+        with suppress(PermissionError) if staging.is_inside else nullcontext():
+            for path in (staging.path, *staging.path.iterdir()):
+                os.chown(path, status.st_uid if os.geteuid() == 0 else -1, status.st_gid)

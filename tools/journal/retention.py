@@ -7,6 +7,7 @@ import click
 
 from seriatim._common.log import Log
 from seriatim.auth.keys import read_key
+from seriatim.cluster.settings.store import SettingsStore
 from seriatim.config import RetentionPolicy
 from seriatim.errors import ConfigError
 from seriatim.journal import JournalDamaged
@@ -57,7 +58,11 @@ def backup_command(folder: Path, target: Path, salvage: bool, as_json: bool) -> 
             result = asdict(backup(folder, target, advance_to))
     if problem := snapshot_store.missing_snapshot_message(target, log):
         raise JournalDamaged(f"{problem}: let the recorder take a snapshot, and back up again")
+    if (store := SettingsStore(folder)).folder.exists():
+        result["keep_separately"] = str(store.folder)
     emit(result, as_json, f"{target}, {'a salvaged copy' if salvage else 'a copy'} of {folder}")
+    if "keep_separately" in result and not as_json:
+        print(f"The copy lacks the key to the cluster's credentials. Back up {store.folder} separately, as a secret.")
 
 
 @click.command("truncate", short_help="Remove old segments that are no longer needed.")
