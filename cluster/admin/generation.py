@@ -56,7 +56,7 @@ def open_generation(
     `halt` it halts every instrument. Users stay listed. Raises the same errors as `Node`.
     """
     state, engine = _replayed(journal, key)
-    users = tuple(User(user.name, _unknown_key(), Roles.TRADER) for user in engine.users if user.listed)
+    users = tuple(User(user.name, _unknown_key(), Roles.TRADE) for user in engine.users if user.listed)
     with Meta(journal) as meta:
         segment_bytes, is_restored = meta.segment_bytes, meta.is_newly_restored(state.index)
     config = NodeConfig(

@@ -51,7 +51,8 @@ LOST_AND_FOUND = "lost+found"
 """An empty ext4 volume has this directory."""
 REPLACING_NAME, REPLACED_NAME = "replacing", "replaced"
 """The subdirectories of an unfinished exchange of files (see maintenance/staging.py)."""
-_MARKER_NAMES = WRITER_LOCK_NAME, RUNNING_NAME, IN_SYNC_NAME
+STAGING_LOCK_NAME = "staging.lock"
+_MARKER_NAMES = WRITER_LOCK_NAME, STAGING_LOCK_NAME, RUNNING_NAME, IN_SYNC_NAME
 _AUXILIARY_NAMES = *_MARKER_NAMES, ORPHAN_NAME, TAIL_NAME, TAIL_END_NAME, WAL_NAME, WAL_INDEX_NAME, LOST_AND_FOUND
 
 _SUFFIX = ".lmdb"

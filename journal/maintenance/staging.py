@@ -24,13 +24,14 @@ from seriatim.journal.format.layout import (
     META_NAME,
     REPLACED_NAME,
     REPLACING_NAME,
+    STAGING_LOCK_NAME,
     is_vacant,
     own_paths,
     scan,
     sync_folder,
     sync_parent,
 )
-from seriatim.journal.system.permissions import make_folder
+from seriatim.journal.system.permissions import PRIVATE, make_folder
 
 INNER_NAME = ".staging"
 
@@ -57,7 +58,7 @@ class Staging:
         make_folder(self.path)
         with self._locked(self.path):
             try:
-                for path in self.path.iterdir():
+                for path in set(self.path.iterdir()) - {self.path / STAGING_LOCK_NAME}:
                     path.unlink()
                 with suppress(FileNotFoundError, PermissionError):
                     os.chown(self.path, -1, self.folder.stat().st_gid)
@@ -75,6 +76,7 @@ class Staging:
             replaced = None if is_vacant(folder) else folder.rename(_unused(f"{folder}.{REPLACED_NAME}"))
             self.path.replace(folder)
             sync_parent(folder)
+            (folder / STAGING_LOCK_NAME).unlink()
             return replaced
         (folder / REPLACING_NAME).mkdir()
         shutil.copymode(self.path, folder / REPLACING_NAME)
@@ -104,7 +106,8 @@ class Staging:
     @contextmanager
     def _locked(self, path: Path) -> Iterator[None]:
         with ExitStack() as stack:
-            stack.callback(os.close, descriptor := os.open(path, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW))
+            stack.callback(os.close, folder := os.open(path, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW))
+            stack.callback(os.close, descriptor := os.open(STAGING_LOCK_NAME, os.O_CREAT, PRIVATE, dir_fd=folder))
             try:
                 fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:
@@ -114,7 +117,7 @@ class Staging:
 
 def _move_files(source: Path, target: Path, *, is_meta_first: bool) -> None:
     """Move a journal's files, with a flush between `meta.lmdb` and the others."""
-    files = set(own_paths(source)).difference(scan(source).foreign)
+    files = set(own_paths(source)).difference(scan(source).foreign, [source / STAGING_LOCK_NAME])
     meta = files & {source / META_NAME}
     for batch in ((), meta, files - meta) if is_meta_first else ((), files - meta, meta):
         for path in sorted(batch):

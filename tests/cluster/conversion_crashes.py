@@ -27,6 +27,7 @@ from seriatim.cluster.admin.recovery import recover_cluster
 from seriatim.cluster.certificates import issue, tls_context
 from seriatim.cluster.config import ClusterConfig, load_cluster
 from seriatim.cluster.identity import check_identity
+from seriatim.cluster.settings.store import SettingsStore
 from seriatim.errors import ConfigError, MemberUnfit
 from seriatim.journal import JournalReader, Meta, verify
 from seriatim.journal.conversion import whole_log_end
@@ -73,6 +74,7 @@ class Case:
         self.old = load_cluster(self.file) if is_recovery else None
         self.journal = next(path.parent for path in folder.glob("**/journal/meta.lmdb"))
         self.end, self.committed_seq = whole_log_end(self.journal), journal_end(self.journal)
+        self.users = SettingsStore(self.journal).read().section("user")
 
     def run(self) -> None:
         if not self.is_recovery:
@@ -89,14 +91,17 @@ class Case:
 
     def _check_old_member(self) -> None:
         """If the survivor can still start in the old cluster, assert that its log and commit point are unchanged."""
-        if self.old is not None:
-            own = next(member for member in self.old.members if member.journal == self.journal)
+        for own in (member for member in (self.old.members if self.old else ()) if member.journal == self.journal):
             with suppress(ConfigError, MemberUnfit):
                 check_identity(self.journal, self.old, own.id)
                 assert (whole_log_end(self.journal), journal_end(self.journal)) == (self.end, self.committed_seq)
 
     def _check(self, cluster: ClusterConfig) -> None:
         assert cluster.members[0].journal == self.journal
+        store = SettingsStore(self.journal)
+        assert not store.read().revision
+        assert all(store.load("seed")["entries"][f"user/{name}"] == user for name, user in self.users.items())
+        assert not self.users or read_key(self.file.with_name("operator.key")).hex() == self.users[""]["keys"][0]
         assert verify(self.journal).is_intact
         for member in cluster.members:
             check_identity(member.journal, cluster, member.id)

@@ -14,7 +14,7 @@ import pytest
 
 from seriatim.client import Client, administer
 from seriatim.cluster.admin.addresses import AddressPlan
-from seriatim.cluster.admin.generation import open_generation, replayed_instruments
+from seriatim.cluster.admin.generation import replayed_instruments
 from seriatim.cluster.admin.recovery import RecoveryRefused, recover_cluster
 from seriatim.cluster.config import load_cluster
 from seriatim.cluster.peer_service.service import PeerService
@@ -33,6 +33,7 @@ from seriatim.journal.storage.wal import logged_blocks
 from seriatim.sequencer.node import Node
 from seriatim.tools.journal.state import journal_state
 from seriatim.venue.supervisor.cluster import SupervisedCluster
+from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import COMMAND_HEADER, SMALL_SEGMENTS, instrument, order
 from tests.cluster.cluster_help import (
     STABLE_TIMEOUT_MS,
@@ -289,8 +290,13 @@ def test_an_auction_that_was_to_end_during_the_outage_does_not_trade(tmp_path: P
     journal, end_ns = next((path, end) for path, left_ns in journals if (end := stop_in_an_auction(path, left_ns)))
     backup(journal, copy := tmp_path / "copy")
     wait_for(lambda: time.time_ns() > end_ns)
-    open_generation(copy, b"", tmp_path / "aeron", halt=True)
-    assert journal_state(copy)["live_orders"] == 2
+    for options, live_orders, notice in ((["--halt"], 2, "is halted"), ([], 1, "is open for trading")):
+        assert notice in output_of("journal", "restore", copy, journal, *options)
+        with SupervisedNode(journal=journal) as node, Client(ClientConfig(aeron_dir=node.aeron_dir)) as client:
+            assert (client.call(order(3))["reason"][0] == RejectReason.HALTED) == bool(options)
+            assert client.generation > 1
+            wait_for(lambda text=notice: text in "".join(list(node.log)))
+        assert journal_state(journal)["live_orders"] == live_orders
 
 
 def test_a_recovered_cluster_takes_no_address_of_the_old_one():
