@@ -144,10 +144,10 @@ class MemberRun(Closeable):
             self._native.replace_credentials(credentials.cluster_id, credentials.member_id, credentials.pems)
             self._pems, self._detector.tls = credentials.pems, credentials.client_context
 
-    def set_users(self, config: NodeConfig, revision: int, timeout_ms: int) -> None:
-        """Accept the users in `config`, which reflect this revision of the settings. Wait up to the timeout."""
+    def set_users(self, config: NodeConfig, rules: tuple[set[bytes], ...], revision: int, timeout_ms: int) -> None:
+        """Accept the users in `config` and the `node_rules` of this revision of the settings. Wait up to the timeout."""
         native_config = self._resources.native_config | native_users(config)
-        self._native.replace_users(native_config, _settings_digest(config), revision, timeout_ms)
+        self._native.replace_users(native_config, rules, _settings_digest(config), revision, timeout_ms)
 
     @property
     def enforced_revision(self) -> int:

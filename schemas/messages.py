@@ -308,6 +308,7 @@ class RefusalReason(IntEnum):
     USER_NOT_LISTED = 21  # the node accepts only users in its user list
     NOT_LEADER = 22  # this member of the cluster is not the leader
     RESTORED = 23  # the journal was restored from a backup that ends before the client's position
+    CREDENTIAL_REVOKED = 24  # the cluster has revoked an API key or FIX client that the logon names
 
 
 class OutcomeKind(IntEnum):
@@ -979,7 +980,7 @@ class Disconnect(Message, schema=SCHEMA, template_id=26, block_length=8):
         self._build(session, session_epoch)
 
 
-class Claim(Message, schema=SCHEMA, template_id=27, block_length=181):
+class Claim(Message, schema=SCHEMA, template_id=27, block_length=215):
     """Optional trailer of a Logon: the requested session and its owner. The proof covers it too."""
 
     __slots__ = ()
@@ -997,6 +998,9 @@ class Claim(Message, schema=SCHEMA, template_id=27, block_length=181):
     # unless 0, asks for a Resend: the client has all drop copies of earlier frames
     copies_seq = Field(UINT64, at=169, id=10300, since=6)
     copies_count = Field(UINT32, at=177, id=10301, since=6)  # number of drop copies of that frame that it has
+    # number of encrypted credentials, of 32 bytes each, after this message
+    credential_count = Field(UINT16, at=181, id=10460, since=7)
+    credentials_proof = Field(Bytes(32), at=183, id=10461, since=7)  # HMAC of those credentials
 
     def __init__(
         self,
@@ -1009,8 +1013,21 @@ class Claim(Message, schema=SCHEMA, template_id=27, block_length=181):
         last_event: int | None = None,
         copies_seq: int = 0,
         copies_count: int = 0,
+        credential_count: int = 0,
+        credentials_proof: bytes = bytes(32),
     ) -> None:
-        self._build(name, on_behalf_of, yields, tenant, client_tag, last_event, copies_seq, copies_count)
+        self._build(
+            name,
+            on_behalf_of,
+            yields,
+            tenant,
+            client_tag,
+            last_event,
+            copies_seq,
+            copies_count,
+            credential_count,
+            credentials_proof,
+        )
 
 
 class Leadership(Message, schema=SCHEMA, template_id=28, block_length=33):

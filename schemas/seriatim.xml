@@ -197,6 +197,8 @@
         <field name="lastEvent" id="10136" type="OptionalNumber" sinceVersion="6" description="the last event that the client has; refuse the logon if a restore has lost it"/>
         <field name="copiesSeq" id="10300" type="SequenceNumber" sinceVersion="6" description="unless 0, asks for a Resend: the client has all drop copies of earlier frames"/>
         <field name="copiesCount" id="10301" type="uint32" sinceVersion="6" description="number of drop copies of that frame that it has"/>
+        <field name="credentialCount" id="10460" type="uint16" sinceVersion="7" description="number of encrypted credentials, of 32 bytes each, after this message"/>
+        <field name="credentialsProof" id="10461" type="Sha256" sinceVersion="7" description="HMAC of those credentials"/>
     </sbe:message>
     <sbe:message name="Leadership" id="28" description="From every member of a cluster to its clients: when the leader changes, and five times a second.">
         <field name="member" id="10302" type="MemberId" description="the sender"/>

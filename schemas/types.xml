@@ -245,6 +245,7 @@
         <validValue name="UserNotListed" description="the node accepts only users in its user list">21</validValue>
         <validValue name="NotLeader" description="this member of the cluster is not the leader">22</validValue>
         <validValue name="Restored" description="the journal was restored from a backup that ends before the client's position">23</validValue>
+        <validValue name="CredentialRevoked" description="the cluster has revoked an API key or FIX client that the logon names">24</validValue>
     </enum>
     <enum name="OutcomeKind" encodingType="uint8" description="Final outcome of a command.">
         <validValue name="Accepted">1</validValue>

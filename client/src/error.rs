@@ -164,6 +164,7 @@ fn refusal_text(reason: RefusalReason) -> String {
             "the user is disabled, or was removed from the list of users; the operator can enable it with `seriatim \
              admin user enable`"
         }
+        CredentialRevoked => "the cluster has revoked this API key or FIX client; ask the operator for a new one",
         UserNotListed => "the user is not in the node's list, and the node runs with --listed-users-only",
         IntakeStopped => "the node's journal is full or was moved; see its log",
         other => return snake_case(other),

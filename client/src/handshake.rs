@@ -105,7 +105,7 @@ impl<C: Connection> Peer<C> {
     pub fn prove_key(&mut self, correlation_id: u64, bytes_min: usize, config: &Config) -> bool {
         let Some(nonce) = self.handshake.nonce else { return false };
         let claim = Claim { resumes: true, ..Claim::new(0) };
-        let mut logon = requests::logon(correlation_id, &claim, None, None, config, &nonce);
+        let mut logon = requests::logon(correlation_id, &claim, &[], None, None, config, &nonce);
         logon.resize(logon.len().max(bytes_min), 0);
         self.connection.push_message(&logon);
         true

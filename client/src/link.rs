@@ -21,6 +21,7 @@ use crate::transport::{Connection, Endpoint, Status, Transport};
 use prefetch::{LINE_BYTES, prefetch_address_to_write};
 use sequencer::client::missed::LastEvent;
 use sequencer::collections::by_session::BySession;
+use sequencer::ingress::credentials::Credential;
 use sequencer::node::responses::FlushState;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -283,6 +284,11 @@ impl<T: Transport> Link<T> {
         all.resize_with(all.len().max(slot + 1), || None);
         all[slot].insert(Session::new(claim, last_event)).is_ready = ready_but_free.remove(&slot);
         slot
+    }
+
+    /// Sets the API keys or the FIX client that a gateway's session names in its later logons.
+    pub fn set_credentials(&mut self, slot: Slot, credentials: &[Credential]) {
+        self.sessions.get(slot).credentials = credentials.into();
     }
 
     /// Adds a closed session whose owner recovers missed events itself. After each logon the session is ready, but has

@@ -5,6 +5,7 @@ use engine::message;
 use hmac::{Hmac, KeyInit, Mac};
 use messages::boolean::Boolean;
 use sequencer::client::missed::Missed;
+use sequencer::ingress::credentials::{Credential, SealedCredentials};
 use sequencer::session::drop_copies::CopyPosition;
 use sha2::Sha256;
 
@@ -45,12 +46,15 @@ pub fn connect(correlation_id: u64, protocol_version: u16, (channel, stream_id):
 pub fn logon(
     correlation_id: u64,
     claim: &Claim,
+    credentials: &[Credential],
     last_event: Option<u64>,
     copies: Option<CopyPosition>,
     config: &Config,
     nonce: &Nonce,
 ) -> Vec<u8> {
-    let (Claim { session, instance, resumes, .. }, trailer) = (*claim, claim_message(claim, last_event, copies));
+    let sealed = SealedCredentials::seal(credentials, &config.key, nonce);
+    let (Claim { session, instance, resumes, .. }, trailer) =
+        (*claim, claim_message(claim, &sealed, last_event, copies));
     let signed: [&[u8]; 6] =
         [nonce, &session.to_le_bytes(), &instance.to_le_bytes(), &[resumes.into()], &config.user, &trailer];
     let root = encoded(|buffer| {
@@ -59,20 +63,29 @@ pub fn logon(
             logon.user(&config.user).proof(&proof(&config.key, &signed))
         })
     });
-    [root, trailer].concat()
+    [root, trailer, sealed.list.into_flattened()].concat()
 }
 
 /// Returns the `Claim` that follows a logon, or nothing if it would be empty: early releases do not know it.
-fn claim_message(claim: &Claim, last_event: Option<u64>, copies: Option<CopyPosition>) -> Vec<u8> {
+fn claim_message(
+    claim: &Claim,
+    sealed: &SealedCredentials,
+    last_event: Option<u64>,
+    copies: Option<CopyPosition>,
+) -> Vec<u8> {
     let empty = Claim::new(0);
     let name = if claim.session == 0 { claim.name } else { empty.name };
-    if (Claim { session: 0, instance: 0, resumes: false, name, ..*claim }) == empty && last_event.is_none() {
+    if (Claim { session: 0, instance: 0, resumes: false, name, ..*claim }) == empty
+        && last_event.is_none()
+        && sealed.list.is_empty()
+    {
         return Vec::new();
     }
     let CopyPosition { seq, count } = copies.unwrap_or_default();
     encoded(|buffer| {
         message!(claim_codec::ClaimEncoder, buffer, |fields| {
             fields.copies_seq(seq).copies_count(count);
+            fields.credential_count(sealed.list.len() as u16).credentials_proof(&sealed.proof);
             fields.name(&name).on_behalf_of(&claim.on_behalf_of).yields(boolean(claim.yields));
             fields.tenant(&claim.tenant).client_tag(&claim.client_tag).last_event_opt(last_event)
         })

@@ -14,6 +14,7 @@ use sequencer::client::egress_frames::Opened;
 use sequencer::client::inbox::Inbox;
 use sequencer::client::missed::{LastEvent, Missed};
 use sequencer::client::{ClientSession, Logon, SessionError};
+use sequencer::ingress::credentials::Credential;
 use sequencer::replica::generation::FIRST_GENERATION;
 use sequencer::session::drop_copies::CopyPosition;
 
@@ -56,6 +57,7 @@ pub(crate) enum Resend {
 /// Its large and rarely used fields are boxed, so that thousands of sessions fit the cache.
 pub struct Session<C> {
     pub(crate) claim: Box<Claim>,
+    pub(crate) credentials: Box<[Credential]>,
     pub(crate) state: State,
     /// `None` while the session is closed, and until its first logon.
     pub(crate) protocol: Option<ClientSession>,
@@ -106,6 +108,7 @@ impl<C: Connection> Session<C> {
         queue.set_last_received(LastEvent { number: last.number.min(i64::MAX as u64), ..last });
         Self {
             claim: Box::new(claim),
+            credentials: Box::default(),
             state: State::Closed,
             protocol: None,
             logon: None,

@@ -11,6 +11,7 @@ from seriatim.cluster.member_run import MemberRun
 from seriatim.cluster.peer_service.calls import Call, Handler, is_member
 from seriatim.cluster.peer_service.protocol import RESPONSE_BYTES_MAX, Fields, PeerError
 from seriatim.cluster.settings.addresses_file import AddressFile
+from seriatim.cluster.settings.gateway_credentials import node_rules
 from seriatim.cluster.settings.keeper import SettingsKeeper
 from seriatim.cluster.settings.sealing import KEY_ENTRY, Cipher, SealedSettings, key_id
 from seriatim.cluster.settings.table import SETTINGS_LOGIC_VERSION, Changes, Settings
@@ -63,7 +64,9 @@ class LoggedSettings:
         with self._changed:
             if self._run is not None:
                 settings = self._installed if self._installed.revision else Settings(0, self._seed["entries"])
-                self._run.set_users(self._files.effective(settings), self._sealed.revision, timeout_ms)
+                self._run.set_users(
+                    self._files.effective(settings), node_rules(settings), self._sealed.revision, timeout_ms
+                )
 
     def _open(self, sealed: SealedSettings) -> None:
         if sealed.revision > self._seed["replaces_revision"]:

@@ -34,6 +34,8 @@ class Admission(NamedTuple):
     keeps_on_logout: bool
     has_microseconds: bool
     gets_session_status: bool
+    credential: bytes | None = None
+    """The credential that its logon to a cluster names."""
 
 
 def read_dictionaries(config: FixConfig) -> dict[str, str]:

@@ -6,9 +6,10 @@ import re
 import secrets
 from dataclasses import dataclass, field
 from enum import StrEnum
-from typing import Annotated
+from pathlib import Path
+from typing import Annotated, Any
 
-from seriatim._common.validation import Range, check_types
+from seriatim._common.validation import Range, check_types, from_table
 from seriatim.auth.users import check_user_name
 from seriatim.errors import ConfigError
 
@@ -50,6 +51,14 @@ class ApiKey:
         check_user_name(self.user)
         if len(self.hash) != HASH_DIGITS or not set(self.hash) <= set("0123456789abcdef"):
             raise ConfigError(f"[key.{self.name}]: hash must be the 64 hex digits that `seriatim gateway key` prints")
+
+
+def read_api_key(folder: Path, name: str, table: dict[str, Any]) -> ApiKey:
+    """Parse the table [key.NAME]. Raises ConfigError."""
+    key = from_table(ApiKey, table, f"[key.{name}]", folder, name=name)
+    if not key.scopes:
+        raise ConfigError(f"[key.{name}]: scopes is empty; list some of {', '.join(Scope)}")
+    return key
 
 
 def new_secret() -> str:

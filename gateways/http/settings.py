@@ -8,7 +8,7 @@ from typing import Annotated, Any
 from seriatim._common.validation import Range, check_types, from_table, named_tables, read_toml
 from seriatim.config import IPC, ClientConfig, check_settings
 from seriatim.errors import ConfigError
-from seriatim.gateways.http.keys import ApiKey, Scope
+from seriatim.gateways.http.keys import ApiKey, read_api_key
 from seriatim.gateways.settings import (
     OutageTimeout,
     Tls,
@@ -151,14 +151,7 @@ def read_config(path: Path, aeron_dir: str) -> HttpConfig:
             venue=read_venue(path, table, aeron_dir),
             publishers=read_publishers(path, table),
             tls=read_tls(path, table),
-            keys=[_read_key(path, name, key) for name, key in named_tables(table, "key")],
+            keys=[read_api_key(path.parent, name, key) for name, key in named_tables(table, "key")],
         )
 
     return read_toml(path, read)
-
-
-def _read_key(path: Path, name: str, table: dict[str, Any]) -> ApiKey:
-    key = from_table(ApiKey, table, f"[key.{name}]", path.parent, name=name)
-    if not key.scopes:
-        raise ConfigError(f"[key.{name}]: scopes is empty; list some of {', '.join(Scope)}")
-    return key

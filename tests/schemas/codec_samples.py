@@ -121,6 +121,8 @@ SAMPLES: list[Message] = [
         last_event=12,
         copies_seq=90,
         copies_count=2,
+        credential_count=3,
+        credentials_proof=bytes([7] * 32),
     ),
     bus.Leadership(member=2, term=7, leader=3, seq=90, roll_call=bus.Boolean.TRUE),
     bus.MemberAddresses(

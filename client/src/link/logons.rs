@@ -134,7 +134,15 @@ impl<T: Transport> Link<T> {
         let correlation_id = correlation_id(&mut self.transport);
         // The previous connection may still deliver the events that a resend would.
         let copies = session.request_resend().filter(|_| self.config.is_cluster && self.previous.is_none());
-        let request = requests::logon(correlation_id, &claim, session.position(), copies, &self.config, &nonce);
+        let request = requests::logon(
+            correlation_id,
+            &claim,
+            &session.credentials,
+            session.position(),
+            copies,
+            &self.config,
+            &nonce,
+        );
         peer.connection.push_message(&request);
         self.sessions.set_state(slot, State::Requested { correlation_id, sent_ns: now_ns });
         self.sessions.requests.insert(correlation_id, slot);

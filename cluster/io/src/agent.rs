@@ -218,7 +218,13 @@ impl Agent {
     fn read_inbox(&mut self, control: &Control) -> Result<usize, Error> {
         control.credentials.poll(|credentials| self.peers.set_credentials(credentials));
         let mut work = 0;
-        control.users.poll(|NewUsers { list, digest, revision }| {
+        control.users.poll(|NewUsers { list, rules, digest, revision }| {
+            if let Some(node) = self.member.node_mut() {
+                node.sequencer.end_revoked_logons(&rules);
+            }
+            if let Some(connections) = self.member.connections() {
+                connections.credential_rules = rules;
+            }
             let names = list.users.names();
             if let Some(revoked) = self.member.connections().map(|connections| connections.replace_users(list.users)) {
                 self.member.replace_users(names, list.assigned, revoked.predicate());

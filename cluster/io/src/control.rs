@@ -9,6 +9,7 @@ use cluster::consensus::ConsensusCounts;
 use cluster::problem::Problem;
 use cluster::request::{Refusal, Request};
 use cluster::wire::Status;
+use sequencer::ingress::credentials::CredentialRules;
 use sequencer::replica::settings::{SettingChanges, Settings};
 use sequencer::session::users::UserName;
 use sequencer_io::mailbox::Mailbox;
@@ -43,6 +44,8 @@ pub(crate) struct Inbox {
 pub struct NewUsers {
     /// Their keys, roles and accounts.
     pub list: UserList,
+    /// The API keys and FIX clients to refuse.
+    pub rules: CredentialRules,
     /// A digest of the settings that must be equal on all members.
     pub digest: u64,
     /// The revision of the log's settings that the list reflects.

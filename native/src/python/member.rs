@@ -23,10 +23,12 @@ use journal::rebuild::{LostBlocks, salvageable_blocks};
 use journal::recovery::recover;
 use journal_io::WalFiles;
 use pyo3::prelude::*;
+use sequencer::ingress::credentials::{Credential, CredentialRules};
 use sequencer::log::end::LogEnd;
 use sequencer::replica::Replica;
 use sequencer::replica::settings::SettingChanges;
 use sequencer_io::error::Error;
+use std::collections::BTreeSet;
 use std::mem::ManuallyDrop;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -122,6 +124,9 @@ struct Progress {
     enforced_revision: u64,
 }
 
+/// The fields of [`CredentialRules`].
+type RuleFields = (BTreeSet<[u8; 20]>, BTreeSet<[u8; 12]>, BTreeSet<Credential>);
+
 /// A line for the member's log: warning flag, text, detail, term and leader.
 type EventFields = (bool, &'static str, String, u64, MemberId);
 
@@ -200,13 +205,18 @@ impl MemberHandle {
         &self,
         py: Python<'_>,
         config: NodeConfig,
+        rules: RuleFields,
         digest: u64,
         revision: u64,
         timeout_ms: u64,
     ) -> PyResult<()> {
         let timeout = Duration::from_millis(timeout_ms);
+        let (revoked, pinned, allowed) = rules;
+        let rules = CredentialRules { revoked, pinned, allowed };
         self.call(py, |member| {
-            config.user_list().map(|list| member.control.replace_users(NewUsers { list, digest, revision }, timeout))
+            config
+                .user_list()
+                .map(|list| member.control.replace_users(NewUsers { list, rules, digest, revision }, timeout))
         })
     }
 

@@ -214,6 +214,7 @@ fn sessions() -> Vec<Vector> {
         vector!(claim_codec::Claim, ClaimEncoder, ClaimDecoder, {
             name: &NAME, on_behalf_of: b"desk\0\0\0\0\0\0\0\0\0\0\0\0", yields: Boolean::True, tenant: &NAME,
             client_tag: &CLUSTER, last_event (last_event_opt): Some(12_u64), copies_seq: 90_u64, copies_count: 2,
+            credential_count: 3, credentials_proof: &[7; 32],
         }),
         vector!(leadership_codec::Leadership, LeadershipEncoder, LeadershipDecoder, {
             member: 2_u64, term: 7_u64, leader: 3_u64, seq: 90_u64, roll_call: Boolean::True,

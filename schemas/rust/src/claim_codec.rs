@@ -7,7 +7,7 @@ pub use crate::SBE_SCHEMA_ID;
 pub use crate::SBE_SCHEMA_VERSION;
 pub use crate::SBE_SEMANTIC_VERSION;
 
-pub const SBE_BLOCK_LENGTH: u16 = 181;
+pub const SBE_BLOCK_LENGTH: u16 = 215;
 pub const SBE_TEMPLATE_ID: u16 = 27;
 
 pub mod encoder {
@@ -406,6 +406,87 @@ pub mod encoder {
             self.get_buf_mut().put_u32_at(offset, value);
             self
         }
+
+        /// primitive field 'credentialCount'
+        /// - min value: 0
+        /// - max value: 65534
+        /// - null value: 0xffff_u16
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 181
+        /// - encodedLength: 2
+        /// - version: 7
+        #[inline]
+        pub fn credential_count(&mut self, value: u16) -> &mut Self {
+            let offset = self.offset + 181;
+            self.get_buf_mut().put_u16_at(offset, value);
+            self
+        }
+
+        #[inline]
+        pub fn credentials_proof_at(&mut self, index: usize, value: u8) -> &mut Self {
+            let offset = self.offset + 183;
+            let buf = self.get_buf_mut();
+            buf.put_u8_at(offset + index, value);
+            self
+        }
+
+        /// primitive array field 'credentialsProof'
+        /// - min value: 0
+        /// - max value: 254
+        /// - null value: 0xff_u8
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 183
+        /// - encodedLength: 32
+        /// - version: 7
+        #[inline]
+        pub fn credentials_proof(&mut self, value: &[u8]) -> &mut Self {
+            debug_assert_eq!(32, value.len());
+            let offset = self.offset + 183;
+            let buf = self.get_buf_mut();
+            buf.put_slice_at(offset, value);
+            self
+        }
+
+        /// primitive array field 'credentialsProof' from an Iterator
+        /// - min value: 0
+        /// - max value: 254
+        /// - null value: 0xff_u8
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 183
+        /// - encodedLength: 32
+        /// - version: 7
+        #[inline]
+        pub fn credentials_proof_from_iter(&mut self, iter: impl Iterator<Item = u8>) -> &mut Self {
+            let offset = self.offset + 183;
+            let buf = self.get_buf_mut();
+            for (i, v) in iter.enumerate() {
+                buf.put_u8_at(offset + i, v);
+            }
+            self
+        }
+
+        /// primitive array field 'credentialsProof' with zero padding
+        /// - min value: 0
+        /// - max value: 254
+        /// - null value: 0xff_u8
+        /// - characterEncoding: null
+        /// - semanticType: null
+        /// - encodedOffset: 183
+        /// - encodedLength: 32
+        /// - version: 7
+        #[inline]
+        pub fn credentials_proof_zero_padded(&mut self, value: &[u8]) -> &mut Self {
+            let iter = value
+                .iter()
+                .copied()
+                .chain(std::iter::repeat(0_u8))
+                .take(32);
+            self.credentials_proof_from_iter(iter);
+            self
+        }
     }
 } // end encoder
 
@@ -556,6 +637,26 @@ pub mod decoder {
             }
 
             self.get_buf().get_u32_at(self.offset + 177)
+        }
+
+        /// primitive field - 'REQUIRED'
+        #[inline]
+        pub fn credential_count(&self) -> u16 {
+            if self.acting_version() < 7 {
+                return 0xffff_u16;
+            }
+
+            self.get_buf().get_u16_at(self.offset + 181)
+        }
+
+        #[inline]
+        pub fn credentials_proof(&self) -> [u8; 32] {
+            if self.acting_version() < 7 {
+                return [0xff_u8; 32];
+            }
+
+            let buf = self.get_buf();
+            ReadBuf::get_bytes_at(buf.data, self.offset + 183)
         }
     }
 } // end decoder

@@ -24,6 +24,7 @@ pub enum RefusalReason {
     UserNotListed = 0x15_u8,
     NotLeader = 0x16_u8,
     Restored = 0x17_u8,
+    CredentialRevoked = 0x18_u8,
     #[default]
     NullVal = 0xff_u8,
 }
@@ -54,6 +55,7 @@ impl From<u8> for RefusalReason {
             0x15_u8 => Self::UserNotListed,
             0x16_u8 => Self::NotLeader,
             0x17_u8 => Self::Restored,
+            0x18_u8 => Self::CredentialRevoked,
             _ => Self::NullVal,
         }
     }
@@ -85,6 +87,7 @@ impl From<RefusalReason> for u8 {
             RefusalReason::UserNotListed => 0x15_u8,
             RefusalReason::NotLeader => 0x16_u8,
             RefusalReason::Restored => 0x17_u8,
+            RefusalReason::CredentialRevoked => 0x18_u8,
             RefusalReason::NullVal => 0xff_u8,
         }
     }
@@ -118,6 +121,7 @@ impl core::str::FromStr for RefusalReason {
             "UserNotListed" => Ok(Self::UserNotListed),
             "NotLeader" => Ok(Self::NotLeader),
             "Restored" => Ok(Self::Restored),
+            "CredentialRevoked" => Ok(Self::CredentialRevoked),
             _ => Ok(Self::NullVal),
         }
     }
@@ -149,6 +153,7 @@ impl core::fmt::Display for RefusalReason {
             Self::UserNotListed => write!(f, "UserNotListed"),
             Self::NotLeader => write!(f, "NotLeader"),
             Self::Restored => write!(f, "Restored"),
+            Self::CredentialRevoked => write!(f, "CredentialRevoked"),
             Self::NullVal => write!(f, "NullVal"),
         }
     }

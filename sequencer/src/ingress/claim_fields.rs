@@ -1,5 +1,6 @@
 //! The optional `Claim` message after a logon, which selects the session and its owner.
 
+use super::credentials::{CREDENTIALS_MAX, SealedCredentials};
 use crate::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
 use crate::session::drop_copies::CopyPosition;
 use crate::session::names::{self, NO_NAME, SessionName};
@@ -14,6 +15,8 @@ pub const CLAIM_BYTES: usize = MESSAGE_HEADER_BYTES + claim_codec::SBE_BLOCK_LEN
 
 /// Length in schema version 5, which ends before the tenant.
 const CLAIM_BYTES_MIN: usize = MESSAGE_HEADER_BYTES + 81;
+/// Length in schema version 6, which ends before the credentials.
+const CLAIM_BYTES_6: usize = MESSAGE_HEADER_BYTES + 181;
 
 /// Fields of a `Claim` message. The default stands for a logon without a claim.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -63,17 +66,17 @@ impl ClaimFields {
             return Some(Self::default());
         }
         let length = Self::find_in(bytes).len();
-        if length != CLAIM_BYTES_MIN && length < CLAIM_BYTES {
+        if ![CLAIM_BYTES_MIN, CLAIM_BYTES_6].contains(&length) && length < CLAIM_BYTES {
             return None;
         }
         let fields = claim_codec::ClaimDecoder::default();
         let fields = fields.wrap(ReadBuf::new(bytes), MESSAGE_HEADER_BYTES, 0, SBE_SCHEMA_VERSION);
-        let (tenant, tag, last_event) = if length >= CLAIM_BYTES {
+        let (tenant, tag, last_event) = if length >= CLAIM_BYTES_6 {
             (fields.tenant(), fields.client_tag(), fields.last_event())
         } else {
             (NO_NAME, ClientTag::default(), None)
         };
-        let copies = (length >= CLAIM_BYTES && fields.copies_seq() != 0)
+        let copies = (length >= CLAIM_BYTES_6 && fields.copies_seq() != 0)
             .then(|| CopyPosition { seq: fields.copies_seq(), count: fields.copies_count() });
         let name = fields.name();
         let (yields, on_behalf_of) = (fields.yields() == Boolean::True, fields.on_behalf_of());
@@ -89,6 +92,19 @@ impl ClaimFields {
         })
     }
 
+    /// Returns the credentials after the claim at the start of `trailer`, or `None` if they are truncated or too many.
+    pub fn credentials_in(trailer: &[u8]) -> Option<SealedCredentials> {
+        let length = Self::find_in(trailer).len();
+        if length < CLAIM_BYTES {
+            return Some(SealedCredentials::default());
+        }
+        let fields = claim_codec::ClaimDecoder::default();
+        let fields = fields.wrap(ReadBuf::new(trailer), MESSAGE_HEADER_BYTES, 0, SBE_SCHEMA_VERSION);
+        let list = trailer[length..].as_chunks().0.get(..usize::from(fields.credential_count()))?;
+        (list.len() <= CREDENTIALS_MAX)
+            .then(|| SealedCredentials { proof: fields.credentials_proof(), list: list.to_vec() })
+    }
+
     /// Encodes the claim at the start of `bytes` and returns its length, which is 0 for the default.
     pub fn write(&self, bytes: &mut [u8]) -> usize {
         if *self == Self::default() {
@@ -97,7 +113,7 @@ impl ClaimFields {
         let yields = if self.yields { Boolean::True } else { Boolean::False };
         let CopyPosition { seq, count } = self.copies.unwrap_or_default();
         message!(claim_codec::ClaimEncoder, bytes, |claim| {
-            claim.copies_seq(seq).copies_count(count);
+            claim.copies_seq(seq).copies_count(count).credential_count(0).credentials_proof(&[0; 32]);
             claim.name(&self.name.unwrap_or(NO_NAME)).on_behalf_of(&self.on_behalf_of).yields(yields);
             claim.tenant(&self.tenant.unwrap_or(NO_NAME)).client_tag(&self.tag).last_event_opt(self.last_event)
         })

@@ -3,6 +3,7 @@
 
 use crate::collections::by_connection::ByConnection;
 use crate::collections::by_id::ById;
+use crate::ingress::credentials::{Credential, CredentialRules};
 use crate::limits::{SESSION_QUOTA, SESSION_WINDOW};
 use crate::log::frame::CommandFrame;
 use crate::quota::QuotaStatus;
@@ -93,6 +94,8 @@ struct Overlay {
     holder: QuotaHolder,
     /// Principals of the last logon.
     principals: [UserName; 3],
+    /// The API keys or the FIX client that use the last logon.
+    credentials: Box<[Credential]>,
     name: Option<Box<SessionName>>,
     epoch: u32,
     instance: u64,
@@ -294,6 +297,27 @@ impl Intake {
             matches(connection, &overlay.principals).then_some((connection, session, overlay.epoch))
         };
         self.attached.iter().filter_map(matching_logon).collect()
+    }
+
+    /// Records the credentials that use a session's logon.
+    pub fn set_credentials(&mut self, session: u32, credentials: &[Credential]) {
+        if let Some(overlay) = self.overlays.get_mut(session) {
+            overlay.credentials = credentials.into();
+        }
+    }
+
+    /// Returns the session to which the claim's client instance is logged on over `connection`.
+    pub fn held_by(&self, connection: ConnectionId, claim: &Claim) -> Option<u32> {
+        let is_held = |overlay: &Overlay| overlay.instance == claim.instance;
+        let mut sessions = self.attached.iter().filter(|(holder, _)| *holder == connection).map(|(_, session)| session);
+        sessions.find(|session| self.overlays.get(*session).is_some_and(is_held))
+    }
+
+    /// Returns connection, session and epoch of each logon that has a revoked credential.
+    pub fn revoked_logons(&self, rules: &CredentialRules) -> Vec<(ConnectionId, u32, u32)> {
+        let mut logons = self.logons_of(|_, _| true);
+        logons.retain(|(_, id, _)| self.overlays.get(*id).is_some_and(|overlay| rules.refuses(&overlay.credentials)));
+        logons
     }
 
     /// Expires a session. Returns false if it is attached, has logged on after `epoch`, or has already expired.

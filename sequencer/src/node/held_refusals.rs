@@ -47,7 +47,7 @@ pub fn is_final(reason: RefusalReason) -> bool {
     use RefusalReason::*;
     match reason {
         NumberReused | OutcomeForgotten | StaleEpoch | UnknownSession | TooManySessions | SessionExpired => true,
-        AnotherUsers | ShareUsed | SessionInUse | UserDisabled | Restored => true,
+        AnotherUsers | ShareUsed | SessionInUse | UserDisabled | Restored | CredentialRevoked => true,
         Gap | NotLoggedOn | WindowFull | IntakeStopped | NotLeader => false,
         BadCrc | BadFrame | TooLong | LogonDenied | UnsupportedVersion | NotForOthers | UserNotListed | NullVal => {
             false

@@ -9,6 +9,7 @@ use crate::egress::PendingLogon;
 use crate::egress::recent::ResendFrom;
 use crate::egress::refusal::Refusal;
 use crate::ingress::claim_fields::ClaimFields;
+use crate::ingress::credentials::{CHECK_SESSION, Credential};
 use crate::ingress::intake::{Attached, Claim, ConnectionId, INHERITED, Verdict};
 use crate::limits::INGRESS_MESSAGE_BYTES_MAX;
 use crate::log::frame::{FrameError, MESSAGE_HEADER_BYTES, MessageHeader, aligned};
@@ -247,6 +248,23 @@ impl<A: ResponseStreams> Node<A> {
         Ok(Claim { session, instance, resumes, name, yields, user, authenticated, tenant, tag, last_event, copies })
     }
 
+    /// Returns the credentials that an authenticated logon names, unless one of them is revoked.
+    fn credentials(&self, connection: ConnectionId, trailer: &[u8]) -> Result<Vec<Credential>, RefusalReason> {
+        let sealed = ClaimFields::credentials_in(trailer).ok_or(RefusalReason::BadFrame)?;
+        if sealed.list.is_empty() { Ok(Vec::new()) } else { self.egress.connections.admit(connection, &sealed) }
+    }
+
+    /// Responds to a logon to [`CHECK_SESSION`] without waiting for a commit, because a gateway may repeat it for days.
+    /// `UnknownSession` means success, and is also the response of earlier releases.
+    fn check_credentials(&mut self, connection: ConnectionId, number: u64, claim: &Claim, trailer: &[u8]) {
+        let checked = self.credentials(connection, trailer);
+        if let (Ok(credentials), true) = (&checked, claim.resumes) {
+            self.sequencer.amend_credentials(connection, claim, credentials);
+        }
+        let reason = checked.err().unwrap_or(RefusalReason::UnknownSession);
+        self.egress.refuse(connection, Refusal { number, expected: 0, session: CHECK_SESSION, reason });
+    }
+
     /// Responds to a `StateQuery` of anyone who may log on.
     #[cold]
     fn query_state(&mut self, connection: ConnectionId, logon: &LogonDecoder, query: &[u8]) {
@@ -274,6 +292,9 @@ impl<A: ResponseStreams> Node<A> {
         }
         let (number, session) = (fields.correlation_id(), fields.session());
         let claimed = self.claim(connection, &fields, ClaimFields::find_in(&message[root_end..]));
+        if let (Ok(claim), CHECK_SESSION) = (&claimed, session) {
+            return self.check_credentials(connection, number, claim, &message[root_end..]);
+        }
         if let Some(expected) = claimed.ok().and_then(|claim| self.sequencer.lost_position(&claim)) {
             return self.refuse(connection, Refusal { number, expected, session, reason: RefusalReason::Restored });
         }
@@ -282,7 +303,11 @@ impl<A: ResponseStreams> Node<A> {
             position.map(|(last_event, copies)| ResendFrom { correlation_id: number, last_event, copies });
         let opened = match claimed {
             Ok(_) if poll.is_stopped => Err(RefusalReason::IntakeStopped),
-            Ok(claim) => self.sequencer.open_session(claim, connection),
+            Ok(claim) => self.credentials(connection, &message[root_end..]).and_then(|credentials| {
+                let attached = self.sequencer.open_session(claim, connection)?;
+                self.sequencer.set_credentials(attached.session, &credentials);
+                Ok(attached)
+            }),
             Err(reason) => Err(reason),
         };
         match opened {

@@ -3,6 +3,7 @@
 use crate::client::FrameOutput;
 use crate::egress::Outboxes;
 use crate::egress::refusal::{REFUSED_BYTES, Refusal};
+use crate::ingress::credentials::{Credential, SealedCredentials};
 use crate::ingress::intake::ConnectionId;
 use crate::log::frame::MESSAGE_HEADER_BYTES;
 use crate::session::users::{User, UserName};
@@ -50,6 +51,10 @@ pub trait ResponseStreams: Outboxes {
     /// Verifies a logon's proof against this connection's challenge, and returns the authenticated user. `claim` holds
     /// the bytes after the logon.
     fn authenticate(&mut self, connection: ConnectionId, logon: &LogonDecoder, claim: &[u8]) -> Option<User>;
+    /// Decrypts the credentials of an authenticated logon, unless one of them is revoked. By default none is kept.
+    fn admit(&self, _connection: ConnectionId, _sealed: &SealedCredentials) -> Result<Vec<Credential>, RefusalReason> {
+        Ok(Vec::new())
+    }
     /// Looks up a user by name.
     fn user(&self, name: UserName) -> Option<User>;
     /// Sends queued output. Adds lost connections to `lost`, and returns the combined state of the others.

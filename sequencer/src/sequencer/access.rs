@@ -1,6 +1,7 @@
 //! Access control: writes the user list to the log, refuses disabled users, and ends logons that have lost access.
 
 use super::Sequencer;
+use crate::ingress::credentials::{Credential, CredentialRules};
 use crate::ingress::intake::{Claim, ConnectionId};
 use crate::replica::settings::{SettingChanges, SettingPart};
 use crate::sequencer::node_commands::{self, NODE_COMMAND_BYTES_MAX};
@@ -85,6 +86,27 @@ impl Sequencer {
             access.pending.extend([CLEAR_ASSIGNMENTS].iter().chain(assigned).copied().map(Change::Assign));
         }
         self.stamp_access_changes();
+    }
+
+    /// Ends each logon that has a revoked credential. None of its commands is stamped afterwards.
+    pub fn end_revoked_logons(&mut self, rules: &CredentialRules) {
+        for (connection, session, epoch) in self.intake.revoked_logons(rules) {
+            self.intake.leave(connection, session, epoch);
+            self.access.pending.push_back(Change::Close { session, epoch });
+        }
+        self.stamp_access_changes();
+    }
+
+    /// Records the credentials of a session's new logon.
+    pub(crate) fn set_credentials(&mut self, session: u32, credentials: &[Credential]) {
+        self.intake.set_credentials(session, credentials);
+    }
+
+    /// Replaces the credentials of the logon that the claim's client instance has on this connection, if any.
+    pub(crate) fn amend_credentials(&mut self, connection: ConnectionId, claim: &Claim, credentials: &[Credential]) {
+        if let Some(session) = self.intake.held_by(connection, claim) {
+            self.intake.set_credentials(session, credentials);
+        }
     }
 
     /// Stamps a change of the settings at `revision`. Returns false if another change has come first, or if this epoch

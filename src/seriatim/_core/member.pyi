@@ -45,7 +45,9 @@ class Member:
     def set_members(self, members: Sequence[tuple[int, str]]) -> None:
         """Replace the ids and addresses of the members."""
 
-    def replace_users(self, config: dict[str, Any], digest: int, revision: int, timeout_ms: int) -> None:
+    def replace_users(
+        self, config: dict[str, Any], rules: tuple[set[bytes], ...], digest: int, revision: int, timeout_ms: int
+    ) -> None:
         """Pass the users and assignments in `config` to the agent, and wait up to the timeout until they apply. The
         member leads only while `revision` is that of the log's settings.
         """

@@ -12,6 +12,7 @@ use fix::session::dictionary::Dictionary;
 use fix::trading::execution::Version;
 use fix::wire::write::CompIds;
 pub use gateways_io::acceptor::ClientId;
+use sequencer::ingress::credentials::Credential;
 use std::net::SocketAddr;
 use std::rc::Rc;
 use std::sync::Arc;
@@ -59,6 +60,8 @@ pub struct Admission {
     pub options: SessionOptions,
     /// Maximum time that a `Logon` waits for the session's previous logon to end.
     pub takeover_wait_ns: i64,
+    /// The credential that its logon to a cluster names.
+    pub credential: Option<Credential>,
 }
 
 impl Admission {

@@ -272,6 +272,7 @@ impl OrderConnection {
         let Phase::Authenticating { comp_ids, version } = &self.phase else { return None };
         let profile = admission.profile(comp_ids, *version, &shared.dictionaries, shared.market_port);
         let slot = shared.venue.link.add_session_without_catch_up(claim);
+        shared.venue.link.set_credentials(slot, admission.credential.as_slice());
         self.phase = Phase::LoggingOn { slot, profile, wait_ns: admission.takeover_wait_ns, retry_ns: None };
         if let Err(error) = shared.venue.link.log_on(slot, now_ns) {
             self.close_with(describe(error));

@@ -12,6 +12,7 @@ use pyo3::prelude::*;
 use pyo3::types::PyBytes;
 use sequencer::client::Logon;
 use sequencer::client::missed::LastEvent;
+use sequencer::ingress::credentials::Credential;
 use std::sync::Arc;
 
 #[pyclass(frozen, module = "seriatim._core.client")]
@@ -67,6 +68,13 @@ impl Session {
     fn log_on(&self) -> PyResult<Request> {
         self.0.handle.with(|link, now_ns| link.log_on(self.0.slot, now_ns))?;
         Ok(self.request(Goal::LoggedOn(self.0.slot), None, NextStep::Nothing))
+    }
+
+    fn set_credentials(&self, credentials: Vec<Credential>) -> PyResult<()> {
+        self.0.handle.with(|link, _| {
+            link.set_credentials(self.0.slot, &credentials);
+            Ok(())
+        })
     }
 
     fn close(&self) -> PyResult<()> {

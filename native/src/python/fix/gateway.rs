@@ -65,6 +65,7 @@ struct AdmissionFields {
     messages_per_s: u32,
     dictionary: Option<u32>,
     takeover_wait_ns: i64,
+    credential: Option<[u8; 32]>,
     is_drop_copy: bool,
     keeps_good_till: bool,
     keeps_on_logout: bool,
@@ -87,7 +88,8 @@ impl From<AdmissionFields> for Admission {
         let options =
             SessionOptions { is_drop_copy, keeps_good_till, keeps_on_logout, has_microseconds, gets_session_status };
         let dictionary = dictionary.map(|custom| STANDARD_DICTIONARIES.len() + custom as usize);
-        Self { dictionary, options, messages_per_s, cancel_after_ns, day_began_ns, takeover_wait_ns }
+        let credential = fields.credential;
+        Self { dictionary, options, messages_per_s, cancel_after_ns, day_began_ns, takeover_wait_ns, credential }
     }
 }
 

@@ -16,9 +16,11 @@ use aeron_io::sys::{
 };
 use aeron_tls::tunnel::BROKEN;
 use messages::logon_codec::LogonDecoder;
+use messages::refusal_reason::RefusalReason;
 use sequencer::client::FrameOutput;
 use sequencer::egress::Outboxes;
 use sequencer::egress::long_frame::{LongFrame, PendingEvent};
+use sequencer::ingress::credentials::{Credential, CredentialRules, SealedCredentials};
 use sequencer::ingress::intake::ConnectionId;
 use sequencer::node::responses::Connect;
 use sequencer::node::responses::{FlushState, ResponseStreams, greet, redirect};
@@ -98,6 +100,8 @@ pub struct Connections {
     /// The images whose clients have first authenticated since the last `maintain`.
     newly_proven: Vec<i64>,
     users: Users,
+    /// The API keys and FIX clients whose logons are refused.
+    pub credential_rules: CredentialRules,
     nonce_seed: [u8; 32],
     nonce_count: u64,
     responds_beyond_loopback: bool,
@@ -131,6 +135,7 @@ impl Connections {
             slots: Vec::new(),
             newly_proven: Vec::new(),
             users,
+            credential_rules: CredentialRules::default(),
             nonce_seed,
             nonce_count: 0,
             responds_beyond_loopback,
@@ -405,6 +410,16 @@ impl ResponseStreams for Connections {
             self.newly_proven.push(image);
         }
         Some(user)
+    }
+
+    fn admit(&self, connection: ConnectionId, sealed: &SealedCredentials) -> Result<Vec<Credential>, RefusalReason> {
+        let Some(Connection { state: State::Open { nonce, .. }, proven, .. }) = self.get(connection) else {
+            return Err(RefusalReason::LogonDenied);
+        };
+        match proven.iter().rev().find_map(|entry| sealed.open(&entry.key, nonce)) {
+            Some(credentials) if self.credential_rules.refuses(&credentials) => Err(RefusalReason::CredentialRevoked),
+            opened => opened.ok_or(RefusalReason::LogonDenied),
+        }
     }
 
     fn user(&self, name: UserName) -> Option<User> {
