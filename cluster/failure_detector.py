@@ -52,7 +52,7 @@ class FailureDetector(Closeable):
         self, cluster: ClusterConfig, member_id: int, suspect: Callable[[int, int], None], prober: Prober | None = None
     ) -> None:
         own = cluster.member(member_id)
-        self.tls = tls_context(own.certificate, own.key, cluster.ca, is_server=False)
+        self._tls = tls_context(own.certificate, own.key, cluster.ca, is_server=False)
         self._member_id, self._suspect, self._prober = member_id, suspect, prober or Prober()
         self._interval_ns = max(cluster.election_timeout_ns // PROBES_PER_ELECTION_TIMEOUT, PROBE_INTERVAL_MIN_NS)
         self._stops: dict[tuple[int, str], threading.Event] = {}
@@ -82,7 +82,7 @@ class FailureDetector(Closeable):
             # A refused connection does not prove that the peer is dead: a firewall refuses in the same way.
             with suppress(PeerError, Stopped, OSError):
                 with Source(
-                    cluster, peer, self.tls, RESPONSE_TIMEOUT_S, stop, connect_timeout_s=CONNECT_TIMEOUT_S
+                    cluster, peer, self._tls, RESPONSE_TIMEOUT_S, stop, connect_timeout_s=CONNECT_TIMEOUT_S
                 ) as source:
                     connection = source.watch(self._member_id)
                 with connection:

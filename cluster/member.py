@@ -22,16 +22,18 @@ from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
 from seriatim.auth._tls import read_server_certificate, reload_server_certificate
 from seriatim.cluster.admin.admission import serve_node_changes
+from seriatim.cluster.authority.node_certificates import NodeCertificates
 from seriatim.cluster.catch_up import catch_up
 from seriatim.cluster.catch_up.counters import CopyCounters
 from seriatim.cluster.catch_up.scrubber import Scrubber
 from seriatim.cluster.catch_up.segment_repair import finding, reopening
 from seriatim.cluster.catch_up.sources import CopyProgress
-from seriatim.cluster.certificates import MemberCredentials
+from seriatim.cluster.certificates import TlsContext
 from seriatim.cluster.config import ClusterConfig
 from seriatim.cluster.identity import check_identity
 from seriatim.cluster.member_run import MemberRun
 from seriatim.cluster.peer_service.calls import Handler, is_administrator
+from seriatim.cluster.peer_service.logons import USER_CALL, user_handler
 from seriatim.cluster.peer_service.service import PeerService
 from seriatim.cluster.settings.addresses_file import AddressFile
 from seriatim.cluster.settings.commands import commit_change
@@ -39,6 +41,7 @@ from seriatim.cluster.settings.keeper import SettingsKeeper
 from seriatim.cluster.settings.logged import LoggedSettings
 from seriatim.cluster.settings.operator_key import follow_operator_key
 from seriatim.cluster.settings.user_files import UserFiles
+from seriatim.cluster.settings.users import entries_of
 from seriatim.cluster.skips import SkipSearch
 from seriatim.config import NodeConfig, check_settings
 from seriatim.errors import ConfigError, NodeFailed, PoisonMessage
@@ -87,7 +90,6 @@ class ClusterMember(NodeLifecycle):
         self._run: MemberRun | None = None
         self._reload_lock = threading.RLock()  # a signal handler may stop the member during a reload
         self._active_run: MemberRun | None = None
-        self._reloaded_credentials: MemberCredentials | None = None
         self._state: State | None = None
         self._failure: BaseException | None = None
         self._supervisor: threading.Thread | None = None
@@ -103,7 +105,6 @@ class ClusterMember(NodeLifecycle):
         is not this member's, the journal or a channel is in use, or there is no media driver.
         """
         self._pid = os.getpid()
-        self._reloaded_credentials = None
         self._stopping.clear()
         self._ended.clear()
         with avoiding_core(self.config.core), ExitStack() as stack:
@@ -116,6 +117,9 @@ class ClusterMember(NodeLifecycle):
             start_embedded_driver(stack, self.config)
             self._service = stack.enter_context(PeerService(self.cluster, self.member_id))
             self.cluster = self._service.cluster
+            self._certificates = stack.enter_context(
+                NodeCertificates(self._service, self.member_id, self._reload_lock, self._use_certificates)
+            )
             self._start_settings(stack.enter_context(SettingsKeeper(self._service, self.member_id)))
             self._retention = start_retention(stack, self.config, log)
             with suppress(JournalDamaged, PoisonMessage):  # the supervisor asks the other members, and may wait
@@ -133,6 +137,7 @@ class ClusterMember(NodeLifecycle):
         self._user_files = UserFiles(keeper, self.config, has_users_file=has_users_file)
         self._settings = LoggedSettings(keeper, self._user_files, AddressFile(keeper))
         serve_node_changes(keeper)
+        self._service.handlers[USER_CALL] = user_handler(keeper.await_change, lambda: entries_of(self.config))
         self._service.handlers["commit change"] = Handler(partial(commit_change, keeper), is_administrator)
         if key_file := self._files and self._files["key"]:
             follow_operator_key(keeper, key_file, self.config.aeron_dir)
@@ -168,24 +173,26 @@ class ClusterMember(NodeLifecycle):
             raise NodeFailed("this member is not running; start it first")
         with self._reload_lock:
             check_reload(self.config, config)
-            credentials = MemberCredentials(self.cluster, self.member_id)
+            tls = self._certificates.read()
             if (run := self._active_run) is not None:
                 check_reassignment(self.config, config, run.status.get("logic_version"))
             read_server_certificate(config.tls_certificate, config.tls_key)  # before anything is committed
             self._user_files.reload(config)
             self._settings.install(APPLY_TIMEOUT_MS)
-            reload_server_certificate(self._certificate, config.tls_certificate, config.tls_key)
-            if run is not None:
-                run.set_credentials(credentials)
-            self.config, self._reloaded_credentials = config, credentials
-            self._service.reloads += 1
+            self.config = config
+            self._certificates.use(tls)
+
+    def _use_certificates(self, tls: TlsContext) -> None:
+        if self._active_run is not None:
+            self._active_run.set_credentials(tls)
+        with suppress(ConfigError):  # a bad certificate for clients must not hold up the renewal of another
+            reload_server_certificate(self._certificate, self.config.tls_certificate, self.config.tls_key)
 
     @contextmanager
     def _activated(self, run: MemberRun) -> Iterator[None]:
         """Forward reloads to `run` within this context, including any reload made during its recovery."""
         with self._reload_lock:
-            if self._reloaded_credentials is not None:
-                run.set_credentials(self._reloaded_credentials)
+            run.set_credentials(self._certificates.current)
             self._settings.attach(run)
             self._settings.install()
             self._active_run = run

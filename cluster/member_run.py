@@ -12,7 +12,7 @@ from seriatim._common.log import Log
 from seriatim._core.member import Member
 from seriatim._core.tls import ServerCertificate
 from seriatim.aeron import Counter
-from seriatim.cluster.certificates import MemberCredentials, read_pem
+from seriatim.cluster.certificates import TlsContext, tls_context
 from seriatim.cluster.config import ClusterConfig
 from seriatim.cluster.failure_detector import FailureDetector
 from seriatim.cluster.listening import local_address
@@ -67,7 +67,7 @@ class MemberRun(Closeable):
         self._settle_s = SETTLE_TIMEOUTS * cluster.election_timeout_ns / 1e9
         self._addresses = _addresses(cluster)
         own = cluster.member(member_id)
-        self._pems = [read_pem(file) for file in (cluster.ca, own.certificate, own.key)]
+        self._member_id, self._tls = member_id, tls_context(own.certificate, own.key, cluster.ca, is_server=False)
         self.status: dict[str, Any] = {}
         """The last status that was reported."""
         self._counters: list[Counter] = []
@@ -138,11 +138,11 @@ class MemberRun(Closeable):
             self._native.set_members(addresses)
         self._detector.set_peers(cluster)
 
-    def set_credentials(self, credentials: MemberCredentials) -> None:
+    def set_credentials(self, tls: TlsContext) -> None:
         """Replace the certificates. Another thread may be in `run`, as for the following methods."""
-        if credentials.pems != self._pems:
-            self._native.replace_credentials(credentials.cluster_id, credentials.member_id, credentials.pems)
-            self._pems, self._detector.tls = credentials.pems, credentials.client_context
+        if (tls.ca, tls.chain) != (self._tls.ca, self._tls.chain):
+            self._native.replace_credentials(self._cluster_id, self._member_id, [tls.ca, tls.chain, tls.key])
+            self._tls = tls
 
     def set_users(self, config: NodeConfig, rules: tuple[set[bytes], ...], revision: int, timeout_ms: int) -> None:
         """Accept the users in `config` and the `node_rules` of this revision of the settings. Wait up to the timeout."""
@@ -274,14 +274,15 @@ def _create(
 ) -> Member:
     """Create the native member, which takes over `replica`."""
     own = cluster.member(member_id)
+    tls = tls_context(own.certificate, own.key, cluster.ca, is_server=False)
     fields = {
         "cluster": cluster.cluster_id,
         "id": member_id,
         "members": list((dict(_addresses(cluster)) | {member_id: local_address(own.listen, own.peer)}).items()),
         "first_membership": (writer.meta.membership, writer.meta.learners),
-        "ca_pem": read_pem(cluster.ca),
-        "certificate_pem": read_pem(own.certificate),
-        "key_pem": read_pem(own.key),
+        "ca_pem": tls.ca,
+        "certificate_pem": tls.chain,
+        "key_pem": tls.key,
         "checkpointed": writer.position,
         "lost_blocks": writer.meta.lost_blocks,
         "damaged_logs": damaged_logs(writer),

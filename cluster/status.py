@@ -1,7 +1,6 @@
 """Queries the status of a cluster's members, through their peer services."""
 
 import os
-import ssl
 import threading
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -11,6 +10,7 @@ from seriatim.cluster.certificates import tls_context
 from seriatim.cluster.config import ClusterConfig, MemberConfig, StandbyConfig
 from seriatim.cluster.peer_service.protocol import PeerError
 from seriatim.cluster.peer_service.source import Source
+from seriatim.cluster.peer_service.tls import PeerTls
 from seriatim.errors import ConfigError
 
 TIMEOUT_S = 2.0
@@ -21,7 +21,7 @@ LEADER = "leader"
 Status = dict[str, Any]
 
 
-def local_tls(cluster: ClusterConfig, nodes: Sequence[MemberConfig | StandbyConfig]) -> ssl.SSLContext:
+def local_tls(cluster: ClusterConfig, nodes: Sequence[MemberConfig | StandbyConfig]) -> PeerTls:
     """A TLS client context using the first readable key among `nodes`. Raises ConfigError if there is none."""
     own = next((node for node in nodes if os.access(node.key, os.R_OK)), None)
     if own is None:
@@ -39,7 +39,7 @@ def serving_leader(members: Sequence[Status]) -> Status | None:
     return next((member for member in serving if member["term"] == term), None)
 
 
-def query_members(cluster: ClusterConfig, ids: Sequence[int], tls: ssl.SSLContext, timeout_s: float) -> list[Status]:
+def query_members(cluster: ClusterConfig, ids: Sequence[int], tls: PeerTls, timeout_s: float) -> list[Status]:
     """Query these members or standbys in parallel. A failed query yields `responds: False` and an `error`."""
 
     def query(member_id: int) -> Status:

@@ -5,7 +5,6 @@ A new cluster then continues the journal, with a new certificate authority, new 
 """
 
 import json
-import ssl
 import threading
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -17,7 +16,7 @@ from seriatim.cluster.admin.addresses import AddressPlan
 from seriatim.cluster.admin.from_journal import Conversion
 from seriatim.cluster.admin.generation import replayed_instruments
 from seriatim.cluster.admin.init import OPERATOR_KEY_FILE
-from seriatim.cluster.certificates import tls_context
+from seriatim.cluster.certificates import TlsContext, tls_context
 from seriatim.cluster.config import ClusterConfig, MemberConfig, StandbyConfig, check_size, load_cluster
 from seriatim.cluster.peer_service.protocol import PeerError
 from seriatim.cluster.peer_service.source import Source
@@ -156,7 +155,7 @@ def _survey(
 
 
 def _query(
-    cluster: ClusterConfig, node: MemberConfig | StandbyConfig, tls: ssl.SSLContext, timeout_s: float
+    cluster: ClusterConfig, node: MemberConfig | StandbyConfig, tls: TlsContext, timeout_s: float
 ) -> Survivor | None:
     try:
         source = Source(cluster, node.id, tls, timeout_s, threading.Event())

@@ -1,10 +1,9 @@
 """Messages of the peer service: a JSON object and a binary payload. See `docs/reference/cluster.md`."""
 
 import json
-import socket
 import struct
 from collections.abc import Callable, Sequence
-from typing import Any
+from typing import Any, Protocol
 
 from seriatim.errors import SeriatimError
 
@@ -27,11 +26,19 @@ class NotSupplied(PeerError):
     """A peer has responded, but cannot supply what was requested, such as a block that is damaged or truncated."""
 
 
+class AuthenticationFailed(PeerError):
+    """A peer service was reached, but one end has refused the other's certificate or key."""
+
+
 class ChainConflict(PeerError):
     """A peer's blocks are valid, but the hash chain does not link them to this journal's."""
 
 
-def send_message(connection: socket.socket, fields: Fields, payload: bytes = b"") -> None:
+class _Sender(Protocol):
+    def sendall(self, data: bytes, /) -> None: ...
+
+
+def send_message(connection: _Sender, fields: Fields, payload: bytes = b"") -> None:
     """Send one message. Raises OSError."""
     text = json.dumps(fields).encode()
     connection.sendall(PREFIX.pack(len(text), len(payload)) + text + payload)

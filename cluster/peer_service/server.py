@@ -2,10 +2,10 @@
 
 import contextlib
 import json
+import math
 import os
 import select
 import socket
-import ssl
 import sys
 import threading
 import time
@@ -16,16 +16,30 @@ import lmdb
 
 from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
+from seriatim._core import certificates
 from seriatim._reload.apply import apply_for_member
-from seriatim.cluster.certificates import tls_context
-from seriatim.cluster.peer_service.calls import OPERATIONS, START_TIMEOUT_S, Call, Caller, is_member, relay
+from seriatim.auth.certificates import as_pem
+from seriatim.cluster.certificates import TlsContext, tls_context
+from seriatim.cluster.peer_service.calls import (
+    OPERATIONS,
+    START_TIMEOUT_S,
+    Call,
+    Caller,
+    is_administrator,
+    is_member,
+    is_node,
+    relay,
+)
 from seriatim.cluster.peer_service.intact_blocks import IntactBlocks
+from seriatim.cluster.peer_service.logons import ConnectionLimit, Logon, Logons
 from seriatim.cluster.peer_service.peer_claims import PeerClaims, StandbyClaims
 from seriatim.cluster.peer_service.protocol import (
     BATCH_BYTES,
     REQUEST_BYTES_MAX,
     RESPONSE_BYTES_MAX,
+    AuthenticationFailed,
     Fields,
+    NotSupplied,
     PeerError,
     join_values,
     receive_message,
@@ -33,13 +47,17 @@ from seriatim.cluster.peer_service.protocol import (
 )
 from seriatim.cluster.peer_service.publisher_state import publisher_snapshot_path, publisher_snapshots
 from seriatim.cluster.peer_service.service import MESSAGE_BYTES_MAX, ServerSettings
+from seriatim.cluster.peer_service.tls import TlsSocket
 from seriatim.errors import ConfigError
 from seriatim.journal import JournalError, Meta
 from seriatim.journal.conversion import whole_log_end
 from seriatim.journal.format.layout import scan, snapshot_path
 
-HANDSHAKES_MAX = 32
-"""Limit on unauthenticated connections. Beyond it the oldest is closed, so idle ones cannot lock members out."""
+HANDSHAKES_MAX = STRANGERS_MAX = USER_CONNECTIONS_MAX = 32
+"""Limits on connections: in their handshakes, without any credential, and of each user other than the operator."""
+STRANGER_BYTES_MAX, STRANGER_REQUESTS_MAX, STRANGER_TIMEOUT_S = 32 << 10, 16, 30.0
+"""Limits of a connection without any credential. They suffice to join."""
+USER_BYTES_MAX = 1 << 20
 HANDSHAKE_TIMEOUT_S = 5.0
 IDLE_TIMEOUT_S = 60.0
 ACCEPT_PAUSE_S = 0.1
@@ -59,8 +77,9 @@ class PeerServer:
         self._standby_claims = StandbyClaims(self._journal)
         self._log = ThrottledLog("seriatim.cluster")
         self._latest: Fields = {"status": {"state": "starting"}, "at": time.monotonic(), "names": settings.names}
-        self._handshakes: list[socket.socket] = []
-        self._lock = threading.Lock()
+        self._logons = Logons(self._journal, self._calls, lambda: self._latest["status"])
+        self._handshakes, self._strangers = ConnectionLimit(HANDSHAKES_MAX), ConnectionLimit(STRANGERS_MAX)
+        self._users: dict[str, ConnectionLimit] = {}
 
     def run(self, listener: socket.socket) -> None:
         """Accept connections and follow the member's status, until the parent closes its socket."""
@@ -96,66 +115,77 @@ class PeerServer:
         except ConfigError as error:
             self._log.warning("the peer service keeps its previous certificate", error=str(error))
 
-    def _is_trusted(self, connection: ssl.SSLSocket) -> bool:
-        """False if a reload has removed an authority since the handshake. A peer then connects again."""
-        old, new = connection.context, self._tls
-        return old is new or set(old.get_ca_certs(binary_form=True)) <= set(new.get_ca_certs(binary_form=True))
-
     def _accept(self, listener: socket.socket) -> None:
+        tls = self._tls
         try:
             plain, address = listener.accept()
-            with plain:
-                connection = self._tls.wrap_socket(plain, server_side=True, do_handshake_on_connect=False)
-        except (BlockingIOError, ConnectionError, ssl.SSLError):
+            connection = TlsSocket(plain, tls.native, None, HANDSHAKE_TIMEOUT_S)
+        except (BlockingIOError, ConnectionError):
             return
         except OSError as error:
             self._log.warning("the peer service cannot accept a connection", error=str(error))
             time.sleep(ACCEPT_PAUSE_S)
             return
-        with self._lock:
-            self._handshakes.append(connection)
-            if len(self._handshakes) > HANDSHAKES_MAX:
-                with contextlib.suppress(OSError):  # bypasses the TLS state, which its thread is using
-                    socket.socket.shutdown(self._handshakes.pop(0), socket.SHUT_RDWR)
-        threading.Thread(target=self._serve, args=(connection, f"{address[0]}:{address[1]}"), daemon=True).start()
+        threading.Thread(target=self._serve, args=(connection, tls, *address[:2]), daemon=True).start()
 
-    def _serve(self, connection: ssl.SSLSocket, address: str) -> None:
+    def _serve(self, connection: TlsSocket, tls: TlsContext, host: str, port: int) -> None:
         with connection:
             try:
-                names = self._handshake(connection)
-                connection.settimeout(IDLE_TIMEOUT_S)
-                connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-                bytes_max = RESPONSE_BYTES_MAX if is_member(self._authorize(names)) else REQUEST_BYTES_MAX
-                while True:
-                    request, _ = receive_message(connection.recv_into, bytes_max)
-                    if not self._is_trusted(connection):
-                        return None
-                    caller = self._authorize(names)
-                    if is_member(caller) and request.get("get") == "watch":
-                        return self._pass_to_member(connection, request)
-                    send_message(connection, *self._respond(request, caller))
-            except (ConnectionError, TimeoutError, ssl.SSLEOFError, ssl.SSLZeroReturnError):
+                with self._handshakes.holding(connection):
+                    chain = connection.handshake()
+                connection.timeout_s = IDLE_TIMEOUT_S
+                if chain:
+                    self._serve_node(connection, tls, chain)
+                elif logon := self._serve_stranger(connection, host):
+                    self._serve_user(connection, logon)
+            except (ConnectionError, TimeoutError):
                 pass
+            except (AuthenticationFailed, NotSupplied) as error:
+                self._log.warning("the peer service has refused a key", address=f"{host}:{port}", error=str(error))
+                with contextlib.suppress(OSError):
+                    send_message(connection, {"error": str(error), "kind": type(error).__name__})
             except (OSError, PeerError) as error:
+                address = f"{host}:{port}"
                 self._log.warning("the peer service has refused a connection", address=address, error=str(error))
 
-    def _pass_to_member(self, connection: ssl.SSLSocket, request: Fields) -> None:
+    def _serve_node(self, connection: TlsSocket, tls: TlsContext, chain: list[bytes]) -> None:
+        names = [name for leaf in certificates.parse(as_pem(chain[0]).encode()) for name in leaf.names]
+        bytes_max = RESPONSE_BYTES_MAX if is_member(self._authorize(names)) else REQUEST_BYTES_MAX
+        while True:
+            request, _ = receive_message(connection.recv_into, bytes_max)
+            if tls.ca != self._tls.ca and not certificates.trusts((tls := self._tls).ca, as_pem(*chain).encode()):
+                return None
+            caller = self._authorize(names)
+            if is_member(caller) and request.get("get") == "watch":
+                return self._pass_to_member(connection, request)
+            send_message(connection, *self._respond(request, caller))
+
+    def _serve_stranger(self, connection: TlsSocket, host: str) -> Logon | None:
+        """Serve a client until it proves a key."""
+        connection.deadline = time.monotonic() + STRANGER_TIMEOUT_S
+        with self._strangers.holding(connection):
+            for _ in range(STRANGER_REQUESTS_MAX):
+                request, _ = receive_message(connection.recv_into, STRANGER_BYTES_MAX)
+                if isinstance(user := request.get("logon"), str):
+                    return self._logons.verify(connection, user, request.get("proof"), host)
+                send_message(connection, *self._respond(request, Caller("stranger")))
+        return None
+
+    def _serve_user(self, connection: TlsSocket, logon: Logon) -> None:
+        connection.deadline = math.inf
+        limit = self._users.setdefault(logon.user, ConnectionLimit(USER_CONNECTIONS_MAX))
+        with limit.holding(connection) if logon.user else contextlib.nullcontext():
+            send_message(connection, {"proof": connection.proof("server", logon.user, bytes.fromhex(logon.key))})
+            while True:
+                request, _ = receive_message(connection.recv_into, USER_BYTES_MAX if logon.user else RESPONSE_BYTES_MAX)
+                send_message(connection, *self._respond(request, self._logons.caller(logon)))
+
+    def _pass_to_member(self, connection: TlsSocket, request: Fields) -> None:
         """Give a failure detector's connection to the parent, so that it closes as soon as the parent dies."""
         if not isinstance(member_id := request.get("member"), int):
             raise PeerError("its watch request names no member")
-        socket.send_fds(self._parent, [json.dumps({"watcher": member_id}).encode()], [connection.fileno()])
+        socket.send_fds(self._parent, [json.dumps({"watcher": member_id}).encode()], [connection.fd])
         send_message(connection, {})
-
-    def _handshake(self, connection: ssl.SSLSocket) -> list[str]:
-        """Return the names in the client's certificate."""
-        try:
-            connection.settimeout(HANDSHAKE_TIMEOUT_S)
-            connection.do_handshake()
-        finally:
-            with self._lock, contextlib.suppress(ValueError):
-                self._handshakes.remove(connection)
-        names: Any = (connection.getpeercert() or {}).get("subjectAltName", ())
-        return [name for kind, name in names if kind == "DNS"]
 
     def _authorize(self, names: list[str]) -> Caller:
         """Return the certificate's owner. Raises PeerError if it is not in the cluster file."""
@@ -165,7 +195,9 @@ class PeerServer:
         return min(Caller(*listed[name]) for name in names if name in listed)
 
     def _respond(self, request: Fields, caller: Caller) -> tuple[Fields, bytes]:
-        if "do" in request and not is_member(caller):
+        if not is_node(caller) and not _is_permitted(request, caller):
+            return {"error": "this key does not permit the request"}, b""
+        if "do" in request and not is_administrator(caller):
             return {"refused": "this needs a member's key, not a standby's", "temporary": False}, b""
         try:
             return self._serve_request(request, caller)
@@ -223,6 +255,12 @@ class PeerServer:
         with Meta(self._journal) as meta:
             skips = {str(seq): value.hex() for seq, value in meta.skips().items()}
             return {"first": meta.first_segment, "snapshots": scan(self._journal).snapshots, "skips": skips}
+
+
+def _is_permitted(request: Fields, caller: Caller) -> bool:
+    """True if a caller without a certificate may make this request. Further fields could select another request."""
+    is_administration = request == {"get": "status"} or set(request) in ({"do", "member"}, {"do", "change"})
+    return set(request) == {"call", "fields"} or (is_administration and is_administrator(caller))
 
 
 def main(settings: ServerSettings) -> None:

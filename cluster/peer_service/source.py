@@ -1,19 +1,24 @@
 """The client of another member's peer service."""
 
 import os
+import re
 import socket
-import ssl
 import threading
 import time
+from contextlib import ExitStack
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Self
 
 from seriatim._common.closeable import Closeable
-from seriatim.cluster.config import ClusterConfig, certificate_name
+from seriatim._core import certificates
+from seriatim.auth.certificates import as_pem
+from seriatim.cluster.certificates import IGNORE_EXPIRY, TlsContext, pin_of
+from seriatim.cluster.config import ClusterConfig, certificate_name, split_address
 from seriatim.cluster.peer_service.calls import ERRORS
 from seriatim.cluster.peer_service.dial import dial
 from seriatim.cluster.peer_service.protocol import (
     RESPONSE_BYTES_MAX,
+    AuthenticationFailed,
     Fields,
     NotSupplied,
     PeerError,
@@ -21,10 +26,12 @@ from seriatim.cluster.peer_service.protocol import (
     send_message,
     split_values,
 )
+from seriatim.cluster.peer_service.tls import KeyLogon, PeerTls, PinnedAuthority, TlsSocket
 from seriatim.journal.format.position import Position
 
 POLL_S = 0.05
 """Interval at which a wait for a response checks for a stop."""
+NODE_NAME = re.compile(r"member-([0-9]{1,5})\.([0-9a-f]{32})\.seriatim\.invalid")
 
 
 class Stopped(Exception):
@@ -49,23 +56,61 @@ class Source(Closeable):
         self,
         cluster: ClusterConfig,
         member_id: int,
-        tls: ssl.SSLContext,
+        tls: PeerTls,
         timeout_s: float,
         stop: threading.Event,
         *,
         connect_timeout_s: float | None = None,
     ) -> None:
-        self.member_id = member_id
-        self._timeout_s = timeout_s
-        self._stop = stop
+        self.cluster_id, self.member_id = cluster.cluster_id, member_id
+        self._timeout_s, self._stop = timeout_s, stop
         name = certificate_name(cluster.cluster_id, member_id)
-        try:
-            with dial(*cluster.node(member_id).address, connect_timeout_s or timeout_s) as plain:
-                plain.settimeout(timeout_s)
-                plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-                self._connection = tls.wrap_socket(plain, server_hostname=name)
-        except OSError as error:
-            raise PeerError(_describe(error)) from None
+        self._open(cluster.node(member_id).address, tls, name, connect_timeout_s or timeout_s)
+
+    @classmethod
+    def at(
+        cls, address: str, tls: KeyLogon | PinnedAuthority, timeout_s: float, stop: threading.Event | None = None
+    ) -> Self:
+        """Connect to whichever node is at HOST:PORT. Its certificate gives `cluster_id` and `member_id`."""
+        source = cls.__new__(cls)
+        source._timeout_s, source._stop = timeout_s, stop or threading.Event()
+        source._open(split_address(address, "the address"), tls, None, timeout_s)
+        return source
+
+    def _open(self, address: tuple[str, int], tls: PeerTls, name: str | None, connect_timeout_s: float) -> None:
+        credentials = tls.latest().native if isinstance(tls, TlsContext) else None
+        with ExitStack() as undo:
+            try:
+                plain = dial(*address, connect_timeout_s)
+                self._connection = undo.enter_context(TlsSocket(plain, credentials, name, self._timeout_s))
+                chain = self._connection.handshake()
+            except OSError as error:
+                raise _peer_error(error) from None
+            if not isinstance(tls, TlsContext):
+                self._verify_server(chain, tls, name)
+            if isinstance(tls, KeyLogon):
+                self._log_on(tls)
+            undo.pop_all()
+
+    def _verify_server(self, chain: list[bytes], tls: KeyLogon | PinnedAuthority, expected_name: str | None) -> None:
+        names = (name for leaf in certificates.parse(as_pem(chain[0]).encode()) for name in leaf.names)
+        matches = (NODE_NAME.fullmatch(name) for name in names if expected_name in (None, name))
+        if not (match := next(filter(None, matches), None)):
+            raise AuthenticationFailed("its certificate is not that member's; check the address")
+        self.member_id, self.cluster_id = int(match[1]), bytes.fromhex(match[2])
+        if isinstance(tls, KeyLogon):
+            ca, cutoff_s = tls.ca, IGNORE_EXPIRY  # the proof of the key is current, whatever the clocks are
+        else:
+            ca, cutoff_s = as_pem(*(der for der in chain if pin_of(self.cluster_id, der) == tls.pin)).encode(), None
+            if not ca:
+                raise AuthenticationFailed("it lacks the token's authority; check the address, or use a new token")
+        if ca is not None and (reason := certificates.refusal(ca, as_pem(*chain).encode(), match[0], cutoff_s)):
+            raise AuthenticationFailed(f"its certificate is not that member's: {reason}")
+
+    def _log_on(self, logon: KeyLogon) -> None:
+        response, _ = self._request(logon=logon.user, proof=self._connection.proof("client", logon.user, logon.key))
+        if not self._connection.is_proof(response.get("proof"), "server", logon.user, logon.key):
+            raise AuthenticationFailed("it cannot prove the key, so it is not this cluster's; check the address")
 
     def status(self) -> Fields:
         """The member's last status, with its age as `age_ms`."""
@@ -126,16 +171,18 @@ class Source(Closeable):
     def watch(self, member_id: int) -> socket.socket:
         """Hand this connection to the peer's main process, for failure detection. Return a plain socket."""
         self._request(get="watch", member=member_id)
-        return socket.socket(fileno=os.dup(self._connection.fileno()))
+        return socket.socket(fileno=os.dup(self._connection.fd))
 
     def _request(self, **request: Any) -> tuple[Fields, memoryview]:
         try:
-            self._connection.settimeout(self._timeout_s)
+            self._connection.timeout_s = self._timeout_s
             send_message(self._connection, request)
-            self._connection.settimeout(POLL_S)
+            self._connection.timeout_s = POLL_S
             fields, payload = receive_message(self._read_into, RESPONSE_BYTES_MAX)
         except OSError as error:
-            raise PeerError(_describe(error)) from None
+            raise _peer_error(error) from None
+        if fields.get("kind") == AuthenticationFailed.__name__:
+            raise AuthenticationFailed(fields.get("error"))
         if "error" in fields:
             raise ERRORS.get(fields.get("kind", ""), NotSupplied)(fields["error"])
         return fields, payload
@@ -154,7 +201,10 @@ class Source(Closeable):
         self._connection.close()
 
 
-def _describe(error: OSError) -> str:
-    if isinstance(error, ssl.SSLCertVerificationError):
-        return f"its certificate is not that member's: {error.verify_message}"
-    return "timed out waiting for a response" if isinstance(error, TimeoutError) else error.strerror or str(error)
+def _peer_error(error: OSError) -> PeerError:
+    if isinstance(error, TimeoutError):
+        return PeerError("timed out waiting for a response")
+    if isinstance(error, PermissionError) and error.errno is None:
+        is_older = "CertificateRequired" in str(error)
+        return AuthenticationFailed("its release admits only members' keys; upgrade it" if is_older else str(error))
+    return PeerError(error.strerror or str(error))

@@ -18,16 +18,19 @@ from typing import Any
 from seriatim._common.closeable import Closeable
 from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
+from seriatim.cluster.authority.node_certificates import NodeCertificates
 from seriatim.cluster.catch_up.copier import Copier
 from seriatim.cluster.catch_up.scrubber import Scrubber
 from seriatim.cluster.catch_up.segment_repair import finding, reopening
 from seriatim.cluster.catch_up.sources import CopyProgress, Sources
 from seriatim.cluster.config import ClusterConfig
+from seriatim.cluster.peer_service.logons import USER_CALL, user_handler
 from seriatim.cluster.peer_service.service import PeerService
 from seriatim.cluster.peer_service.source import Stopped
 from seriatim.cluster.settings.addresses_file import AddressFile
 from seriatim.cluster.settings.keeper import SettingsKeeper
 from seriatim.cluster.settings.operator_key import follow_operator_key
+from seriatim.cluster.settings.users import entries_of
 from seriatim.cluster.standby.monitor import FRESH_S, Monitor, Progress
 from seriatim.config import NodeConfig
 from seriatim.errors import ConfigError
@@ -69,8 +72,10 @@ class Standby(Closeable):
         """The report to reach in order to count as in sync. Under load a standby never reaches the latest one."""
         with ExitStack() as stack:
             self._service = stack.enter_context(PeerService(self._cluster, standby_id))
+            self._certificates = stack.enter_context(NodeCertificates(self._service, standby_id, threading.RLock()))
             self._keeper = stack.enter_context(SettingsKeeper(self._service, standby_id))
             AddressFile(self._keeper)
+            self._service.handlers[USER_CALL] = user_handler(self._keeper.await_change, lambda: entries_of(config))
             if _key_file:
                 follow_operator_key(self._keeper, _key_file, config.aeron_dir)
             self._counts = stack.enter_context(Counts("standby", str(standby_id), config.aeron_dir))
@@ -91,6 +96,11 @@ class Standby(Closeable):
                 self._stop.set()
             copying.result()
         return self._status()
+
+    def reload(self) -> None:
+        """Read the certificate files again. Raises ConfigError, and then keeps the previous ones."""
+        with self._certificates.lock:
+            self._certificates.use(self._certificates.read())
 
     def _new_monitor(self) -> Monitor:
         return Monitor(self._cluster, self._id, lambda: self._position.index)

@@ -3,7 +3,6 @@
 import os
 import shutil
 import socket
-import ssl
 import subprocess
 import sys
 import threading
@@ -21,11 +20,12 @@ from seriatim.client import Client
 from seriatim.cluster import failure_detector
 from seriatim.cluster.admin.init import init_cluster
 from seriatim.cluster.catch_up import catch_up, repair, sources
-from seriatim.cluster.certificates import tls_context
+from seriatim.cluster.certificates import authority_pin, tls_context
 from seriatim.cluster.config import ClusterConfig, load_cluster
 from seriatim.cluster.peer_service.protocol import PeerError
 from seriatim.cluster.peer_service.service import PeerService
 from seriatim.cluster.peer_service.source import Source
+from seriatim.cluster.peer_service.tls import PeerTls, PinnedAuthority
 from seriatim.cluster.status import cluster_status
 from seriatim.config import ClientConfig, NodeConfig
 from seriatim.errors import ConfigError
@@ -383,13 +383,13 @@ def test_only_members_are_served_and_strangers_do_no_harm(members: Members, tmp_
     cluster, service = members.cluster, members.serve(2)
     other = load_cluster(init_cluster(tmp_path / "other", segment_bytes=SEGMENT_BYTES, wal_bytes=MEMBER_WAL_BYTES_MIN))
 
-    def status(target: ClusterConfig, member: int, tls: ssl.SSLContext) -> Any:
+    def status(target: ClusterConfig, member: int, tls: PeerTls) -> Any:
         with Source(target, member, tls, 20, members.stop) as source:
             return source.status()
 
     own = tls_context(cluster.member(1).certificate, cluster.member(1).key, cluster.ca, is_server=False)
     foreign = tls_context(other.member(1).certificate, other.member(1).key, cluster.ca, is_server=False)
-    for tls in (foreign, ssl.create_default_context(cafile=cluster.ca)):
+    for tls in (foreign, PinnedAuthority(authority_pin(cluster, 2))):
         with pytest.raises(PeerError):
             status(cluster, 2, tls)
     two, three = cluster.members[1:]

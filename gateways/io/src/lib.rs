@@ -3,8 +3,6 @@
 
 pub mod acceptor;
 pub mod books;
-pub mod client_verifier;
 pub mod connection;
 pub mod park;
 pub mod tls;
-pub mod x509;

@@ -4,7 +4,6 @@
     reason = "ring lacks post-quantum algorithms, but builds in seconds; the alternative takes minutes"
 )]
 
-use crate::client_verifier::ClientVerifier;
 use mio::net::TcpStream;
 use rustls::crypto::ring::default_provider;
 use rustls::pki_types::pem::PemObject;
@@ -17,6 +16,7 @@ use std::io::{ErrorKind, Read, Result, Write};
 use std::os::fd::{AsRawFd, RawFd};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use x509::verifier::Verifier;
 
 /// Maximum bytes of encrypted output buffered for a client that does not read.
 const BUFFER_BYTES: usize = 64 * 1024;
@@ -29,12 +29,13 @@ type Chain = Vec<CertificateDer<'static>>;
 #[derive(Clone)]
 struct Settings {
     config: Arc<ServerConfig>,
-    verifier: Option<Arc<ClientVerifier>>,
+    verifier: Option<Arc<Verifier>>,
 }
 
 impl Settings {
     fn new((chain, key, authorities): &Pems) -> std::result::Result<Self, Error> {
-        let verifier = authorities.as_deref().map(ClientVerifier::new).transpose()?.map(Arc::new);
+        let verifier =
+            authorities.as_deref().map(Verifier::new).transpose().map_err(tls_error("the CA file"))?.map(Arc::new);
         let builder = ServerConfig::builder_with_provider(Arc::new(default_provider()))
             .with_safe_default_protocol_versions()
             .map_err(tls_error("the protocol"))?;
@@ -56,11 +57,11 @@ impl Settings {
     }
 }
 
-pub(crate) fn tls_error<E: Display>(subject: &str) -> impl Fn(E) -> Error {
+fn tls_error<E: Display>(subject: &str) -> impl Fn(E) -> Error {
     move |error| Error::new(Code::InvalidArgument, format!("{subject} cannot be used for TLS: {error}"))
 }
 
-pub(crate) fn parse_certificates(pem: &[u8], subject: &str) -> std::result::Result<Chain, Error> {
+fn parse_certificates(pem: &[u8], subject: &str) -> std::result::Result<Chain, Error> {
     let parsed: std::result::Result<Chain, _> = CertificateDer::pem_slice_iter(pem).collect();
     let parsed = parsed.map_err(tls_error(subject))?;
     if parsed.is_empty() { Err(tls_error(subject)("it contains no PEM certificate")) } else { Ok(parsed) }

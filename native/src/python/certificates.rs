@@ -18,11 +18,13 @@ fn config_error(error: Error) -> PyErr {
 #[pymodule(submodule)]
 pub mod certificates {
     use crate::python::call::detached;
+    use aeron_tls::settings;
     use cluster::config::{ClusterId, MemberId};
-    use cluster_io::peers::check_identity;
-    use gateways_io::client_verifier::ClientVerifier;
+    use pyo3::exceptions::PyValueError;
     use pyo3::prelude::*;
     use sequencer_io::error::{Code, Error};
+    use x509::signing::{self, Signer};
+    use x509::verifier::Verifier;
 
     #[pyfunction]
     fn generate(py: Python<'_>, cluster_id: ClusterId, member_ids: Vec<MemberId>) -> PyResult<Vec<(String, String)>> {
@@ -34,35 +36,88 @@ pub mod certificates {
         })
     }
 
+    fn invalid(error: impl ToString) -> PyErr {
+        PyValueError::new_err(error.to_string())
+    }
+
+    #[pyclass(frozen, get_all, module = "seriatim._core.certificates")]
+    pub struct Certificate {
+        der: Vec<u8>,
+        not_after_s: i64,
+        common_name: String,
+        names: Vec<String>,
+        subject: Vec<u8>,
+        issuer: Vec<u8>,
+        public_key: Vec<u8>,
+        renewal: Option<(u64, u64)>,
+    }
+
     #[pyfunction]
-    fn expiries(pem: &[u8]) -> Vec<(i64, String)> {
-        gateways_io::x509::expiries(pem)
+    fn parse(pem: &[u8]) -> Vec<Certificate> {
+        let convert = |der: Vec<u8>| {
+            let x509::fields::Certificate {
+                not_after_s, common_name, names, subject, issuer, public_key, renewal, ..
+            } = x509::fields::Certificate::parse(&der)?;
+            Some(Certificate { der, not_after_s, common_name, names, subject, issuer, public_key, renewal })
+        };
+        settings::certificates(pem).unwrap_or_default().iter().filter_map(|der| convert(der.to_vec())).collect()
     }
 
     #[pyfunction]
     fn trusts(py: Python<'_>, authorities_pem: &[u8], chain_pem: &[u8]) -> bool {
-        py.detach(|| ClientVerifier::new(authorities_pem).is_ok_and(|verifier| verifier.trusts_pem(chain_pem)))
+        let chain = settings::certificates(chain_pem).unwrap_or_default();
+        py.detach(|| Verifier::new(authorities_pem).is_ok_and(|verifier| verifier.trusts(&chain)))
     }
 
     #[pyfunction]
-    fn check_member(cluster_id: ClusterId, member_id: MemberId, pems: [Vec<u8>; 3]) -> PyResult<()> {
-        let checked = cluster_io::peers::Credentials::of_member(cluster_id, member_id, pems);
-        checked.map(drop).map_err(super::config_error)
-    }
-
-    #[pyfunction]
-    fn issue(
+    fn refusal(
         py: Python<'_>,
-        cluster_id: ClusterId,
-        member_id: MemberId,
-        ca_pem: Vec<u8>,
-        ca_key_pem: Vec<u8>,
-    ) -> PyResult<Option<(String, String)>> {
-        detached(py, || {
-            let key = String::from_utf8_lossy(&ca_key_pem);
-            let identity = cluster_io::peers::certificates::issue(&cluster_id, member_id, &key).ok();
-            let identity = identity.filter(|identity| check_identity(cluster_id, member_id, &ca_pem, identity).is_ok());
-            Ok(identity.map(|identity| (identity.certificate_pem, identity.key_pem)))
-        })
+        ca_pem: &[u8],
+        chain_pem: &[u8],
+        name: &str,
+        expiry_cutoff_s: Option<u64>,
+    ) -> Option<String> {
+        let checked = py.detach(|| {
+            let mut verifier = Verifier::new(ca_pem).map_err(|error| format!("the CA file cannot be used: {error}"))?;
+            verifier.expiry_cutoff_s = expiry_cutoff_s;
+            verifier.check(chain_pem, name)
+        });
+        checked.err()
+    }
+
+    #[pyfunction]
+    fn check_gateway(pems: super::Pems) -> PyResult<()> {
+        super::ServerTls::new(&pems).map(drop).map_err(super::config_error)
+    }
+
+    #[pyfunction]
+    fn public_key(key_pem: &[u8]) -> PyResult<Vec<u8>> {
+        signing::public_key(key_pem).map_err(invalid)
+    }
+
+    #[pyfunction]
+    fn request(common_name: &str, names: Vec<String>) -> PyResult<(String, String)> {
+        signing::request(common_name, names).map_err(invalid)
+    }
+
+    #[pyfunction]
+    fn sign(
+        issuer: (String, String),
+        request_pem: &str,
+        common_name: &str,
+        names: Vec<String>,
+        renewal: Option<(u64, (u64, u64))>,
+    ) -> PyResult<Vec<u8>> {
+        let params = signing::leaf_params(common_name, names).map_err(invalid)?;
+        signer(&issuer)?.sign(request_pem.as_bytes(), params, renewal).map_err(invalid)
+    }
+
+    #[pyfunction]
+    fn cross_sign(issuer: (String, String), authority_pem: &str) -> PyResult<Vec<u8>> {
+        signer(&issuer)?.cross_sign(authority_pem.as_bytes()).map_err(invalid)
+    }
+
+    fn signer((chain, key): &(String, String)) -> PyResult<Signer> {
+        Signer::new(chain.as_bytes(), key.as_bytes()).map_err(invalid)
     }
 }

@@ -28,6 +28,7 @@ mod member;
 mod node;
 mod node_config;
 mod pages;
+mod peer_tls;
 mod recording;
 mod replica;
 mod route;
@@ -87,6 +88,8 @@ mod seriatim_core {
     use super::node::node;
     #[pymodule_export]
     use super::pages::pages;
+    #[pymodule_export]
+    use super::peer_tls::peer_tls;
     #[pymodule_export]
     use super::recording::recording;
     #[pymodule_export]

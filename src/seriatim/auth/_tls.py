@@ -1,11 +1,12 @@
 """Loads and checks the certificates that encrypt clients' UDP."""
 
 import os
+from contextlib import suppress
 from datetime import UTC, datetime
 from pathlib import Path
 
 from seriatim._core.tls import ServerCertificate, Tunnel, generate_authority
-from seriatim.auth.certificates import first_expiry, read_pem
+from seriatim.auth.certificates import first_expiry, matching_key, read_pem
 from seriatim.errors import ConfigError
 
 KEYGEN = "`seriatim keygen --tls DIR`"
@@ -50,6 +51,8 @@ def read_server_certificate(certificate: Path | None, key: Path | None) -> Serve
     if certificate is None or key is None:
         return None
     chain_pem, key_pem = read_pem(certificate), read_pem(key)
+    with suppress(ValueError):
+        key_pem = matching_key(chain_pem, key_pem)
     try:
         loaded = ServerCertificate(chain_pem, key_pem)
     except ValueError as error:

@@ -1,5 +1,7 @@
 """Reads PEM files, and the expiry of the certificates in them."""
 
+import base64
+import re
 from datetime import UTC, datetime
 from pathlib import Path
 from typing import NamedTuple
@@ -7,6 +9,8 @@ from typing import NamedTuple
 from seriatim._common.text_files import encoding_of
 from seriatim._core import certificates
 from seriatim.errors import ConfigError
+
+PRIVATE_KEY = re.compile(rb"-----BEGIN [A-Z ]*PRIVATE KEY-----.*?PRIVATE KEY-----\n?", re.DOTALL)
 
 
 class Expiry(NamedTuple):
@@ -27,7 +31,25 @@ def read_pem(path: Path | str) -> bytes:
     return b"".join(line.strip() + b"\n" for line in text.splitlines())
 
 
+def as_pem(*ders: bytes) -> str:
+    """Certificates as PEM."""
+    bodies = ("\n".join(re.findall(".{1,64}", base64.b64encode(der).decode())) for der in ders)
+    return "".join(f"-----BEGIN CERTIFICATE-----\n{body}\n-----END CERTIFICATE-----\n" for body in bodies)
+
+
+def matching_key(chain: bytes, keys: bytes) -> bytes:
+    """The key of the first certificate. A renewal leaves two in the key file, because it cannot replace both files at
+    once. Raises ValueError.
+    """
+    if not (parsed := certificates.parse(chain)):
+        raise ValueError("it contains no PEM certificate, or a damaged one")
+    for key in PRIVATE_KEY.findall(keys) or [keys]:
+        if certificates.public_key(key) == parsed[0].public_key:
+            return key
+    raise ValueError("the key belongs to another certificate")
+
+
 def first_expiry(path: Path) -> Expiry | None:
     """The earliest expiry in a PEM file; None if it has no certificate. Raises ConfigError."""
-    expiries = certificates.expiries(read_pem(path))
+    expiries = ((each.not_after_s, each.common_name) for each in certificates.parse(read_pem(path)))
     return min((Expiry(datetime.fromtimestamp(time_s, UTC), subject) for time_s, subject in expiries), default=None)

@@ -2,9 +2,8 @@
 
 use aeron_tls::settings::SERVER_NAME;
 use cluster::config::{ClusterId, MemberId};
-use rcgen::{
-    BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair, KeyUsagePurpose,
-};
+use rcgen::{CertificateParams, Issuer, KeyPair};
+use x509::signing::{authority_params, generate_key, leaf_params};
 
 /// A certificate and its private key, as PEM.
 pub struct Identity {
@@ -34,7 +33,7 @@ pub fn generate(cluster: &ClusterId, members: &[MemberId]) -> Result<(Identity, 
 }
 
 /// Creates a member's identity with the key of an authority that [`generate`] has created.
-pub fn issue(cluster: &ClusterId, member: MemberId, authority_key_pem: &str) -> Result<Identity, rcgen::Error> {
+fn issue(cluster: &ClusterId, member: MemberId, authority_key_pem: &str) -> Result<Identity, rcgen::Error> {
     let issuer = Issuer::new(cluster_authority(cluster), KeyPair::from_pem(authority_key_pem)?);
     sign(&issuer, certificate_name(cluster, member), format!("Seriatim member {member}"))
 }
@@ -51,41 +50,17 @@ pub fn issue_server(authority_key_pem: &str) -> Result<Identity, rcgen::Error> {
     sign(&Issuer::new(venue_authority(&key), key), SERVER_NAME.into(), "Seriatim server".into())
 }
 
-/// Creates a P-256 key. With rcgen's default, P-384, a handshake takes a member's thread far longer.
-fn generate_key() -> Result<KeyPair, rcgen::Error> {
-    KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256)
-}
-
 fn sign(issuer: &Issuer<KeyPair>, dns_name: String, common_name: String) -> Result<Identity, rcgen::Error> {
-    let mut params = valid_since_1970(CertificateParams::new([dns_name])?);
-    params.distinguished_name.push(DnType::CommonName, common_name);
-    params.is_ca = IsCa::ExplicitNoCa;
-    params.use_authority_key_identifier_extension = true;
-    params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
-    params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
+    let params = leaf_params(&common_name, vec![dns_name])?;
     let key = generate_key()?;
     Ok(Identity { certificate_pem: params.signed_by(&key, issuer)?.pem(), key_pem: key.serialize_pem() })
 }
 
-/// Moves rcgen's default start of validity, 1975, back to the time of a clock that was never set.
-fn valid_since_1970(mut params: CertificateParams) -> CertificateParams {
-    params.not_before = rcgen::date_time_ymd(1970, 1, 1);
-    params
-}
-
 fn cluster_authority(cluster: &ClusterId) -> CertificateParams {
-    authority_params(format!("Seriatim cluster {}", hex(cluster)))
+    authority_params(&format!("Seriatim cluster {}", hex(cluster)))
 }
 
 /// Returns the parameters of a venue's authority. Its name includes part of the public key, to make it unique.
 fn venue_authority(key: &KeyPair) -> CertificateParams {
-    authority_params(format!("Seriatim venue {}", key.public_key_raw().last_chunk().map(hex).unwrap_or_default()))
-}
-
-fn authority_params(common_name: String) -> CertificateParams {
-    let mut params = valid_since_1970(CertificateParams::default());
-    params.distinguished_name.push(DnType::CommonName, common_name);
-    params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
-    params.key_usages = vec![KeyUsagePurpose::KeyCertSign];
-    params
+    authority_params(&format!("Seriatim venue {}", key.public_key_raw().last_chunk().map(hex).unwrap_or_default()))
 }

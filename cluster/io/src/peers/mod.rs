@@ -15,10 +15,11 @@ pub mod envelope;
 mod mesh;
 mod notices;
 mod publication;
+pub mod tcp;
 
 pub use aeron::AeronPeers;
 pub use connection::Transport;
-pub use credentials::{Credentials, check_identity};
+pub use credentials::Credentials;
 pub use mesh::{Mesh, Source};
 
 use cluster::config::{ClusterId, MemberId};

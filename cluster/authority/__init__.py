@@ -1,0 +1,1 @@
+"""A cluster's online certificate authority (docs/reference/certificates.md). Internal."""
