@@ -30,6 +30,7 @@ from seriatim.cluster.catch_up.segment_repair import finding, reopening
 from seriatim.cluster.catch_up.sources import CopyProgress
 from seriatim.cluster.certificates import TlsContext
 from seriatim.cluster.config import ClusterConfig
+from seriatim.cluster.host_report import serve_host_reports
 from seriatim.cluster.identity import check_identity
 from seriatim.cluster.member_run import MemberRun
 from seriatim.cluster.peer_service.calls import Handler, is_administrator
@@ -138,6 +139,7 @@ class ClusterMember(NodeLifecycle):
         self._settings = LoggedSettings(keeper, self._user_files, AddressFile(keeper))
         serve_node_changes(keeper)
         self._service.handlers[USER_CALL] = user_handler(keeper.await_change, lambda: entries_of(self.config))
+        serve_host_reports(keeper, self.config.aeron_dir)
         self._service.handlers["commit change"] = Handler(partial(commit_change, keeper), is_administrator)
         if key_file := self._files and self._files["key"]:
             follow_operator_key(keeper, key_file, self.config.aeron_dir)

@@ -38,7 +38,7 @@ CLUSTER_FIELDS = (
     "serving", "logic_version", "voters", "learners", "last_id", "membership_version", "membership_committed",
     "problem", "lost_index", "settings_revision",
 )  # fmt: skip
-PEER_FIELDS = ("id", "connected", "healthy", "checkpointed", "logic_version_max", "settings_digest")
+PEER_FIELDS = ("id", "connected", "healthy", "checkpointed", "logic_version_max")
 
 
 class MemberReports:
@@ -72,9 +72,9 @@ class MemberReports:
             "id": self._member_id,
             "role": role,
             "state_hash": format(own["state_hash"], "016x"),
-            "settings_digest": own["settings_digest"],
+            "settings_digest": format(own["settings_digest"], "016x"),
             "state": "running",
-            "peers": [{name: peer[name] for name in PEER_FIELDS} for peer in peers],
+            "peers": [_peer_status(peer) for peer in peers],
         }
 
     def _role(self, progress: dict[str, Any]) -> str:
@@ -128,6 +128,10 @@ class MemberReports:
         if has_reached or self._leader_commit is None:
             self._leader_commit = leader["commit"]
         return has_reached
+
+
+def _peer_status(peer: dict[str, Any]) -> dict[str, Any]:
+    return {name: peer[name] for name in PEER_FIELDS} | {"settings_digest": format(peer["settings_digest"], "016x")}
 
 
 def _leader(own: dict[str, Any], peers: list[dict[str, Any]]) -> dict[str, Any] | None:

@@ -11,6 +11,7 @@ import click
 from seriatim.auth.keys import read_key
 from seriatim.cluster.config import load_cluster
 from seriatim.cluster.listening import local_channel
+from seriatim.cluster.peer_addresses import current_cluster
 from seriatim.config import RecorderConfig
 from seriatim.errors import ConfigError
 from seriatim.journal import Meta
@@ -161,7 +162,7 @@ def member_settings(journal: Path, settings: dict[str, Any]) -> dict[str, Any]:
     with Meta(journal) as meta:
         if meta.cluster_id != cluster.cluster_id or not meta.is_member:
             raise ConfigError(f"the journal in {journal} does not belong to a member of the cluster in {file}")
-        member = cluster.member(meta.node_id)
+        member = current_cluster(cluster, meta.node_id).member(meta.node_id)
     if member.market_channel is None or member.market_requests is None:
         raise ConfigError(f"{file} names no publisher for member {member.id}; {NO_PUBLISHER}")
     channel = local_channel(member.listen, member.market_channel, "control")

@@ -3,7 +3,7 @@
 Each command is a separate process, and a log can only ever hold a limited number of sessions. To conserve them, a
 command saves its session in a file in the media driver's directory, and the next command resumes it. This never takes
 the session from another client: the node accepts the saved `instance` only if no other client has logged on since. The
-file disappears with the driver.
+file disappears with the driver. Commands that each have a temporary driver keep it beside their directories.
 """
 
 import fcntl
@@ -13,11 +13,13 @@ import os
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import NamedTuple
 
+from seriatim._transport.drivers import start_driver
 from seriatim.client import Client
-from seriatim.config import ClientConfig
-from seriatim.errors import LogonRefused
+from seriatim.config import ClientConfig, memory_folder
+from seriatim.errors import ConfigError, LogonRefused
 from seriatim.schemas import RefusalReason
 
 NOT_RESUMABLE = (
@@ -50,6 +52,20 @@ def operator_client(config: ClientConfig) -> Iterator[Client]:
             client.close()
 
 
+@contextmanager
+def temporary_driver() -> Iterator[str]:
+    """Run a media driver for one command, and yield its directory."""
+    (parent := _temporary_drivers()).mkdir(0o700, exist_ok=True)
+    if parent.lstat().st_uid != os.getuid():
+        raise ConfigError(f"{parent} belongs to another user; remove it, or start `seriatim driver`")
+    with TemporaryDirectory(dir=parent) as aeron_dir, start_driver(aeron_dir):
+        yield aeron_dir
+
+
+def _temporary_drivers() -> Path:
+    return Path(f"{memory_folder()}-admin")
+
+
 def _log_on(config: ClientConfig, saved: SavedSession | None) -> Client:
     if saved is not None:
         client = Client(config, session=saved.session, instance=saved.instance)
@@ -69,7 +85,8 @@ def _log_on(config: ClientConfig, saved: SavedSession | None) -> Client:
 def _session_file(config: ClientConfig) -> Iterator[int | None]:
     """Yield the locked session file; None if another command holds it or it cannot be created."""
     digest = hashlib.sha256("\n".join((config.user, *config.ingress_channels)).encode()).hexdigest()[:16]
-    path = Path(config.aeron_dir) / f"seriatim-admin-{digest}"
+    folder = Path(config.aeron_dir)
+    path = (folder.parent if folder.parent == _temporary_drivers() else folder) / f"seriatim-admin-{digest}"
     try:
         fd = os.open(path, os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW | os.O_CLOEXEC, 0o600)
     except OSError:

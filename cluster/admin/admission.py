@@ -22,7 +22,7 @@ from seriatim.cluster.settings.addresses import (
 )
 from seriatim.cluster.settings.keeper import SettingsKeeper
 from seriatim.cluster.settings.table import Changes, Settings
-from seriatim.cluster.status import Status
+from seriatim.cluster.status import Status, local_tls
 from seriatim.errors import ConfigError, NoAnswer, OperationRefused
 
 
@@ -41,6 +41,7 @@ def admit(
     the new id are committed with its entry. Raises the errors of `also`, ConfigError, OperationRefused and NoAnswer.
     """
     client = LeaderClient(keeper.cluster)
+    client.access.tls = local_tls(keeper.cluster, [keeper.cluster.node(keeper.node_id)])
     settings, leader = keeper.update(lambda _: {}), client.status()
 
     def plan(settings: Settings) -> Changes:
@@ -48,6 +49,8 @@ def admit(
             return {}
         node_id = _next_id(kind, listed_nodes(keeper.cluster) | held, leader["last_id"])
         further, changed = also(settings, node_id) if also else {}, _replaced(held, replaces)
+        if replaces is not None and (replaces not in held or held[replaces].get("is_replaced")):
+            raise ConfigError(f"there is no member or standby {replaces} to replace; see `seriatim cluster status`")
         inherited = changed[replaces]["addresses"] if replaces else {}
         changed[node_id] = new_entry(held, kind, addresses or inherited) | {"ticket": ticket}
         with_nodes(keeper.cluster, held | changed)
@@ -85,8 +88,6 @@ def _next_id(kind: Kind, nodes: Nodes, last_id: int) -> int:
 def _replaced(held: Nodes, node_id: int | None) -> Nodes:
     if node_id is None:
         return {}
-    if node_id not in held or held[node_id].get("is_replaced"):
-        raise ConfigError(f"the cluster has no member or standby {node_id} to replace; see `seriatim cluster status`")
     return {node_id: (held | removal(held, node_id))[node_id] | {"is_replaced": True}}
 
 
@@ -104,7 +105,7 @@ def _add_learners(client: LeaderClient, held: Nodes, through_id: int) -> set[int
 
 
 def _record(keeper: SettingsKeeper, call: Call) -> Fields:
-    """Store the entry of a node whose `id` the caller has chosen."""
+    """Store the entry of a node whose `id` the caller has chosen, and mark the former member that it `replaces`."""
     node_id, kind, addresses = (call.fields[name] for name in ("id", "kind", "addresses"))
 
     def plan(settings: Settings) -> Changes:
@@ -112,8 +113,9 @@ def _record(keeper: SettingsKeeper, call: Call) -> Fields:
         entry = held.get(node_id) or new_entry(held, kind, addresses)
         if (entry["kind"], entry["addresses"]) != (kind, addresses):
             raise OperationRefused(f"another command has taken the id {node_id}; try again")
-        with_nodes(keeper.cluster, held | {node_id: entry})
-        return as_changes({node_id: entry})
+        changed = {node_id: entry} | _replaced(held, call.fields.get("replaces"))
+        with_nodes(keeper.cluster, held | changed)
+        return as_changes(changed)
 
     return {"revision": keeper.update(plan).revision}
 

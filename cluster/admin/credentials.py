@@ -1,19 +1,25 @@
 """Delivers an operator's change of credentials to a cluster."""
 
 import json
-import threading
 import time
 from collections.abc import Iterator, Sequence
+from contextlib import suppress
 from dataclasses import asdict
+from pathlib import Path
 
 from seriatim._reload.apply import TIMEOUT_S, Outcome
 from seriatim._reload.change import Change
-from seriatim.cluster.config import ClusterConfig
-from seriatim.cluster.peer_service.protocol import REQUEST_BYTES_MAX, Fields, PeerError
+from seriatim.cluster.access import (
+    ClusterAccess,
+    KeyRefused,
+    check_reached,
+    open_cluster,
+)
+from seriatim.cluster.peer_service.protocol import REQUEST_BYTES_MAX, AuthenticationFailed, Fields, PeerError
 from seriatim.cluster.peer_service.source import Source
 from seriatim.cluster.settings.commands import PLANS
 from seriatim.cluster.settings.table import SETTINGS_LOGIC_VERSION
-from seriatim.cluster.status import local_tls, query_members
+from seriatim.cluster.settings.users import OPERATOR, revocation
 from seriatim.errors import ConfigError, NoAnswer
 
 CONNECT_TIMEOUT_S = 10.0
@@ -24,11 +30,13 @@ POLL_S = 0.1
 
 
 class Delivery:
-    """One command's requests to a cluster's members. Raises ConfigError."""
+    """One command's requests to a cluster's members. Raises ConfigError and CannotConnect."""
 
-    def __init__(self, cluster: ClusterConfig) -> None:
-        self._cluster, self._tls = cluster, local_tls(cluster, cluster.members)
-        self._statuses = query_members(cluster, [member.id for member in cluster.members], self._tls, CONNECT_TIMEOUT_S)
+    def __init__(self, access: ClusterAccess) -> None:
+        self._access, self._cluster = access, access.cluster
+        self._statuses = access.query([member.id for member in access.cluster.members], CONNECT_TIMEOUT_S)
+        check_reached(self._statuses)
+        self._new_key_due_at = 0.0
         self._statuses.sort(key=lambda status: (not status.get("serving"), status.get("state") != "running"))
         self._errors = {status["id"]: status["error"] for status in self._statuses if not status["responds"]}
 
@@ -39,10 +47,13 @@ class Delivery:
         logic_version = max(status.get("logic_version", 0) for status in self._statuses)
         if change.target not in PLANS or 0 < logic_version < SETTINGS_LOGIC_VERSION:
             return None
+        in_use = None if self._access.key is None else revocation(OPERATOR, self._access.key.hex())
         for member in self._reachable():
             try:
                 with self._connect(member) as source:
-                    return source.call("commit change", change=asdict(change))
+                    result = source.call("commit change", change=asdict(change), in_use=in_use)
+                self._follow_rotation(change)
+                return result
             except PeerError as error:
                 self._errors[member] = str(error)
         errors = "; ".join(f"member {member}: {error}" for member, error in self._errors.items())
@@ -60,6 +71,7 @@ class Delivery:
                         yield from ((member, Outcome(*fields)) for fields in source.change(asdict(change)))
                 except PeerError as error:
                     self._errors[member] = str(error)
+            self._follow_rotation(change)
         for member, error in self._errors.items():
             yield member, Outcome("node", "failed", f"not reached: {error}")
 
@@ -69,18 +81,42 @@ class Delivery:
         awaited = [standby.id for standby in self._cluster.standbys if standby.id in lacking]
         while awaited and time.monotonic() < deadline:
             time.sleep(POLL_S)
-            for status in query_members(self._cluster, awaited, self._tls, STANDBY_TIMEOUT_S):
+            for status in self._access.query(awaited, STANDBY_TIMEOUT_S):
                 if min(status.get("seq", 0), status.get("settings_revision", 0)) >= revision:
                     lacking.remove(status["id"])
-                if status["id"] not in lacking or not status["responds"]:
+                if status["id"] not in lacking or not (status["responds"] or status["refused"]):
                     awaited.remove(status["id"])
         return sorted(lacking)
+
+    def _follow_rotation(self, change: Change) -> None:
+        if self._access.key is not None and (key := new_operator_key(change)):
+            self._access.use_key(key)
+            self._new_key_due_at = time.monotonic() + STANDBY_TIMEOUT_S
 
     def _reachable(self) -> list[int]:
         return [status["id"] for status in self._statuses if status["id"] not in self._errors]
 
     def _connect(self, member: int) -> Source:
-        return Source(self._cluster, member, self._tls, MEMBER_TIMEOUT_S, threading.Event())
+        while time.monotonic() < self._new_key_due_at:  # a follower accepts a new key a moment after the leader
+            with suppress(AuthenticationFailed):
+                return self._access.connect(member, MEMBER_TIMEOUT_S)
+            time.sleep(POLL_S)
+        return self._access.connect(member, MEMBER_TIMEOUT_S)
+
+
+def open_delivery(target: str, key_file: Path | None, change: Change) -> Delivery:
+    """Reach a cluster as `open_cluster` does. A repeated rotation has revoked its own key, and uses the new one."""
+    try:
+        return Delivery(open_cluster(target, key_file))
+    except KeyRefused:
+        if not (key := new_operator_key(change)):
+            raise
+    return Delivery(open_cluster(target, key))
+
+
+def new_operator_key(change: Change) -> bytes | None:
+    """The key that a change makes the operator's, if any."""
+    return change.secret.encode() if (change.target, change.action) == ("key", "rotate") else None
 
 
 def check_size(change: Change) -> None:

@@ -99,6 +99,11 @@ def load_draft(draft: Path) -> ClusterConfig:
         raise ConfigError(str(error).removeprefix(f"{draft}: ")) from None
 
 
+def is_writable(file: Path) -> bool:
+    """False for a file that is marked read-only, even though its directory or root's rights allow replacing it."""
+    return os.access(file, os.W_OK) and bool(file.stat().st_mode & 0o222)
+
+
 def replace_file(file: Path, text: str, old_text: str | None = None) -> ClusterConfig:
     """Replace a cluster file atomically and durably. Raises ConfigError, and changes nothing, if `text` is invalid
     or the file no longer has the given `old_text`.

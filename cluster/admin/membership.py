@@ -10,10 +10,15 @@ import shutil
 import tomllib
 from dataclasses import replace as replace_fields
 from pathlib import Path
+from typing import NamedTuple
 
 from seriatim._common.text_files import read_text
+from seriatim.cluster.access import (
+    ClusterAccess,
+    KeyRefused,
+)
 from seriatim.cluster.admin.addresses import AddressPlan, Settings
-from seriatim.cluster.admin.file_edit import check_text, editing, replace_file, table_text, without_node
+from seriatim.cluster.admin.file_edit import check_text, editing, is_writable, replace_file, table_text, without_node
 from seriatim.cluster.admin.init import create_journal, member_driver_name, member_folder, member_paths, write_identity
 from seriatim.cluster.admin.operations import (
     TIMEOUT_S,
@@ -23,53 +28,109 @@ from seriatim.cluster.admin.operations import (
     leave,
     member_ids,
 )
-from seriatim.cluster.certificates import issue
-from seriatim.cluster.config import ClusterConfig, MemberConfig
+from seriatim.cluster.authority.new_nodes import new_identity
+from seriatim.cluster.certificates import Identity
+from seriatim.cluster.config import ClusterConfig, MemberConfig, StandbyConfig
+from seriatim.cluster.settings.addresses import Nodes, last_revision, listed_nodes
+from seriatim.cluster.settings.addresses_text import file_revision, updated
+from seriatim.cluster.settings.table import SETTINGS_LOGIC_VERSION, SettingsNotHeld
 from seriatim.cluster.status import Status
 from seriatim.errors import ConfigError, NoAnswer, OperationIncomplete, OperationRefused
 from seriatim.journal import SEGMENT_BYTES, JournalError, Meta
 from seriatim.journal.member import MEMBER_WAL_BYTES
 
 
-def add(file: Path, plan: AddressPlan, ca_key: Path, *, timeout_s: float = TIMEOUT_S) -> MemberConfig:
+class Added(NamedTuple):
+    """A new member or standby."""
+
+    node: MemberConfig | StandbyConfig
+    is_recorded: bool
+    """False if the members learn of it only from a copy of the cluster file."""
+
+
+def add(
+    file: Path, plan: AddressPlan, ca_key: Path | None, *, certificate: Path | None = None, timeout_s: float = TIMEOUT_S
+) -> Added:
     """Create the directory `member-ID` beside the cluster file, and add that member as a learner. `plan` is for one
-    member, which gets a recorder and a publisher if the others have them.
+    member, which gets a recorder and a publisher if the others have them. See `new_identity` for its certificate.
     """
     with editing(file) as cluster:
-        return _join(file, cluster, _plan_addresses(cluster, plan), ca_key, replaced_id=None, timeout_s=timeout_s)
+        client = LeaderClient(ClusterAccess(cluster).learn(), timeout_s)
+        return _join(file, client, _plan_addresses(client.access.cluster, plan), (ca_key, certificate), None)
 
 
 def replace(
-    file: Path, member_id: int, plan: AddressPlan | None, ca_key: Path, *, timeout_s: float = TIMEOUT_S
-) -> MemberConfig:
+    file: Path,
+    member_id: int,
+    plan: AddressPlan | None,
+    ca_key: Path | None,
+    *,
+    certificate: Path | None = None,
+    timeout_s: float = TIMEOUT_S,
+) -> Added:
     """Remove a member, and add one with a new id. Without a `plan`, the new one takes the old one's addresses.
 
     The removal comes first, because a voter that is down still counts towards the quorum size.
     Raises OperationIncomplete if the addition then fails.
     """
-    with editing(file) as cluster:
-        old = cluster.member(member_id)
+    with editing(file) as listed:
+        (access := ClusterAccess(listed)).avoid_key_of(member_id)
+        cluster, entry = access.learn().cluster, access.held.get(member_id, {"addresses": {}})
+        if "ingress" not in entry["addresses"] or entry.get("is_replaced"):
+            cluster.member(member_id)  # raises if the file does not list it either
         if plan is None:
             tables = tomllib.loads(read_text(file))["member"]
-            settings = next(table for name, table in tables.items() if int(name) == member_id)
+            settings = next((it for name, it in tables.items() if int(name) == member_id), {}) | entry["addresses"]
         else:
-            others = tuple(member for member in cluster.members if member is not old)
+            others = tuple(member for member in cluster.members if member.id != member_id)
             settings = _plan_addresses(replace_fields(cluster, members=others or cluster.members), plan)
-        return _join(file, cluster, settings, ca_key, replaced_id=member_id, timeout_s=timeout_s)
+        return _join(file, LeaderClient(access, timeout_s), settings, (ca_key, certificate), member_id)
 
 
-def remove(file: Path, member_id: int, *, timeout_s: float = TIMEOUT_S) -> Status:
-    """Remove a member from the cluster and its file; a leader hands over first. Return the leader's status."""
-    with editing(file) as cluster:
-        client = LeaderClient(cluster, timeout_s)
-        if member_id not in member_ids(leader := client.status()):
-            cluster.member(member_id)  # raises if the file does not list it either
-        if unlisted := _unlisted(cluster, leader) - {member_id}:
-            raise _outdated(file, min(unlisted))
-        check_not_sole_voter(leader, member_id)
-        text = without_node(file, read_text(file), "member", member_id)
-        leader = leave(client, member_id)
-        replace_file(file, text)
+def remove(access: ClusterAccess, node_id: int, *, timeout_s: float = TIMEOUT_S) -> Status:
+    """Remove a member or standby from the cluster and its file. A leader hands over. Return the leader's status."""
+    access.avoid_key_of(node_id)
+    client, file = LeaderClient(access, timeout_s), access.cluster.file
+    with editing(file) if file else contextlib.nullcontext():
+        leader = client.status()
+        if node_id not in {*member_ids(leader), *access.held}:
+            access.cluster.node(node_id)  # raises if the file does not list it either
+        check_not_sole_voter(leader, node_id)
+        if leader["logic_version"] < SETTINGS_LOGIC_VERSION:
+            return _remove_by_file(client, leader, node_id)
+        leader = leave(client, node_id)
+        client.call("remove node", id=node_id)
+        with contextlib.suppress(ConfigError, OSError):  # an outdated file has no effect
+            if file and is_writable(file):
+                text = without_node(file, read_text(file), "member", node_id)
+                replace_file(file, without_node(file, text, "standby", node_id))
+    return leader
+
+
+def current_text(file: Path, access: ClusterAccess) -> str:
+    """The text of a cluster file, with the addresses that `access` has learned."""
+    text = read_text(file)
+    return updated(file, text, listed_nodes(access.cluster), max(last_revision(access.held), file_revision(text)))
+
+
+def record(client: LeaderClient, cluster: ClusterConfig, node_id: int, replaced_id: int | None = None) -> Added:
+    """Pass the addresses of a new node in `cluster` to the leader, if its log holds settings."""
+    with contextlib.suppress(NoAnswer, KeyRefused):
+        if client.access.held:
+            client.call("record node", id=node_id, replaces=replaced_id, **listed_nodes(cluster)[node_id])
+            return Added(cluster.node(node_id), is_recorded=True)
+    return Added(cluster.node(node_id), is_recorded=False)
+
+
+def _remove_by_file(client: LeaderClient, leader: Status, node_id: int) -> Status:
+    cluster = client.access.cluster
+    if (file := cluster.file) is None or any(standby.id == node_id for standby in cluster.standbys):
+        raise SettingsNotHeld("until `seriatim cluster upgrade`, this removes only members, and needs the cluster file")
+    if unlisted := _unlisted(cluster, leader) - {node_id}:
+        raise _outdated(file, min(unlisted))
+    text = without_node(file, read_text(file), "member", node_id)
+    leader = leave(client, node_id)
+    replace_file(file, text)
     return leader
 
 
@@ -84,17 +145,22 @@ def _outdated(file: Path, member_id: int) -> ConfigError:
 
 
 def _join(
-    file: Path, cluster: ClusterConfig, settings: Settings, ca_key: Path, *, replaced_id: int | None, timeout_s: float
-) -> MemberConfig:
-    client = LeaderClient(cluster, timeout_s)
-    member_id = _next_id(file, cluster, leader := client.status())
+    file: Path,
+    client: LeaderClient,
+    settings: Settings,
+    signing: tuple[Path | None, Path | None],
+    replaced_id: int | None,
+) -> Added:
+    leader = client.status()
+    cluster = client.access.learn().cluster  # there may have been no leader before
+    member_id, others = _next_id(file, cluster, leader, client.access.held), current_text(file, client.access)
     if replaced_id is not None:
         check_replaceable(leader, replaced_id, member_id)
-    others = read_text(file) if replaced_id is None else without_node(file, read_text(file), "member", replaced_id)
+        others = without_node(file, others, "member", replaced_id)
     text = f"{others.rstrip()}\n\n{table_text(f'member.{member_id}', _table(cluster, member_id, settings))}"
     member = check_text(file, text).member(member_id)
     if not _is_created(member.journal, cluster, member_id):
-        _create(cluster, member, ca_key)
+        _create(cluster, member, new_identity(cluster, member_id, *signing))
 
     def is_added(leader: Status) -> bool:
         return member_id in member_ids(leader) and leader["membership_committed"]
@@ -117,7 +183,7 @@ def _join(
             ) from error
         raise
     replace_file(file, text)
-    return member
+    return record(client, check_text(file, text), member_id, replaced_id)
 
 
 def _table(cluster: ClusterConfig, member_id: int, settings: Settings) -> Settings:
@@ -142,9 +208,9 @@ def _plan_addresses(cluster: ClusterConfig, plan: AddressPlan) -> Settings:
     return plan.settings({(host, port) for host, port in cluster.addresses() if port not in explicit_ports})[0]
 
 
-def _next_id(file: Path, cluster: ClusterConfig, leader: Status) -> int:
+def _next_id(file: Path, cluster: ClusterConfig, leader: Status, held: Nodes) -> int:
     """An id that no member has had, or that of a learner whose addition from this file was interrupted."""
-    listed = {node.id for node in cluster.nodes}
+    listed = {node.id for node in cluster.nodes} | held.keys()
     unlisted = sorted(_unlisted(cluster, leader))
     if not unlisted:
         first = max(leader["last_id"], *(member.id for member in cluster.members)) + 1
@@ -162,9 +228,8 @@ def _is_created(journal: Path, cluster: ClusterConfig, member_id: int) -> bool:
     return False
 
 
-def _create(cluster: ClusterConfig, member: MemberConfig, ca_key: Path) -> None:
+def _create(cluster: ClusterConfig, member: MemberConfig, identity: Identity) -> None:
     folder = member.key.parent
-    identity = issue(cluster.cluster_id, member.id, cluster.ca, ca_key)
     if folder.exists():
         raise ConfigError(f"{folder} already exists, and is never overwritten; move it away, and try again")
     segment_bytes, wal_bytes = _sizes(cluster)

@@ -1,19 +1,21 @@
 """Operations on a running cluster. Each asks the leader, and waits until the change has taken effect.
 
-They authenticate with a member's key, and raise `OperationRefused` if the cluster cannot carry them out, or `NoAnswer`
-if their outcome is unknown. After either, or an interruption, they can be repeated.
+They raise `OperationRefused` if the cluster cannot carry them out, or `NoAnswer` if their outcome is unknown.
+After either, or an interruption, they can be repeated.
 """
 
-import threading
 import time
 from collections.abc import Callable
 from enum import Enum, auto
+from statistics import mode
+from typing import Any
 
+from seriatim.cluster.access import ClusterAccess, check_reached
 from seriatim.cluster.config import ClusterConfig
 from seriatim.cluster.peer_service.calls import START_TIMEOUT_S
-from seriatim.cluster.peer_service.protocol import PeerError
-from seriatim.cluster.peer_service.source import Source
-from seriatim.cluster.status import Status, local_tls, query_members, serving_leader
+from seriatim.cluster.peer_service.protocol import Fields, PeerError
+from seriatim.cluster.settings.table import SETTINGS_LOGIC_VERSION
+from seriatim.cluster.status import Status, serving_leader
 from seriatim.errors import NoAnswer, OperationRefused
 
 TIMEOUT_S = 20.0
@@ -37,9 +39,9 @@ class _Result(Enum):
 class LeaderClient:
     """Sends requests to the current leader. Each call may take up to `timeout_s`."""
 
-    def __init__(self, cluster: ClusterConfig, timeout_s: float = TIMEOUT_S) -> None:
-        self._cluster, self._timeout_s = cluster, timeout_s
-        self._tls = local_tls(cluster, cluster.members)
+    def __init__(self, cluster: ClusterAccess | ClusterConfig, timeout_s: float = TIMEOUT_S) -> None:
+        self.access = cluster if isinstance(cluster, ClusterAccess) else ClusterAccess(cluster)
+        self._timeout_s = timeout_s
         self._leader_ids: list[int] = []
 
     def status(self) -> Status:
@@ -48,13 +50,31 @@ class LeaderClient:
 
     def _status(self, deadline: float) -> Status:
         while True:
-            ids = self._leader_ids or [member.id for member in self._cluster.members]
-            leader = serving_leader(query_members(self._cluster, ids, self._tls, QUERY_TIMEOUT_S))
+            ids = self._leader_ids or [member.id for member in self.access.cluster.members]
+            leader = serving_leader(statuses := self.access.query(ids, QUERY_TIMEOUT_S))
             was_search, self._leader_ids = not self._leader_ids, [leader["id"]] if leader else []
             if leader:
                 return leader
-            if was_search and time.monotonic() > deadline:
+            is_late = time.monotonic() > deadline
+            if was_search and (is_late or 2 * sum(status.get("refused", 0) for status in statuses) > len(ids)):
+                check_reached(statuses)
+            if was_search and is_late:
                 raise NoAnswer(f"no leader was found in {self._timeout_s:g} s; see `seriatim cluster status`")
+            time.sleep(POLL_S)
+
+    def call(self, name: str, /, **fields: Any) -> Fields:
+        """Call a handler of the leader, again if the response is lost. Raises the handler's errors, and NoAnswer."""
+        deadline = time.monotonic() + self._timeout_s
+        while True:
+            leader_id = self._status(deadline)["id"]
+            try:
+                with self.access.connect(leader_id, self._timeout_s) as source:
+                    return source.call(name, **fields)
+            except PeerError as error:
+                if str(error) == "unknown request":
+                    raise OperationRefused(f"member {leader_id} runs an earlier release; upgrade it first") from None
+                if time.monotonic() > deadline:
+                    raise NoAnswer(f"member {leader_id} has not confirmed the request: {error}; repeat it") from None
             time.sleep(POLL_S)
 
     def execute(
@@ -94,7 +114,7 @@ class LeaderClient:
     def _request(self, leader_id: int, operation: str, member_id: int) -> tuple[_Result, str]:
         """Return the result, and a text that explains it."""
         try:
-            source = Source(self._cluster, leader_id, self._tls, 2 * START_TIMEOUT_S, threading.Event())
+            source = self.access.connect(leader_id, 2 * START_TIMEOUT_S)
         except PeerError as error:
             return _Result.TRY_AGAIN, f"cannot connect to the leader, member {leader_id}: {error}"
         with source:
@@ -107,10 +127,10 @@ class LeaderClient:
         return _Result.TRY_AGAIN if response["temporary"] else _Result.REFUSED, response["refused"]
 
 
-def transfer(cluster: ClusterConfig, to: int | None = None, *, timeout_s: float = TIMEOUT_S) -> Status:
+def transfer(cluster: ClusterAccess | ClusterConfig, to: int | None = None, *, timeout_s: float = TIMEOUT_S) -> Status:
     """Move the leadership to a voter, by default the most advanced healthy one. Return the new leader's status."""
     client = LeaderClient(cluster, timeout_s)
-    successor = _best_successor(client.status()) if to is None else cluster.member(to).id
+    successor = _best_successor(client.status()) if to is None else client.access.cluster.member(to).id
     return client.execute("transfer", successor, lambda leader: leader["id"] == successor)
 
 
@@ -150,12 +170,44 @@ def _best_successor(leader: Status) -> int:
     return max(candidates, key=lambda peer: (peer["connected"], peer["healthy"], peer["checkpointed"]))["id"]
 
 
-def upgrade(cluster: ClusterConfig, *, timeout_s: float = TIMEOUT_S) -> tuple[int, int]:
+def upgrade(
+    cluster: ClusterAccess | ClusterConfig, warn: Callable[[str], None], *, timeout_s: float = TIMEOUT_S
+) -> tuple[int, int]:
     """Raise the log's logic version to the highest that all members support. Return the versions before and after."""
 
     def is_done(leader: Status) -> bool:
-        return leader["logic_version"] >= min(member["logic_version_max"] for member in (leader, *leader["peers"]))
+        return leader["logic_version"] >= _supported_logic(leader)
 
     client = LeaderClient(cluster, timeout_s)
-    before = client.status()["logic_version"]
+    leader, deadline = client.status(), time.monotonic() + timeout_s
+    before = leader["logic_version"]
+    # The leader would wait for an absent member too, whose users must be compared first.
+    while before < SETTINGS_LOGIC_VERSION and (absent := [it["id"] for it in leader["peers"] if not it["connected"]]):
+        if time.monotonic() > deadline:
+            raise OperationRefused(f"member {absent[0]} does not respond; start it or remove it first")
+        time.sleep(POLL_S)
+        leader = client.status()
+    if before < SETTINGS_LOGIC_VERSION <= _supported_logic(leader):
+        _prefer_common_users(client, leader, warn)
     return before, client.execute("upgrade", 0, is_done)["logic_version"]
+
+
+def _supported_logic(leader: Status) -> int:
+    return min(member["logic_version_max"] for member in (leader, *leader["peers"]))
+
+
+def _prefer_common_users(client: LeaderClient, leader: Status, warn: Callable[[str], None]) -> None:
+    """The leader's users are about to become the cluster's. A majority with others suggests a stale file."""
+    digests = {member["id"]: member["settings_digest"] for member in (leader, *leader["peers"])}
+    voters, source = [voter for voter in leader["voters"] if voter in digests], leader["id"]
+    common = mode(digests[voter] for voter in voters)
+    majority = [voter for voter in voters if digests[voter] == common]
+    if source not in majority and 2 * len(majority) > len(leader["voters"]):
+        source = _best_successor(leader | {"voters": majority})
+        client.execute("transfer", source, lambda new: new["id"] == source)
+        warn(f"Member {leader['id']} had other users than the majority, so it has handed over to member {source}.")
+    for member_id in sorted(member_id for member_id, digest in digests.items() if digest != digests[source]):
+        warn(
+            f"The users, keys or logon settings of member {member_id} differ from those of member {source}, whose "
+            "users become the cluster's. Compare their files."
+        )

@@ -1,14 +1,14 @@
 """Keeps a node's cluster file and the cluster's addresses in step."""
 
 import errno
-import os
+import time
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
 
 from seriatim._common.log import Log
 from seriatim._common.text_files import read_text
-from seriatim.cluster.admin.file_edit import FolderBusy, locked_folder, replace_file
+from seriatim.cluster.admin.file_edit import FolderBusy, is_writable, locked_folder, replace_file
 from seriatim.cluster.peer_service.calls import Call, Handler, is_node
 from seriatim.cluster.peer_service.protocol import Fields, PeerError
 from seriatim.cluster.settings.addresses import (
@@ -28,6 +28,8 @@ from seriatim.errors import ConfigError
 
 log = Log("seriatim.cluster")
 
+REMOVAL_DELAY_S = 3.0
+"""Time for a command to finish with the key of a member that it has removed."""
 READ_ONLY = (errno.EACCES, errno.EPERM, errno.EROFS, errno.EBUSY)
 """The errors of replacing a protected file. A file that is mounted into a container is busy."""
 
@@ -39,6 +41,7 @@ class AddressFile:
         self._keeper, self._addresses = keeper, keeper.service.addresses
         self._is_member = any(member.id == keeper.node_id for member in keeper.cluster.members)
         self._written: object = None
+        self._no_removals_at = time.monotonic()
         self._addresses.settings = lambda: keeper.current
         with suppress(OSError):  # a member also starts on a full disk
             self._addresses.set_baseline(self._addresses.edits.baseline)
@@ -57,7 +60,9 @@ class AddressFile:
         if not (settings.revision and self._keeper.service.status):
             return
         held = nodes_of(settings)
-        if self._plan_removals(settings):
+        if not self._plan_removals(settings):
+            self._no_removals_at = time.monotonic()
+        elif time.monotonic() - self._no_removals_at > REMOVAL_DELAY_S:
             held = nodes_of(self._keeper.update(self._plan_removals))
         text, edits = self._addresses.file
         if changed := edits.changes(held):
@@ -121,7 +126,7 @@ class AddressFile:
 
 
 def _replace(file: Path, old_text: str, new_text: str) -> None:
-    if not (os.access(file, os.W_OK) and file.stat().st_mode & 0o222):
+    if not is_writable(file):
         raise ConfigError(f"{file} is read-only")
     with locked_folder(file.resolve().parent, timeout_s=0):
         if read_text(file) != old_text:

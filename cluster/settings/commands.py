@@ -8,6 +8,7 @@ from seriatim.cluster.peer_service.protocol import Fields
 from seriatim.cluster.settings import users
 from seriatim.cluster.settings.keeper import SettingsKeeper
 from seriatim.cluster.settings.table import Changes, Settings
+from seriatim.errors import ConfigError
 from seriatim.sequencer.service.reload import check_no_skips
 
 PLANS: dict[str, Callable[[Change, Settings], Changes]] = {"users": users.plan_command, "key": users.plan_command}
@@ -23,6 +24,8 @@ def commit_change(keeper: SettingsKeeper, call: Call) -> Fields:
         changes = settings.differing(PLANS[change.target](change, settings))
         if changes and (change.target, change.action) == ("key", "rotate"):
             check_no_skips(keeper.cluster.node(keeper.node_id).journal)
+        if change.action == "revoke-old" and changes.get(call.fields.get("in_use", "")):
+            raise ConfigError("this would revoke the key in use; name the new one with --key-file")
         is_new |= bool(changes)
         return changes
 

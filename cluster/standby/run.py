@@ -24,6 +24,7 @@ from seriatim.cluster.catch_up.scrubber import Scrubber
 from seriatim.cluster.catch_up.segment_repair import finding, reopening
 from seriatim.cluster.catch_up.sources import CopyProgress, Sources
 from seriatim.cluster.config import ClusterConfig
+from seriatim.cluster.host_report import serve_host_reports
 from seriatim.cluster.peer_service.logons import USER_CALL, user_handler
 from seriatim.cluster.peer_service.service import PeerService
 from seriatim.cluster.peer_service.source import Stopped
@@ -76,6 +77,7 @@ class Standby(Closeable):
             self._keeper = stack.enter_context(SettingsKeeper(self._service, standby_id))
             AddressFile(self._keeper)
             self._service.handlers[USER_CALL] = user_handler(self._keeper.await_change, lambda: entries_of(config))
+            serve_host_reports(self._keeper, config.aeron_dir)
             if _key_file:
                 follow_operator_key(self._keeper, _key_file, config.aeron_dir)
             self._counts = stack.enter_context(Counts("standby", str(standby_id), config.aeron_dir))

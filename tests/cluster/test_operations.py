@@ -12,7 +12,8 @@ import pytest
 from seriatim._common.limits import NODE_SILENCE_S
 from seriatim._common.text_files import read_text
 from seriatim.client import Client, administer
-from seriatim.cluster.admin import membership, operations
+from seriatim.cluster.access import ClusterAccess
+from seriatim.cluster.admin import membership
 from seriatim.cluster.admin.addresses import AddressPlan
 from seriatim.cluster.admin.file_edit import editing, without_node
 from seriatim.cluster.admin.operations import LeaderClient
@@ -51,15 +52,13 @@ def operate(cluster: SupervisedCluster, command: str, *arguments: object) -> dic
     return json.loads(done.stdout)
 
 
-def refusal(
-    cluster: SupervisedCluster, command: str, *arguments: object, file: Path | None = None, timeout_s: float = TIMEOUT_S
-) -> str:
+def refusal(cluster: SupervisedCluster, command: str, *arguments: object, timeout_s: float = TIMEOUT_S) -> str:
     """Return the error of a refused command. A temporary refusal takes the whole timeout."""
-    before = cluster.file.read_text()
+    before = load_cluster(cluster.file)
 
     def attempt() -> str | None:
-        done = run_main("cluster", command, file or cluster.file, *arguments, "--timeout", timeout_s)
-        assert (done.returncode, cluster.file.read_text()) == (1, before), done
+        done = run_main("cluster", command, cluster.file, *arguments, "--timeout", timeout_s)
+        assert (done.returncode, load_cluster(cluster.file)) == (1, before), done
         message = " ".join(done.stderr.split())
         return None if "no leader was found" in message else message
 
@@ -162,19 +161,15 @@ def test_an_interrupted_addition_is_completed_and_a_mistaken_one_changes_nothing
         patched.setattr(membership, "replace_file", interrupt)
         membership.add(cluster.file, AddressPlan(), cluster.file.with_name("ca.key"), timeout_s=TIMEOUT_S)
     wait_shown(cluster, "Member 4 is not in")
-    wait_logged(cluster.leader(), "the cluster file lacks members")
     assert operate(cluster, "add")["id"] == 4
     start_member(cluster, 4)
-    assert "current cluster file" in refusal(cluster, "add", file=outdated)
-    assert "current cluster file" in refusal(cluster, "remove", 2, file=outdated)
     with editing(cluster.file):
         assert "another command" in refusal(cluster, "remove", 2)
     with pytest.raises(OperationRefused, match=r"another command .*member 4"):
         LeaderClient(cluster.config, TIMEOUT_S).execute("add", 4, lambda _: True)
 
     shutil.copy(outdated, cluster.file)  # the running members keep the address of member 4
-    for member in cluster.members[:3]:
-        wait_for(lambda it=member: '"members": [1, 2, 3]' in " ".join(list(it.log)))
+    wait_for(lambda: len(load_cluster(cluster.file).members) == 4)
     wait_executed(cluster.members[3], seq := trade(cluster, 10_000))
     check_journals_agree(cluster, seq)
 
@@ -194,7 +189,7 @@ def test_a_command_whose_request_or_response_is_lost_reports_only_what_it_knows(
         add_through_rival(4)
         raise PeerError("Connection refused")
 
-    monkeypatch.setattr(operations, "Source", fail_to_connect)
+    monkeypatch.setattr(ClusterAccess, "connect", fail_to_connect)
     with pytest.raises(OperationRefused, match=r"another command .*member 4"):
         membership.add(cluster.file, AddressPlan(), ca_key, timeout_s=TIMEOUT_S)
     assert (cluster.file.read_text(), cluster.file.with_name("member-4").exists()) == (text, False)
@@ -219,7 +214,7 @@ def test_a_command_whose_request_or_response_is_lost_reports_only_what_it_knows(
     monkeypatch.setattr(Source, "operate", lose_the_response)
     with pytest.raises(NoAnswer, match="response was lost"):
         membership.add(cluster.file, AddressPlan(), ca_key, timeout_s=TIMEOUT_S)
-    assert cluster.file.read_text() == text
+    wait_for(lambda: len(load_cluster(cluster.file).members) == 2)
     assert operate(cluster, "replace", lost.id)["id"] == 6
 
 

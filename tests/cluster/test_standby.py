@@ -102,7 +102,7 @@ def members(tmp_path: Path, log: list[bytes], monkeypatch: pytest.MonkeyPatch) -
     monkeypatch.setattr(sources, "STALL_S", TIMEOUT_S)  # do not switch sources on a slow machine
     with ExitStack() as stack:
         members = Members(tmp_path, log, stack)
-        members.own = add_standby(members.file, f"127.0.0.1:{free_port()}", tmp_path / "ca.key").journal
+        members.own = add_standby(members.file, f"127.0.0.1:{free_port()}", tmp_path / "ca.key").node.journal
         members.cluster = load_cluster(members.file)
         yield members
 
@@ -268,7 +268,7 @@ def test_a_standby_that_cannot_be_added_leaves_nothing_behind(file: Path, tmp_pa
 
 def test_the_journals_of_a_standby_and_a_node_are_not_interchangeable(file: Path, tmp_path: Path):
     assert "has no standby" in error_of("cluster", "standby", "run", file, code=2)
-    standby = add_standby(file, f"127.0.0.1:{free_port()}", file.with_name("ca.key"))
+    standby = add_standby(file, f"127.0.0.1:{free_port()}", file.with_name("ca.key")).node
     driver = "--aeron-dir", tmp_path / "aeron"
     assert "of a standby" in error_of("node", standby.journal, *driver)
 

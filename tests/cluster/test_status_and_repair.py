@@ -69,6 +69,7 @@ def test_status_shows_roles_and_lags_and_exits_with_3_without_a_leader(stable_cl
     wait_for(lambda: f"member-{paused.id}" not in {claim.name for claim in readers(leader.journal) if claim.is_alive})
 
     leader.kill()
+    wait_shown(cluster, "There is no leader")
     done = run_main("cluster", "status", cluster.file, "--timeout", TIMEOUT_S)
     assert done.returncode == 3
     for text in (f"Member {leader.id} at 127.0.0.1", "is not responding", "is paused or hung", "There is no leader"):

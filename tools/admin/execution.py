@@ -2,8 +2,8 @@
 
 import json
 from collections.abc import Callable, Iterator
-from contextlib import contextmanager
-from dataclasses import asdict
+from contextlib import ExitStack, contextmanager
+from dataclasses import asdict, replace
 from enum import Enum
 from functools import wraps
 from pathlib import Path
@@ -13,9 +13,17 @@ import click
 import numpy as np
 
 from seriatim._common.limits import CLIENT_TIMEOUT_S
+from seriatim._transport.drivers import is_driver_running
 from seriatim.auth.keys import read_key
 from seriatim.client._admin import administer, command_name
-from seriatim.cluster.clients import venue_config
+from seriatim.cluster.access import (
+    ClusterAccess,
+    cluster_file_of,
+    open_cluster,
+    operator_key_beside,
+)
+from seriatim.cluster.clients import client_config
+from seriatim.cluster.config import load_cluster
 from seriatim.config import IPC, ClientConfig
 from seriatim.engine import AmendInstrument, Command, DelistInstrument, EventKind, Instrument, events_of
 from seriatim.engine.reasons import REJECT_TEXTS
@@ -24,10 +32,20 @@ from seriatim.schemas import RejectReason
 from seriatim.tools.admin.instrument_names import resolve_symbol
 from seriatim.tools.admin.result_text import describe_result, session_warning
 from seriatim.tools.admin.session_status import SessionStatus, session_status
+from seriatim.tools.options.cluster_access import cluster_option
 from seriatim.tools.options.param_types import Number
-from seriatim.tools.options.shared import client_options, driver_option, json_option, option, stacked
+from seriatim.tools.options.shared import (
+    driver_option,
+    is_given,
+    json_option,
+    key_file_option,
+    option,
+    stacked,
+    tls_ca_option,
+    user_option,
+)
 from seriatim.tools.output.tables import print_line, stderr_console
-from seriatim.venue.operator_session import operator_client
+from seriatim.venue.operator_session import operator_client, temporary_driver
 from seriatim.venue.runtime.signals import Terminated
 
 OUTCOME_UNKNOWN = (
@@ -41,7 +59,10 @@ Action = Callable[[ClientConfig, bool], None]
 connection_options = stacked(
     driver_option("Directory of the node's media driver"),
     option("--ingress", metavar="CHANNEL", default=IPC, help="The node's Aeron ingress channel."),
-    client_options,
+    cluster_option,
+    key_file_option("Key of --user, or the operator's key. [default: operator.key beside the cluster file, or none]"),
+    user_option,
+    tls_ca_option,
     option(
         "--timeout",
         "timeout_s",
@@ -62,40 +83,38 @@ def sends_command(build_command: Callable[..., Command | Action]) -> Callable[..
 
     @connection_options
     @wraps(build_command)
-    def run(
-        *,
-        aeron_dir: str,
-        ingress: str,
-        cluster_file: Path | None,
-        key_file: Path | None,
-        user: str,
-        tls_ca_file: Path | None,
-        timeout_s: float,
-        as_json: bool,
-        **options: Any,
-    ) -> None:
+    def run(*, cluster: str | None, key_file: Path | None, as_json: bool, **options: Any) -> None:
+        settings = {name: options.pop(name) for name in ("aeron_dir", "ingress", "user", "tls_ca_file", "timeout_s")}
+        settings["reconnect_s"] = settings["timeout_s"]
         command = build_command(**options)
-        if cluster_file and not (key_file or user) and (beside := cluster_file.with_name("operator.key")).exists():
-            key_file = beside
-        key = read_key(key_file)
-        if cluster_file is not None and ingress != IPC:
-            raise click.UsageError("--cluster names the members; omit --ingress")
-        config = venue_config(
-            cluster_file,
-            aeron_dir=aeron_dir,
-            ingress=ingress,
-            key=key,
-            user=user,
-            tls_ca_file=tls_ca_file,
-            timeout_s=timeout_s,
-            reconnect_s=timeout_s,
-        )
-        if callable(command):
-            command(config, as_json)
-        else:
-            execute(config, command, as_json)
+        with ExitStack() as stack:
+            if cluster is None:
+                config = ClientConfig(key=read_key(key_file), **settings)
+            else:
+                config = _cluster_config(cluster, key_file, settings)
+                if not (is_given("aeron_dir") or is_driver_running(config.aeron_dir)):
+                    config = replace(config, aeron_dir=stack.enter_context(temporary_driver()))
+            if callable(command):
+                command(config, as_json)
+            else:
+                execute(config, command, as_json)
 
     return run
+
+
+def _cluster_config(target: str, key_file: Path | None, settings: dict[str, Any]) -> ClientConfig:
+    """A client's settings. The addresses or the authority that this machine lacks come from a peer service."""
+    if settings["ingress"] != IPC:
+        raise click.UsageError("--cluster names the members; omit --ingress")
+    file, user = cluster_file_of(target), settings["user"]
+    key_file = key_file or (None if user else operator_key_beside(file))
+    if file:
+        access = ClusterAccess(load_cluster(file), read_key(key_file), user)
+    else:
+        access = open_cluster(target, key_file, user, timeout_s=settings["timeout_s"])
+    if access.cluster.require_tls and not settings["tls_ca_file"] and not (file and access.cluster.ca.exists()):
+        settings = settings | {"tls_ca": access.authority().encode()}
+    return client_config(access.cluster, key=access.key, **settings)
 
 
 def execute(config: ClientConfig, command: Command, as_json: bool) -> None:

@@ -9,10 +9,10 @@ import click
 
 from seriatim._reload.apply import Outcome, apply, venue_processes
 from seriatim._reload.change import Change
-from seriatim.cluster.admin.credentials import Delivery, check_size
-from seriatim.cluster.config import load_cluster
+from seriatim.cluster.admin.credentials import Delivery, check_size, open_delivery
 from seriatim.errors import ConfigError
-from seriatim.tools.options.shared import FILE, driver_option, is_given, json_option, option, stacked
+from seriatim.tools.options.cluster_access import cluster_option, operator_key_option
+from seriatim.tools.options.shared import driver_option, is_given, json_option, stacked
 
 ALREADY_IN_USE = "That secret was already in use, and stays valid. To replace it, name a new file."
 RELOAD_GATEWAYS = Change("reload", "gateways")
@@ -22,12 +22,8 @@ Row = tuple[int | None, Outcome]
 """An outcome, and the member on whose machine it occurred."""
 
 change_options = stacked(
-    option(
-        "--cluster",
-        "cluster_file",
-        type=FILE,
-        help="Cluster file: apply it on every member's machine. This needs a member's key.",
-    ),
+    cluster_option,
+    operator_key_option,
     driver_option("Media driver directory of the processes on this machine"),
     json_option,
 )
@@ -39,7 +35,7 @@ def command(**options: Any) -> None:
     """Make the node, recorder and gateways read their users, keys and certificates again.
 
     Unlike SIGHUP, it prints the result of each process, and exits with code 1 if one refuses its files or is not
-    reached. Run it as the venue's system account.
+    reached. Without --cluster, run it as the venue's system account.
 
     \b
     Examples:
@@ -49,14 +45,16 @@ def command(**options: Any) -> None:
     deliver(Change("reload", "servers"), RELOAD_GATEWAYS, **options)
 
 
-def deliver(*changes: Change, cluster_file: Path | None, aeron_dir: str, as_json: bool) -> None:
+def deliver(*changes: Change, cluster: str | None, key_file: Path | None, aeron_dir: str, as_json: bool) -> None:
     """Apply each change everywhere before the next, and print the outcomes. Raises ConfigError unless all succeed."""
-    if cluster_file is not None and is_given("aeron_dir"):
+    if cluster is not None and is_given("aeron_dir"):
         raise click.UsageError("Each member uses its own media driver; omit --aeron-dir with --cluster.")
-    if cluster_file is None:
+    if cluster is None and key_file is not None:
+        raise click.UsageError("--key-file needs --cluster; without it, run this as the venue's system account.")
+    if cluster is None:
         return _report(changes, _locally(changes, aeron_dir), f"with the media driver {aeron_dir}", as_json=as_json)
     check_size(changes[0])
-    delivery = Delivery(load_cluster(cluster_file))
+    delivery = open_delivery(cluster, key_file, changes[0])
     if (result := delivery.commit(changes[0])) is None:
         return _report(changes, delivery.change_files(changes), "on the members' machines", as_json=as_json)
     return _report_commit(changes, delivery, result, as_json=as_json)

@@ -3,6 +3,7 @@
 import click
 
 from seriatim.tools.cluster import operations
+from seriatim.tools.cluster.client_files import client_files_command
 from seriatim.tools.cluster.init import init_command
 from seriatim.tools.cluster.recover import recover_command
 from seriatim.tools.cluster.standby import standby_command
@@ -25,6 +26,7 @@ command.add_command(init_command)
 command.add_command(recover_command)
 command.add_command(standby_command)
 command.add_command(status_command)
+command.add_command(client_files_command)
 command.add_command(operations.transfer_command)
 command.add_command(operations.add_command)
 command.add_command(operations.remove_command)

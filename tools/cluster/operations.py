@@ -1,16 +1,23 @@
 """`seriatim cluster transfer`, `add`, `remove`, `replace` and `upgrade`: operations on a running cluster."""
 
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 import click
 
+from seriatim.cluster.access import (
+    ClusterAccess,
+)
 from seriatim.cluster.admin import membership, operations
 from seriatim.cluster.admin.addresses import INGRESS_PORT, PEER_PORT, PUBLISHER_PORT, RECORDER_PORT, AddressPlan
 from seriatim.cluster.admin.init import CA_KEY_FILE
-from seriatim.cluster.config import MEMBER_ID_MAX, MemberConfig, load_cluster
+from seriatim.cluster.config import MEMBER_ID_MAX, MemberConfig
+from seriatim.cluster.settings.addresses import listed_nodes
+from seriatim.cluster.settings.table import SETTINGS_LOGIC_VERSION
 from seriatim.config import PORT_MAX
 from seriatim.tools.cluster.addresses import start_command
+from seriatim.tools.options.cluster_access import cluster_access
 from seriatim.tools.options.param_types import Integer, NonEmptyPath, Number
 from seriatim.tools.options.shared import json_option, option, stacked
 from seriatim.tools.output import emit
@@ -31,6 +38,19 @@ request_options = stacked(
     ),
     json_option,
 )
+signing_options = stacked(
+    option(
+        "--ca-key",
+        type=NonEmptyPath(dir_okay=False),
+        show_default=f"the cluster's own, or {CA_KEY_FILE} beside FILE",
+        help="Key of the cluster's certificate authority.",
+    ),
+    option(
+        "--certificate",
+        type=NonEmptyPath(dir_okay=False),
+        help="Certificate that is issued elsewhere. If it is missing, write a key and a signing request beside it.",
+    ),
+)
 new_member_options = stacked(
     click.option("--host", metavar="HOST", help="Name or address of the new member's machine."),
     *(
@@ -43,30 +63,25 @@ new_member_options = stacked(
         )
         for name, port in PORTS.items()
     ),
-    option(
-        "--ca-key",
-        type=NonEmptyPath(dir_okay=False),
-        show_default=f"{CA_KEY_FILE} beside FILE",
-        help="Key of the cluster's certificate authority.",
-    ),
+    signing_options,
 )
 
 
 @click.command("transfer", short_help="Move the leadership to another member.")
-@file_argument
+@cluster_access
 @option("--to", type=MEMBER_ID, show_default="the most advanced healthy voter", metavar="ID", help="The new leader.")
 @request_options
-def transfer_command(file: Path, *, to: int | None, timeout_s: float, as_json: bool) -> None:
-    """Make the leader of the cluster in FILE finish its commands and hand over. It keeps running as a follower.
+def transfer_command(access: ClusterAccess, *, to: int | None, timeout_s: float, as_json: bool) -> None:
+    """Make the leader of CLUSTER finish its commands and hand over. It keeps running as a follower.
 
-    Like the other operations, this needs the certificate and key of any one member.
+    CLUSTER is a cluster file, a host's directory, or one member's HOST[:PORT].
 
     \b
     Examples:
       seriatim cluster transfer cluster.toml
-      seriatim cluster transfer cluster.toml --to 2
+      seriatim cluster transfer 10.0.0.1 --key-file operator.key --to 2
     """
-    leader = operations.transfer(load_cluster(file), to, timeout_s=timeout_s)
+    leader = operations.transfer(access, to, timeout_s=timeout_s)
     if as_json:
         emit({"leader": leader["id"], "term": leader["term"]}, as_json)
     else:
@@ -77,7 +92,9 @@ def transfer_command(file: Path, *, to: int | None, timeout_s: float, as_json: b
 @file_argument
 @new_member_options
 @request_options
-def add_command(file: Path, *, ca_key: Path | None, timeout_s: float, as_json: bool, **address: Any) -> None:
+def add_command(
+    file: Path, *, ca_key: Path | None, certificate: Path | None, timeout_s: float, as_json: bool, **address: Any
+) -> None:
     """Add a member to the running cluster in FILE, and create its directory beside FILE.
 
     It begins as a learner, which has no vote. The leader promotes it once it has caught up. --host may be omitted if
@@ -88,8 +105,8 @@ def add_command(file: Path, *, ca_key: Path | None, timeout_s: float, as_json: b
       seriatim cluster add cluster.toml --host 10.0.0.4
     """
     plan = _plan(**address) or AddressPlan()
-    member = membership.add(file, plan, ca_key or file.with_name(CA_KEY_FILE), timeout_s=timeout_s)
-    _show_new_member(file, member, None, as_json=as_json)
+    added = membership.add(file, plan, ca_key, certificate=certificate, timeout_s=timeout_s)
+    _show_new_member(file, added, None, as_json=as_json)
 
 
 @click.command("replace", short_help="Replace a member, such as one that has lost its disk.")
@@ -98,7 +115,14 @@ def add_command(file: Path, *, ca_key: Path | None, timeout_s: float, as_json: b
 @new_member_options
 @request_options
 def replace_command(
-    file: Path, member_id: int, *, ca_key: Path | None, timeout_s: float, as_json: bool, **address: Any
+    file: Path,
+    member_id: int,
+    *,
+    ca_key: Path | None,
+    certificate: Path | None,
+    timeout_s: float,
+    as_json: bool,
+    **address: Any,
 ) -> None:
     """Remove member ID from the running cluster in FILE, and add one with a new id and an empty journal.
 
@@ -109,46 +133,50 @@ def replace_command(
       seriatim cluster replace cluster.toml 3
       seriatim cluster replace cluster.toml 3 --host 10.0.0.4
     """
-    ca_key = ca_key or file.with_name(CA_KEY_FILE)
-    member = membership.replace(file, member_id, _plan(**address), ca_key, timeout_s=timeout_s)
-    _show_new_member(file, member, member_id, as_json=as_json)
+    added = membership.replace(file, member_id, _plan(**address), ca_key, certificate=certificate, timeout_s=timeout_s)
+    _show_new_member(file, added, member_id, as_json=as_json)
 
 
-@click.command("remove", short_help="Remove a member permanently.")
-@file_argument
+@click.command("remove", short_help="Remove a member or standby permanently.")
+@cluster_access
 @member_argument
 @request_options
-def remove_command(file: Path, member_id: int, *, timeout_s: float, as_json: bool) -> None:
-    """Remove member ID from the running cluster in FILE, and from FILE. A leader hands over first.
+def remove_command(access: ClusterAccess, member_id: int, *, timeout_s: float, as_json: bool) -> None:
+    """Remove member or standby ID from the running CLUSTER. A leader hands over first.
 
     The removal is refused unless a majority of the remaining voters is running. The id is never used again.
+    CLUSTER is a cluster file, a host's directory, or one member's HOST[:PORT].
 
     \b
     Example:
       seriatim cluster remove cluster.toml 3
     """
-    leader = membership.remove(file, member_id, timeout_s=timeout_s)
+    leader = membership.remove(access, member_id, timeout_s=timeout_s)
     if as_json:
         emit({"removed": member_id, "voters": leader["voters"], "learners": leader["learners"]}, as_json)
         return
     voters = leader["voters"]
-    print(f"Removed member {member_id}. Stop it, and copy {file.name} to every machine.")
+    entry = (access.held | listed_nodes(access.cluster)).get(member_id)
+    kind = "standby" if entry and "ingress" not in entry["addresses"] else "member"
+    copy = ", and copy the cluster file to every machine" if leader["logic_version"] < SETTINGS_LOGIC_VERSION else ""
+    print(f"Removed {kind} {member_id}. Stop it{copy}.")
     print(f"The voters are {', '.join(map(str, voters))}; {(len(voters) - 1) // 2} of them may fail.")
 
 
 @click.command("upgrade", short_help="Switch to the newest logic version that all members support.")
-@file_argument
+@cluster_access
 @request_options
-def upgrade_command(file: Path, *, timeout_s: float, as_json: bool) -> None:
-    """Raise the logic version of the cluster in FILE, once every member runs a release that supports it.
+def upgrade_command(access: ClusterAccess, *, timeout_s: float, as_json: bool) -> None:
+    """Raise the logic version of CLUSTER, once every member runs a release that supports it.
 
     The leader finishes its commands, and opens a new epoch. An older release cannot run a member afterwards.
+    CLUSTER is a cluster file, a host's directory, or one member's HOST[:PORT].
 
     \b
     Example:
       seriatim cluster upgrade cluster.toml
     """
-    before, after = operations.upgrade(load_cluster(file), timeout_s=timeout_s)
+    before, after = operations.upgrade(access, partial(click.echo, err=True), timeout_s=timeout_s)
     if as_json:
         emit({"previous_logic_version": before, "logic_version": after}, as_json)
     elif after > before:
@@ -162,7 +190,9 @@ def _plan(*, host: str | None, **ports: int | None) -> AddressPlan | None:
     return None if host is None and not given else AddressPlan(hosts=[] if host is None else [host], **given)
 
 
-def _show_new_member(file: Path, member: MemberConfig, replaced_id: int | None, *, as_json: bool) -> None:
+def _show_new_member(file: Path, added: membership.Added, replaced_id: int | None, *, as_json: bool) -> None:
+    member = added.node
+    assert isinstance(member, MemberConfig)
     if as_json:
         fields = {"id": member.id, "peer": member.peer, "ingress": member.ingress, "directory": str(member.key.parent)}
         emit(fields | ({"removed": replaced_id} if replaced_id else {}), as_json)
@@ -170,5 +200,7 @@ def _show_new_member(file: Path, member: MemberConfig, replaced_id: int | None, 
     if replaced_id:
         print(f"Removed member {replaced_id}. Stop it if it is still running.")
     print(f"Added member {member.id} at {member.peer}. It votes once it has caught up.")
-    print(f"Copy {file.name} to every machine. Move {member.key.parent} to the new member's machine, and run there:")
+    if not added.is_recorded:
+        print(f"Copy {file.name} to every machine.")
+    print(f"Move {member.key.parent} to the new member's machine, with a copy of {file.name}, and run there:")
     print(" ", start_command(file, member))

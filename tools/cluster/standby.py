@@ -7,12 +7,12 @@ from typing import Any
 import click
 
 from seriatim.auth.keys import read_key
-from seriatim.cluster.admin.init import CA_KEY_FILE
 from seriatim.cluster.admin.standby import add_standby
 from seriatim.cluster.config import ClusterConfig, StandbyConfig, load_cluster
 from seriatim.cluster.peer_addresses import current_cluster
 from seriatim.cluster.standby.run import Standby
 from seriatim.config import NodeConfig
+from seriatim.tools.cluster.operations import signing_options
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
 from seriatim.tools.options.retention import retention_options
 from seriatim.tools.options.service import service
@@ -38,14 +38,9 @@ def standby_command() -> None:
 @standby_command.command("add", short_help="Write a standby's certificate and empty journal.")
 @FILE
 @click.argument("address", metavar="HOST:PORT")
-@option(
-    "--ca-key",
-    type=NonEmptyPath(dir_okay=False),
-    show_default=f"{CA_KEY_FILE} beside FILE",
-    help="Key of the cluster's certificate authority.",
-)
+@signing_options
 @json_option
-def add_command(file: Path, address: str, *, ca_key: Path | None, as_json: bool) -> None:
+def add_command(file: Path, address: str, *, ca_key: Path | None, certificate: Path | None, as_json: bool) -> None:
     """Add a standby to the cluster in FILE, and create its directory beside FILE.
 
     The standby responds to status queries at HOST:PORT, over TCP. The members need no restart.
@@ -54,12 +49,14 @@ def add_command(file: Path, address: str, *, ca_key: Path | None, as_json: bool)
     Example:
       seriatim cluster standby add cluster.toml 10.1.0.1:9401
     """
-    standby = add_standby(file, address, ca_key or file.with_name(CA_KEY_FILE))
+    standby, is_recorded = add_standby(file, address, ca_key, certificate=certificate)
     if as_json:
         emit({"id": standby.id, "peer": standby.peer, "directory": str(standby.key.parent)}, as_json)
         return
     print(f"Created standby {standby.id}. Move {standby.key.parent} to its machine.")
-    print(f"Copy {file.name}, the certificate authority and the operator's key there too, and start it with:")
+    if not is_recorded:
+        print(f"The members accept it once they have a copy of {file.name}.")
+    print(f"Copy {file.name}, the certificate authority and the operator's key to the standby, and start it with:")
     print(f"  seriatim cluster standby run {file.name} --key-file operator.key")
 
 

@@ -5,18 +5,30 @@ from pathlib import Path
 
 import click
 
-from seriatim.cluster.config import load_cluster
-from seriatim.cluster.status import TIMEOUT_S, Status, cluster_status
-from seriatim.tools.options.param_types import NonEmptyPath, Number
+from seriatim.cluster.access import (
+    CannotConnect,
+    KeyRefused,
+    open_cluster,
+)
+from seriatim.cluster.status import CANNOT_CONNECT, KEY_REFUSED, NO_LEADER, TIMEOUT_S, Status, cluster_status, summarize
+from seriatim.tools.cluster.status_hosts import show_hosts
+from seriatim.tools.options.cluster_access import cluster_argument, operator_key_option
+from seriatim.tools.options.param_types import Number
 from seriatim.tools.output import emit
 from seriatim.tools.output.tables import console, plain_table, print_line
 
-NO_LEADER = 3
-"""Exit code if there is no leader; other errors use 1 and 2."""
+NO_LEADER_EXIT_CODE = 3
+"""Exit code if no leader responds; other errors use 1 and 2."""
+OUTCOMES = {
+    NO_LEADER: "There is no leader.",
+    CANNOT_CONNECT: "Cannot connect, so the cluster may still be trading. Check that it runs, and the path to it.",
+    KEY_REFUSED: "The key was refused, so the cluster may still be trading. Name the current one with --key-file.",
+}
 
 
 @click.command("status", short_help="Show each member's role, term and lag.")
-@click.argument("file", type=NonEmptyPath(dir_okay=False))
+@cluster_argument
+@operator_key_option
 @click.option(
     "--timeout",
     "timeout_s",
@@ -27,24 +39,31 @@ NO_LEADER = 3
     help="Time to wait for a member's response.",
 )
 @click.option("--json", "as_json", is_flag=True, help="Print the status as JSON.")
-def status_command(file: Path, *, timeout_s: float, as_json: bool) -> None:
-    """Query all members of the cluster in FILE. Exits with 0 if there is a leader, and with 3 if there is none.
+def status_command(target: str, *, key_file: Path | None, timeout_s: float, as_json: bool) -> None:
+    """Query all members and standbys of CLUSTER. Exits with 0 if a leader responds, and otherwise with 3.
 
-    The lag is the number of commands by which a member trails the most advanced one. The query needs the certificate
-    and key of any one member.
+    CLUSTER is a cluster file, a host's directory, or one member's HOST[:PORT]. A member's lag is the number of commands
+    by which it trails the most advanced one. That of a recorder or publisher is counted from its member.
 
     \b
     Examples:
       seriatim cluster status my-cluster/cluster.toml
-      seriatim cluster status my-cluster/cluster.toml --json
+      seriatim cluster status 10.0.0.1 --key-file operator.key --json
     """
-    status = cluster_status(load_cluster(file), timeout_s)
+    try:
+        access = open_cluster(target, key_file, only_reads=True, timeout_s=timeout_s)
+        status = cluster_status(access.cluster, timeout_s, access.tls, with_hosts=True)
+    except (CannotConnect, KeyRefused) as error:
+        outcome = KEY_REFUSED if isinstance(error, KeyRefused) else CANNOT_CONNECT
+        status = summarize([], []) | {"cluster_id": None, "outcome": outcome, "error": str(error)}
     if as_json:
         emit(status, as_json)
+    elif text := status.get("error"):
+        print_line(f"{text[0].upper()}{text[1:]}.")
     else:
         show_status(status)
     if status["leader"] is None:
-        sys.exit(NO_LEADER)
+        sys.exit(NO_LEADER_EXIT_CODE)
 
 
 def show_status(status: Status) -> None:
@@ -54,13 +73,14 @@ def show_status(status: Status) -> None:
         numbers = (f"{member[key]:,}" if key in member else "" for key in ("term", "commit", "seq", "lag_commands"))
         table.add_row(str(member["id"]), member.get("state", "no response"), member.get("role", ""), *numbers)
     console.print(table)
+    show_hosts(status)
     for member in status["members"]:
         _show_problems(member, status["members"])
     _show_awaited_blocks(status)
     _show_membership(status)
     _show_standbys(status["standbys"])
     leader = status["leader"]
-    print_line("There is no leader." if leader is None else f"Member {leader} leads in term {status['term']}.")
+    print_line(OUTCOMES[status["outcome"]] if leader is None else f"Member {leader} leads in term {status['term']}.")
 
 
 def _waits_for_disk(member: Status, members: list[Status]) -> bool:
@@ -72,10 +92,14 @@ def _waits_for_disk(member: Status, members: list[Status]) -> bool:
     return not member.get("problem") and (is_seen_unhealthy or not member["healthy"])
 
 
+def _failure_text(node: Status) -> str:
+    return f"at {node['peer']} {'fails authentication' if node['refused'] else 'is not responding'}: {node['error']}"
+
+
 def _show_problems(member: Status, members: list[Status]) -> None:
     name = f"Member {member['id']}"
     if not member["responds"]:
-        print_line(f"{name} at {member['peer']} is not responding: {member['error']}")
+        print_line(f"{name} {_failure_text(member)}")
     elif member["state"] == "stalled":
         cause = "seems to wait for a stalled disk" if _waits_for_disk(member, members) else "is paused or hung"
         print_line(f"{name} {cause}: its status is {member['age_ms'] / 1e3:.0f} s old.")
@@ -125,7 +149,7 @@ def _show_standbys(standbys: list[Status]) -> None:
 
 def _standby_text(standby: Status) -> str:
     if not standby["responds"]:
-        return f"at {standby['peer']} is not responding: {standby['error']}"
+        return _failure_text(standby)
     if standby["state"] != "running":
         return f"is not copying: its state is `{standby['state']}`."
     lag = f"is {standby['lag_commands']:,} commands and {standby['lag_ns'] / 1e9:.1f} s behind"

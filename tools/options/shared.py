@@ -110,12 +110,14 @@ server_tls_options = stacked(
 
 tls_ca_option = option("--tls-ca-file", type=FILE, help="Encrypt UDP to the venue, and verify it with this ca.pem.")
 
+user_option = option("--user", metavar="NAME", default="", help="User to log on as. [default: the operator]")
+
 client_options = stacked(
     option(
         "--cluster", "cluster_file", type=FILE, help="Cluster file: connect to its leader instead of a single node."
     ),
     key_file_option("Key of --user, or the operator's key. [default: the empty key]"),
-    option("--user", metavar="NAME", default="", help="User to log on as. [default: the operator]"),
+    user_option,
     tls_ca_option,
 )
 """`--cluster`, `--key-file`, `--user` and `--tls-ca-file` for a command that logs on."""

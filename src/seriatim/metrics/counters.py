@@ -53,6 +53,12 @@ def node_counts(aeron_dir: str) -> dict[str, int]:
     return {count.name: count.value for count in counters if not count.labels}
 
 
+def process_names(aeron_dir: str) -> list[tuple[str, str]]:
+    """The kind and name of each running process that has a status file, even if it has counted nothing yet."""
+    folder = driver_folder(aeron_dir)
+    return sorted((each["who"], each["name"]) for each in read_statuses("counts") if each["aeron_dir"] == folder)
+
+
 def _read_aeron_counters(aeron_dir: str, *type_ids: int) -> Iterator[Count]:
     """Read Aeron counters. Those of a killed process linger for some seconds, so the newest registration wins."""
     if has_ended(aeron_dir, DRIVER_TIMEOUT_MS):

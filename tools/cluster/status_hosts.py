@@ -1,0 +1,58 @@
+"""The part of `seriatim cluster status` about each machine's processes, versions and certificates."""
+
+from datetime import UTC, datetime, timedelta
+
+from seriatim.cluster.status import Status
+from seriatim.tools.output.tables import console, plain_table, print_line
+
+EXPIRY_WARNING = timedelta(days=30)
+NEVER_YEAR = 4_000
+"""A certificate that is meant never to expire has a date after this."""
+
+
+def show_hosts(status: Status) -> None:
+    """Print a row for each node that has reported on its machine, and a line for each gateway and problem."""
+    nodes = [node for node in (*status["members"], *status["standbys"]) if "host" in node]
+    if not nodes:
+        return
+    table = plain_table("member", "release", "logic", "recorder", "publisher", "gateways", "expires")
+    for node in nodes:
+        host = node["host"]
+        versions = host["release"], str(node.get("logic_version_max", ""))
+        gateways = " ".join(gateway["kind"] for gateway in host["gateways"])
+        followers = map(_follower_text, (host["recorder"], host["publisher"]))
+        table.add_row(str(node["id"]), *versions, *followers, gateways, _date(host["certificate_expires"]))
+    console.print(table)
+    for gateway in status["gateways"]:
+        lag = "has the current" if gateway["revision"] >= status["settings_revision"] else "lacks the newest"
+        place = f"{gateway['listen']} on {gateway['host']}"
+        print_line(f"{gateway['kind'].upper()} gateway {place} (release {gateway['version']}) {lag} settings.")
+    if status["logic_version"]:
+        revision = status["settings_revision"]
+        settings = f"its settings have revision {revision:,}" if revision else "holds no settings"
+        print_line(f"The log has logic version {status['logic_version']}, and {settings}.")
+    _show_expiries(nodes)
+
+
+def _follower_text(follower: Status | None) -> str:
+    if follower is None:
+        return ""
+    if follower["lag_commands"] is None:
+        return "running" if follower["running"] else "stopped"
+    return f"lag {follower['lag_commands']:,}"
+
+
+def _date(time: str | None) -> str:
+    if time is None:
+        return "unknown"
+    return "never" if datetime.fromisoformat(time).year > NEVER_YEAR else time.partition("T")[0]
+
+
+def _show_expiries(nodes: list[Status]) -> None:
+    authority = min(filter(None, (node["host"]["authority_expires"] for node in nodes)), default=None)
+    if authority and _date(authority) != "never":
+        print_line(f"The certificate authority is valid until {_date(authority)}.")
+    for node in nodes:
+        time, kind = node["host"]["certificate_expires"], "standby" if node.get("role") == "standby" else "member"
+        if time and datetime.fromisoformat(time) - datetime.now(UTC) < EXPIRY_WARNING:
+            print_line(f"The certificate of {kind} {node['id']} is valid only until {_date(time)}; renew it.")
