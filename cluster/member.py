@@ -38,6 +38,7 @@ from seriatim.cluster.peer_service.logons import USER_CALL, user_handler
 from seriatim.cluster.peer_service.service import PeerService
 from seriatim.cluster.settings.addresses_file import AddressFile
 from seriatim.cluster.settings.commands import commit_change
+from seriatim.cluster.settings.gateway_service import GatewayService
 from seriatim.cluster.settings.keeper import SettingsKeeper
 from seriatim.cluster.settings.logged import LoggedSettings
 from seriatim.cluster.settings.operator_key import follow_operator_key
@@ -141,6 +142,7 @@ class ClusterMember(NodeLifecycle):
         self._service.handlers[USER_CALL] = user_handler(keeper.await_change, lambda: entries_of(self.config))
         serve_host_reports(keeper, self.config.aeron_dir)
         self._service.handlers["commit change"] = Handler(partial(commit_change, keeper), is_administrator)
+        GatewayService(keeper)
         if key_file := self._files and self._files["key"]:
             follow_operator_key(keeper, key_file, self.config.aeron_dir)
 

@@ -3,6 +3,7 @@
 import json
 from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 import click
@@ -21,7 +22,7 @@ from seriatim.gateways.http.keys import ApiKey, Scope, hash_of, new_secret, toml
 from seriatim.gateways.http.settings import LISTEN as HTTP_LISTEN
 from seriatim.gateways.http.settings import MARKET_LISTEN, HttpConfig
 from seriatim.gateways.http.settings import read_config as read_http_config
-from seriatim.gateways.settings import certificate_files, cluster_file_of
+from seriatim.gateways.settings import certificate_files, gateway_files
 from seriatim.marketdata import publishers_of
 from seriatim.tools.options.service import service
 from seriatim.tools.options.shared import FILE, client_options, driver_option, is_given, option, tls_ca_option
@@ -125,12 +126,12 @@ def run_fix(
         gateway.reopen_messages()
         gateway.reload(read())
 
-    with stop_signals() as stopped, FixGateway(config) as gateway:
+    with stop_signals() as stopped, FixGateway(config, _file=file) as gateway:
         reloader = Reloader(
             "fix",
             config.venue.aeron_dir,
             reload,
-            files={"fix": file, "cluster": cluster_file_of(config.venue)},
+            files=gateway_files("fix", file, config.venue),
             certificates=lambda: certificate_files(gateway.config.tls),
             commands=gateway.operations.commands,
         )
@@ -200,7 +201,9 @@ def http(
         new = read_http_config(config_file, aeron_dir)
         return replace(new, listen=listen or new.listen, market_listen=market_data or new.market_listen)
 
-    serve_reloading("http", serve, config, reread_config, file=config_file, parent_exited=parent_exited)
+    serve_reloading(
+        "http", partial(serve, _file=config_file), config, reread_config, file=config_file, parent_exited=parent_exited
+    )
 
 
 @command.command("grpc")

@@ -74,10 +74,12 @@ class SettingsKeeper(Closeable):
         with self._changed:
             self._changed.notify_all()
 
-    def await_change(self, revision: int, timeout_s: float) -> Settings:
-        """Return the current settings once they are newer than `revision`, or after the timeout."""
+    def await_change(self, revision: int, timeout_s: float, is_done: Callable[[], bool] = bool) -> Settings:
+        """Return the current settings once they are newer than `revision`, `is_done` at a `wake`, or timed out."""
         with self._changed:
-            self._changed.wait_for(lambda: self.current.revision > revision or self.stopping.is_set(), timeout_s)
+            self._changed.wait_for(
+                lambda: self.current.revision > revision or self.stopping.is_set() or is_done(), timeout_s
+            )
             return self.current
 
     def update(self, plan: Plan, timeout_s: float = UPDATE_TIMEOUT_S) -> Settings:

@@ -7,7 +7,9 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from seriatim._transport.session_claim import Claim
+from seriatim.auth._credentials import client_fingerprint
 from seriatim.errors import SeriatimError
+from seriatim.gateways.fix.cluster_clients import IssuedClient
 from seriatim.gateways.fix.settings import FixConfig
 
 BEGIN_STRING, SENDER_COMP_ID, TARGET_COMP_ID = 8, 49, 56
@@ -111,11 +113,13 @@ def admission(config: FixConfig) -> Admit:
         if counterparty is None:
             raise NotAdmitted(f"{logon.comp_id!r} is not a configured client")
         if counterparty.disabled:
-            raise NotAdmitted(f"{logon.comp_id!r} is disabled")
+            raise NotAdmitted(f"{logon.comp_id!r} is disabled{' or revoked' if config.venue.members else ''}")
         if counterparty.version not in ("", logon.version):
             raise NotAdmitted(f"BeginString (8) is {logon.version}, expected {counterparty.version}")
-        expected = counterparty.password
-        if expected and not hmac.compare_digest(expected.encode(), logon.password.encode("latin-1")):
+        expected, password = counterparty.password, logon.password.encode("latin-1")
+        if isinstance(counterparty, IssuedClient):
+            password = client_fingerprint(logon.comp_id, password).encode()
+        if expected and not hmac.compare_digest(expected.encode(), password):
             raise NotAdmitted("the password is wrong")
         return counterparty.user
 

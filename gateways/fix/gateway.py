@@ -16,6 +16,8 @@ from collections.abc import Callable
 from contextlib import ExitStack, suppress
 from dataclasses import replace
 from datetime import UTC, datetime
+from functools import partial
+from pathlib import Path
 from typing import Self
 
 from seriatim._common.log import Log
@@ -27,9 +29,12 @@ from seriatim._transport.session_claim import Claim
 from seriatim.client._instruments import instruments
 from seriatim.client._named_sessions import GATEWAYS_TRAILER
 from seriatim.client._native_link import link_settings
+from seriatim.cluster.settings.gateway_view import GatewayView
 from seriatim.config import IPC, ClientConfig, check_settings
 from seriatim.errors import ConfigError, LogonRefused, SeriatimError
+from seriatim.gateways.credentials.follower import CredentialFollower
 from seriatim.gateways.fix.admission import Admit, AdmittedClient, Logon, NotAdmitted, admission, claim_of
+from seriatim.gateways.fix.cluster_clients import credential_of, listed_clients, with_cluster_clients
 from seriatim.gateways.fix.drop_copies import DropCopies
 from seriatim.gateways.fix.instrument_lookup import NO_INSTRUMENTS, InstrumentLookup
 from seriatim.gateways.fix.message_file import MessageFile
@@ -65,6 +70,7 @@ VENUE_REFUSES = "the venue refused the session: "
 LOGON_REFUSED = "the logon was refused: "
 MARKET_RESTART_DELAY_S = 1.0
 NICENESS = 5
+REVOKED, REVOKED_LOGOUT_S = "The client's access has been revoked or changed", 0.5
 
 
 class FixGateway:
@@ -73,9 +79,17 @@ class FixGateway:
     `admit` replaces the configured logon authentication. Raises ConfigError.
     """
 
-    def __init__(self, config: FixConfig, *, admit: Admit | None = None) -> None:
+    def __init__(self, config: FixConfig, *, admit: Admit | None = None, _file: Path | None = None) -> None:
         check_settings(config, FixConfig)
-        self.config = config
+        self._own_config = config
+        """The settings without the cluster's clients."""
+        self._follower = CredentialFollower(
+            "fix", ClientConfig() if admit else config.venue, listed_clients(config), _file
+        )
+        self._view = self._follower.view
+        self._revoked: dict[int, float] = {}
+        """The revoked clients that are logging out, each with the time at which it is disconnected."""
+        self.config = config = self._merged(config, self._view)
         self._venue = config.venue
         """The settings of the native link, updated as cluster members join."""
         self._custom_admit = admit
@@ -140,6 +154,8 @@ class FixGateway:
                 lambda: self._recorder_config, self._gateway.retire_instruments, self._waiter.wake
             )
             stack.callback(self._watch.close)
+            stack.enter_context(self._follower).on_change = self._waiter.wake
+            self._sync_clients()
             self._stack = stack.pop_all()
         return self
 
@@ -172,25 +188,56 @@ class FixGateway:
     def reload(self, config: FixConfig) -> None:
         """Adopt new clients, certificates and a new venue key, and disconnect clients that are no longer admitted.
 
-        Call it in the thread that calls `run`, such as from `ended`. Raises ConfigError, and then changes nothing.
+        Call it in the thread that calls `run`, such as from `ended`. Raises ConfigError, and then changes nothing;
+        or NoAnswer if a cluster has not confirmed a revocation.
         """
         check_settings(config, FixConfig)
         check_gateway_reload(self.config, config, RELOADABLE)
-        if self.config.counterparties and not config.counterparties and self._custom_admit is None:
+        if self._own_config.counterparties and not config.counterparties and self._custom_admit is None:
             raise ConfigError("without any [client.NAME], anyone could log on; keep one, with disabled = true")
-        check_new_drop_copies(self.config, config)
+        venue = config.venue if self._custom_admit is None else ClientConfig()
+        self._follower.reload(venue, listed_clients(config), partial(self._reload, config))
+
+    def _reload(self, config: FixConfig, view: GatewayView) -> None:
+        check_new_drop_copies(self.config, self._merged(config, view))
         dictionaries = self._add_dictionaries(read_dictionaries(config))
         if config.tls is not None:
             self._gateway.replace_tls(tls_pems(config.tls))
-        self.config, self._dictionaries = config, dictionaries
-        self._admit = self._custom_admit or admission(config)
-        self._counterparties = {counterparty.comp_id: counterparty for counterparty in config.counterparties}
+        self._own_config, self._dictionaries = config, dictionaries
         if (config.venue.key, config.venue.tls_ca) != (self._venue.key, self._venue.tls_ca):
             self._venue = replace(self._venue, key=config.venue.key, tls_ca=config.venue.tls_ca)
             self._update_routes()
             self._lookup.set_config(self._recorder_config)
             self._queries.set_config(self._recorder_config)
             self._owners.close()
+        self._view = self._follower.view
+        self._set_clients(self._merged(config, view))
+        self.run(lambda: not self._revoked)  # a Logout must be in the log before the leader ends its logon
+
+    def _merged(self, config: FixConfig, view: GatewayView) -> FixConfig:
+        return with_cluster_clients(config, view, is_closed=self._follower.has_had_entries)
+
+    def _sync_clients(self) -> None:
+        self._follower.sync(f"{address_of(self.config.listen[0])[0]}:{self.ports[0]}")
+        self._follow_cluster()
+
+    def _follow_cluster(self) -> None:
+        """Apply a new view, and confirm it once its revoked clients are gone."""
+        is_awaited = not self._follower.applied.is_set()
+        if (view := self._follower.view) is not self._view:
+            self._view, config = view, self._merged(self._own_config, view)
+            if config.counterparties != self.config.counterparties:
+                self._set_clients(config)
+        for client, deadline in list(self._revoked.items()):
+            if client not in self._clients or time.monotonic() >= deadline:
+                del self._revoked[client]
+                self._gateway.refuse(client, REVOKED)
+        if is_awaited and not self._revoked:
+            self._follower.applied.set()
+
+    def _set_clients(self, config: FixConfig) -> None:
+        self.config, self._admit = config, self._custom_admit or admission(config)
+        self._counterparties = {counterparty.comp_id: counterparty for counterparty in config.counterparties}
         self._owners.configure(config)
         for client, admitted in self._clients.items():
             self._readmit(client, admitted)
@@ -202,7 +249,11 @@ class FixGateway:
             if self._is_drop_copy(admitted.logon) != admitted.is_drop_copy or (has_new_user and self._custom_admit):
                 raise NotAdmitted("its user or its kind of session has changed")
         except NotAdmitted as error:
-            self._gateway.refuse(client, f"revoked by a reload: {str(error) or 'not admitted'}")
+            if self._view.revision:
+                self._gateway.log_out(client, REVOKED)
+                self._revoked.setdefault(client, time.monotonic() + REVOKED_LOGOUT_S)
+            else:
+                self._gateway.refuse(client, f"revoked by a reload: {str(error) or 'not admitted'}")
             return
         if has_new_user:  # the Logout exchange confirms its reports, which would otherwise defer the change
             self._gateway.log_out(client, "The session's settings have changed")
@@ -249,6 +300,7 @@ class FixGateway:
                 self._handle(request)
             elif self._failure or not all(loop.is_alive() for loop in self._loops):
                 raise SeriatimError(f"the gateway's loop has ended: {self._failure}")
+            self._follow_cluster()
             self._lookup.poll()
             self._drop_copies.poll(self.config)
             self._queries.poll()
@@ -263,7 +315,7 @@ class FixGateway:
         """Wait for a request, for the stop condition, or until other work is due."""
         is_querying = self._queries.waiting_clients or self._lookup.is_pending or self._drop_copies.is_pending
         is_retrying = self._pending_logons or self._lookup.is_retrying or self._owners.is_pending
-        due_at = min(self._next_status_at, self._drop_copies.next_query_at)
+        due_at = min(self._next_status_at, self._drop_copies.next_query_at, *self._revoked.values())
         if self._lost_at is not None and not self._is_refusing:
             due_at = min(due_at, self._lost_at + self._outage_timeout_s)
         timeout_s = due_at - time.monotonic()
@@ -335,6 +387,8 @@ class FixGateway:
         # A new leader continues the same log, so clients need not wait for a recorder, which may have failed too.
         if not (self.has_started and self.config.venue.members):
             self._load_instruments()
+        if not self.has_started:
+            self._sync_clients()
         self._gateway.serve(connection)
         self._lookup.resume()
         self._lost_at, self._is_refusing = None, False
@@ -418,6 +472,7 @@ class FixGateway:
         """Return an admitted client's settings for the native loop."""
         counterparty, day = self._counterparties.get(comp_id), self._clients[client].day
         resets = day is not None and self.config.hours is not None and self.config.hours.reset
+        names_credential = self.config.venue.members and self._custom_admit is None
         return Admission(
             day_began_ns=round(day.timestamp()) * 1_000_000_000 if resets and day is not None else 0,
             cancel_after_ns=0 if counterparty is None else counterparty.cancel_after_ns,
@@ -429,6 +484,7 @@ class FixGateway:
             keeps_on_logout=counterparty is not None and counterparty.keep_on_logout,
             has_microseconds=counterparty is not None and counterparty.microseconds,
             gets_session_status=counterparty is not None and counterparty.trading_session_status,
+            credential=credential_of(comp_id, counterparty, self.config) if names_credential else None,
         )
 
     def _record_logon(self, client: int, session: int, *, is_accepted: bool) -> None:

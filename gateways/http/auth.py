@@ -4,7 +4,8 @@ import asyncio
 
 from starlette.requests import HTTPConnection
 
-from seriatim.gateways.http.errors import HttpError
+from seriatim.gateways.http.cluster_keys import credential_of
+from seriatim.gateways.http.errors import HttpError, key_revoked
 from seriatim.gateways.http.key_directory import Owner
 from seriatim.gateways.http.key_sessions import USER_SESSION_NAME, default_name
 from seriatim.gateways.http.keys import ApiKey, Scope, hash_of
@@ -21,19 +22,25 @@ class KeyHolder:
     def __init__(self, key: ApiKey) -> None:
         self.revoked = asyncio.Event()
         """Set once a reload has removed the key, taken a scope from it, or given it another owner."""
+        self.credential = credential_of(key)
         self._configure(key)
 
     def update(self, key: ApiKey | None) -> None:
         """Apply the key's reloaded settings, or revoke this holder."""
-        if key is None or owner_of(key) != self.owner or not self.allowed <= KeyHolder(key).allowed:
+        new = None if key is None else KeyHolder(key)
+        if (
+            new is None
+            or (new.owner, new.credential) != (self.owner, self.credential)
+            or not self.allowed <= new.allowed
+        ):
             self.revoked.set()
-        elif key != self.key:
-            self._configure(key)
+        elif new.key != self.key:
+            self._configure(new.key)
 
     def check_not_revoked(self) -> None:
         """Raise HttpError if the key was revoked after the request or the WebSocket had begun."""
         if self.revoked.is_set():
-            raise HttpError(401, "wrong_key", "this API key has been revoked or changed")
+            raise key_revoked()
 
     def _configure(self, key: ApiKey) -> None:
         self.key, self.owner = key, owner_of(key)

@@ -30,6 +30,11 @@ def rejected(reason: RejectReason) -> HttpError:
     return HttpError(422 if reason is RejectReason.KEY_REUSED else 409, reason.name.lower(), reject_text(reason))
 
 
+def key_revoked() -> HttpError:
+    """Return the error for a key that was valid until recently."""
+    return HttpError(401, "wrong_key", "this API key has been revoked or changed")
+
+
 def venue_unreachable() -> HttpError:
     """Return the error for a request while no node is reachable."""
     return HttpError(503, "venue_away", "the venue cannot be reached; nothing was done, try again", retry_after_s=1.0)

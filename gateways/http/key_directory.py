@@ -18,6 +18,7 @@ from seriatim.gateways.http.key_sessions import (
     KeySession,
     default_name,
     predecessor_of,
+    tag_of,
 )
 from seriatim.gateways.http.key_users import (
     stale_records,
@@ -92,7 +93,10 @@ class KeyDirectory:
         keys = self._with_deferred_users(keys, is_trading)
         old, new = ({(default_name(key), key.hash) for key in each if not key.user} for each in (self.keys, keys))
         previous, self.keys = self.keys, keys
-        if not (names := {name for name, _ in old ^ new}) and user_tags(previous) == user_tags(keys):
+        has_same_tags = {tag_of(key) for key in previous if not key.user} == {
+            tag_of(key) for key in keys if not key.user
+        }
+        if not (names := {name for name, _ in old ^ new}) and has_same_tags and user_tags(previous) == user_tags(keys):
             return None
         self._key_changes.add(keys)
         self.sessions = {name: kept for name, kept in self.sessions.items() if name not in names}

@@ -8,12 +8,14 @@ session. If the removed key was disabled or killed, that session's name refers t
 """
 
 import hashlib
+import hmac
 import re
 from collections.abc import Callable, Collection, Iterable, Sequence
 from typing import NamedTuple
 
 from seriatim._transport.session_claim import NO_TAG
 from seriatim.client._named_sessions import NamedSession
+from seriatim.gateways.http.cluster_keys import ClusterKey
 from seriatim.gateways.http.keys import ApiKey
 
 PREFIX = "http "
@@ -80,7 +82,12 @@ def predecessor_of(name: str) -> int:
 
 def tag_of(key: ApiKey) -> bytes:
     """Return the tag by which a key finds its session again."""
-    return _name_digest(key) + _digest(key.hash)
+    return _name_digest(key) + _hash_digest(key)
+
+
+def hash_digests(key: ApiKey) -> set[bytes]:
+    """Return the second half of a key's tag, as it is written now and as it was without a cluster's tag key."""
+    return {_hash_digest(key), _digest(key.hash)}
 
 
 def default_name(key: ApiKey) -> str:
@@ -97,9 +104,9 @@ def assign_sessions(
     """
     unclaimed = {session.name: session for session in sessions if session.name.startswith(PREFIX)}
     used_names, userless_keys = set(unclaimed), [key for key in keys if not key.user]
-    matched = _match(
-        userless_keys, unclaimed, lambda key: _digest(key.hash), lambda session: session.client_tag[DIGEST_BYTES:]
-    )
+    matched = _match(userless_keys, unclaimed, _hash_digest, _last_hash_digest)
+    unmatched = [key for key in userless_keys if key not in matched]
+    matched |= _match(unmatched, unclaimed, lambda key: _digest(key.hash), _last_hash_digest)
     matched |= _match([key for key in userless_keys if key not in matched], unclaimed, _name_digest, _last_name_digest)
     assigned = {}
     for key in userless_keys:
@@ -122,6 +129,17 @@ def _match(
     """
     by_digest = {session_digest(session): session for session in unclaimed.values()}
     return {key: unclaimed.pop(by_digest.pop(key_digest(key)).name) for key in keys if key_digest(key) in by_digest}
+
+
+def _hash_digest(key: ApiKey) -> bytes:
+    """A cluster's is keyed, so that a reader of the journal cannot test guesses of a key that a person has chosen."""
+    if isinstance(key, ClusterKey) and key.tag_key:
+        return hmac.digest(key.tag_key.encode(), key.hash.encode(), "sha256")[:DIGEST_BYTES]
+    return _digest(key.hash)
+
+
+def _last_hash_digest(session: NamedSession) -> bytes:
+    return session.client_tag[DIGEST_BYTES:]
 
 
 def _name_digest(key: ApiKey) -> bytes:

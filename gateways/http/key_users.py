@@ -7,7 +7,14 @@ from dataclasses import replace
 from seriatim._common.log import Log
 from seriatim._transport.session_claim import NO_TAG
 from seriatim.client._named_sessions import GatewaySession, NamedSession
-from seriatim.gateways.http.key_sessions import DIGEST_BYTES, USER_SESSION_NAME, KeySession, assign_sessions, tag_of
+from seriatim.gateways.http.key_sessions import (
+    DIGEST_BYTES,
+    USER_SESSION_NAME,
+    KeySession,
+    assign_sessions,
+    hash_digests,
+    tag_of,
+)
 from seriatim.gateways.http.keys import ApiKey, Scope
 
 log = Log("seriatim.http")
@@ -47,14 +54,13 @@ def with_recorded_users(
     unserved = {tag[DIGEST_BYTES:]: user for user, tag in busy_users.items() if user not in served}
 
     def resolve(key: ApiKey, tenant: str) -> ApiKey:
-        digest = tag_of(key)[DIGEST_BYTES:]
         if Scope.TRADE not in key.scopes:
             return key
         if key.user in busy_users and served[key.user] == 1:  # its present user needs it too
             return key
         if tenant in busy_tenants:
             return _deferred(key, "") if key.user else key
-        return _deferred(key, unserved[digest]) if digest in unserved else key
+        return next((_deferred(key, unserved[digest]) for digest in hash_digests(key) & unserved.keys()), key)
 
     return tuple(resolve(key, tenant.name) for key, tenant in zip(keys, tenants.values(), strict=True))
 

@@ -20,7 +20,7 @@ from seriatim._common.log import Log
 from seriatim._core.http_market import MarketGateway
 from seriatim.errors import ConfigError, SeriatimError
 from seriatim.gateways.http.errors import HttpError
-from seriatim.gateways.http.keys import Scope
+from seriatim.gateways.http.keys import ApiKey, Scope
 from seriatim.gateways.http.settings import LISTEN, MARKET_LISTEN, HttpConfig
 from seriatim.gateways.market_feed import MarketFeed
 from seriatim.gateways.settings import address_of, market_source
@@ -56,7 +56,7 @@ class MarketDataServer:
 
     def __enter__(self) -> Self:
         config = self._config
-        key_hashes = _reader_key_hashes(config)
+        key_hashes = _reader_key_hashes(config.keys)
         tls = None if config.tls is None else tls_pems(config.tls)
         raise_open_file_limit()
         listener = self._listener()
@@ -89,11 +89,11 @@ class MarketDataServer:
         self._query_threads.shutdown()
         self._gateway.close()
 
-    def reload(self, config: HttpConfig, tls: LoadedTls | None) -> None:
+    def reload(self, keys: tuple[ApiKey, ...], tls: LoadedTls | None) -> None:
         """Replace the keys and the certificates. Nothing changes if it raises ConfigError."""
         if tls is not None:
             self._gateway.replace_tls(tls.pems)
-        self._gateway.replace_keys(_reader_key_hashes(config))
+        self._gateway.replace_keys(_reader_key_hashes(keys))
 
     def _listener(self) -> Any:
         if self._config.market_listen is not None:
@@ -153,5 +153,5 @@ class MarketDataServer:
         return query(self._gateway, symbol)
 
 
-def _reader_key_hashes(config: HttpConfig) -> list[bytes]:
-    return [bytes.fromhex(key.hash) for key in config.keys if key.scopes & {Scope.READ, Scope.TRADE}]
+def _reader_key_hashes(keys: tuple[ApiKey, ...]) -> list[bytes]:
+    return [bytes.fromhex(key.hash) for key in keys if key.scopes & {Scope.READ, Scope.TRADE}]

@@ -1,10 +1,15 @@
 """Replaces the API keys and the certificates of a running gateway."""
 
+import asyncio
 import ssl
+from functools import partial
 
 import uvicorn
 
+from seriatim.cluster.settings.gateway_view import GatewayView
+from seriatim.gateways.credentials.follower import CredentialFollower
 from seriatim.gateways.http.auth import Authenticator
+from seriatim.gateways.http.cluster_keys import effective_keys, listed_keys
 from seriatim.gateways.http.market_data import MarketDataServer
 from seriatim.gateways.http.settings import RELOADABLE, HttpConfig
 from seriatim.gateways.http.venue_link import VenueLink
@@ -24,6 +29,8 @@ class GatewayReload:
         auth: Authenticator,
         venue: VenueLink,
         market_data: MarketDataServer,
+        *,
+        follower: CredentialFollower,
     ) -> None:
         self._config, self._server, self._auth = config, server, auth
         self._venue, self._market_data = venue, market_data
@@ -32,14 +39,32 @@ class GatewayReload:
             self._context.switch_to(LoadedTls(config.tls))
             server.config.load()  # otherwise uvicorn loads it at startup, which overwrites `ssl`
             server.config.ssl = self._context
+        self._follower, self._tasks = follower, set[asyncio.Task[None]]()
+        if config.venue.members:
+            follower.on_change = partial(asyncio.get_running_loop().call_soon_threadsafe, self._follow)
+            self._follow()
 
     def apply(self, config: HttpConfig) -> None:
-        """Apply these settings, in the event loop. Nothing changes if it raises ConfigError."""
+        """Apply these settings, in the event loop. Nothing changes if it raises ConfigError. Raises NoAnswer."""
         check_gateway_reload(self._config, config, RELOADABLE)
         tls = None if config.tls is None else LoadedTls(config.tls, self._context.current)
-        self._market_data.reload(config, tls)  # first, because no later step can fail
-        self._venue.reload(config.keys, config.venue)
+        self._follower.reload(config.venue, listed_keys(config), partial(self._apply, config, tls))
+
+    def _follow(self) -> None:
+        self._apply(self._config, None, self._follower.view)
+
+    async def _confirm(self) -> None:
+        await self._venue.release_removed_keys()
+        self._follower.applied.set()
+
+    def _apply(self, config: HttpConfig, tls: LoadedTls | None, view: GatewayView) -> None:
+        keys = effective_keys(config, view)
+        self._market_data.reload(keys, tls)  # first, because no later step can fail
+        self._config = config
+        self._venue.reload(keys, config.venue)
         self._auth.replace_keys(self._venue.directory.keys)
+        self._tasks.add(task := asyncio.create_task(self._confirm()))
+        task.add_done_callback(self._tasks.discard)
         if tls is not None:
             self._context.switch_to(tls)
             for transport in [connection.transport for connection in self._server.server_state.connections]:

@@ -7,6 +7,7 @@ import logging
 import socket
 from collections.abc import Awaitable, Callable, Iterator
 from contextlib import contextmanager
+from pathlib import Path
 from typing import Any
 
 import uvicorn
@@ -16,9 +17,11 @@ from seriatim._common.log import Log
 from seriatim._transport.recorder_connection import recorder_channel
 from seriatim.errors import NoAnswer
 from seriatim.gateways.async_waiting import run_until
+from seriatim.gateways.credentials.follower import CredentialFollower
 from seriatim.gateways.http.app import make_app
 from seriatim.gateways.http.auth import Authenticator
 from seriatim.gateways.http.body import BYTES_MAX, BodyReader
+from seriatim.gateways.http.cluster_keys import effective_keys, listed_keys
 from seriatim.gateways.http.connection import connection_class
 from seriatim.gateways.http.market_data import MarketDataServer
 from seriatim.gateways.http.metrics import RequestMetrics
@@ -78,6 +81,7 @@ def serve(
     on_start: Callable[[dict[str, str]], None] = lambda _: None,
     *,
     on_reloadable: OnReloadable = lambda _: None,
+    _file: Path | None = None,
 ) -> None:
     """Serve until `ended()` is true, and pass its addresses to `on_start`. Raises ConfigError if it cannot listen,
     SeriatimError if a single node is unreachable. It waits for a cluster's leader, and for a recorder.
@@ -89,10 +93,22 @@ def serve(
         open_listening_socket(config.listen) as listener,
         MarketDataServer(config) as market_data,
         asyncio.Runner(loop_factory=functools.partial(_Loop, config.silence_s)) as runner,
+        CredentialFollower("http", config.venue, listed_keys(config), _file) as follower,
     ):
         host, port = listener.getsockname()[:2]
         with Counts("http", f"{host}:{port}", config.venue.aeron_dir) as counts:
-            runner.run(_serve(config, listener, ended, on_start, on_reloadable, market_data=market_data, counts=counts))
+            runner.run(
+                _serve(
+                    config,
+                    listener,
+                    ended,
+                    on_start,
+                    on_reloadable,
+                    market_data=market_data,
+                    counts=counts,
+                    follower=follower,
+                )
+            )
 
 
 async def _run_startup_step(step: Callable[[], Awaitable[None]], ended: Callable[[], bool], *, retries: bool) -> bool:
@@ -117,6 +133,7 @@ async def _serve(
     *,
     market_data: MarketDataServer,
     counts: Counts,
+    follower: CredentialFollower,
 ) -> None:
     def tick() -> None:
         bodies.cancel_timed_out()
@@ -130,8 +147,10 @@ async def _serve(
         return
     reader = SessionReader(venue)
     try:
+        await asyncio.to_thread(follower.sync, "{}:{}".format(*listener.getsockname()))
+        keys = effective_keys(config, follower.view)
         has_recorder = bool(config.venue.recorders or recorder_channel(config.venue))
-        if not await _run_startup_step(functools.partial(venue.load, config.keys), ended, retries=has_recorder):
+        if not await _run_startup_step(functools.partial(venue.load, keys), ended, retries=has_recorder):
             return
         tls = config.tls
         auth = Authenticator(venue.directory.keys)
@@ -155,7 +174,7 @@ async def _serve(
             ended,
             tick,
         )
-        on_reloadable(GatewayReload(config, server, auth, venue, market_data).apply)
+        on_reloadable(GatewayReload(config, server, auth, venue, market_data, follower=follower).apply)
         host, port = address_of(config.listen)[0], listener.getsockname()[1]  # a certificate may name no IP address
         address = f"{'http' if tls is None else 'https'}://{f'[{host}]' if ':' in host else host}:{port}"
         market = "nowhere" if market_data.address is None else "{}:{}".format(*market_data.address)
@@ -164,5 +183,6 @@ async def _serve(
         on_start({"address": address, "market_data": market})
         await server.serve(sockets=[listener])
     finally:
+        follower.on_change = None
         await reader.close()
         await venue.stop()

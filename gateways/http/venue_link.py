@@ -24,12 +24,16 @@ from seriatim.client import Link, LinkSession
 from seriatim.client._named_sessions import GatewaySession, gateway_sessions, named_sessions
 from seriatim.config import ClientConfig
 from seriatim.errors import ConfigError, Disconnected, LogonRefused, OutcomeUnknown, SeriatimError
+from seriatim.gateways.credentials.node_check import log_on
+from seriatim.gateways.http.auth import KeyHolder
+from seriatim.gateways.http.cluster_keys import credential_of
 from seriatim.gateways.http.errors import HttpError, venue_busy, venue_unreachable
 from seriatim.gateways.http.instrument_directory import InstrumentDirectory
 from seriatim.gateways.http.key_directory import KeyDirectory, Owner
 from seriatim.gateways.http.key_sessions import KeySession
 from seriatim.gateways.http.key_users import user_tags
 from seriatim.gateways.http.keys import ApiKey
+from seriatim.gateways.http.logon_keys import LogonKeys
 from seriatim.gateways.http.native_orders import OrderCodec
 from seriatim.gateways.http.session_loader import load_session
 from seriatim.gateways.http.trading_session import COMMAND_TIMEOUT_S, PendingCommand, TradingSession
@@ -68,6 +72,7 @@ class VenueLink:
         self._outage_end: asyncio.Future[None] | None = None
         """Set while requests wait for the venue; done when it is back, or the outage has timed out."""
         self._link = Link(config, waits=False, early_outcomes=False)  # a response needs its order's events
+        self._logon_keys = LogonKeys(self._link, self._run_blocking)
         self.recorder_pool = RecorderConnectionPool()
         self._logons: dict[Owner, asyncio.Future[TradingSession | None]] = {}
         self.directory = KeyDirectory(lambda: self._config, lambda owner: owner in self._logons, self._record_tag)
@@ -112,6 +117,11 @@ class VenueLink:
         if (names := self.directory.reload(keys, self._is_trading)) is not None:
             logons = [logon for name in names if (logon := self._logons.pop(Owner("", name), None))]
             self._reloading = self._loop.create_task(self._reassign(logons, self._reloading))
+
+    async def release_removed_keys(self) -> None:
+        """Take the keys that a reload has removed off their users' logons."""
+        traders = filter(None, [self.logged_on(owner) for owner in self._logons if owner.user])
+        await self._logon_keys.release(traders, {b"", *map(credential_of, self.directory.keys)})
 
     def _is_trading(self, owner: Owner) -> bool:
         trader = self.logged_on(owner)
@@ -238,20 +248,26 @@ class VenueLink:
         await self._wait_out_outage()
         return self.logged_on(owner)
 
-    async def trader(self, owner: Owner, request: HTTPConnection) -> TradingSession:
-        """Return the owner's session, taking it over if necessary. Raises HttpError."""
-        trader = await self.held(owner)
+    async def trader(self, caller: KeyHolder, request: HTTPConnection) -> TradingSession:
+        """Return the key's session, taking it over if necessary. Raises SeriatimError."""
+        trader = await self.held(caller.owner)
         while trader is None:
             if request.state.has_hung_up():  # a logon would take the session from the client's new gateway
                 raise venue_unreachable()
-            trader = await self.log_on(owner, yields=False)
+            if caller.credential:  # the user's other keys may join this logon, and must not share its refusal
+                await self.ensure_reachable()
+                await self._logon_keys.check(caller.credential)
+            trader = await self.log_on(caller.owner, caller.credential, yields=False)
+        if caller.credential not in trader.credentials:
+            await self._logon_keys.add(trader, caller.credential)
+        caller.check_not_revoked()
         return trader
 
-    async def log_on(self, owner: Owner, *, yields: bool) -> TradingSession | None:
+    async def log_on(self, owner: Owner, credential: bytes = b"", *, yields: bool) -> TradingSession | None:
         """Log on, or join the owner's logon. Return None if it has yielded to another client. Raises HttpError."""
         logon = self._logons.get(owner)
         if logon is None or (logon.done() and self.logged_on(owner) is None):
-            logon = self._logons[owner] = asyncio.ensure_future(self._log_on(owner, yields=yields))
+            logon = self._logons[owner] = asyncio.ensure_future(self._log_on(owner, credential, yields=yields))
         return await asyncio.shield(logon)
 
     async def session_name(self, owner: Owner) -> str:
@@ -303,7 +319,7 @@ class VenueLink:
             self._refusal_log.warning("a key was refused", user=owner.user, session=owner.session, why=str(error))
             raise HttpError(403, FORBIDDEN[error.reason], f"the venue refuses this key: {error}") from error
 
-    async def _log_on(self, owner: Owner, *, yields: bool) -> TradingSession | None:
+    async def _log_on(self, owner: Owner, credential: bytes, *, yields: bool) -> TradingSession | None:
         await self.session_name(owner)
         await self._pause_if_refused(owner)
         try:
@@ -311,7 +327,9 @@ class VenueLink:
             session = None
             while session is None:  # an outage may begin while other logons hold the link
                 await self.ensure_reachable()
-                session = await self._run_blocking(lambda: None if self.is_unreachable else self._open(owner, yields))
+                session = await self._run_blocking(
+                    lambda: None if self.is_unreachable else self._open(owner, credential, yields)
+                )
             try:
                 trader = await self._load_history(session)
             except SeriatimError:
@@ -329,17 +347,25 @@ class VenueLink:
             raise HttpError(
                 503, "venue_away", f"the session of this key cannot log on: {error}", retry_after_s=1.0
             ) from error
+        trader.credentials |= {credential}
         trader.finish_replay()
         return trader
 
-    def _open(self, owner: Owner, yields: bool) -> LinkSession:
+    def _open(self, owner: Owner, credential: bytes, yields: bool) -> LinkSession:
         if owner.user:
             tag = user_tags([key for key in self.directory.keys if key.user == owner.user]).get(owner.user, NO_TAG)
-            return self._link.session(name=owner.session, on_behalf_of=owner.user, client_tag=tag, yields=yields)
+            return log_on(
+                self._link, [credential], name=owner.session, on_behalf_of=owner.user, client_tag=tag, yields=yields
+            )
         if (key_session := self.directory.sessions.get(owner.session)) is None:
             raise venue_unreachable()  # no recorder has responded since the key was changed
-        return self._link.session(
-            name=key_session.name, tenant=key_session.name, client_tag=key_session.tag, yields=yields
+        return log_on(
+            self._link,
+            [credential],
+            name=key_session.name,
+            tenant=key_session.name,
+            client_tag=key_session.tag,
+            yields=yields,
         )
 
     async def _load_history(self, session: LinkSession) -> TradingSession:

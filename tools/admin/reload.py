@@ -2,6 +2,7 @@
 
 import json
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -64,6 +65,12 @@ def _report_commit(changes: Sequence[Change], delivery: Delivery, result: dict[s
     """Report a change that the log has. Files follow it where they can; one that does not has no effect."""
     if not as_json:
         click.echo(f"The cluster has the change, as of seq {result['revision']}.")
+    if result.get("is_unknown"):
+        click.echo(
+            f"No gateway has reported {changes[0].name!r}; check the name. It applies to any that has it.", err=True
+        )
+    if changes[0].target in READERS and changes[0].action == "add":  # an old copy of the file would seem to remove it
+        changes = [replace(changes[0], action="mirror")]
     outcomes = (row for row in delivery.change_files(changes) if row[1].result in ("changed", "reloaded"))
     lacking = delivery.standbys_lacking(result["revision"], result["standbys"])
     _print(outcomes, as_json=as_json, seq=result["revision"], standbys_lacking=lacking)

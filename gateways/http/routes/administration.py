@@ -11,15 +11,16 @@ from seriatim._common.log import Log
 from seriatim._transport.state_query import look_up_symbol
 from seriatim.client import Client, administer
 from seriatim.engine import EventArray, EventKind, SetHalt, SetUserStatus, UserAction
-from seriatim.errors import CommandRejected, OutcomeUnknown
+from seriatim.errors import CommandRejected, LogonRefused, OutcomeUnknown
+from seriatim.gateways.credentials.node_check import name_credentials
 from seriatim.gateways.http import schema
 from seriatim.gateways.http.auth import Authenticator, KeyHolder
 from seriatim.gateways.http.body import BodyReader
-from seriatim.gateways.http.errors import HttpError, rejected
+from seriatim.gateways.http.errors import HttpError, key_revoked, rejected
 from seriatim.gateways.http.keys import Scope
 from seriatim.gateways.http.responses import JsonResponse, documented
 from seriatim.gateways.http.venue_link import VenueLink
-from seriatim.schemas import CodecError, RejectReason
+from seriatim.schemas import CodecError, RefusalReason, RejectReason
 
 Body = TypeVar("Body", bound=schema.RequestBody)
 log = Log("seriatim.http")
@@ -103,7 +104,9 @@ class AdministrationRoutes:
 
     async def _execute(self, caller: KeyHolder, command: SetHalt | SetUserStatus) -> EventArray:
         def call() -> EventArray:
-            with Client(self._venue.config, name=SESSION_NAME, on_behalf_of=caller.owner.user) as client:
+            client = Client(self._venue.config, name=SESSION_NAME, on_behalf_of=caller.owner.user)
+            name_credentials(client, [caller.credential])
+            with client:
                 return administer(client, command)
 
         async with self._session_lock:
@@ -111,6 +114,10 @@ class AdministrationRoutes:
             log.info("an operator's command is sent", key=caller.key.name, command=repr(command))
             try:
                 return await asyncio.to_thread(call)
+            except LogonRefused as error:
+                if error.reason == RefusalReason.CREDENTIAL_REVOKED:
+                    raise key_revoked() from error
+                raise
             except CommandRejected as error:
                 raise rejected(RejectReason(error.reason)) from error
             except OutcomeUnknown as error:

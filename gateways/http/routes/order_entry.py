@@ -38,7 +38,7 @@ class OrderEntryRoutes:
         """Serve requests until the connection or the logon ends."""
         async with accepted_socket(socket):
             caller = await authorize(socket, self._auth, Scope.TRADE)
-            trader = await self._venue.trader(caller.owner, socket)
+            trader = await self._venue.trader(caller, socket)
             client = _OrderEntry(socket, caller, trader, self._venue)
             await serve(socket, caller, trader, client.read(), client.write(), client.wait_for_logoff())
 

@@ -29,7 +29,7 @@ class StreamRoutes:
         async with accepted_socket(socket):
             caller = await authorize(socket, self._auth, Scope.READ, *PARAMETERS)
             start = resume.parse_point(after or 0, cursor or "")
-            trader = await self._venue.trader(caller.owner, socket) if GRACE in socket.query_params else None
+            trader = await self._venue.trader(caller, socket) if GRACE in socket.query_params else None
             view = await resume.session_at(self._venue, self._reader, caller.owner, start)
             point = None if after is None and cursor is None else start
             updates = self._send_updates(socket, caller.owner, trader or view, point)

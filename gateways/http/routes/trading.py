@@ -13,7 +13,7 @@ from pydantic import Field
 from seriatim._common.log import Log
 from seriatim.engine import Side
 from seriatim.gateways.http import idempotency, mass_cancel, resume, schema
-from seriatim.gateways.http.auth import Authenticator
+from seriatim.gateways.http.auth import Authenticator, KeyHolder
 from seriatim.gateways.http.body import BodyReader
 from seriatim.gateways.http.cancel_on_disconnect import ARMED
 from seriatim.gateways.http.errors import HttpError, symbol_unverified
@@ -72,7 +72,7 @@ class TradingRoutes:
         gateway and after any crash.
         """
         caller = self._auth.authorize(request, Scope.TRADE)
-        trader = await self._venue.trader(caller.owner, request)
+        trader = await self._venue.trader(caller, request)
         body, raw_key = await self._bodies.read(request), idempotency_key(request)
         key = key_of(raw_key)
         digest, orders = trader.orders.new_orders(body, raw_key)
@@ -98,6 +98,8 @@ class TradingRoutes:
             return headers
         caller = self._auth.cached(headers.authorization)
         if caller is None or not caller.may_trade or (trader := self._venue.logged_on(caller.owner)) is None:
+            return Received.OTHER
+        if caller.credential not in trader.credentials:
             return Received.OTHER
         try:
             key = key_of(headers.key)
@@ -126,22 +128,22 @@ class TradingRoutes:
 
     async def cancel_order(self, request: Request, order_id: int) -> Response:
         """Cancel the open quantity of an order. No rate limit applies."""
-        trader = await self._venue.trader(self._auth.authorize_cancel(request).owner, request)
-        return await self._change(request, trader, order_id, None)
+        caller = self._auth.authorize_cancel(request)
+        return await self._change(request, caller, await self._venue.trader(caller, request), order_id, None)
 
     async def change_order(self, request: Request, order_id: int) -> Response:
         """Change the price, the quantity or both of a live order. It keeps its time priority if the price is unchanged
         and the quantity does not rise.
         """
         caller = self._auth.authorize(request, Scope.TRADE)
-        trader = await self._venue.trader(caller.owner, request)
+        trader = await self._venue.trader(caller, request)
         body = await self._bodies.read(request)
         caller.take_orders(1)
-        return await self._change(request, trader, order_id, body)
+        return await self._change(request, caller, trader, order_id, body)
 
     async def cancel_orders(self, request: Request, query: Annotated[schema.CancelFilter, Query()]) -> Response:
         """Cancel all your orders, or those that match every filter. No rate limit applies."""
-        trader = await self._venue.trader(self._auth.authorize_cancel(request).owner, request)
+        trader = await self._venue.trader(self._auth.authorize_cancel(request), request)
         key = key_of(idempotency_key(request))
         if query.client_order_id is None:
             count = await mass_cancel.cancel_all(self._venue, trader, query.instrument, key)
@@ -166,13 +168,13 @@ class TradingRoutes:
         """Get the outcome of a request that timed out with status 504, at the URL in that response. The outcome is
         final: a command that has not been executed never will be.
         """
-        owner = self._auth.authorize(request, Scope.TRADE).owner
-        session = await self._reader.find(owner)
+        caller = self._auth.authorize(request, Scope.TRADE)
+        session = await self._reader.find(caller.owner)
         if not isinstance(session, TradingSession) and session.is_connected and session.next_in >= ARMED:
             # Only a logon makes the outcome final, and it would close the WebSockets that keep the orders alive.
             message = "another gateway holds this key's session with cancel-on-disconnect; ask there, or try again"
             raise HttpError(503, "venue_busy", message, retry_after_s=1.0)
-        trader = await self._venue.trader(owner, request)
+        trader = await self._venue.trader(caller, request)
         result = await trader.outcome(number, logon)
         if result is None:
             return JsonResponse({"executed": False})
@@ -194,7 +196,7 @@ class TradingRoutes:
         return await self._reader.read(self._auth.authorize(request, Scope.READ).owner)
 
     async def _change(
-        self, request: Request, trader: TradingSession, order_id: int, body: bytes | None
+        self, request: Request, caller: KeyHolder, trader: TradingSession, order_id: int, body: bytes | None
     ) -> JsonResponse:
         """Replace an order according to `body`, or cancel it if `body` is None."""
         key = key_of(idempotency_key(request))
@@ -203,6 +205,7 @@ class TradingRoutes:
         command = await self._venue.instruments.with_terms(
             lambda: trader.orders.change(order_id, body, trader.session.logic_version)
         )
+        caller.check_not_revoked()
         key = idempotency.scoped(key, f"{request.method} {order_id}")
         if body is None:
             accepted(await idempotency.cancel(trader, command, key))

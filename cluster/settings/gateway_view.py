@@ -1,0 +1,58 @@
+"""The part of the settings that one gateway gets."""
+
+import hmac
+from dataclasses import dataclass, field
+from typing import Any
+
+from seriatim.auth._credentials import credential, issued_fingerprint
+from seriatim.cluster.settings.gateway_credentials import entries_of, is_refused
+from seriatim.cluster.settings.table import Settings
+
+POLL_S = 5.0
+"""Longest wait of a gateway's poll. It bounds the time for which a gateway follows a member that is cut off."""
+
+
+@dataclass(frozen=True, slots=True, repr=False)
+class GatewayView:
+    """It has no password, and nothing of the secrets in other gateways' files."""
+
+    kind: str
+    revision: int = field(default=0, compare=False)
+    issued: dict[str, dict[str, Any]] = field(default_factory=dict[str, dict[str, Any]])
+    """The `secret` and `table` of each name that the gateway is to serve as a command has set it."""
+    refused: dict[str, str] = field(default_factory=dict[str, str])
+    """The gateway's revoked credentials in hex, each with its name."""
+    pins: dict[str, int] = field(default_factory=dict[str, int])
+    tag_key: str = ""
+    """The key of the digests that an HTTP gateway stores in the log."""
+
+    def refuses(self, name: str, fingerprint: str) -> bool:
+        """True if this credential is revoked."""
+        return credential(self.kind, name, fingerprint).hex() in self.refused
+
+    def valid_issued(self) -> dict[str, dict[str, Any]]:
+        """`issued`, without those that the node has refused since."""
+        return {
+            name: each
+            for name, each in self.issued.items()
+            if not self.refuses(name, issued_fingerprint(self.kind, each["secret"]))
+        }
+
+
+def view_of(settings: Settings, kind: str, listed: dict[str, str]) -> GatewayView:
+    """The view of a gateway whose file has these names and fingerprints."""
+    entries = entries_of(settings, kind)
+    issued = {
+        name: {"secret": entry.secret, "table": entry.table}
+        for name, entry in sorted(entries.items())
+        if entry.secret and (entry.table is not None or name in listed)
+    }
+    refused = {
+        credential(kind, name, fingerprint).hex(): name
+        for name, fingerprint in listed.items()
+        if is_refused(settings, entries.get(name), fingerprint)
+    }
+    pins = {name: entry.pinned_at for name, entry in entries.items() if entry.pinned_at}
+    has_tags = kind == "api-key" and settings.key
+    tag_key = hmac.digest(bytes.fromhex(settings.key), b"client tags", "sha256").hex() if has_tags else ""
+    return GatewayView(kind, settings.revision, issued, refused, pins, tag_key)

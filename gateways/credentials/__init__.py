@@ -1,0 +1,1 @@
+"""Keeps the API keys and FIX clients of a gateway in step with its cluster. Internal."""

@@ -1,0 +1,243 @@
+"""Reports the edits of a gateway's file to its cluster, and follows the cluster's credentials on a thread."""
+
+import secrets
+import socket
+import threading
+import time
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import replace
+from importlib.metadata import version
+from pathlib import Path
+
+from seriatim._common.closeable import Closeable
+from seriatim._common.log import Log
+from seriatim.auth._credentials import KINDS, credential, issued_fingerprint
+from seriatim.client import Link
+from seriatim.cluster.clients import watch_of
+from seriatim.cluster.peer_service.protocol import Fields, PeerError
+from seriatim.cluster.peer_service.source import Source, Stopped
+from seriatim.cluster.peer_service.tls import KeyLogon
+from seriatim.cluster.settings.gateway_view import POLL_S, GatewayView
+from seriatim.config import ClientConfig
+from seriatim.errors import ConfigError, NoAnswer, SeriatimError
+from seriatim.gateways.credentials.node_check import revoked_among
+from seriatim.gateways.credentials.notes import Notes
+
+log = Log("seriatim.gateway")
+
+CONNECT_TIMEOUT_S = 1.0
+CALL_TIMEOUT_S = POLL_S + 2.0
+RETRY_MIN_S, RETRY_MAX_S = 0.125, 2.0
+"""Pause after all members have failed. At the maximum, which outlasts an election, the gateway asks the node."""
+SYNC_TIMEOUT_S = 3.0
+
+
+class CredentialFollower(Closeable):
+    """`listed` has the fingerprint of each name in the gateway's `file`. For a single node it does nothing.
+
+    The gateway applies `view` whenever `on_change` is called, and then sets `applied`.
+    """
+
+    def __init__(self, kind: str, venue: ClientConfig, listed: dict[str, str], file: Path | None) -> None:
+        self._venue, self._listed, self._watch = venue, listed, watch_of(venue)
+        self._description = {"id": secrets.token_hex(8), "kind": kind, "host": socket.gethostname()}
+        self._notes = Notes(file if self._watch else None, KINDS[kind], listed)
+        self.view = self._notes.view
+        self.on_change: Callable[[], object] | None = None
+        self.applied = threading.Event()
+        self.applied.set()
+        self._lock = threading.Lock()
+        """Held while the view or the notes change."""
+        self._stopping, self._retry, self._attempted = threading.Event(), threading.Event(), threading.Event()
+        self._thread = threading.Thread(target=self._run, name="seriatim-credentials", daemon=True)
+        self._member, self._is_connected, self._pause_s = 0, False, RETRY_MIN_S
+        self._link: Link | None = None
+
+    @property
+    def has_had_entries(self) -> bool:
+        """True if the cluster holds credentials, and it or this gateway's file has ever listed one."""
+        return bool(self.view.revision and (self.view.pins or self._notes.baseline or self._notes.dropped))
+
+    def sync(self, listen: str) -> None:
+        """Start following, and wait briefly for a current view."""
+        if not self._venue.members:
+            return
+        self._attempted.clear()
+        if self._thread.ident is None:
+            self._description |= {"listen": listen, "version": version("seriatim")}
+            self._thread.start()
+        if not self._is_connected:
+            self._retry.set()
+            self._attempted.wait(SYNC_TIMEOUT_S)
+
+    def reload(self, venue: ClientConfig, listed: dict[str, str], apply: Callable[[GatewayView], None]) -> None:
+        """Call `apply` with the view for an edited file, and commit the edits. Raises ConfigError, and then changes
+        nothing; or NoAnswer if a revocation is applied here, but not confirmed.
+        """
+        if self._watch is None or listed == self._listed == self._notes.baseline:
+            apply(self.view)
+            self._venue, self._listed = venue, listed
+            return
+        with self._lock:
+            must_confirm = bool(self.view.revision and {*self._notes.baseline.values()} - {*listed.values()})
+            trial = self._send_edit(venue, listed, is_trial=True) if must_confirm or self._is_connected else None
+            apply(view := GatewayView(**trial["view"]) if trial else self.view)
+            self._venue, self._listed, self.view = venue, listed, view
+            if response := trial and self._send_edit(venue, listed, is_trial=False):
+                self._notes.advance(listed)
+                self._adopt(response)
+                if self.view != view:
+                    apply(self.view)
+            elif must_confirm:
+                raise NoAnswer(
+                    "this gateway has applied its file, but the cluster has not confirmed what it revokes; the gateway "
+                    f"keeps trying. To be sure, use `seriatim admin {self.view.kind} remove --cluster`"
+                )
+
+    def close(self) -> None:
+        """End the thread."""
+        self.on_change = None
+        for event in (self._stopping, self._retry, self.applied):
+            event.set()
+        if self._thread.ident is not None:
+            self._thread.join(SYNC_TIMEOUT_S)
+
+    def _members(self) -> list[int]:
+        ids = [member.id for member in self._watch.current().members] if self._watch else []
+        return sorted(ids, key=lambda member: member != self._member)
+
+    def _connect(self, member: int, venue: ClientConfig) -> Source:
+        assert self._watch is not None
+        cluster = self._watch.current()
+        logon = KeyLogon(venue.key, venue.user)
+        return Source(cluster, member, logon, CALL_TIMEOUT_S, self._stopping, connect_timeout_s=CONNECT_TIMEOUT_S)
+
+    def _edit(self, source: Source, listed: dict[str, str], restorable: list[str], *, is_trial: bool = False) -> Fields:
+        edit = {"old": self._notes.baseline, "new": listed, "pins": self._notes.view.pins, "restorable": restorable}
+        return source.call("gateway edit", gateway=self._description, is_trial=is_trial, **edit)
+
+    def _send_edit(self, venue: ClientConfig, listed: dict[str, str], *, is_trial: bool) -> Fields | None:
+        """Raises ConfigError if the cluster refuses the edit."""
+        deadline = time.monotonic() + SYNC_TIMEOUT_S
+        for member in self._members():
+            try:
+                with self._connect(member, venue) as source:
+                    return self._edit(source, listed, self._notes.dropped, is_trial=is_trial)
+            except ConfigError:
+                raise
+            except SeriatimError:
+                if time.monotonic() > deadline:
+                    break
+        return None
+
+    def _run(self) -> None:
+        with suppress(Stopped):
+            while not self._stopping.is_set():
+                self._retry.clear()
+                errors = [self._follow(member) for member in self._members()]
+                if self._pause_s == RETRY_MAX_S / 2:
+                    log.warning(
+                        "the cluster's API keys and FIX clients cannot be fetched, and edits of this gateway's file "
+                        "apply only here. Revoked ones are still refused",
+                        error="; ".join(errors) or "[venue] names no cluster file",
+                    )
+                self._attempted.set()
+                self._pause_s = min(2 * self._pause_s, RETRY_MAX_S)
+                if self._pause_s == RETRY_MAX_S:
+                    self._ask_node()
+                self._retry.wait(self._pause_s)
+        self._close_link()
+
+    def _follow(self, member: int) -> str:
+        """Follow a member until it fails, and return the reason."""
+        try:
+            with self._connect(member, self._venue) as source:
+                self._report(source)
+                if self._pause_s == RETRY_MAX_S:
+                    log.info("the cluster's API keys and FIX clients are fetched again", member=member)
+                self._member, self._is_connected, self._pause_s = member, True, RETRY_MIN_S
+                self._attempted.set()
+                self._close_link()
+                while True:
+                    self._await_applied()
+                    self._poll(source)
+        except (SeriatimError, OSError) as error:
+            self._is_connected = False
+            return f"member {member}: {error}"
+
+    def _poll(self, source: Source) -> None:
+        listed, revision = self._listed, self.view.revision
+        response = source.call("gateway view", gateway=self._description, listed=listed, after=revision)
+        with self._lock:
+            is_reported = listed == self._listed == self._notes.baseline and (
+                revision or not response["view"]["revision"]
+            )
+            if is_reported:
+                self._check_not_behind(response)
+                self._adopt(response)
+        if not is_reported:
+            self._report(source)
+
+    def _report(self, source: Source) -> None:
+        with self._lock:
+            try:
+                response = self._edit(source, self._listed, [])
+            except ConfigError as error:
+                log.error("the cluster ignores the edits of this gateway's file", error=str(error))
+                self._notes.advance(self._listed)
+                response = self._edit(source, self._listed, [])
+            self._check_not_behind(response)
+            self._notes.advance(self._listed)
+            self._adopt(response)
+
+    def _check_not_behind(self, response: Fields) -> None:
+        """Only a leader may have an older revision than this gateway, as it has after a recovery."""
+        if response["view"]["revision"] < self.view.revision and not response["leads"]:
+            raise PeerError("its settings are outdated")
+
+    def _adopt(self, response: Fields) -> None:
+        self._set_view(view := GatewayView(**response["view"]))
+        if not response.get("is_preview"):
+            if outdated := sorted(name for each, name in view.refused.items() if each not in self._notes.view.refused):
+                log.warning(
+                    "this gateway's file is outdated; the cluster's settings apply", revoked=", ".join(outdated)
+                )
+            self._notes.view = view
+            self._notes.save()
+
+    def _set_view(self, view: GatewayView) -> None:
+        old, self.view = self.view, view
+        if (view, bool(view.revision)) != (old, bool(old.revision)) and (on_change := self.on_change) is not None:
+            self.applied.clear()
+            on_change()
+
+    def _await_applied(self) -> None:
+        """The next poll confirms a view."""
+        self.applied.wait(SYNC_TIMEOUT_S)
+        self.applied.set()
+
+    def _ask_node(self) -> None:
+        """Find the revoked credentials, so that they also lose reads and market data, which need no logon."""
+        view, listed = self._notes.view, self._listed
+        issued = [(name, issued_fingerprint(view.kind, each["secret"])) for name, each in view.issued.items()]
+        names = {credential(view.kind, name, each): name for name, each in (*listed.items(), *issued)}
+        if not names:
+            return
+        try:
+            if self._link is None:
+                self._link = Link(replace(self._venue.current(), timeout_s=RETRY_MAX_S, reconnect_s=RETRY_MAX_S))
+                self._link.connect()
+            refused = {each.hex(): names[each] for each in revoked_among(self._link, list(names))}
+        except (SeriatimError, OSError):
+            self._close_link()
+            return
+        with self._lock:
+            if view is self._notes.view:
+                self._set_view(replace(view, refused=refused))
+
+    def _close_link(self) -> None:
+        link, self._link = self._link, None
+        if link is not None:
+            with suppress(SeriatimError):
+                link.close()

@@ -1,0 +1,50 @@
+"""The state that a cluster's gateway keeps across restarts."""
+
+import os
+from dataclasses import asdict
+from pathlib import Path
+
+from seriatim._common.log import Log
+from seriatim.cluster.settings.gateway_view import GatewayView
+from seriatim.cluster.settings.store import SettingsStore
+
+log = Log("seriatim.gateway")
+
+
+class Notes:
+    """Stored in `FILE-settings`, beside the gateway's file or else in its service's state directory. Without a file
+    they last for one run.
+    """
+
+    def __init__(self, file: Path | None, kind: str, listed: dict[str, str]) -> None:
+        self._store = None if file is None else SettingsStore(_anchor(file))
+        self._stored = (self._store and self._store.load("gateway")) or {}
+        self.baseline: dict[str, str] = self._stored.get("baseline", listed)
+        """The file's fingerprints as they were last reported, or else as they were first read."""
+        self.dropped: list[str] = self._stored.get("dropped", [])
+        """The fingerprints that the file has had and lost."""
+        self.view = GatewayView(**self._stored.get("view", {"kind": kind}))
+        """The last committed view."""
+
+    def advance(self, listed: dict[str, str]) -> None:
+        """Record that the cluster has the file's edits."""
+        self.dropped = sorted({*self.dropped, *self.baseline.values()} - {*listed.values()})
+        self.baseline = listed
+
+    def save(self) -> None:
+        """Write the notes if they have changed, unless the cluster has never held any settings."""
+        notes = {"baseline": self.baseline, "dropped": self.dropped, "view": asdict(self.view)}
+        if self._store is None or notes == self._stored or not (self._stored or self.view.revision):
+            return
+        self._stored = notes
+        try:
+            self._store.save("gateway", notes)
+        except OSError as error:
+            log.warning("edits of this gateway's file will need a reload, not a restart", error=str(error))
+
+
+def _anchor(file: Path) -> Path:
+    state = os.environ.get("STATE_DIRECTORY", "").partition(":")[0]
+    if not state or os.access(file.resolve().parent, os.W_OK):
+        return file
+    return Path(state, "-".join(file.absolute().parts[1:]))
