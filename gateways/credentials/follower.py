@@ -12,6 +12,7 @@ from pathlib import Path
 
 from seriatim._common.closeable import Closeable
 from seriatim._common.log import Log
+from seriatim._reload.apply import venue_processes
 from seriatim.auth._credentials import KINDS, credential, issued_fingerprint
 from seriatim.client import Link
 from seriatim.cluster.clients import watch_of
@@ -55,16 +56,21 @@ class CredentialFollower(Closeable):
         self._link: Link | None = None
 
     @property
+    def is_cluster(self) -> bool:
+        """True once `sync` has found the venue to be a cluster."""
+        return self._thread.ident is not None
+
+    @property
     def has_had_entries(self) -> bool:
         """True if the cluster holds credentials, and it or this gateway's file has ever listed one."""
         return bool(self.view.revision and (self.view.pins or self._notes.baseline or self._notes.dropped))
 
     def sync(self, listen: str) -> None:
         """Start following, and wait briefly for a current view."""
-        if not self._venue.members:
+        if not (self.is_cluster or _leads_to_cluster(self._venue)):
             return
         self._attempted.clear()
-        if self._thread.ident is None:
+        if not self.is_cluster:
             self._description |= {"listen": listen, "version": version("seriatim")}
             self._thread.start()
         if not self._is_connected:
@@ -100,7 +106,7 @@ class CredentialFollower(Closeable):
         self.on_change = None
         for event in (self._stopping, self._retry, self.applied):
             event.set()
-        if self._thread.ident is not None:
+        if self.is_cluster:
             self._thread.join(SYNC_TIMEOUT_S)
 
     def _members(self) -> list[int]:
@@ -241,3 +247,11 @@ class CredentialFollower(Closeable):
         if link is not None:
             with suppress(SeriatimError):
                 link.close()
+
+
+def _leads_to_cluster(venue: ClientConfig) -> bool:
+    if venue.members:
+        return True
+    with suppress(ConfigError, OSError):
+        return any(each.kind == "node" and "cluster" in each.files for each in venue_processes(venue.aeron_dir))
+    return False

@@ -218,7 +218,8 @@ class FixGateway:
         return with_cluster_clients(config, view, is_closed=self._follower.has_had_entries)
 
     def _sync_clients(self) -> None:
-        self._follower.sync(f"{address_of(self.config.listen[0])[0]}:{self.ports[0]}")
+        if self._custom_admit is None:
+            self._follower.sync(f"{address_of(self.config.listen[0])[0]}:{self.ports[0]}")
         self._follow_cluster()
 
     def _follow_cluster(self) -> None:
@@ -472,7 +473,6 @@ class FixGateway:
         """Return an admitted client's settings for the native loop."""
         counterparty, day = self._counterparties.get(comp_id), self._clients[client].day
         resets = day is not None and self.config.hours is not None and self.config.hours.reset
-        names_credential = self.config.venue.members and self._custom_admit is None
         return Admission(
             day_began_ns=round(day.timestamp()) * 1_000_000_000 if resets and day is not None else 0,
             cancel_after_ns=0 if counterparty is None else counterparty.cancel_after_ns,
@@ -484,7 +484,7 @@ class FixGateway:
             keeps_on_logout=counterparty is not None and counterparty.keep_on_logout,
             has_microseconds=counterparty is not None and counterparty.microseconds,
             gets_session_status=counterparty is not None and counterparty.trading_session_status,
-            credential=credential_of(comp_id, counterparty, self.config) if names_credential else None,
+            credential=credential_of(comp_id, counterparty, self.config) if self._custom_admit is None else None,
         )
 
     def _record_logon(self, client: int, session: int, *, is_accepted: bool) -> None:

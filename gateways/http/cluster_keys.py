@@ -26,9 +26,9 @@ def listed_keys(config: HttpConfig) -> dict[str, str]:
     return {key.name: key_fingerprint(key.hash) for key in config.keys}
 
 
-def effective_keys(config: HttpConfig, view: GatewayView) -> tuple[ApiKey, ...]:
+def effective_keys(config: HttpConfig, view: GatewayView, *, is_cluster: bool) -> tuple[ApiKey, ...]:
     """The keys to accept. What a command has set overrides the file."""
-    if not config.venue.members:
+    if not is_cluster:
         return config.keys
     own = {key.name: asdict(key) for key in config.keys}
     issued = {

@@ -40,7 +40,7 @@ class GatewayReload:
             server.config.load()  # otherwise uvicorn loads it at startup, which overwrites `ssl`
             server.config.ssl = self._context
         self._follower, self._tasks = follower, set[asyncio.Task[None]]()
-        if config.venue.members:
+        if follower.is_cluster:
             follower.on_change = partial(asyncio.get_running_loop().call_soon_threadsafe, self._follow)
             self._follow()
 
@@ -58,7 +58,7 @@ class GatewayReload:
         self._follower.applied.set()
 
     def _apply(self, config: HttpConfig, tls: LoadedTls | None, view: GatewayView) -> None:
-        keys = effective_keys(config, view)
+        keys = effective_keys(config, view, is_cluster=self._follower.is_cluster)
         self._market_data.reload(keys, tls)  # first, because no later step can fail
         self._config = config
         self._venue.reload(keys, config.venue)

@@ -148,7 +148,7 @@ async def _serve(
     reader = SessionReader(venue)
     try:
         await asyncio.to_thread(follower.sync, "{}:{}".format(*listener.getsockname()))
-        keys = effective_keys(config, follower.view)
+        keys = effective_keys(config, follower.view, is_cluster=follower.is_cluster)
         has_recorder = bool(config.venue.recorders or recorder_channel(config.venue))
         if not await _run_startup_step(functools.partial(venue.load, keys), ended, retries=has_recorder):
             return

@@ -6,6 +6,7 @@ use messages::durability::Durability::Fsync;
 use messages::refusal_reason::RefusalReason;
 use messages::roles::Roles;
 use sequencer::ingress::claim_fields::{CLAIM_BYTES, ClaimFields};
+use sequencer::ingress::credentials::SealedCredentials;
 use sequencer::ingress::intake::Claim;
 use sequencer::replica::Replica;
 use sequencer::session::names::{SessionName, is_text};
@@ -97,6 +98,17 @@ fn a_logon_on_behalf_of_a_user_gets_only_the_roles_that_both_have() {
 }
 
 #[test]
+fn credentials_are_hidden_and_bound_to_the_key_and_the_challenge() {
+    let (credentials, nonce) = ([[1; 32]; 2], [2; 32]);
+    let mut sealed = SealedCredentials::seal(&credentials, b"key", &nonce);
+    assert_eq!(sealed.open(b"key", &nonce), Some(credentials.to_vec()));
+    assert!(sealed.list[0] != sealed.list[1] && !sealed.list.contains(&credentials[0]));
+    assert_eq!((sealed.open(b"other key", &nonce), sealed.open(b"key", &[3; 32])), (None, None));
+    sealed.list[1][31] ^= 1;
+    assert_eq!(sealed.open(b"key", &nonce), None);
+}
+
+#[test]
 fn a_claim_round_trips_and_invalid_ones_are_refused() {
     let on_behalf_of = user(b'a', Roles(1)).name;
     let old = ClaimFields { name: Some(name("Zürich")), yields: true, on_behalf_of, ..ClaimFields::default() };
@@ -108,6 +120,8 @@ fn a_claim_round_trips_and_invalid_ones_are_refused() {
     assert_eq!(ClaimFields::find_in(&bytes), bytes);
     assert_eq!(ClaimFields::find_in(&[0; 3]), [0_u8; 0], "a message is padded");
     assert_eq!(ClaimFields::read(&[]), Some(ClaimFields::default()));
+    bytes[0] = 181; // the block length in schema version 6
+    assert_eq!(ClaimFields::read(ClaimFields::find_in(&bytes)), Some(fields));
     bytes[0] = 81; // the block length in schema version 5
     assert_eq!(ClaimFields::read(ClaimFields::find_in(&bytes)), Some(old));
     assert!(is_text(&name("")) && is_text(&name("a name")));

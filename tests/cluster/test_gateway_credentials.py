@@ -1,0 +1,260 @@
+"""Gateways with their own files agree with their cluster on API keys and FIX clients."""
+
+import json
+import re
+import uuid
+from collections.abc import Iterator
+from contextlib import contextmanager
+from pathlib import Path
+
+import pytest
+from websockets.exceptions import ConnectionClosed
+
+from seriatim.auth._credentials import CREDENTIALS_MAX, credential, key_fingerprint
+from seriatim.client import Link
+from seriatim.client._named_sessions import named_sessions
+from seriatim.cluster.admin.operations import transfer
+from seriatim.cluster.clients import client_config
+from seriatim.cluster.settings.store import SettingsStore
+from seriatim.errors import Disconnected, FixLogonRefused, LogonRefused, SeriatimError
+from seriatim.gateways.credentials.node_check import are_valid, log_on, name_credentials, revoked_among
+from seriatim.gateways.fix.client import FixClient
+from seriatim.gateways.http.key_sessions import tag_of
+from seriatim.gateways.http.keys import ApiKey, hash_of
+from seriatim.schemas import Side
+from seriatim.venue.supervisor.driver import SupervisedDriver
+from seriatim.venue.supervisor.helpers import free_port
+from seriatim.venue.supervisor.services import GatewayProcess
+from seriatim.venue.supervisor.venue import Stage, SupervisedVenue
+from tests.bus.bus_help import instrument, order
+from tests.cluster.cluster_help import new_cluster
+from tests.command_line import error_of, output_of, run_main
+from tests.gateways import deployment
+from tests.gateways.http_venue import HttpClient
+from tests.gateways.market_venue import open_socket
+from tests.waiting import TIMEOUT_S, wait_for
+
+pytestmark = pytest.mark.system
+
+
+def secret(word: str) -> str:
+    return f"the-long-secret-of-{word}"
+
+
+def key(name: str, settings: str = "") -> str:
+    return f'[key.{name}]\nhash = "{hash_of(secret(name))}"\n{settings}\n'
+
+
+def client(name: str) -> str:
+    return f'[client.{name}]\npassword = "{secret(name)}"\n'
+
+
+class Venue:
+    def __init__(self, supervised: SupervisedVenue, *options: str) -> None:
+        self.folder = supervised.folder
+        self.cluster = new_cluster(self.folder, options=options, recorder_ports=[free_port() for _ in range(3)])
+        supervised.add_cluster(self.cluster)
+        supervised.add_recorders()
+        self.aeron_dir = supervised.add("driver", SupervisedDriver()).aeron_dir
+        for stage in (Stage.NODES, Stage.GATEWAYS):
+            supervised.start(stage)
+        self.cluster.administer(instrument())
+        self.config = client_config(self.cluster.config, aeron_dir=self.aeron_dir, key=self.cluster.key)
+
+    def admin(self, line: str, word: str = "") -> str:
+        """Run a command with the secret of `word`, and return its warnings."""
+        if word:
+            (self.folder / word).touch(0o600)
+            (self.folder / word).write_text(secret(word))
+        result = run_main("admin", *line.split(), *[self.folder / word] * bool(word), "--cluster", self.cluster.file)
+        assert result.returncode == 0, result.stderr
+        return result.stderr
+
+    def reload(self) -> None:
+        output_of("admin", "reload", "--aeron-dir", self.aeron_dir)
+
+    def fail_over(self) -> None:
+        transfer(self.cluster.config, self.cluster.leader().id % 3 + 1, timeout_s=TIMEOUT_S)
+
+
+class Gateway(GatewayProcess):
+    """A gateway on a host without a member."""
+
+    def __init__(self, venue: Venue, protocol: str, tables: str = "", *, is_cut_off: bool = False) -> None:
+        self.file = venue.cluster.file.with_name(f"{uuid.uuid4()}.toml")
+        self._cluster_text = venue.cluster.file.read_text()
+        self.set_cut_off(is_cut_off)
+        self.write(tables)
+        self.market_port = free_port()
+        options = "--config", str(self.file), "--market-data", f"127.0.0.1:{self.market_port}"
+        super().__init__(venue.aeron_dir, *options, protocol=protocol)
+
+    def set_cut_off(self, is_cut_off: bool) -> None:
+        unreachable = re.sub(r'(?m)^peer = ".*"', lambda _: f'peer = "127.0.0.1:{free_port()}"', self._cluster_text)
+        self.file.with_suffix(".cluster").write_text(unreachable if is_cut_off else self._cluster_text)
+
+    def write(self, tables: str) -> None:
+        self.file.write_text(f'[venue]\ncluster = "{self.file.stem}.cluster"\nkey-file = "operator.key"\n{tables}')
+
+    def restart(self, tables: str) -> None:
+        self.stop()
+        self.write(tables)
+        self.start()
+
+    def request(self, word: str, method: str, path: str, body: object = None) -> int:
+        headers = {"Authorization": f"Bearer {secret(word)}"}
+        return HttpClient(self.port).request(method, path, body, who="", headers=headers).status
+
+    def orders(self, *words: str) -> list[int]:
+        body = {"instrument": "OAK", "side": "buy", "quantity": 1, "price": "100"}
+        return [self.request(word, "POST", "/orders", body) for word in words]
+
+    @contextmanager
+    def fix(self, name: str, word: str = "", port: int = 0) -> Iterator[FixClient]:
+        options = {"sender": name, "target": "SERIATIM", "password": secret(word or name), "timeout_s": TIMEOUT_S}
+        with FixClient("127.0.0.1", port or self.port, reset=True, **options) as firm:
+            yield firm
+
+    def trades(self, name: str, word: str = "") -> bool:
+        try:
+            with self.fix(name, word) as firm:
+                return deployment.request(firm, "D", deployment.order(uuid.uuid4().hex, 1, 1, "100"))[150] == "0"
+        except (FixLogonRefused, Disconnected):
+            return False
+
+
+@pytest.fixture(scope="module")
+def venue(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Venue]:
+    with SupervisedVenue(tmp_path_factory.mktemp("credentials")) as supervised:
+        yield Venue(supervised)
+
+
+def test_the_leader_ends_and_refuses_the_logons_of_a_revoked_key(venue: Venue):
+    names = [f"n{index}" for index in range(CREDENTIALS_MAX + 1)]
+    named = [credential("api-key", name, key_fingerprint(hash_of(name))) for name in names]
+    with Link(venue.config) as link:
+        kept, resumed, amended = (log_on(link, each) for each in (named[3:], named[:2], named[:1]))
+        venue.fail_over()
+        for session in (kept, resumed, amended):
+            session.call(order(1, Side.BUY, 100, 1))
+        name_credentials(amended, named[2:4])
+        assert are_valid(link, named[2:4], amended)
+        for name, session in (("n1", resumed), ("n2", amended)):
+            assert "check the name" in venue.admin(f"api-key remove {name}")
+            with pytest.raises(SeriatimError, match="revoked"):
+                session.call(order(2, Side.BUY, 100, 1))
+        venue.fail_over()
+        kept.call(order(2, Side.BUY, 100, 1))
+        with pytest.raises(LogonRefused, match="revoked"):
+            log_on(link, named[:2])
+        assert revoked_among(link, named) == named[1:3]
+
+
+def test_commands_reach_an_http_gateway_and_spare_the_users_other_keys(venue: Venue):
+    venue.admin("api-key add early", "early")
+    with Gateway(venue, "http", key("kept", 'user = "desk"')) as gateway:
+        venue.admin("api-key add late --user desk", "late")
+        assert gateway.orders("early", "kept", "late") == [201] * 3
+        with (
+            open_socket(gateway.port, "/trade?cancel_on_disconnect=0", secret("kept")) as kept,
+            open_socket(gateway.port, "/trade", secret("late")) as late,
+        ):
+            assert json.loads(kept.recv(TIMEOUT_S)) == json.loads(late.recv(TIMEOUT_S)) == {"ready": True}
+            venue.admin("api-key remove late")
+            with pytest.raises(ConnectionClosed, match="1008"):
+                late.recv(TIMEOUT_S)
+            assert gateway.orders("kept", "late") == [201, 401]
+            assert kept.ping().wait(TIMEOUT_S)
+        venue.admin("api-key rotate early", "rotated")
+        assert gateway.orders("early", "rotated") == [401, 201]
+    (session,) = (each for each in named_sessions(venue.config) if each.name == "http early")
+    assert session.client_tag not in [
+        tag_of(ApiKey(name="early", hash=hash_of(secret(it)))) for it in ("early", "rotated")
+    ]
+
+
+def test_commands_reach_a_fix_gateway_which_stays_closed_without_clients(venue: Venue):
+    with Gateway(venue, "fix") as gateway:
+        venue.admin("fix-client add ACME", "ACME")
+        with gateway.fix("ACME") as trader, gateway.fix("ACME", port=gateway.market_port) as subscriber:
+            venue.admin("fix-client rotate ACME", "ACME2")
+            for firm in (trader, subscriber):
+                with pytest.raises(Disconnected, match="revoked"):
+                    firm.receive(TIMEOUT_S)
+        assert [gateway.trades("ACME", word) for word in ("ACME", "ACME2")] == [False, True]
+        venue.admin("fix-client remove ACME")
+        assert [gateway.trades(name, "ACME2") for name in ("ACME", "ANYONE")] == [False, False]
+    files = [file for file in venue.folder.glob("*/**/*") if file.is_file()]
+    assert [file for file in files if secret("ACME").encode() in file.read_bytes()] == []
+
+
+def test_a_cut_off_http_gateway_serves_its_file_but_no_revoked_key(venue: Venue):
+    tables = key("one", 'user = "firm"') + key("two", 'user = "firm"') + key("boss", 'scopes = ["administer"]')
+    with Gateway(venue, "http", tables, is_cut_off=True) as gateway:
+        assert gateway.orders("one", "two") == [201, 201]
+        venue.fail_over()
+        assert gateway.orders("one", "two") == [201, 201]
+        venue.admin("api-key remove two")
+        assert gateway.orders("two") != [201]
+        venue.admin("api-key remove boss")
+        assert gateway.request("boss", "POST", "/admin/halt", {"instrument": "OAK"}) == 401
+        wait_for(lambda: gateway.orders("one", "two") == [201, 401])
+        wait_for(lambda: gateway.request("two", "GET", "/orders") == 401)
+        assert "cannot be fetched" in str(gateway.timed_log())
+        venue.admin("api-key add meanwhile", "meanwhile")
+        gateway.set_cut_off(False)
+        wait_for(lambda: gateway.orders("meanwhile") == [201])
+        gateway.set_cut_off(True)
+        gateway.restart(tables)
+        assert gateway.orders("meanwhile", "two") == [201, 401]
+        gateway.write("")
+        assert "has not confirmed" in run_main("admin", "reload", "--aeron-dir", venue.aeron_dir).stdout
+        assert gateway.orders("one") == [401]
+
+
+def test_an_edit_of_a_fix_file_reaches_a_cut_off_gateway(venue: Venue):
+    tables = client("STAYS") + '[client.OPEN]\n[client.COPY]\ndrop-copy-of = ["OPEN"]\n' + client("GOES")
+    with Gateway(venue, "fix", tables) as edited, Gateway(venue, "fix", tables, is_cut_off=True) as stale:
+        with (
+            edited.fix("GOES") as local,
+            stale.fix("OPEN") as trader,
+            stale.fix("COPY") as copy,
+            stale.fix("OPEN", port=stale.market_port) as subscriber,
+        ):
+            edited.write(client("STAYS"))
+            venue.reload()
+            assert [stale.trades(name) for name in ("GOES", "STAYS")] == [False, True]
+            for firm in (local, trader, copy, subscriber):
+                with pytest.raises(Disconnected, match="revoked" if firm is local else None):
+                    firm.receive(TIMEOUT_S)
+
+
+def test_a_restart_passes_edits_on_and_an_old_copy_revives_nothing(venue: Venue):
+    tables = key("a") + key("b")
+    with Gateway(venue, "http", tables) as edited, Gateway(venue, "http", tables) as other:
+        edited.restart(key("b") + key("c"))
+        assert (edited.orders(*"abc"), other.orders(*"abc")) == ([401, 201, 201], [401, 201, 401])
+        edited.restart(key("a"))
+        assert (edited.orders("a"), other.orders(*"ab")) == ([401], [401, 201])
+        venue.admin("api-key remove b")
+        edited.write(tables)
+        assert "not applied" in error_of("admin", "reload", "--aeron-dir", venue.aeron_dir)
+        assert edited.orders("b") == other.orders("b") == [401]
+
+
+def test_running_gateways_keep_their_keys_and_clients_through_the_upgrade(tmp_path: Path):
+    with SupervisedVenue(tmp_path) as supervised:
+        venue = Venue(supervised, "--logic-version", "7")
+        with Gateway(venue, "http", key("a") + key("b")) as http, Gateway(venue, "fix", client("OLD")) as fix:
+            assert (http.orders(*"ab"), fix.trades("OLD")) == ([201, 201], True)
+            for member in venue.cluster.members:
+                member.stop()
+                index = member.command.index("--logic-version")
+                del member.command[index : index + 2]
+                member.start()
+                venue.cluster.await_caught_up()
+            output_of("cluster", "upgrade", venue.cluster.file)
+            store = SettingsStore(venue.cluster.leader().journal)
+            wait_for(lambda: {"api-key/a", "fix-client/OLD"} <= store.read().entries.keys())
+            assert venue.admin("api-key remove a") == ""
+            assert (http.orders(*"ab"), fix.trades("OLD")) == ([401, 201], True)
