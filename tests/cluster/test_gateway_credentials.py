@@ -214,19 +214,20 @@ def test_a_cut_off_http_gateway_serves_its_file_but_no_revoked_key(venue: Venue)
 
 def test_an_edit_of_a_fix_file_reaches_a_cut_off_gateway(venue: Venue):
     tables = client("STAYS") + '[client.OPEN]\n[client.COPY]\ndrop-copy-of = ["OPEN"]\n' + client("GOES")
-    with Gateway(venue, "fix", tables) as edited, Gateway(venue, "fix", tables, is_cut_off=True) as stale:
-        with (
-            edited.fix("GOES") as local,
-            stale.fix("OPEN") as trader,
-            stale.fix("COPY") as copy,
-            stale.fix("OPEN", port=stale.market_port) as subscriber,
-        ):
-            edited.write(client("STAYS"))
-            venue.reload()
-            assert [stale.trades(name) for name in ("GOES", "STAYS")] == [False, True]
-            for firm in (local, trader, copy, subscriber):
-                with pytest.raises(Disconnected, match="revoked" if firm is local else None):
-                    firm.receive(TIMEOUT_S)
+    with (
+        Gateway(venue, "fix", tables) as edited,
+        Gateway(venue, "fix", tables, is_cut_off=True) as stale,
+        edited.fix("GOES") as local,
+        stale.fix("OPEN") as trader,
+        stale.fix("COPY") as copy,
+        stale.fix("OPEN", port=stale.market_port) as subscriber,
+    ):
+        edited.write(client("STAYS"))
+        venue.reload()
+        assert [stale.trades(name) for name in ("GOES", "STAYS")] == [False, True]
+        for firm in (local, trader, copy, subscriber):
+            with pytest.raises(Disconnected, match="revoked" if firm is local else None):
+                firm.receive(TIMEOUT_S)
 
 
 def test_a_restart_passes_edits_on_and_an_old_copy_revives_nothing(venue: Venue):

@@ -124,7 +124,7 @@ def revoke_old_operator_key(**options: Any) -> None:
     ),
 )
 def add_api_key(*, name: str, file: Path, user: str, scope: tuple[str, ...], **options: Any) -> None:
-    """Add an API key. The gateway stores only its hash."""
+    """Add an API key. Only its hash is stored."""
     deliver(Change("add", "http", name, hash_of(_secret(file)), _table(user=user, scopes=list(scope))), **options)
 
 
