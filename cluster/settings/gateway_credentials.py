@@ -7,6 +7,7 @@ from typing import Any, NamedTuple
 from seriatim._common.validation import check_keys
 from seriatim._reload.change import Change, UnknownName
 from seriatim._transport.session_claim import check_session_name
+from seriatim.auth._api_keys import hash_of, read_api_key
 from seriatim.auth._credentials import (
     FINGERPRINT_BYTES,
     KINDS,
@@ -19,7 +20,6 @@ from seriatim.auth.users import check_user_name
 from seriatim.cluster.settings.table import Changes, Settings
 from seriatim.cluster.settings.users import OPERATOR
 from seriatim.errors import ConfigError
-from seriatim.gateways.http.keys import hash_of, read_api_key
 
 
 class Entry(NamedTuple):

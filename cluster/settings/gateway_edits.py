@@ -5,7 +5,7 @@ A file revokes only secrets that its gateway knows, and never gives a secret to 
 
 from dataclasses import dataclass
 
-from seriatim.auth._credentials import issued_fingerprint
+from seriatim.auth._credentials import client_fingerprint, issued_fingerprint
 from seriatim.cluster.settings.gateway_credentials import Entry, entries_of, is_refused, revoke
 from seriatim.cluster.settings.table import Changes, Settings
 from seriatim.cluster.settings.users import OPERATOR
@@ -30,7 +30,8 @@ class FileEdit:
         """The changes. Raises ConfigError if the file seems to be an old copy, or drops what it may not revoke."""
         entries = entries_of(settings, self.kind)
         changes = self._restored(settings, entries)
-        changes |= revoke(settings, self.kind, self._dropped(entries) | self._displaced(entries), self._revoker)
+        revoked = (self._dropped(entries) | self._displaced(entries)) - self._of_other_users(settings)
+        changes |= revoke(settings, self.kind, revoked, self._revoker)
         return settings.differing(changes | self._listed(settings.changed(changes)))
 
     @property
@@ -72,6 +73,12 @@ class FileEdit:
                     f"{self.kind}`, not in this file"
                 )
         return dropped
+
+    def _of_other_users(self, settings: Settings) -> set[str]:
+        """Other users' clients without a password, which a gateway seems to drop when it gets another user."""
+        names = [name for name, fingerprint in self.old.items() if self.new.get(name) != fingerprint]
+        users = settings.section("user").keys() - {self.user} if self.kind == "fix-client" else ()
+        return {client_fingerprint(name, b"", user) for name in names for user in users}
 
     def _displaced(self, entries: dict[str, Entry]) -> set[str]:
         """The secrets that a command has revoked by name alone. They must not return under another name."""

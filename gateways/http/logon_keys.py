@@ -52,7 +52,7 @@ class LogonKeys:
             async with self._lock:
                 with suppress(SeriatimError):  # then the leader ends the logon
                     trader.credentials &= valid
-                    await is_in_use(trader.submit, "\0")  # after its result, none of their commands can be resent
+                    await is_in_use(trader.submit, "\0barrier")  # afterwards none of their commands can be resent
                     await self._replace(trader, trader.credentials)
 
     async def _replace(self, trader: TradingSession, credentials: frozenset[bytes]) -> None:

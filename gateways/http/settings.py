@@ -6,9 +6,9 @@ from pathlib import Path
 from typing import Annotated, Any
 
 from seriatim._common.validation import Range, check_types, from_table, named_tables, read_toml
+from seriatim.auth._api_keys import ApiKey, read_api_key
 from seriatim.config import IPC, ClientConfig, check_settings
 from seriatim.errors import ConfigError
-from seriatim.gateways.http.keys import ApiKey, read_api_key
 from seriatim.gateways.settings import (
     OutageTimeout,
     Tls,

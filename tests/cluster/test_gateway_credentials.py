@@ -2,6 +2,7 @@
 
 import json
 import re
+import signal
 import uuid
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -15,8 +16,10 @@ from seriatim.client import Link
 from seriatim.client._named_sessions import named_sessions
 from seriatim.cluster.admin.operations import transfer
 from seriatim.cluster.clients import client_config
+from seriatim.cluster.peer_service.source import Source
+from seriatim.cluster.peer_service.tls import KeyLogon
 from seriatim.cluster.settings.store import SettingsStore
-from seriatim.errors import Disconnected, FixLogonRefused, LogonRefused, SeriatimError
+from seriatim.errors import Disconnected, FixLogonRefused, LogonRefused, OperationRefused, SeriatimError
 from seriatim.gateways.credentials.node_check import are_valid, log_on, name_credentials, revoked_among
 from seriatim.gateways.fix.client import FixClient
 from seriatim.gateways.http.key_sessions import tag_of
@@ -28,7 +31,7 @@ from seriatim.venue.supervisor.services import GatewayProcess
 from seriatim.venue.supervisor.venue import Stage, SupervisedVenue
 from tests.bus.bus_help import instrument, order
 from tests.cluster.cluster_help import new_cluster
-from tests.command_line import error_of, output_of, run_main
+from tests.command_line import output_of, run_main
 from tests.gateways import deployment
 from tests.gateways.http_venue import HttpClient
 from tests.gateways.market_venue import open_socket
@@ -97,7 +100,7 @@ class Gateway(GatewayProcess):
         self.file.write_text(f'[venue]\ncluster = "{self.file.stem}.cluster"\nkey-file = "operator.key"\n{tables}')
 
     def restart(self, tables: str) -> None:
-        self.stop()
+        assert self.terminate(TIMEOUT_S)
         self.write(tables)
         self.start()
 
@@ -239,8 +242,34 @@ def test_a_restart_passes_edits_on_and_an_old_copy_revives_nothing(venue: Venue)
         assert (edited.orders("a"), other.orders(*"ab")) == ([401], [401, 201])
         venue.admin("api-key remove b")
         edited.write(tables)
-        assert "not applied" in error_of("admin", "reload", "--aeron-dir", venue.aeron_dir)
+        assert "old copy" in run_main("admin", "reload", "--aeron-dir", venue.aeron_dir).stdout
         assert edited.orders("b") == other.orders("b") == [401]
+
+
+def test_a_gateway_user_follows_another_member_and_misses_nothing_while_paused(venue: Venue):
+    for user, role in (("relay", "gateway"), ("plain", "observe")):
+        venue.admin(f"user add {user} --role trade --role {role}", user * 4)
+    with Source.at(
+        venue.cluster.config.member(1).peer, KeyLogon(secret("plain" * 4).encode(), "plain"), TIMEOUT_S
+    ) as plain:
+        for call in ("gateway view", "gateway edit"):
+            with pytest.raises(OperationRefused):
+                plain.call(call)
+    gateway = Gateway(venue, "http", 'user = "relay"\n' + key("paused"))
+    gateway.file.write_text(gateway.file.read_text().replace("operator.key", "../" + "relay" * 4))
+    with gateway:
+        assert gateway.orders("paused") == [201]
+        transfer(venue.cluster.config, 2, timeout_s=TIMEOUT_S)
+        gateway.process.send_signal(signal.SIGSTOP)
+        try:
+            venue.cluster.members[0].kill()
+            venue.admin("api-key rotate paused", "resumed")
+        finally:
+            gateway.process.send_signal(signal.SIGCONT)
+        assert gateway.orders("paused") != [201]
+        wait_for(lambda: gateway.orders("paused", "resumed") == [401, 201])
+    venue.cluster.members[0].start()
+    venue.cluster.await_caught_up()
 
 
 def test_running_gateways_keep_their_keys_and_clients_through_the_upgrade(tmp_path: Path):

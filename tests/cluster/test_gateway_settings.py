@@ -140,6 +140,12 @@ def test_a_fix_gateway_gets_no_password_and_nothing_of_other_files(cluster: Clus
         admit(Logon({49: "ACME", 56: "SERIATIM", 554: view.issued["ACME"]["secret"]}, ""))
 
 
+def test_a_gateway_that_gets_another_user_revokes_no_client_of_the_former(cluster: Cluster):
+    old, new = ({"OPEN": client_fingerprint("OPEN", b"", user)} for user in ("", "gateway"))
+    cluster.commit(FileEdit("fix-client", "gateway", old, new, {}, []).plan(cluster.settings))
+    assert view_of(cluster.settings, "fix-client", old).refused == {}
+
+
 def test_a_renamed_key_finds_its_session_by_a_tag_from_before_tags_were_keyed():
     old = NamedSession(7, "http ann", tag_of(ApiKey(name="ann", hash=hash_of("1"))), has_orders=True)
     session = assign_sessions([ClusterKey(name="bea", hash=hash_of("1"), tag_key="k")], [old])[0]["http bea"]

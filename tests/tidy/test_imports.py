@@ -32,7 +32,7 @@ MAY_IMPORT = {
     "simulator": SERVER | {"marketdata"},
     "dataset": SERVER | {"marketdata", "recorder"},
     "sinks": SERVER | {"dataset", "recorder"},
-    "gateways": CLIENT | {"cluster", "marketdata", "metrics", "sequencer"},
+    "gateways": CLIENT | {"_reload", "cluster", "marketdata", "metrics", "sequencer"},
     "venue": SERVER | {"_reload", "cluster", "gateways"},
     "tools": SERVER
     | {"_reload", "cluster", "dataset", "gateways", "marketdata", "recorder", "simulator", "sinks", "venue"},
