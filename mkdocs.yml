@@ -92,6 +92,9 @@ nav:
       - reference/rows.md
       - reference/tables.md
       - reference/cluster.md
+      - reference/member-errors.md
+      - reference/separate-processes.md
+      - reference/venue-file.md
       - reference/performance.md
   - Internals:
       - internals/source-tree.md

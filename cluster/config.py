@@ -133,8 +133,8 @@ class ClusterConfig:
         stall_timeout_ns: Time for which a leader's disk may hang before it hands over.
         file: The file that the settings were read from, which a running member reads again when it changes.
         standbys: The standbys, in the order of their ids.
-        require_tls: True if members and recorders refuse plain UDP clients. They identify themselves with the members'
-            certificates, and clients trust `ca`, unless they are given others.
+        require_tls: True if members and recorders refuse plain UDP clients. By default they then present the
+            member's certificate, and clients trust `ca`.
     """
 
     cluster_id: bytes

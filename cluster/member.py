@@ -31,6 +31,7 @@ from seriatim.cluster.catch_up.sources import CopyProgress
 from seriatim.cluster.certificates import TlsContext
 from seriatim.cluster.config import ClusterConfig
 from seriatim.cluster.host_report import serve_host_reports
+from seriatim.cluster.hosts.service import JoinService
 from seriatim.cluster.identity import check_identity
 from seriatim.cluster.member_run import MemberRun
 from seriatim.cluster.peer_service.calls import Handler, is_administrator
@@ -40,6 +41,7 @@ from seriatim.cluster.settings.addresses_file import AddressFile
 from seriatim.cluster.settings.commands import commit_change
 from seriatim.cluster.settings.gateway_service import GatewayService
 from seriatim.cluster.settings.keeper import SettingsKeeper
+from seriatim.cluster.settings.listing import record_listing
 from seriatim.cluster.settings.logged import LoggedSettings
 from seriatim.cluster.settings.operator_key import follow_operator_key
 from seriatim.cluster.settings.user_files import UserFiles
@@ -143,6 +145,8 @@ class ClusterMember(NodeLifecycle):
         serve_host_reports(keeper, self.config.aeron_dir)
         self._service.handlers["commit change"] = Handler(partial(commit_change, keeper), is_administrator)
         GatewayService(keeper)
+        self._service.handlers["record listing"] = Handler(partial(record_listing, keeper), is_administrator)
+        JoinService(keeper, self.config.aeron_dir)
         if key_file := self._files and self._files["key"]:
             follow_operator_key(keeper, key_file, self.config.aeron_dir)
 

@@ -15,6 +15,7 @@ from seriatim.config import TICK_INTERVAL_NS_MIN, NodeConfig
 from seriatim.journal import JournalError
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.sequencer.node.retention import WORKER_MODULE, WORKER_OPTIONS
+from seriatim.tools.options.cluster_tls import required_tls
 from seriatim.tools.options.param_types import Integer, NonEmptyPath, Number
 from seriatim.tools.options.placement import place_node
 from seriatim.tools.options.retention import retention_options
@@ -158,6 +159,7 @@ def command(
     """
     files = {"key": key_file, "users": users_file, "cluster": cluster_file}
     placement = place_node(journal, ingress, aeron_dir, files, member_id)
+    settings |= required_tls(cluster_file, placement.journal, settings)
     config = NodeConfig(
         journal=placement.journal,
         ingress=placement.ingress,

@@ -23,6 +23,7 @@ from seriatim.marketdata.settings import PublisherConfig
 from seriatim.recorder import Recorder
 from seriatim.recorder.builder.damage_watch import rebuilding
 from seriatim.tools.marketdata import companion_config
+from seriatim.tools.options.cluster_tls import required_tls
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
 from seriatim.tools.options.retention import fix_hold_option, retention_options
 from seriatim.tools.options.service import service
@@ -107,6 +108,7 @@ def command(
     """
     if cluster_file is not None:
         serve, settings["aeron_dir"] = member_endpoints(cluster_file, settings["journal"], serve, settings["aeron_dir"])
+        settings |= required_tls(cluster_file, settings["journal"], settings)
     config = RecorderConfig(
         serve=() if once else serve,
         **read_credentials(key_file, users_file),

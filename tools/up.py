@@ -1,8 +1,7 @@
-"""`seriatim up`: run a complete venue on this machine."""
+"""`seriatim up`: run a complete venue on this machine, or one host of a cluster."""
 
 import json
 from contextlib import ExitStack
-from decimal import Decimal
 from pathlib import Path
 from threading import Event
 from typing import Any
@@ -11,8 +10,8 @@ import click
 
 from seriatim._transport.drivers import is_driver_running
 from seriatim.cluster.admin.init import CLUSTER_FILE
+from seriatim.cluster.hosts.directory import Host, find_host
 from seriatim.config import RetentionPolicy, driver_folder
-from seriatim.engine import Instrument
 from seriatim.errors import ConfigError
 from seriatim.gateways.fix.settings import LISTEN as FIX
 from seriatim.gateways.fix.settings import MARKET_DATA
@@ -24,17 +23,20 @@ from seriatim.metrics._activity import Activity
 from seriatim.tools.forking import forked_ahead
 from seriatim.tools.options.param_types import NonEmptyPath
 from seriatim.tools.options.retention import retention_options
-from seriatim.tools.options.shared import FILE, driver_option, nodes_option, option
+from seriatim.tools.options.shared import FILE, driver_option, is_given, nodes_option, option
 from seriatim.tools.options.venue_file import command_named
 from seriatim.tools.output.components import supervise
 from seriatim.tools.output.logs import set_up_logs
 from seriatim.tools.output.tables import console, print_line
-from seriatim.venue.components import warn
+from seriatim.venue.components import Component, warn
 from seriatim.venue.file import VENUE_FILE, VenueFile, read_venue_file
+from seriatim.venue.host.plan import check_venue_file, plan_host
+from seriatim.venue.host.running import RunningHost
+from seriatim.venue.listing import FIRST_INSTRUMENT
 from seriatim.venue.local_cluster import LeaderActivity, open_cluster
 from seriatim.venue.plan import Addresses, add_options, plan_components
 from seriatim.venue.running import RunningVenue
-from seriatim.venue.runtime.readiness import notify_serving, notifying
+from seriatim.venue.runtime.readiness import notify_ready, notify_serving, notifying
 from seriatim.venue.runtime.reload import Reloader
 from seriatim.venue.runtime.signals import stop_signals
 from seriatim.venue.settings_files import (
@@ -45,8 +47,8 @@ from seriatim.venue.settings_files import (
 )
 from seriatim.venue.supervisor.venue import Stage, SupervisedVenue
 
-FIRST_INSTRUMENT = Instrument(1, "OAK", Decimal("0.01"), Decimal(1))
-"""The default instrument, listed in a new venue that has no venue file."""
+METRICS = "127.0.0.1:9464"
+USERS_FILE = "users.toml"
 
 
 @click.command("up")
@@ -57,6 +59,7 @@ FIRST_INSTRUMENT = Instrument(1, "OAK", Decimal("0.01"), Decimal(1))
 @option("--http-market-data", metavar="HOST:PORT", help=f"Market data WebSocket address. [default: {MARKET_LISTEN}]")
 @option("--fix", metavar="HOST:PORT", help=f"FIX order entry address. [default: {FIX}]")
 @option("--fix-market-data", metavar="HOST:PORT", help=f"FIX market data address. [default: {MARKET_DATA}]")
+@option("--metrics", metavar="HOST:PORT", help=f"Serve metrics and readiness here. [default: on a host, {METRICS}]")
 @retention_options("each journal, event log and public log")
 @driver_option("Directory for the venue's media driver")
 @option("--json", "as_json", is_flag=True, help="Print the API key and addresses as JSON once the venue is up.")
@@ -78,6 +81,9 @@ def command(
     venue.toml, that describes the whole venue. Otherwise a new venue lists the instrument OAK, and the gateways read
     http.toml and fix.toml in DIRECTORY. An option overrides a file, with a warning. SIGHUP reloads all settings.
 
+    In the directory of a host (`seriatim cluster create` or `join`), it runs that host's member or standby and all that
+    belongs beside it, and prints their logs.
+
     Each node has a recorder, which also publishes market data. A process that exits is restarted.
     With --archive, each journal and log has its own subdirectory of DIR.
 
@@ -88,6 +94,8 @@ def command(
       seriatim up my-venue --keep 20 --keep-days 30
       seriatim up my-venue --http 127.0.0.1:9000
     """
+    if (host := find_host(directory)) and not is_given("aeron_dir"):
+        aeron_dir = host.aeron_dir or aeron_dir
     if is_driver_running(driver_folder(aeron_dir)):
         raise ConfigError(
             f"a venue or its media driver is already running in {aeron_dir}. A second venue needs its own "
@@ -95,7 +103,9 @@ def command(
         )
     set_up_logs(as_json)
     is_new = not any((directory / name).exists() for name in ("journal", CLUSTER_FILE))
-    running = compose(directory, aeron_dir, (http, http_market_data), (fix, fix_market_data), users_file, **options)
+    running = compose(
+        directory, aeron_dir, (http, http_market_data), (fix, fix_market_data), users_file, host=host, **options
+    )
     if secret := read_secret(directory):
         check_key_listed(running.files.paths["http"], secret, aeron_dir)
     with forked_ahead(running.supervised):
@@ -103,23 +113,51 @@ def command(
 
 
 def compose(
-    directory: Path, aeron_dir: str, http: Addresses, fix: Addresses, users_file: Path | None = None, **options: Any
+    directory: Path,
+    aeron_dir: str,
+    http: Addresses,
+    fix: Addresses,
+    users_file: Path | None = None,
+    *,
+    host: Host | None = None,
+    **options: Any,
 ) -> RunningVenue:
-    """Create a venue's files and plan its processes. `options` are `nodes` and the fields of `RetentionPolicy`. Raises
-    ConfigError.
+    """Create a venue's files and plan its processes. `options` are `nodes`, `metrics` and the fields of
+    `RetentionPolicy`. Raises ConfigError.
     """
-    options = dict.fromkeys(("nodes", "keep_bytes", "keep_ns", "archive")) | options
+    options = dict.fromkeys(("nodes", "metrics", "keep_bytes", "keep_ns", "archive")) | options
     venue = read_venue_file(directory, command_named)
     nodes, retention = top_level_settings(directory, venue, options)
+    supervised = SupervisedVenue(directory, aeron_dir)
+    if host is not None:
+        if nodes is not None:
+            raise ConfigError(f"{directory} is one host of a cluster; omit nodes, and use `seriatim cluster join`")
+        check_venue_file(host, venue)
+        if users_file is None and (directory / USERS_FILE).exists():
+            users_file = directory / USERS_FILE
+        files = settings_files(directory, venue, users_file, aeron_dir, is_host=True)
+        files.write()
+        components = plan_host(supervised, host, http, fix, retention=retention, files=files)
+        components.append(metrics_component(supervised, options["metrics"] or METRICS))
+        add_options(components, venue, files, is_cluster=False)
+        return RunningHost(supervised, users_file, venue, files, components, command_named, host=host)
     directory.mkdir(parents=True, exist_ok=True)
     cluster = open_cluster(directory, nodes, retention)
     create_keys(directory, venue, users_file)
     files = settings_files(directory, venue, users_file, aeron_dir)
     files.write()
-    supervised = SupervisedVenue(directory, aeron_dir)
     components = plan_components(supervised, http, fix, cluster, retention=retention, files=files)
+    if options["metrics"]:
+        if cluster:
+            raise ConfigError("each member has its own media driver; omit metrics, and run `seriatim metrics` for each")
+        components.append(metrics_component(supervised, options["metrics"]))
     add_options(components, venue, files, is_cluster=cluster is not None)
     return RunningVenue(supervised, users_file, venue, files, components, command_named)
+
+
+def metrics_component(supervised: SupervisedVenue, listen: str) -> Component:
+    """Add the metrics server."""
+    return Component("metrics", supervised.add_metrics(listen), f"http://{listen}/metrics")
 
 
 def top_level_settings(
@@ -144,8 +182,8 @@ def run(running: RunningVenue, secret: str | None, *, is_new: bool, as_json: boo
     components, files, supervised = running.components, running.files, running.supervised
     sources = {f"generated {purpose}": files.paths[purpose] for purpose in files.generated}
     sources["venue"] = supervised.folder / VENUE_FILE
-    if supervised.cluster:
-        sources["cluster"] = supervised.cluster.file
+    if supervised.cluster or files.is_host:
+        sources["cluster"] = supervised.folder / CLUSTER_FILE
     with notifying(), stop_signals() as stopped, ExitStack() as stack:
         stack.callback(running.stop)
         reloader = stack.enter_context(
@@ -154,19 +192,23 @@ def run(running: RunningVenue, secret: str | None, *, is_new: bool, as_json: boo
         start(running, stopped, is_new=is_new, as_json=as_json)
         if stopped.is_set():
             return
-        if as_json:
-            click.echo(json.dumps({"key": secret, **running.locations}))
+        if files.is_host:
+            notify_ready()
         else:
-            print_locations(running, secret)
-        notify_serving()
+            announce(running, secret, as_json=as_json)
+        is_announced = False
 
         def poll_and_wait(seconds: float) -> bool:
+            nonlocal is_announced
+            if isinstance(running, RunningHost) and not is_announced and running.is_up:
+                is_announced = True
+                announce(running, secret, as_json=as_json)
             reloader.poll(seconds)
             running.poll()
             return stopped.is_set()
 
         activity = LeaderActivity(supervised.cluster) if supervised.cluster else Activity(supervised.aeron_dir)
-        supervise(components, activity, poll_and_wait, live_view=not as_json and console.is_terminal)
+        supervise(components, activity, poll_and_wait, live_view=console.is_terminal and not (as_json or files.is_host))
 
 
 def start(running: RunningVenue, stopped: Event, *, is_new: bool, as_json: bool) -> None:
@@ -180,6 +222,9 @@ def start(running: RunningVenue, stopped: Event, *, is_new: bool, as_json: bool)
         if not as_json:
             print_line(f"starting {name} …")
 
+    if isinstance(running, RunningHost):
+        running.start(stopped, show)
+        return
     if start_through(Stage.NODES) and is_new and not running.venue.exists:
         running.supervised.spawn(Stage.FOLLOWERS, on_spawn=show)  # they start during the election
         running.send([(FIRST_INSTRUMENT.symbol, FIRST_INSTRUMENT)])
@@ -187,6 +232,16 @@ def start(running: RunningVenue, stopped: Event, *, is_new: bool, as_json: bool)
         running.send(running.plan(running.venue.listing, None, stopped))
     if start_through(Stage.GATEWAYS):
         running.update_sinks()
+
+
+def announce(running: RunningVenue, secret: str | None, *, as_json: bool) -> None:
+    """Report that the venue is up. A host's text omits its key, because it goes to the system's log."""
+    host = running.host if isinstance(running, RunningHost) else None
+    if as_json:
+        click.echo(json.dumps({"key": secret or (host and host.api_key), **running.locations}))
+    else:
+        print_locations(running, None if host else secret)
+    notify_serving()
 
 
 def print_locations(running: RunningVenue, secret: str | None) -> None:
@@ -198,6 +253,8 @@ def print_locations(running: RunningVenue, secret: str | None) -> None:
     if cluster := running.supervised.cluster:
         print_line(f"`seriatim admin` needs the options --cluster {cluster.file} --key-file {cluster.key_file}")
         print_line(f"`seriatim book` and `seriatim trades` need the option --cluster {cluster.file}")
+    elif isinstance(running, RunningHost):
+        print_line(f"`seriatim admin` needs the option --cluster {running.host.file}")
     elif key_file := running.files.paths.get("key"):
         print_line(f"`seriatim admin` needs the option --key-file {key_file}")
     stored = f"The key is stored in {running.supervised.folder / KEY_FILE}. " if secret else ""

@@ -1,12 +1,16 @@
 """Keeps the processes of a venue running, and reports their state."""
 
+import json
 import re
 import sys
 import time
 from dataclasses import dataclass
 
+from seriatim._common.log import Log
 from seriatim.venue.supervisor.cluster import SupervisedMember
 from seriatim.venue.supervisor.process import SupervisedProcess
+
+log = Log("seriatim.up")
 
 STOP_TIMEOUT_S = 30.0
 RESTART_DELAY_S = 2.0
@@ -30,6 +34,19 @@ class Component:
 
     def __post_init__(self) -> None:
         self.supervised.on_log = self._show_expiry
+
+    def forward_log(self) -> None:
+        """Repeat the component's whole log in this process's."""
+        self.supervised.on_log, self.supervised.on_raw_log = None, self._forward
+
+    def _forward(self, line: str) -> None:
+        try:
+            details = json.loads(line)
+            emit, event = getattr(log, details.pop("level")), details.pop("event")
+            del details["timestamp"]
+        except (ValueError, TypeError, AttributeError, KeyError):
+            emit, event, details = log.error, line, {}
+        emit(event, **details | {"component": self.name})
 
     def _show_expiry(self, line: str) -> None:
         """Print certificate expiry warnings from the component's log, which is otherwise hidden."""

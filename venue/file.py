@@ -13,7 +13,7 @@ from seriatim.venue.listing import Listing, read_listing
 from seriatim.venue.options import arguments_of
 
 VENUE_FILE = "venue.toml"
-TOP_LEVEL = "nodes", "keep", "keep-days", "archive"
+TOP_LEVEL = "nodes", "keep", "keep-days", "archive", "metrics"
 PROCESSES = "node", "recorder", "marketdata"
 EMBEDDED = "user", "http", "fix", "grpc"
 """Tables that hold the content of another settings file."""

@@ -10,6 +10,8 @@ import click
 
 from seriatim._common.log import Log
 from seriatim._common.validation import check_keys, named_tables
+from seriatim.client import administer
+from seriatim.config import ClientConfig
 from seriatim.engine import (
     AmendInstrument,
     AssignCalendar,
@@ -21,11 +23,16 @@ from seriatim.engine import (
     Rejected,
 )
 from seriatim.engine.reasons import reject_text
-from seriatim.errors import ConfigError
+from seriatim.errors import CommandRejected, ConfigError
+from seriatim.schemas import RejectReason
 from seriatim.venue.calendar_file import read_calendars
+from seriatim.venue.operator_session import operator_client
 from seriatim.venue.values import Price, Symbol
 
 log = Log("seriatim.up")
+
+FIRST_INSTRUMENT = Instrument(1, "OAK", Decimal("0.01"), Decimal(1))
+"""The default instrument, listed in a new venue that has no venue file."""
 
 Step = tuple[str, Command]
 """A command, preceded by the name of the TOML table that it comes from."""
@@ -91,6 +98,19 @@ def plan_steps(listing: Listing, previous: Listing | None, table: InstrumentTabl
         if isinstance(event := engine.apply(1, command)[0], Rejected):
             raise ConfigError(f"{table_name}: {reject_text(event.reason)}")
     return [*_calendar_steps(listing, previous), *steps]
+
+
+def send_steps(operator: ClientConfig, steps: list[Step]) -> None:
+    """Send the commands. Raises ConfigError or a client's error."""
+    with operator_client(operator) as client:
+        for table_name, command in steps:
+            try:
+                administer(client, command)
+            except CommandRejected as error:
+                is_unassignment = isinstance(command, AssignCalendar) and not command.calendar
+                if is_unassignment and error.reason == RejectReason.UNKNOWN_COMMAND:
+                    continue  # the venue's logic version has no calendars
+                raise ConfigError(f"{table_name}: {error}; earlier calendars and instruments were applied") from None
 
 
 def _calendar_steps(listing: Listing, previous: Listing | None) -> Iterator[Step]:

@@ -5,6 +5,7 @@ from typing import Any
 
 from seriatim.cluster.admin.init import CLUSTER_FILE, OPERATOR_KEY_FILE, init_cluster
 from seriatim.cluster.clients import client_config
+from seriatim.cluster.config import ClusterConfig
 from seriatim.config import KEEP_ALL, ClientConfig, RetentionPolicy
 from seriatim.errors import ConfigError
 from seriatim.metrics._activity import Activity
@@ -30,17 +31,23 @@ def open_cluster(directory: Path, nodes: int | None, retention: RetentionPolicy 
             f"the venue in {directory} was created with --nodes {existing}, which cannot change; omit --nodes, or "
             "name a new DIRECTORY"
         )
-    if cluster and not all(member.recorder for member in cluster.config.members):
-        raise ConfigError(
-            "the gateways need a recorder beside each member; add a line such as "
-            f'recorder = "aeron:udp?endpoint=127.0.0.1:9501", each with its own port, to the members in {file}'
-        )
+    if cluster:
+        check_recorders(cluster.config)
     return cluster
 
 
-def check_gateway_venue(cluster: SupervisedCluster, settings_file: Path, venue: ClientConfig) -> None:
+def check_recorders(cluster: ClusterConfig) -> None:
+    """Raise ConfigError unless each member has a recorder."""
+    if not all(member.recorder for member in cluster.members):
+        raise ConfigError(
+            "the gateways need a recorder beside each member; add a line such as "
+            f'recorder = "aeron:udp?endpoint=127.0.0.1:9501", each with its own port, to the members in {cluster.file}'
+        )
+
+
+def check_gateway_venue(cluster: ClusterConfig, settings_file: Path, venue: ClientConfig) -> None:
     """Raise ConfigError unless `venue`, as read from a gateway's settings file, connects to the cluster."""
-    if venue.members != client_config(cluster.config).members:
+    if venue.members != client_config(cluster).members:
         raise ConfigError(f"{settings_file} does not name the venue's cluster; it needs these lines:\n{VENUE_TABLE}")
 
 

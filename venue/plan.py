@@ -4,6 +4,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from seriatim.cluster.admin.init import CLUSTER_FILE
+from seriatim.cluster.config import ClusterConfig
 from seriatim.config import IPC, KEEP_ALL, ClientConfig, RetentionPolicy
 from seriatim.errors import ConfigError
 from seriatim.gateways.fix.settings import MARKET_DATA, FixConfig
@@ -76,12 +77,9 @@ def plan_components(
     ConfigError for invalid gateway settings.
     """
     files, aeron_dir = files or plain_files(venue.folder), venue.aeron_dir
-    _check_gateways(venue.folder, files, aeron_dir, cluster)
-    http_arguments = http_options(files.paths["http"], http, aeron_dir)
-    fix_arguments, fix_location = fix_options(files.paths["fix"], fix, aeron_dir)
     key = ("--key-file", str(files.paths["key"])) if "key" in files.paths else ()
     publisher = retention_arguments(retention, "public")
-    locations = {"driver": aeron_dir, "http": "", "fix": fix_location}
+    locations = {"driver": aeron_dir}
     venue.add_driver()
     if cluster:
         venue.add_cluster(cluster)
@@ -97,11 +95,7 @@ def plan_components(
         venue.add_node(*key, *retention_arguments(retention, "journal"))
         venue.add_recorders(*key, *retention_arguments(retention, "log"), marketdata=publisher)
     locations |= {"node": str(journal), "recorder": str(venue.log), "market data": f"{journal}-public"}
-    venue.add_gateway("http", *http_arguments, host=None)
-    venue.add_gateway("fix", *fix_arguments, host=None)
-    if "grpc" in files.paths:
-        venue.add_gateway("grpc", "--config", str(files.paths["grpc"]), host=None)
-        locations["grpc"] = files.configs["grpc"].listen
+    locations |= add_gateways(venue, http, fix, cluster.config if cluster else None, files)
     components = [Component(name, process, locations[name]) for name, process in venue.processes.items()]
     for component in components:
         if runs_publisher(component.supervised):
@@ -109,7 +103,23 @@ def plan_components(
     return components
 
 
-def _check_gateways(directory: Path, files: SettingsFiles, aeron_dir: str, cluster: SupervisedCluster | None) -> None:
+def add_gateways(
+    venue: SupervisedVenue, http: Addresses, fix: Addresses, cluster: ClusterConfig | None, files: SettingsFiles
+) -> dict[str, str]:
+    """Add the gateways, and return their locations by name. Raises ConfigError."""
+    _check_gateways(venue.folder, files, venue.aeron_dir, cluster)
+    http_arguments = http_options(files.paths["http"], http, venue.aeron_dir)
+    fix_arguments, fix_location = fix_options(files.paths["fix"], fix, venue.aeron_dir)
+    locations = {"http": "", "fix": fix_location}
+    venue.add_gateway("http", *http_arguments, host=None)
+    venue.add_gateway("fix", *fix_arguments, host=None)
+    if "grpc" in files.paths:
+        venue.add_gateway("grpc", "--config", str(files.paths["grpc"]), host=None)
+        locations["grpc"] = files.configs["grpc"].listen
+    return locations
+
+
+def _check_gateways(directory: Path, files: SettingsFiles, aeron_dir: str, cluster: ClusterConfig | None) -> None:
     """Raise ConfigError unless the gateways' files point to this venue. Creates the FIX file if needed."""
     if not (table := venue_table(directory)):
         return

@@ -1,24 +1,24 @@
 """Applies the venue file to the processes and the log of a running venue."""
 
 import time
+from collections.abc import Callable
 from contextlib import closing, suppress
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 from threading import Event
 
 from seriatim._common.log import Log
 from seriatim._transport.control import local_processes
-from seriatim.client import administer, fetch_instruments
+from seriatim.client import fetch_instruments
 from seriatim.config import ClientConfig
-from seriatim.engine import AssignCalendar
-from seriatim.errors import CommandRejected, ConfigError, NoAnswer, NodeFailed
+from seriatim.errors import ConfigError, NoAnswer, NodeFailed
 from seriatim.gateways.settings import check_gateway_reload
 from seriatim.metrics.counters import counts, node_counts
-from seriatim.schemas import RejectReason
 from seriatim.venue.components import STOP_TIMEOUT_S, Component, stop_component
 from seriatim.venue.file import PROCESSES, TOP_LEVEL, VENUE_FILE, CommandLookup, VenueFile, read_venue_file
-from seriatim.venue.listing import Listing, Step, plan_steps
-from seriatim.venue.operator_session import operator_client
+from seriatim.venue.listing import Listing, Step, plan_steps, send_steps
+from seriatim.venue.runtime.parent import reap_orphans
 from seriatim.venue.settings_files import GATEWAYS, SettingsFiles, settings_files
 from seriatim.venue.supervisor.venue import SupervisedVenue
 
@@ -59,19 +59,12 @@ class RunningVenue:
 
     def send(self, steps: list[Step]) -> None:
         """Send commands as the operator. Raises ConfigError or a client's error."""
-        if not steps:
-            return
-        with operator_client(self._operator()) as client:
-            for table_name, command in steps:
-                try:
-                    administer(client, command)
-                except CommandRejected as error:
-                    is_unassignment = isinstance(command, AssignCalendar) and not command.calendar
-                    if is_unassignment and error.reason == RejectReason.UNKNOWN_COMMAND:
-                        continue  # the venue's logic version has no calendars
-                    raise ConfigError(
-                        f"{table_name}: {error}; earlier calendars and instruments were applied"
-                    ) from None
+        if steps:
+            send_steps(self._operator(), steps)
+
+    def _prepare(self, listing: Listing, stopped: Event) -> Callable[[], None]:
+        """Check the instruments and calendars of a reload, and return the function that applies them."""
+        return partial(self.send, self.plan(listing, self.venue.listing, stopped))
 
     def _operator(self) -> ClientConfig:
         cluster = self.supervised.cluster
@@ -90,7 +83,10 @@ class RunningVenue:
                 process = self.supervised.add_sink(name, kind, *options)
                 self._sinks[sink] = Component(name, process, kind)  # not its address, which may hold a password
                 self.components.append(self._sinks[sink])
-                process.spawn()
+                self._spawn_sink(self._sinks[sink])
+
+    def _spawn_sink(self, component: Component) -> None:
+        component.supervised.spawn()
 
     def stop(self) -> None:
         """Stop all components, in reverse start order. One that does not exit in time is killed."""
@@ -101,13 +97,15 @@ class RunningVenue:
         """Check the whole venue file, and then apply it. If a process refuses, all revert to the old settings."""
         try:
             venue = read_venue_file(self.supervised.folder, self.command_named)
-            files = settings_files(self.supervised.folder, venue, self.users_file, self.supervised.aeron_dir)
+            files = settings_files(
+                self.supervised.folder, venue, self.users_file, self.supervised.aeron_dir, is_host=self.files.is_host
+            )
             self._check_reloadable(venue, files)
-            steps = self.plan(venue.listing, self.venue.listing, stopped)
+            apply_listing = self._prepare(venue.listing, stopped)
             files.write()
             if refusals := self._reload_components(self.components):
                 raise ConfigError("; ".join(refusals))
-            self.send(steps)
+            apply_listing()
         except Exception:
             self.files.write()
             self._reload_or_log(self.components)  # even if nothing was applied, so that they reopen their logs
@@ -116,7 +114,8 @@ class RunningVenue:
         self.update_sinks()
 
     def poll(self) -> None:
-        """Retry the reload for components that were still starting."""
+        """Retry the reload for components that were still starting, and reap orphans."""
+        reap_orphans({child.pid for each in self.components if (child := each.supervised.process)})
         if self._pending_reload:
             self._reload_or_log(self._pending_reload)
 

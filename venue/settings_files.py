@@ -6,16 +6,18 @@ last accepted, so that a process can restart while the venue file is invalid.
 
 import os
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any
 
 import tomli_w
 
 from seriatim._common.log import Log
+from seriatim._common.validation import read_toml
 from seriatim.auth.keys import read_key, write_key
 from seriatim.auth.users import check_users, read_users
 from seriatim.cluster.admin.init import CLUSTER_FILE, OPERATOR_KEY_FILE
+from seriatim.cluster.config import load_cluster
 from seriatim.errors import ConfigError
 from seriatim.gateways.fix import settings as fix_settings
 from seriatim.gateways.grpc import settings as grpc_settings
@@ -28,6 +30,8 @@ log = Log("seriatim.up")
 
 KEY_FILE, CONFIG_FILE, FIX_FILE = "http.key", "http.toml", "fix.toml"
 GATEWAYS = {"http": http_settings, "fix": fix_settings, "grpc": grpc_settings}
+CLOSED_FIX = {"client": {"NOBODY": {"disabled": True}}}
+"""A FIX gateway without any client would admit every local program."""
 HEADER = f"# Generated from {VENUE_FILE}. Edit that file instead.\n"
 
 
@@ -40,6 +44,8 @@ class SettingsFiles:
     """The text of each generated file."""
     configs: dict[str, Any] = field(default_factory=dict)
     """The parsed settings of each generated file."""
+    is_host: bool = False
+    """True on a host of a cluster, whose gateways' files are generated also without a venue file."""
 
     def write(self) -> None:
         """Replace the generated files."""
@@ -99,9 +105,11 @@ def _connection(directory: Path) -> dict[str, str]:
     return {key: name for key, name in files.items() if (directory / name).exists()}
 
 
-def settings_files(directory: Path, venue: VenueFile, users_file: Path | None, aeron_dir: str) -> SettingsFiles:
+def settings_files(
+    directory: Path, venue: VenueFile, users_file: Path | None, aeron_dir: str, *, is_host: bool = False
+) -> SettingsFiles:
     """Choose the files, and check those that `write` will generate. Raises ConfigError."""
-    files, source = plain_files(directory), directory / VENUE_FILE
+    files, source = replace(plain_files(directory), is_host=is_host), directory / VENUE_FILE
 
     def generate(purpose: str, name: str, table: Mapping[str, Any], read: Callable[[Path], Any]) -> None:
         path, text = directory / f".venue.{purpose}.toml", HEADER + tomli_w.dumps(table)
@@ -128,18 +136,28 @@ def settings_files(directory: Path, venue: VenueFile, users_file: Path | None, a
         has_own_file = name in files.paths and files.paths[name].exists()
         if has_own_file and name in venue.embedded:
             raise ConfigError(f"both {files.paths[name]} and [{name}] in {source} describe a gateway; remove one")
-        if name in venue.embedded or (venue.exists and name in files.paths and not has_own_file):
-            table = _gateway_table(directory, name, venue.embedded.get(name, {}))
+        if name in venue.embedded or ((venue.exists or is_host) and name in files.paths and not has_own_file):
+            given = venue.embedded.get(name, {}) if venue.exists else _last_credentials(directory, name)
+            table = _gateway_table(directory, name, {**CLOSED_FIX, **given} if is_host and name == "fix" else given)
             generate(name, name, table, lambda path, name=name: _read_gateway(name, path, aeron_dir))
     _check_encryption(source, venue, files, aeron_dir)
     _warn_of_unlisted_users(venue)
     return files
 
 
+def _last_credentials(directory: Path, gateway: str) -> dict[str, Any]:
+    """The keys or clients of a venue file that is now missing. Omitting them would revoke them on all hosts."""
+    path, secret = directory / f".venue.{gateway}.toml", read_secret(directory)
+    last: dict[str, Any] = read_toml(path, dict) if path.exists() else {}
+    if not (secret and _supersession(directory, {})):
+        last.get("key", {}).pop("first", None)
+    return {name: last[name] for name in ("key", "client") if last.get(name)}
+
+
 def _check_encryption(source: Path, venue: VenueFile, files: SettingsFiles, aeron_dir: str) -> None:
     """Raise ConfigError if a cluster would refuse its own gateways or sinks, which reach it over UDP."""
     strict = {name for name, options in venue.options.items() if "--require-tls" in options}
-    if not strict or not source.with_name(CLUSTER_FILE).exists():
+    if not strict or not (file := source.with_name(CLUSTER_FILE)).exists() or load_cluster(file).require_tls:
         return
     plain: list[str] = []
     for name in sorted(GATEWAYS.keys() & files.paths.keys()):

@@ -125,10 +125,15 @@ def make_folders(folder: Path, undo: contextlib.ExitStack) -> None:
 
 
 def cluster_text(
-    cluster_id: bytes, members: Mapping[int, Settings], timeouts_ms: tuple[int, int], *, require_tls: bool = False
+    cluster_id: bytes,
+    members: Mapping[int, Settings],
+    timeouts_ms: tuple[int, int],
+    *,
+    require_tls: bool = False,
+    is_host: bool = False,
 ) -> str:
     """The text of a new cluster file. `members` maps each id to its addresses and an optional journal path.
-    `timeouts_ms` holds the election timeout and the stall timeout.
+    `timeouts_ms` holds the election timeout and the stall timeout. With `is_host`, no member names a media driver.
     """
     lines = [
         "# A Seriatim cluster. All members use the same file; paths are relative to its directory.",
@@ -141,7 +146,7 @@ def cluster_text(
     hosts = [str(settings["peer"]).rpartition(":")[0] for settings in members.values()]
     for host, (member_id, settings) in zip(hosts, members.items(), strict=True):
         table = settings | {key: path for key, path in member_paths(member_id).items() if key not in settings}
-        if len(set(hosts)) < len(hosts) or host.startswith("127."):
+        if not is_host and (len(set(hosts)) < len(hosts) or host.startswith("127.")):
             table["aeron-dir"] = member_driver_name(cluster_id, member_id)
         lines.append(table_text(f"member.{member_id}", table))
     return "\n".join(lines)

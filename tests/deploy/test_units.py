@@ -68,8 +68,8 @@ def test_with_the_cluster_s_options_the_units_run_the_commands_of_the_manual():
         return [" ".join(line.split()) for line in re.findall(r"^ExecStart=(.*)$", expanded, re.MULTILINE)]
 
     for page, units in (
-        ("cluster", ("driver", "member", "recorder", "marketdata")),
-        ("disaster-recovery", ("standby", "recorder")),
+        ("reference/separate-processes", ("driver", "member", "recorder", "marketdata")),
+        ("operations/disaster-recovery", ("standby", "recorder")),
     ):
-        manual = re.sub(r"\S+/journal", "journal", pages()[f"operations/{page}"].read_text())
+        manual = re.sub(r"\S+/journal", "journal", pages()[page].read_text())
         assert "\n".join(commands(*units)) in manual

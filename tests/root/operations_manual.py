@@ -7,14 +7,24 @@ from collections.abc import Collection, Iterator
 from page_reader import BLOCK, pages
 
 SECTIONS = {
-    (name.removeprefix("operations/"), section.partition("\n")[0].removeprefix("# ")): section
+    (name.partition("/")[2], section.partition("\n")[0].removeprefix("# ")): section
     for name, path in pages().items()
-    if name.startswith("operations/")
+    if name.startswith(("operations/", "reference/separate-processes"))
     for section in re.split(r"^#{2,4} ", path.read_text(), flags=re.MULTILINE)
 }
 """The text of each section, by page and heading."""
 
-OWN_TESTS = {"calendars", "venue-file", "reloading", "cluster", "membership", "growing", "disaster-recovery", "clocks"}
+OWN_TESTS = {
+    "calendars",
+    "venue-file",
+    "reloading",
+    "cluster",
+    "membership",
+    "growing",
+    "disaster-recovery",
+    "clocks",
+    "separate-processes",
+}
 """The pages that have their own tests; test_procedures.py covers the rest."""
 
 PROGRAMS = "seriatim|systemctl|docker|runuser|chmod|chown|install|cp|mv|rm|ln|kill|pip|prlimit|sysctl|cpupower"
@@ -32,7 +42,14 @@ def shell_lines(text: str) -> Iterator[str]:
     return filter(None, lines)
 
 
+GUIDE = [list(shell_lines(text)) for _, text in BLOCK.findall(SECTIONS["cluster", "Three hosts"])]
+"""The commands for the first host, for each other host, and for any host."""
+
 TESTED_ELSEWHERE = {
+    **dict.fromkeys(
+        (line for block in GUIDE for line in block),
+        "root/test_three_hosts.py::test_three_hosts_behind_firewalls_trade_after_two_commands_each",
+    ),
     "seriatim up my-venue --keep 20 --keep-days 30 --archive my-archive": (
         "tools/test_up.py::test_a_venue_trades_survives_a_node_crash_and_leaves_nothing_running"
     ),
@@ -77,6 +94,7 @@ CHANGES_THE_MACHINE = {
     "ln -sfT member-2/journal /var/lib/seriatim/journal",
     "install -D --mode 644 --backup deploy/cluster/options /etc/seriatim/options",
     "systemctl enable --now seriatim.target seriatim-{driver,member,recorder,marketdata,metrics}",
+    "systemctl enable --now seriatim.target seriatim-host",
     "systemctl reload",
     "docker compose --file deploy/compose.cluster.yaml up --build",
     "docker compose --file deploy/compose.yaml up --build",

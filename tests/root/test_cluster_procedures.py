@@ -52,7 +52,7 @@ class Machine:
         shutil.move(source / f"member-{member}", self.folder)
         operator.stack.callback(shutil.rmtree, self.aeron_dir, ignore_errors=True)
         processes = []
-        for line in list(operator.read("cluster", "Start"))[:4]:
+        for line in list(operator.read("separate-processes", "Start"))[:4]:
             line = operator.follow(line).replace("member-2", f"member-{member}")  # noqa: PLW2901
             words = shlex.split(line)[1:]
             processes.append(process := SupervisedProcess(words, environment=POISON))
@@ -111,7 +111,7 @@ def settled_status(venue: ClusterVenue) -> dict[str, Any]:
 def create(operator: Operator) -> ClusterVenue:
     """Create and start the cluster, with longer timeouts so that a loaded machine causes no elections."""
     operator.lock_ports()
-    (init,) = operator.read("cluster", "Create")
+    (init,) = operator.read("separate-processes", "Create")
     output_of(*operator.follow(init).replace(*NETWORK).split()[1:])
     file = Path("venue/cluster.toml")
     text = re.sub(r"aeron-dir = .*\n", "", file.read_text())  # the page's remote hosts would have no aeron-dir
@@ -128,7 +128,7 @@ def create(operator: Operator) -> ClusterVenue:
 def rolling_upgrade(operator: Operator, venue: ClusterVenue) -> None:
     """A member with `--logic-version` stands in for the previous release."""
     with operator.under_load():
-        operator.type(operator.read("cluster", "Start")[-1], f"--timeout {TIMEOUT_S}")
+        operator.type(operator.read("separate-processes", "Start")[-1], f"--timeout {TIMEOUT_S}")
         operator.type(*operator.read("cluster", "Watch"), f"--timeout {TIMEOUT_S}")
         output_of("journal", "backup", venue.journal, "before-upgrade")
         operator.read("cluster", "Stop and restart")
@@ -169,7 +169,7 @@ def skip_a_poison_command(operator: Operator, venue: ClusterVenue) -> None:
         skip, steps = operator.read("cluster", "A poison command")
         operator.follow(skip), operator.follow(steps)
         done = run_process(
-            *skip.replace("4711 member-2/journal", f"{seq} {leader.journal}").split()[1:], env=operator.environment
+            *skip.replace("4711 venue/journal", f"{seq} {leader.journal}").split()[1:], env=operator.environment
         )
         assert done.returncode == 0, done.stderr
 
@@ -199,7 +199,7 @@ def lose_a_member(operator: Operator, venue: ClusterVenue) -> None:
 
         wait_for(lambda: claims() == [False, False])
         for journal in journals:
-            operator.type(release, replacing=("member-2/journal", journal))
+            operator.type(release, replacing=("venue/journal", journal))
         assert claims() == []
 
 
@@ -254,4 +254,4 @@ def test_every_client_and_sink_continues_after_a_procedure_on_a_cluster(tmp_path
         repairs = rolling_upgrade, repair_a_segment, skip_a_poison_command
         for procedure in (*repairs, lose_a_member, replace_the_lost_member, move_a_member):
             procedure(operator, venue)
-    assert unfollowed(operator.followed, of_cluster=True, pages=("cluster", "membership")) == []
+    assert unfollowed(operator.followed, of_cluster=True, pages=("cluster", "membership", "separate-processes")) == []

@@ -35,7 +35,7 @@ pytestmark = pytest.mark.system
 
 HOME, FILE = Path(), Path("cluster.toml")
 SHARED_FILES = "cluster.toml", "ca.pem", "operator.key"
-START = instructions(SECTIONS["cluster", "Start"])[:4]
+START = instructions(SECTIONS["separate-processes", "Start"])[:4]
 
 
 def local(line: str, hosts: str = "") -> list[str]:

@@ -2,7 +2,7 @@
 
 import click
 
-from seriatim.tools.cluster import operations
+from seriatim.tools.cluster import hosts, operations
 from seriatim.tools.cluster.client_files import client_files_command
 from seriatim.tools.cluster.init import init_command
 from seriatim.tools.cluster.recover import recover_command
@@ -16,12 +16,15 @@ def command() -> None:
 
     \b
     Examples:
-      seriatim cluster init my-cluster
+      seriatim cluster create my-cluster --host 10.0.0.1
       seriatim cluster status my-cluster/cluster.toml
       seriatim cluster transfer my-cluster/cluster.toml
     """
 
 
+command.add_command(hosts.create_command)
+command.add_command(hosts.join_command)
+command.add_command(hosts.token_command)
 command.add_command(init_command)
 command.add_command(recover_command)
 command.add_command(standby_command)

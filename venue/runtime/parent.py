@@ -1,8 +1,10 @@
-"""Exiting when the parent process does, however it exits."""
+"""Exiting when the parent process does, however it exits, and reaping the processes that have lost theirs."""
 
 import ctypes
 import os
 import signal
+from collections.abc import Container
+from contextlib import suppress
 
 PR_SET_PDEATHSIG = 1
 """The prctl(2) option that sets the signal which a process receives when its parent dies."""
@@ -16,6 +18,15 @@ def die_with_parent(parent_pid: int) -> None:
     ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL)
     if os.getppid() != parent_pid:  # the parent exited before the prctl call
         os.kill(os.getpid(), signal.SIGKILL)
+
+
+def reap_orphans(own_children: Container[int]) -> None:
+    """As a container's first process, collect the orphans that have exited. They would stay as zombies."""
+    with suppress(ChildProcessError):
+        while os.getpid() == 1 and (child := os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)):
+            if child.si_pid in own_children:
+                return
+            os.waitpid(child.si_pid, 0)
 
 
 def continue_without_parent() -> None:

@@ -57,6 +57,8 @@ class SupervisedProcess:
         """The latest lines of standard error, across restarts."""
         self.on_log: Callable[[str], None] | None = None
         """Receives each line of standard error as plain text, in another thread."""
+        self.on_raw_log: Callable[[str], None] | None = None
+        """Receives each line as it was written."""
         self.ready_fields: dict[str, Any] = {}
         """The addresses that it reported when it last became ready."""
         self._name = f"`seriatim {arguments[0]}`"
@@ -217,6 +219,8 @@ class SupervisedProcess:
                 reported = reports.read()
                 for line in log.read():
                     self.log.append(line)
+                    if self.on_raw_log is not None:
+                        self.on_raw_log(line)
                     if self.on_log is not None:
                         self.on_log(_plain_text(line))
                 for line in reported:

@@ -23,7 +23,7 @@ class Stage(IntEnum):
     """The start order. A process needs only those of earlier stages."""
 
     DRIVERS = 0
-    """Also nodes that embed their driver."""
+    """Also nodes that embed their driver, and the metrics server."""
     NODES = 1
     FOLLOWERS = 2
     """Recorders and publishers."""
@@ -53,6 +53,8 @@ class SupervisedVenue(Closeable):
         self.aeron_dir = aeron_dir
         """The media driver of clients, gateways and sinks, and of a single node. Members have their own."""
         self.cluster: SupervisedCluster | None = None
+        self.sink_source: tuple[str, ...] = ()
+        """The options with which sinks read a cluster's recorders instead of `log`."""
         self.processes: dict[str, SupervisedProcess] = {}
         self._starting: dict[Stage, list[SupervisedProcess]] = {}
 
@@ -77,7 +79,7 @@ class SupervisedVenue(Closeable):
 
     def add_cluster(self, cluster: SupervisedCluster) -> SupervisedCluster:
         """Add each `member N` of a cluster, in place of a single node."""
-        self.cluster = cluster
+        self.cluster, self.sink_source = cluster, (f"--cluster={cluster.file}", f"--key-file={cluster.key_file}")
         for member in cluster.members:
             self.add(f"member {member.id}", member)
         return cluster
@@ -108,11 +110,13 @@ class SupervisedVenue(Closeable):
         """Add the gateway `fix`, `http` or `grpc`. `settings` are those of `GatewayProcess`."""
         return self.add(protocol, GatewayProcess(self.aeron_dir, *options, protocol=protocol, **settings))
 
+    def add_metrics(self, listen: str) -> SupervisedProcess:
+        """Add the server of `metrics` and readiness."""
+        return self._add_command("metrics", "metrics", "--listen", listen)
+
     def add_sink(self, name: str, kind: str, *options: str) -> SupervisedProcess:
         """Add a sink, which reads the node's event log or the cluster's recorders."""
-        cluster = self.cluster
-        source = (f"--cluster={cluster.file}", f"--key-file={cluster.key_file}") if cluster else (str(self.log),)
-        return self._add_command(name, "sink", kind, *options, *source)
+        return self._add_command(name, "sink", kind, *options, *self.sink_source or (str(self.log),))
 
     def start(
         self,
@@ -198,7 +202,7 @@ class SupervisedVenue(Closeable):
 
 def _stage_of(process: SupervisedProcess) -> Stage:
     match process.subcommand:
-        case "driver":
+        case "driver" | "metrics":
             return Stage.DRIVERS
         case "node":
             return Stage.NODES if "--external-driver" in process.command else Stage.DRIVERS

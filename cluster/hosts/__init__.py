@@ -1,0 +1,1 @@
+"""Creates the hosts of a cluster, and admits them by token (docs/operations/cluster.md). Internal."""

@@ -1,0 +1,130 @@
+"""Writes a host's directory so that an interrupted command can be repeated.
+
+The cluster file comes last. Until it exists no member can have run, so a repetition may create the journal again.
+"""
+
+import json
+import os
+import shutil
+from collections.abc import Collection, Iterator, Sequence
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from seriatim.cluster.admin.addresses import AddressPlan, Settings
+from seriatim.cluster.admin.file_edit import locked_folder
+from seriatim.cluster.admin.init import CLUSTER_FILE, create_journal, make_folders, write_new_file
+from seriatim.cluster.certificates import Identity, check_certificate
+from seriatim.cluster.config import ClusterConfig, StandbyConfig
+from seriatim.cluster.hosts.directory import JOURNAL, Host, find_host
+from seriatim.errors import ConfigError
+from seriatim.journal import Meta
+from seriatim.journal.format.layout import is_vacant, sync_parent
+
+STATE_FILE = ".setup.json"
+SECRET = 0o600
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class HostOptions:
+    """The operator's choices for a new host. Ports that are None have their defaults."""
+
+    host: str | None = None
+    peer_port: int | None = None
+    ingress_port: int | None = None
+    recorder_port: int | None = None
+    publisher_port: int | None = None
+    listen: Sequence[str] = ()
+    certificate: Path | None = None
+    """The file for a certificate that is issued elsewhere."""
+
+    def addresses(self, host: str) -> Settings:
+        """The address keys of a member's table. Raises ConfigError."""
+        names = "peer_port", "ingress_port", "recorder_port", "publisher_port"
+        ports = {f"{name}s": [port] for name in names if (port := getattr(self, name))}
+        return AddressPlan(nodes=1, hosts=[host], with_recorders=True, with_publishers=True, **ports).settings()[0]
+
+    @property
+    def local(self) -> Settings:
+        """The keys that only the host's own cluster file has."""
+        return {"journal": JOURNAL, **({"listen": list(self.listen)} if self.listen else {})}
+
+
+class Setup:
+    """An unfinished directory. Its `state` lasts until `finish`."""
+
+    def __init__(self, folder: Path) -> None:
+        self.folder, self._file = folder, folder / STATE_FILE
+        self.state: dict[str, Any] = json.loads(self._file.read_text()) if self._file.exists() else {}
+        if self.is_writing and (folder / CLUSTER_FILE).exists():
+            self.state = {}
+        if not self.is_writing and not is_vacant(folder / JOURNAL):
+            raise ConfigError(f"{folder / JOURNAL} is not empty, and is never overwritten; choose a new directory")
+
+    @property
+    def is_writing(self) -> bool:
+        """True if the directory's files are those of an interrupted attempt."""
+        return self.state.get("is_writing", False)
+
+    def save(self, **values: Any) -> None:
+        """Add to the state."""
+        self.state |= values
+        write_file(self._file, json.dumps(self.state), SECRET)
+
+    def create_journal(self, host: Host, voters: Collection[int] = (), **sizes: int) -> None:
+        """Create the journal in its directory, which may be a mount point."""
+        assert self.is_writing
+        for path in contents(host.node.journal):
+            shutil.rmtree(path) if path.is_dir() else path.unlink()
+        create_journal(host.cluster, host.node, voters, **sizes)
+        if isinstance(host.node, StandbyConfig):
+            with Meta(host.node.journal) as meta:
+                meta.mark_standby()
+
+    def finish(self, cluster_text: str) -> None:
+        """Write the cluster file."""
+        write_file(self.folder / CLUSTER_FILE, cluster_text)
+        self._file.unlink()
+        sync_parent(self._file)
+
+
+@contextmanager
+def setting_up(folder: Path) -> Iterator[Setup]:
+    """Create and lock a directory. Raises ConfigError."""
+    with ExitStack() as undo:
+        make_folders(folder, undo)
+        with locked_folder(folder):
+            yield Setup(folder)
+
+
+def existing_host(folder: Path) -> Host | None:
+    """Like `find_host`, but raises ConfigError for a cluster file that is not a host's."""
+    if (host := find_host(folder)) is None and (folder / CLUSTER_FILE).exists():
+        raise ConfigError(f"{folder / CLUSTER_FILE} exists, but is not that of one host; choose a new directory")
+    return host
+
+
+def contents(folder: Path) -> list[Path]:
+    """The entries of a directory that may be missing, or a mount point."""
+    return [path for path in folder.glob("*") if path.name != "lost+found"]
+
+
+def write_certificate(cluster: ClusterConfig, node_id: int, ca: str, own: Identity) -> None:
+    """Write the authority, and a node's certificate and key. Raises ConfigError."""
+    check_certificate(cluster.cluster_id, node_id, ca, own)
+    node = cluster.node(node_id)
+    node.key.parent.mkdir(exist_ok=True)
+    write_file(node.certificate, own.certificate)
+    write_file(node.key, own.key, SECRET)
+    write_file(cluster.ca, ca)
+
+
+def write_file(path: Path, content: str | bytes, mode: int = 0o644) -> None:
+    """Create or replace a file atomically and durably."""
+    draft = path.with_name(f"{path.name}.new")
+    draft.unlink(missing_ok=True)
+    with ExitStack() as undo:
+        write_new_file(draft, content, undo, mode)
+        os.replace(draft, path)
+    sync_parent(path)

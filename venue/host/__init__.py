@@ -1,0 +1,1 @@
+"""`seriatim up` on one host of a cluster."""
