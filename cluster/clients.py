@@ -12,8 +12,8 @@ from seriatim.errors import ConfigError
 
 
 def client_config(cluster: ClusterConfig, **settings: Any) -> ClientConfig:
-    """Return the settings of a client of `cluster`, with its members and their recorders. The client also picks up any
-    that are added to the cluster's file later. Raises ConfigError.
+    """Return the settings of a client of `cluster`, with its members and their recorders. The client learns later
+    changes from the members, and from the cluster's file. Raises ConfigError.
 
     `settings` are other fields of `ClientConfig`. The media driver in `aeron_dir` should not be embedded in a member,
     or the client loses its driver when that member stops.
@@ -22,7 +22,9 @@ def client_config(cluster: ClusterConfig, **settings: Any) -> ClientConfig:
         settings["tls_ca_file"] = cluster.ca
     if settings.get("recorder") is None:
         settings.setdefault("recorders", _recorders(cluster))
-    return ClientConfig(members=_members(cluster), member_source=_WatchedMembers(cluster), **settings)
+    return ClientConfig(
+        members=_members(cluster), member_source=_WatchedMembers(ClusterFileWatch(cluster), cluster), **settings
+    )
 
 
 def venue_config(cluster_file: Path | str | None = None, **settings: Any) -> ClientConfig:
@@ -32,10 +34,10 @@ def venue_config(cluster_file: Path | str | None = None, **settings: Any) -> Cli
 
 def recorders_of(cluster: ClusterConfig | Path | str) -> Sequence[str]:
     """Return the channels of the recorders of a cluster, or of the cluster in a file. The result tracks changes to the
-    file. Raises ConfigError if the cluster has no recorder.
+    file, and a follower adds the recorders that the members advertise. Raises ConfigError if the file names none.
     """
     config = cluster if isinstance(cluster, ClusterConfig) else load_cluster(cluster)
-    if channels := ClusterView(ClusterFileWatch(config), _recorders):
+    if channels := _WatchedRecorders(ClusterFileWatch(config), _recorders):
         return channels
     raise ConfigError(
         'the cluster file names no recorder; give each member a line like recorder = "aeron:udp?endpoint=HOST:9501"'
@@ -48,30 +50,27 @@ def watch_of(config: ClientConfig) -> ClusterFileWatch | None:
 
 
 class _WatchedMembers(MemberSource):
-    """All members and recorders that a cluster file has named so far. Removed ones stay, because a link identifies a
-    member by its index.
-    """
+    """Replaces the channels that came from one version of a cluster file with those of the newest."""
 
-    def __init__(self, cluster: ClusterConfig) -> None:
-        self.watch = ClusterFileWatch(cluster)
-        self._members, self._recorders = _members(cluster), _recorders(cluster)
-        self._first_members, self._first_recorders = self._members, self._recorders
+    def __init__(self, watch: ClusterFileWatch, version: ClusterConfig) -> None:
+        self.watch, self._members, self._recorders = watch, _members(version), _recorders(version)
 
     def extend(self, config: ClientConfig) -> ClientConfig:
         cluster = self.watch.current()
-        self._members = members = tuple(dict.fromkeys(self._members + _members(cluster)))
-        self._recorders = recorders = tuple(dict.fromkeys(self._recorders + _recorders(cluster)))
-        if not _is_from_file(config.members, self._first_members, members):
+        members = _members(cluster)
+        recorders = _recorders(cluster) if self.supplies_recorders(config) else config.recorders
+        if config.members != self._members or (members, recorders) == (config.members, config.recorders):
             return config
-        if config.recorder is not None or not _is_from_file(config.recorders, self._first_recorders, recorders):
-            recorders = config.recorders
-        is_current = (members, recorders) == (config.members, config.recorders)
-        return config if is_current else replace(config, members=members, recorders=recorders)
+        return replace(config, members=members, recorders=recorders, member_source=_WatchedMembers(self.watch, cluster))
+
+    def supplies_recorders(self, config: ClientConfig) -> bool:
+        return config.recorder is None and config.recorders == self._recorders
 
 
-def _is_from_file(channels: tuple[str, ...], first: tuple[str, ...], newest: tuple[str, ...]) -> bool:
-    """True if `channels` came from the cluster file, rather than from the program's own settings."""
-    return len(channels) >= len(first) and channels == newest[: len(channels)]
+class _WatchedRecorders(ClusterView[str]):
+    def client_config(self, **settings: Any) -> ClientConfig:
+        """Return the settings with which a follower asks the members for their recorders."""
+        return client_config(self.watch.current(), **settings)
 
 
 def _members(cluster: ClusterConfig) -> tuple[str, ...]:

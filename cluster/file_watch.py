@@ -75,15 +75,14 @@ class ClusterFileWatch:
             log.info("cluster file reloaded", members=[member.id for member in cluster.members])
 
 
-class ClusterView(Sequence[T]):
-    """A live view of the items that `select` extracts from a cluster file. It keeps the last non-empty result."""
+class LiveView(Sequence[T]):
+    """The items that `read` returns at each access. It keeps the last non-empty result."""
 
-    def __init__(self, watch: ClusterFileWatch, select: Callable[[ClusterConfig], tuple[T, ...]]) -> None:
-        self._watch, self._select = watch, select
-        self._items = select(watch.cluster)
+    def __init__(self, read: Callable[[], tuple[T, ...]]) -> None:
+        self._read, self._items = read, read()
 
     def _current(self) -> tuple[T, ...]:
-        self._items = self._select(self._watch.current()) or self._items
+        self._items = self._read() or self._items
         return self._items
 
     def __iter__(self) -> Iterator[T]:
@@ -96,4 +95,15 @@ class ClusterView(Sequence[T]):
         return self._current()[index]
 
     def __repr__(self) -> str:
-        return f"ClusterView({self._items!r})"
+        return f"{type(self).__name__}({self._items!r})"
+
+
+class ClusterView(LiveView[T]):
+    """A live view of the items that `select` extracts from a cluster file."""
+
+    def __init__(self, watch: ClusterFileWatch, select: Callable[[ClusterConfig], tuple[T, ...]]) -> None:
+        self.watch, self._select = watch, select
+        super().__init__(self._read_file)
+
+    def _read_file(self) -> tuple[T, ...]:
+        return self._select(self.watch.current())

@@ -19,7 +19,7 @@ from seriatim.cluster.listening import local_address
 from seriatim.cluster.reports import MemberReports
 from seriatim.cluster.settings.sealing import SealedSettings
 from seriatim.cluster.wal_rebuild import damaged_logs, open_member_writer
-from seriatim.config import NodeConfig
+from seriatim.config import IPC, NodeConfig
 from seriatim.errors import ConfigError, MemberUnfit
 from seriatim.journal import HistoryTruncated, JournalFull, JournalReader, JournalWriter
 from seriatim.journal.storage.lock import preventing_truncation
@@ -83,6 +83,8 @@ class MemberRun(Closeable):
             self._reports = MemberReports(self._resources.aeron, cluster.cluster_id, member_id, self.writer.folder)
             self._native = _create(self._resources, config, cluster, member_id, writer=self.writer, replica=replica)
             stack.callback(self.release_replica)
+            self._advertised = _advertised(cluster)
+            self._native.advertise(self._advertised)
             detector = FailureDetector(cluster, member_id, self._native.suspect, self._native.prober())
             self._detector = stack.enter_context(detector)
             self._stack = stack.pop_all()
@@ -131,11 +133,14 @@ class MemberRun(Closeable):
             counter.value = value
 
     def set_cluster(self, cluster: ClusterConfig) -> None:
-        """Update the peer addresses from `cluster`."""
+        """Update the addresses for peers and clients from `cluster`."""
         self.writer.is_repairable = len(cluster.nodes) > 1
         if (addresses := _addresses(cluster)) != self._addresses:
             self._addresses = addresses
             self._native.set_members(addresses)
+        if (advertised := _advertised(cluster)) != self._advertised:
+            self._advertised = advertised
+            self._native.advertise(advertised)
         self._detector.set_peers(cluster)
 
     def set_credentials(self, tls: TlsContext) -> None:
@@ -247,6 +252,16 @@ def _check_logic_version(config: NodeConfig, replica: Replica) -> None:
     current = replica.state.logic_version
     if config.logic_version is not None and current > config.logic_version:
         raise ConfigError(f"logic_version is {config.logic_version}, but the log has reached {current}; leave it unset")
+
+
+def _advertised(cluster: ClusterConfig) -> list[tuple[int, str, str, str, str]]:
+    def udp(*channels: str | None) -> str:
+        return " ".join(channel for channel in channels if channel and not channel.startswith(IPC))
+
+    return [
+        (each.id, udp(*each.ingress), udp(each.recorder), udp(each.market_channel), udp(each.market_requests))
+        for each in cluster.members
+    ]
 
 
 def _addresses(cluster: ClusterConfig) -> list[tuple[int, str]]:

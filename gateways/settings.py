@@ -2,7 +2,7 @@
 
 import re
 import socket
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from ipaddress import ip_address
 from pathlib import Path
@@ -10,9 +10,9 @@ from typing import Annotated, Any
 
 from seriatim._common.validation import Range, check_keys, check_reloadable, check_types, from_table, path_in
 from seriatim._reload.apply import FOLLOWED_CLUSTER
+from seriatim._transport.discovery import addresses_of
 from seriatim.auth.keys import check_channel
 from seriatim.cluster.clients import venue_config, watch_of
-from seriatim.cluster.file_watch import ClusterView
 from seriatim.config import IPC, ClientConfig
 from seriatim.errors import ConfigError
 from seriatim.marketdata.settings import PublisherChannels, check_fixed_port_channel, publishers_of
@@ -90,7 +90,7 @@ def check_user(venue: ClientConfig, user: str, subject: str) -> None:
 
 def outage_timeout(setting_s: int | None, venue: ClientConfig) -> int | None:
     """Return the `outage-timeout-s` that applies. A single node has no default."""
-    return CLUSTER_OUTAGE_TIMEOUT_S if setting_s is None and venue.members else setting_s
+    return CLUSTER_OUTAGE_TIMEOUT_S if setting_s is None and addresses_of(venue).is_cluster else setting_s
 
 
 def open_listening_socket(text: str) -> socket.socket:
@@ -145,15 +145,6 @@ def check_market_source(channel: str, publishers: tuple[PublisherChannels, ...])
         raise ConfigError("both market_channel and publishers are set; list every channel under `publishers`")
     for each in publishers or (PublisherChannels(channel),):
         check_fixed_port_channel("market-channel", each.channel)
-
-
-def market_source(
-    channel: str, publishers: tuple[PublisherChannels, ...], venue: ClientConfig
-) -> Sequence[PublisherChannels]:
-    """Return the publishers to follow. If they come from the cluster file, the result tracks changes to that file."""
-    if publishers and (watch := watch_of(venue)) is not None and publishers == publishers_of(watch.cluster):
-        return ClusterView(watch, publishers_of)
-    return publishers or (PublisherChannels(channel),)
 
 
 def read_tls(path: Path, settings: Mapping[str, Any]) -> Tls | None:

@@ -13,7 +13,7 @@ from seriatim._common.log import Log
 from seriatim._transport.drivers import check_running
 from seriatim.aeron import Aeron
 from seriatim.cluster.config import load_cluster
-from seriatim.cluster.file_watch import ClusterFileWatch, ClusterView
+from seriatim.cluster.file_watch import ClusterFileWatch, ClusterView, LiveView
 from seriatim.config import IPC, default_aeron_dir, driver_folder
 from seriatim.engine import Instrument
 from seriatim.errors import ConfigError, Disconnected, NoAnswer, UsedAfterFork
@@ -78,10 +78,11 @@ class BaseReceiver:
         return " or ".join(each.channel for each in self._channels)
 
     def _maintain_lines(self) -> None:
-        """Check the driver, follow the cluster file, and retry the lines that could not be opened. May block."""
+        """Check the driver, follow the cluster's changes, and retry the lines that could not be opened. May block."""
         self._link.check()
         if (channels := self._channels_of(self._publishers)) != self._channels:
             self._channels = channels
+            self.books.native().enable_arbitration()
             log.info("the cluster's publishers have changed", channels=self._channel_names)
             self._link.attempt(lambda streams: streams.change_lines(channels), None)
         self._link.attempt(ReceiverStreams.open_lines, None)
@@ -209,7 +210,7 @@ def _publishers(
         check_fixed_port_channel("channel", each.channel)
     if len({each.channel for each in publishers}) < len(publishers):
         raise ConfigError("publishers names a channel twice; each publisher needs one of its own")
-    return publishers if isinstance(publishers, ClusterView) else tuple(publishers)
+    return publishers if isinstance(publishers, LiveView) else tuple(publishers)
 
 
 def _request_channel(publisher: PublisherChannels) -> str | None:

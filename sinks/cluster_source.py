@@ -14,6 +14,7 @@ from seriatim._common.log import Log
 from seriatim.errors import ConfigError, Disconnected, LogRewound, NoAnswer, PositionGone
 from seriatim.recorder.event_log import Events
 from seriatim.recorder.event_log.position import LogPosition
+from seriatim.recorder.follow.recorder_list import RecorderList
 from seriatim.recorder.follow.remote import RemoteSource
 from seriatim.sinks.cursor import event_batch
 from seriatim.sinks.proof import Mark, Proof
@@ -67,6 +68,13 @@ class RemoteCursor:
         self._pieces: deque[_Piece] = deque()
         self._count, self._retry_at = 0, 0.0
         self._unread = list(recorders.channels) if once else []  # the recorders whose end has not been reached
+        self._known = RecorderList(
+            recorders.channels,
+            aeron_dir=recorders.aeron_dir,
+            key=recorders.key,
+            user=recorders.user,
+            tls_ca=recorders.tls_ca,
+        )
         self._finished: list[str] = []
         self._finished_seq = 0
         self.next_seq, self.is_at_end = checkpoint.seq, False
@@ -76,10 +84,10 @@ class RemoteCursor:
         recorders, event = self._recorders, self._checkpoint.event
         last = self._proof.last if self._proof.spans else Mark(0, 0, 0)
         after = LogPosition(recorders.journal, last.seq, last.epoch, last.time_ns if last.seq else None)
-        channels = [*self._unread, *self._finished] if self._once else recorders.channels
+        channels = [*self._unread, *self._finished]
         # The timeout is divided among the channels. With `once` there is no retry, so each gets all of it.
         timeout_s = CLIENT_TIMEOUT_S * (len(channels) if self._once else 1)
-        address = recorders.aeron_dir, channels, None
+        address = recorders.aeron_dir, channels if self._once else self._known, None
         position = (last.seq if event else last.seq + 1), event, after
         return RemoteSource(
             address,

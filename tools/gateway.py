@@ -242,7 +242,7 @@ def grpc(
     else:
         config = GrpcConfig(venue=venue_config(cluster_file, aeron_dir=aeron_dir, tls_ca_file=tls_ca_file))
     warn(*checked_settings_file(config_file, config.venue, aeron_dir).overrides("listen", "--listen", listen))
-    if config.venue.key or config.venue.user:
+    if (config.venue.key or config.venue.user) and not config.venue.members:
         warn(f"user and key-file in {config_file} have no effect: each client logs on with its own key")
     if listen is not None:
         config = replace(config, listen=listen)

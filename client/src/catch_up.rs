@@ -71,6 +71,12 @@ impl<C> Recorders<C> {
         self.idle.retain(|idle| now_ns - idle.since_ns < IDLE_TIMEOUT_NS);
     }
 
+    /// Forgets all that refers to the previous list of recorders.
+    pub fn on_new_list(&mut self) {
+        (self.preferred, self.next_discovery_ns) = (0, 0);
+        self.idle.clear();
+    }
+
     /// Takes an idle connection to `endpoint`. It closes the others that it finds, to stay within the limit.
     fn take_idle(&mut self, endpoint: Endpoint) -> Option<IdleConnection<C>> {
         std::iter::from_fn(|| self.idle.pop()).find(|idle| idle.peer.handshake.endpoint == endpoint)

@@ -27,12 +27,17 @@ pub const SHARED_QUEUE_CAPACITY: usize = 16;
 /// The settings of a link.
 #[derive(Clone, Debug, Default)]
 pub struct Config {
-    /// The ingress channel of a single node, or those of a cluster's members. Only error messages use the text.
+    /// The ingress channel of a single node, or those of a cluster's members. A link adds those that it learns,
+    /// and leaves an empty text in place of one that it has forgotten.
     pub members: Vec<String>,
     /// True if `members` belong to a cluster, even if only one is listed.
     pub is_cluster: bool,
     /// The number of recorders.
     pub recorders: usize,
+    /// Their channels, unless the transport needs none.
+    pub recorder_channels: Vec<String>,
+    /// True if the recorders that members advertise are used too.
+    pub learns_recorders: bool,
     /// True if no recorder is configured. The default channel is tried, but may have no recorder.
     pub uses_default_recorder: bool,
     /// True if the transport has a second path to the node or the leader.

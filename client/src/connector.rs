@@ -4,6 +4,7 @@
 //! announces the leader and its term, and the link changes to the leader of the highest term at once.
 
 use crate::config::{Config, MEMBER_SILENCE_NS, MS_NS, NODE_SILENCE_NS, SECOND_NS, UDP_SILENCE_NS};
+use crate::directory::Directory;
 use crate::error::{Error, Seconds};
 use crate::fallback::Fallback;
 use crate::handshake::{Handshake, Peer};
@@ -33,14 +34,26 @@ struct Candidate<C> {
     failure: Option<String>,
     /// Set if the endpoint has refused the connection outright.
     refusal: Option<RefusalReason>,
+    /// False until a learned address has proved to belong to the cluster.
+    is_trusted: bool,
     reopen_ns: i64,
     backoff_ns: i64,
 }
 
 impl<C: Connection> Candidate<C> {
     fn new(endpoint: Endpoint) -> Self {
-        let status = Status::Unconnected;
-        Self { endpoint, peer: None, status, failure: None, follows: None, refusal: None, reopen_ns: 0, backoff_ns: 0 }
+        let (peer, failure, follows, refusal, is_trusted, reopen_ns, backoff_ns) = Default::default();
+        Self {
+            endpoint,
+            peer,
+            status: Status::Unconnected,
+            failure,
+            follows,
+            refusal,
+            is_trusted,
+            reopen_ns,
+            backoff_ns,
+        }
     }
 
     fn maintain(
@@ -59,6 +72,9 @@ impl<C: Connection> Candidate<C> {
         let (backoff_ns, mut redirect) = (&mut self.backoff_ns, None);
         connection.poll(|message| {
             handshake.silent_ns = 0;
+            if handshake.addresses.on_message(message) {
+                return true;
+            }
             for (frame, bytes) in frames(message) {
                 match frame {
                     EgressFrame::Refused { number, reason, .. } if number == handshake.correlation_id => match reason {
@@ -111,7 +127,12 @@ impl<C: Connection> Candidate<C> {
 
     /// Returns the last term in which the member has announced a leader, or 0.
     fn term(&self) -> u64 {
-        self.peer.as_ref().map_or(0, |peer| peer.handshake.term)
+        self.peer.as_ref().filter(|_| self.is_trusted).map_or(0, |peer| peer.handshake.term)
+    }
+
+    /// Returns how often in a row the member has denied the client's key.
+    fn denials(&self) -> u32 {
+        self.peer.as_ref().map_or(0, |peer| peer.handshake.addresses.denials)
     }
 
     fn leads(&self, liveness_timeout_ns: i64) -> bool {
@@ -133,6 +154,8 @@ impl<C: Connection> Candidate<C> {
             (Status::Unavailable(reason), _) => reason.clone(),
             (Status::Failed(reason), _) => format!("lost the connection to the node on {channel}: {reason}"),
             (Status::Unconnected, _) => format!("no node listens on {channel}; is it running?"),
+            _ if self.denials() > 0 => format!("the member on {channel} denies this user or key"),
+            (Status::Connected, _) if !self.is_trusted => format!("the node on {channel} is not known as a member"),
             (_, Some(0)) => format!("the member on {channel} knows no leader"),
             (_, Some(leader)) => format!("the member on {channel} follows member {leader}"),
             (_, None) => format!("the node on {channel} sent no Challenge"),
@@ -150,15 +173,24 @@ pub struct Connector<C> {
 
 impl<C: Connection> Connector<C> {
     pub fn new(config: &Config, now_ns: i64) -> Self {
-        let endpoints = (0..config.members.len()).map(Endpoint::Member);
+        let endpoints =
+            (0..config.members.len()).filter(|index| !config.members[*index].is_empty()).map(Endpoint::Member);
         let endpoints = endpoints.chain(config.has_fallback.then_some(Endpoint::FallbackNode));
         let fallback = config.has_fallback.then(|| Fallback::new(now_ns));
         Self { candidates: endpoints.map(Candidate::new).collect(), fallback, chosen: None }
     }
 
-    /// Adds candidates for the members with these indexes.
-    pub fn add_members(&mut self, indexes: std::ops::Range<usize>) {
-        self.candidates.extend(indexes.map(Endpoint::Member).map(Candidate::new));
+    /// Replaces the candidates whose channels differ between two versions of [`Config::members`].
+    pub fn replace_members(&mut self, old: &[String], new: &[String]) {
+        for (index, channel) in new.iter().enumerate().filter(|(index, channel)| old.get(*index) != Some(channel)) {
+            self.candidates.retain(|candidate| candidate.endpoint != Endpoint::Member(index));
+            self.candidates.extend((!channel.is_empty()).then(|| Candidate::new(Endpoint::Member(index))));
+        }
+    }
+
+    /// Iterates over the spare connections.
+    pub fn peers(&mut self) -> impl Iterator<Item = &mut Peer<C>> {
+        self.candidates.iter_mut().filter_map(|candidate| candidate.peer.as_mut())
     }
 
     /// Maintains the connections other than `active`. Returns a connection if the link should switch to it.
@@ -166,6 +198,7 @@ impl<C: Connection> Connector<C> {
         &mut self,
         transport: &mut impl Transport<Connection = C>,
         active: Option<&Peer<C>>,
+        directory: &Directory,
         config: &Config,
         now_ns: i64,
     ) -> Option<Peer<C>> {
@@ -180,6 +213,7 @@ impl<C: Connection> Connector<C> {
                 _ => {}
             }
         }
+        self.candidates.iter_mut().for_each(|candidate| candidate.is_trusted = directory.trusts(candidate.endpoint));
         let (mut found, newest_term) = (None, self.candidates.iter().map(Candidate::term).max().unwrap_or(0));
         let mut is_trying_udp = false;
         for candidate in &mut self.candidates {
@@ -188,7 +222,8 @@ impl<C: Connection> Connector<C> {
             if in_use == Some(candidate.endpoint) && config.members.len() > 1 {
                 candidate.postpone_reopening(now_ns);
             }
-            if in_use == Some(candidate.endpoint) || !(stays_on_primary_path || is_due) {
+            let is_wanted = (stays_on_primary_path || is_due) && directory.wants(candidate.endpoint, in_use, now_ns);
+            if in_use == Some(candidate.endpoint) || !is_wanted {
                 candidate.peer = None;
                 continue;
             }
@@ -197,6 +232,7 @@ impl<C: Connection> Connector<C> {
             let leads =
                 candidate.leads(liveness_timeout_ns(config, candidate.endpoint)) && !(1..newest_term).contains(&term);
             let is_better = match (active, &mut self.fallback, &mut candidate.peer) {
+                _ if !candidate.is_trusted => false,
                 (None, ..) => leads,
                 (Some(active), ..) if stays_on_primary_path => leads && term > active.handshake.term,
                 _ if candidate.endpoint == Endpoint::FallbackNode => leads,
@@ -236,7 +272,7 @@ impl<C: Connection> Connector<C> {
     pub fn active_timeout_ns(&self, active: &Handshake, config: &Config) -> i64 {
         let disputes_leader = |candidate: &Candidate<C>| {
             let has_responded = candidate.peer.as_ref().is_some_and(|peer| peer.handshake.nonce.is_some());
-            has_responded && (candidate.follows == Some(0) || candidate.term() > active.term)
+            candidate.is_trusted && has_responded && (candidate.follows == Some(0) || candidate.term() > active.term)
         };
         match config.has_fallback || self.candidates.iter().any(disputes_leader) {
             true => liveness_timeout_ns(config, active.endpoint),
@@ -266,6 +302,7 @@ impl<C: Connection> Connector<C> {
         }
         match &self.candidates[..] {
             [only] if only.failure.is_some() => Some(Error::Disconnected(only.describe(config))),
+            [only] if only.denials() > 1 => Some(Error::LogonRefused(RefusalReason::LogonDenied)),
             [udp, fallback] if config.has_fallback && fallback.failure.is_some() => {
                 Some(Error::NoResponse(format!("{}; {}", udp.describe(config), fallback.describe(config))))
             }

@@ -1,11 +1,13 @@
 //! The start of a connection to a node or a recorder: the client sends `Connect`, and gets a `Challenge`.
 
 use crate::config::{Claim, Config, MS_NS, SECOND_NS};
+use crate::directory::subscription::Subscription;
 use crate::requests::{self, Nonce};
 use crate::transport::{Connection, Endpoint, Status, Transport};
 use messages::{ReadBuf, challenge_codec};
 use sequencer::client::CORRELATION_ID_MIN;
-use sequencer::log::frame::MESSAGE_HEADER_BYTES;
+use sequencer::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
+use sequencer::node::addresses::ADDRESSES_ID;
 use sequencer::node::ingress::PROTOCOL_VERSION;
 use sequencer::node::leadership::Leadership;
 
@@ -43,6 +45,9 @@ pub struct Handshake {
     pub opened_ns: i64,
     /// Time since the last message.
     pub silent_ns: i64,
+    /// The id that the member has announced, or 0.
+    pub member: u64,
+    pub addresses: Subscription,
     /// The last term for which the member has announced a leader, or 0.
     pub term: u64,
     /// The last frame that the member has announced as executed.
@@ -67,6 +72,8 @@ impl<C: Connection> Peer<C> {
             nonce: None,
             opened_ns: now_ns,
             silent_ns: 0,
+            member: 0,
+            addresses: Subscription::default(),
             term: 0,
             seq: 0,
             is_roll_called: false,
@@ -111,6 +118,17 @@ impl<C: Connection> Peer<C> {
         true
     }
 
+    /// Subscribes to the members' addresses, if that is due. Those are of no use over the fallback.
+    pub fn subscribe(&mut self, config: &Config, now_ns: i64) {
+        let Handshake { endpoint: Endpoint::Member(_), nonce: Some(_), addresses, .. } = &mut self.handshake else {
+            return;
+        };
+        if addresses.take_request(now_ns) {
+            self.handshake.has_proved_key = self.prove_key(ADDRESSES_ID, 0, config);
+            self.connection.flush();
+        }
+    }
+
     /// Repeats the last `Connect` to a member that has not responded, or has fallen silent.
     pub fn repeat_connect(&mut self, now_ns: i64) {
         let Handshake { correlation_id, nonce, silent_ns, repeated_ns, .. } = self.handshake;
@@ -149,7 +167,10 @@ impl Handshake {
         let fields = challenge_codec::ChallengeDecoder::default().wrap(ReadBuf::new(frame), MESSAGE_HEADER_BYTES, 0, 0);
         match fields.correlation_id() {
             0 => false, // a leader has stepped down
-            id if id == self.correlation_id => self.nonce.replace(fields.nonce()).is_none(),
+            id if id == self.correlation_id => {
+                self.addresses.on_challenge(MessageHeader::read(frame).map_or(0, |header| header.version));
+                self.nonce.replace(fields.nonce()).is_none()
+            }
             _ => true, // the response to an earlier `Connect`
         }
     }
@@ -157,6 +178,7 @@ impl Handshake {
     /// Reads a member's announcement. Returns the member's leader (0 if unknown), or `None` if it is the leader.
     #[cold]
     pub fn on_leadership(&mut self, leadership: &Leadership) -> Option<u64> {
+        self.member = leadership.member;
         self.is_roll_called |= leadership.is_roll_call;
         if leadership.leader != 0 {
             (self.term, self.seq) = (leadership.term, leadership.seq);
@@ -166,7 +188,7 @@ impl Handshake {
 
     /// Returns true if the handshake is likely to advance soon.
     pub fn expects_response(&self, now_ns: i64) -> bool {
-        self.nonce.is_none() && now_ns - self.requested_ns < FAST_POLL_NS
+        (self.nonce.is_none() || self.addresses.is_pending()) && now_ns - self.requested_ns < FAST_POLL_NS
     }
 
     /// Restarts the intervals of [`Peer::maintain`].

@@ -9,6 +9,7 @@
 mod catch_up;
 pub mod config;
 mod connector;
+pub mod directory;
 pub mod error;
 pub mod event_queue;
 mod fallback;

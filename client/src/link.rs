@@ -4,6 +4,7 @@
 //! does. The program's own calls are in `commands` and `events`, and never wait.
 
 mod commands;
+mod discovery;
 mod events;
 mod idling;
 mod ingress;
@@ -13,6 +14,7 @@ mod presence;
 use crate::catch_up::{Context, Recorders};
 use crate::config::{Claim, Config, EVENTS_PER_POLL, MS_NS};
 use crate::connector::{Connector, ELECTION_NS};
+use crate::directory::Directory;
 use crate::error::{Error, snake_case};
 use crate::event_queue::SpareMemory;
 use crate::handshake::Peer;
@@ -64,6 +66,9 @@ pub struct Link<T: Transport> {
     previous: Option<Peer<T::Connection>>,
     /// `None` while the link is closed.
     pub(crate) connector: Option<Connector<T::Connection>>,
+    directory: Directory,
+    /// Increases whenever [`Link::addresses`] may have changed.
+    pub address_changes: u64,
     sessions: Sessions<T::Connection>,
     recorders: Recorders<T::Connection>,
     /// The sessions that recover missed events.
@@ -188,6 +193,8 @@ impl<T: Transport> Link<T> {
             active: None,
             previous: None,
             connector: None,
+            directory: Directory::new(&config),
+            address_changes: 0,
             sessions: Sessions {
                 all,
                 free,
@@ -227,24 +234,12 @@ impl<T: Transport> Link<T> {
         &self.config
     }
 
-    /// Adopts the longer lists of members and recorders in `config`. The transport must have routes for them.
-    /// It also adopts a new key.
-    pub fn add_members(&mut self, config: Config) -> Result<(), Error> {
-        if !config.members.starts_with(&self.config.members) || config.recorders < self.config.recorders {
-            return Err(Error::InvalidArgument("new members and recorders must come after the existing ones".into()));
-        }
-        if let Some(connector) = &mut self.connector {
-            connector.add_members(self.config.members.len()..config.members.len());
-        }
-        (self.config.members, self.config.recorders) = (config.members, config.recorders);
-        self.set_key(config.key);
-        Ok(())
-    }
-
     /// Begins to connect.
     pub fn open(&mut self, now_ns: i64) {
         self.connector.get_or_insert_with(|| Connector::new(&self.config, now_ns));
         (self.is_suspended, self.outage_start_ns, self.last_work_ns) = (false, None, now_ns);
+        self.directory.connected_ns = now_ns;
+        self.update_routes();
     }
 
     /// Closes all sessions and connections, without waiting for responses.
@@ -336,6 +331,7 @@ impl<T: Transport> Link<T> {
         }
         self.transport.do_work(now_ns); // after the read, because it may close the streams
         self.maintain_connection(now_ns);
+        self.learn_addresses(now_ns); // before the logons, so that the recorders are known before any catch-up
         if self.active.is_some() {
             self.last_connected_ns = Some(now_ns);
         }
@@ -412,17 +408,15 @@ impl<T: Transport> Link<T> {
         }
         let Some(connector) = &mut self.connector else { return };
         let was_fallback = connector.chosen == Some(Endpoint::FallbackNode);
-        let Some(mut peer) = connector.poll(&mut self.transport, self.active.as_ref(), &self.config, now_ns) else {
+        let Some(mut peer) =
+            connector.poll(&mut self.transport, self.active.as_ref(), &self.directory, &self.config, now_ns)
+        else {
             return;
         };
         let hold_ns = connector.fallback.as_ref().map_or(0, |fallback| fallback.hold_ns);
         match peer.handshake.endpoint {
             Endpoint::FallbackNode if !was_fallback => self.notice(Notice::FellBack(hold_ns)),
             Endpoint::Member(_) if was_fallback => self.notice(Notice::ReturnedToUdp),
-            // The leader's recorder lags least, and the old leader's may be stuck.
-            Endpoint::Member(index) if self.config.recorders == self.config.members.len() => {
-                self.recorders.preferred = index;
-            }
             _ => {}
         }
         self.drain(now_ns);
@@ -437,6 +431,7 @@ impl<T: Transport> Link<T> {
         self.recorders.is_on_fallback = peer.handshake.endpoint == Endpoint::FallbackNode;
         (self.active, self.outage_start_ns) = (Some(peer), None);
         self.connections += 1;
+        self.update_routes();
     }
 
     /// Drains and drops a connection that has ended or timed out. If a single node has rejected it, sessions in their

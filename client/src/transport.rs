@@ -45,6 +45,8 @@ pub trait Transport {
     /// The connection type. Dropping a connection closes it.
     type Connection: Connection;
 
+    /// Sets the channels to which the indexes of an [`Endpoint`] refer from now on.
+    fn set_routes(&mut self, _members: &[String], _recorders: &[String]) {}
     /// Begins to open a connection.
     fn open(&mut self, endpoint: Endpoint) -> Self::Connection;
     /// Returns a random number. Different clients must not generate the same sequence.

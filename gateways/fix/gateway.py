@@ -23,12 +23,13 @@ from typing import Self
 from seriatim._common.log import Log
 from seriatim._core.fix import Request
 from seriatim._core.waiter import Waiter
+from seriatim._transport.discovery import Addresses, SharedAddresses, addresses_of
+from seriatim._transport.link_settings import link_settings
 from seriatim._transport.recorder_choice import prefer_recorder_of
 from seriatim._transport.recorder_connection import RecorderConnectionPool, recorder_channel
 from seriatim._transport.session_claim import Claim
 from seriatim.client._instruments import instruments
 from seriatim.client._named_sessions import GATEWAYS_TRAILER
-from seriatim.client._native_link import link_settings
 from seriatim.cluster.settings.gateway_view import GatewayView
 from seriatim.config import IPC, ClientConfig, check_settings
 from seriatim.errors import ConfigError, LogonRefused, SeriatimError
@@ -47,8 +48,9 @@ from seriatim.gateways.fix.session_queries import SessionQueries
 from seriatim.gateways.fix.settings import RELOADABLE, FixConfig, check_new_drop_copies, unlisted_sources
 from seriatim.gateways.fix.status import CONNECTED, DISCONNECTED, LOGGED_ON, REFUSED, Entry, Status, now
 from seriatim.gateways.market_feed import MarketFeed
+from seriatim.gateways.publishers import market_source
 from seriatim.gateways.retirement_watch import RESUME_TIMEOUT_S, RetirementWatch
-from seriatim.gateways.settings import address_of, check_gateway_reload, check_user, market_source, outage_timeout
+from seriatim.gateways.settings import address_of, check_gateway_reload, check_user, outage_timeout
 from seriatim.gateways.sockets import tls_pems
 from seriatim.gateways.waiting import POLL_INTERVAL_S, TICK_S, descriptors_of, wait_readable
 from seriatim.metrics.counters import Counts
@@ -105,7 +107,7 @@ class FixGateway:
         """The logons that are not admitted yet, each with the time at which its wait began."""
         self.has_started = False
         """True once it has reached the venue."""
-        self._outage_timeout_s = outage_timeout(config.outage_timeout_s, config.venue) or math.inf
+        self._set_addresses(addresses_of(config.venue))
         self._lost_at: float | None = time.monotonic()
         """Start of the current outage; None while the gateway is connected."""
         self._is_refusing = False
@@ -150,6 +152,7 @@ class FixGateway:
             for loop in self._loops:
                 loop.start()
             stack.callback(self._shut_down)
+            stack.callback(setattr, self, "_shared", None)
             self._watch = RetirementWatch(
                 lambda: self._recorder_config, self._gateway.retire_instruments, self._waiter.wake
             )
@@ -308,7 +311,7 @@ class FixGateway:
             self._owners.poll()
             self._admit_pending()
             self._check_outage()
-            self._add_members()
+            self._follow_cluster_file()
             if time.monotonic() >= self._next_status_at:
                 self._tick()
 
@@ -362,13 +365,15 @@ class FixGateway:
 
     def _handle_venue(self, request: Request) -> None:
         match request:
-            case Request.VenueConnected(connection, member):
-                self._on_connected(connection, self._venue.ingress_channels[member])
+            case Request.VenueAddresses(fields):
+                self._set_addresses(Addresses(*fields))
+            case Request.VenueConnected(connection):
+                self._on_connected(connection, self._addresses.leader or "")
             case Request.Renumbered(error):
                 self.operations.on_renumbered(error)
             case Request.VenueLost():
                 self._lost_at = time.monotonic()
-                if self.config.venue.members:
+                if self._addresses.is_cluster:
                     self._lookup.suspend()
                 log.warning("venue connection lost; clients stay logged on while reconnecting")
             case Request.VenueUnreachable(reason):
@@ -378,15 +383,21 @@ class FixGateway:
     def _update_routes(self) -> None:
         self._gateway.update_routes(link_settings(self._venue, is_shared=True))
 
-    def _add_members(self) -> None:
+    def _set_addresses(self, addresses: Addresses) -> None:
+        # Until the native link has a list, queries ask for it themselves, because they may block this thread.
+        self._shared = None if addresses.is_pending else SharedAddresses(self._venue, lambda: addresses)
+        self._addresses = addresses
+        self._outage_timeout_s = outage_timeout(self.config.outage_timeout_s, self._venue) or math.inf
+
+    def _follow_cluster_file(self) -> None:
         if (venue := self._venue.current()) is not self._venue:
             self._venue = venue
             self._update_routes()
 
     def _on_connected(self, connection: int, channel: str) -> None:
-        prefer_recorder_of(self._venue, channel)
+        prefer_recorder_of(self._venue, self._addresses, channel)
         # A new leader continues the same log, so clients need not wait for a recorder, which may have failed too.
-        if not (self.has_started and self.config.venue.members):
+        if not (self.has_started and self._addresses.is_cluster):
             self._load_instruments()
         if not self.has_started:
             self._sync_clients()

@@ -7,6 +7,7 @@ from collections.abc import Callable
 import numpy as np
 
 from seriatim._common.log import Log
+from seriatim._transport.discovery import addresses_of
 from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim._transport.recorder_query import RecorderQuery
 from seriatim.config import ClientConfig
@@ -36,7 +37,6 @@ class InstrumentLookup:
         self, config: ClientConfig, pool: RecorderConnectionPool, deliver: Callable[[np.ndarray], None]
     ) -> None:
         self._config, self._pool, self._deliver = config, pool, deliver
-        self._timeout_s = config.timeout_s if config.members or len(config.recorders) > 1 else TIMEOUT_S
         self._query: RecorderQuery | None = None
         self._chunks: list[np.ndarray] = []
         self._rows: np.ndarray | None = None
@@ -53,6 +53,11 @@ class InstrumentLookup:
     def is_retrying(self) -> bool:
         """True while it waits for the recorder to come back."""
         return self._is_unavailable and not self._is_suspended
+
+    @property
+    def _timeout_s(self) -> float:
+        addresses = addresses_of(self._config)
+        return self._config.timeout_s if addresses.is_cluster or len(addresses.recorders) > 1 else TIMEOUT_S
 
     def set_config(self, config: ClientConfig) -> None:
         """Use these settings for further queries."""

@@ -6,8 +6,8 @@ from typing import NamedTuple
 from seriatim._common.log import Log
 from seriatim._core.fix import Gateway
 from seriatim._core.waiter import Waiter
+from seriatim._transport.link_settings import link_settings
 from seriatim.aeron.liveness import check_access
-from seriatim.client._native_link import link_settings
 from seriatim.errors import ConfigError
 from seriatim.gateways.fix.quickfix_dictionary import dictionary_text
 from seriatim.gateways.fix.settings import LISTEN, MARKET_DATA, FixConfig

@@ -90,7 +90,7 @@ async def _serve(
         check_gateway_reload(config, new, RELOADABLE)
         if credentials is not None and new.tls is not None:
             credentials.reload(new.tls)
-        routes.set_tls_ca(new.venue.tls_ca)
+        routes.set_credentials(new.venue.key, new.venue.tls_ca)
 
     async def tick() -> None:
         counts.write()

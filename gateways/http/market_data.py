@@ -23,7 +23,8 @@ from seriatim.gateways.http.errors import HttpError
 from seriatim.gateways.http.keys import ApiKey, Scope
 from seriatim.gateways.http.settings import LISTEN, MARKET_LISTEN, HttpConfig
 from seriatim.gateways.market_feed import MarketFeed
-from seriatim.gateways.settings import address_of, market_source
+from seriatim.gateways.publishers import market_source
+from seriatim.gateways.settings import address_of
 from seriatim.gateways.sockets import nonblocking_listener, raise_open_file_limit, tls_pems
 from seriatim.gateways.tls import LoadedTls
 

@@ -14,7 +14,9 @@ import uvicorn
 import uvloop
 
 from seriatim._common.log import Log
-from seriatim._transport.recorder_connection import recorder_channel
+from seriatim._transport.discovery import addresses_of
+from seriatim._transport.recorder_query import ADDRESSES_POLL_S
+from seriatim.config import ClientConfig
 from seriatim.errors import NoAnswer
 from seriatim.gateways.async_waiting import run_until
 from seriatim.gateways.credentials.follower import CredentialFollower
@@ -29,7 +31,7 @@ from seriatim.gateways.http.reload import GatewayReload
 from seriatim.gateways.http.session_reader import SessionReader
 from seriatim.gateways.http.settings import HttpConfig
 from seriatim.gateways.http.venue_link import VenueLink
-from seriatim.gateways.settings import address_of, open_listening_socket, outage_timeout
+from seriatim.gateways.settings import address_of, open_listening_socket
 from seriatim.metrics.counters import Counts
 
 log = Log("seriatim.http")
@@ -111,6 +113,15 @@ def serve(
             )
 
 
+async def _has_recorder(venue: ClientConfig) -> bool:
+    """True if a recorder is configured or advertised. A node names them shortly after it has accepted the link."""
+    for _ in range(round(venue.timeout_s / ADDRESSES_POLL_S)):
+        if (addresses := addresses_of(venue)).recorders or not addresses.is_pending:
+            break
+        await asyncio.sleep(ADDRESSES_POLL_S)
+    return bool(addresses_of(venue).recorders)
+
+
 async def _run_startup_step(step: Callable[[], Awaitable[None]], ended: Callable[[], bool], *, retries: bool) -> bool:
     """Run a startup step; with `retries`, repeat it after each timeout. Return False if `ended()` comes first."""
     while not ended():
@@ -142,14 +153,14 @@ async def _serve(
         counts.write()
 
     logging.getLogger("uvicorn.error").setLevel(logging.ERROR)  # do not log malformed requests
-    venue, bodies = VenueLink(config.venue, outage_timeout(config.outage_timeout_s, config.venue)), BodyReader()
+    venue, bodies = VenueLink(config.venue, config.outage_timeout_s), BodyReader()
     if not await _run_startup_step(venue.start, ended, retries=bool(config.venue.members)):
         return
     reader = SessionReader(venue)
     try:
         await asyncio.to_thread(follower.sync, "{}:{}".format(*listener.getsockname()))
         keys = effective_keys(config, follower.view, is_cluster=follower.is_cluster)
-        has_recorder = bool(config.venue.recorders or recorder_channel(config.venue))
+        has_recorder = await _has_recorder(config.venue)
         if not await _run_startup_step(functools.partial(venue.load, keys), ended, retries=has_recorder):
             return
         tls = config.tls

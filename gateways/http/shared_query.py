@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Generic, TypeVar
 
 from seriatim._common.limits import RECORDER_HOLD_S
+from seriatim._transport.discovery import addresses_of
 from seriatim._transport.recorder_connection import RecorderConnectionPool
 from seriatim.client._named_sessions import WATCH_INTERVAL_S
 from seriatim.config import ClientConfig
@@ -45,7 +46,7 @@ class SharedQuery(Generic[Table]):
         is_watch: bool = False,
     ) -> None:
         self._pause_s, self._hold_s = (WATCH_INTERVAL_S, RECORDER_HOLD_S) if is_watch else (PAUSE_S, 0.0)
-        self._can_fail_over = len(config.recorders) > 1
+        self._config = config
         self._query, self._pool, self._on_table = query, pool, on_table
         self._thread, self._stopping = ThreadPoolExecutor(1, "seriatim-query"), threading.Event()
         self._running: asyncio.Task[SeriatimError | None] | None = None
@@ -97,7 +98,7 @@ class SharedQuery(Generic[Table]):
         return None
 
     def _fetch(self) -> Table:
-        if self._pool.has_idle and not self._can_fail_over:
+        if self._pool.has_idle and len(addresses_of(self._config).recorders) <= 1:
             try:
                 return self._query(self._pool, self._check_pooled)
             except TimeoutError:

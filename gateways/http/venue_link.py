@@ -37,6 +37,7 @@ from seriatim.gateways.http.logon_keys import LogonKeys
 from seriatim.gateways.http.native_orders import OrderCodec
 from seriatim.gateways.http.session_loader import load_session
 from seriatim.gateways.http.trading_session import COMMAND_TIMEOUT_S, PendingCommand, TradingSession
+from seriatim.gateways.settings import outage_timeout
 from seriatim.schemas import RefusalReason
 
 T = TypeVar("T")
@@ -63,10 +64,10 @@ REFUSED_PAUSE_S = 0.1
 class VenueLink:
     """The link and its sessions. Call `start` in the event loop that uses it.
 
-    Without `outage_timeout_s`, commands are refused as soon as the venue is lost, and the sessions stay.
+    Without `outage_timeout_s`, commands are refused as soon as a single node is lost, and the sessions stay.
     """
 
-    def __init__(self, config: ClientConfig, outage_timeout_s: float | None = None) -> None:
+    def __init__(self, config: ClientConfig, outage_timeout_s: int | None = None) -> None:
         self.codec = OrderCodec()
         self._config, self._outage_timeout_s = config, outage_timeout_s
         self._outage_end: asyncio.Future[None] | None = None
@@ -461,6 +462,7 @@ class VenueLink:
             return
         self._watch(False)
         self._reconnecting = self._loop.create_task(self._reconnect())
+        self._outage_timeout_s = outage_timeout(self._outage_timeout_s, self._config)
         if self._outage_timeout_s is None:
             log.warning("venue connection lost; refusing requests while reconnecting")
             self._refuse_queued()

@@ -25,6 +25,7 @@ from seriatim.recorder.event_log.attribution import MARK, attribution_of
 from seriatim.recorder.event_log.position import LogPosition, events_from, truncated_error
 from seriatim.recorder.event_log.record import RecordHeader, check_record
 from seriatim.recorder.follow.commands import Commands
+from seriatim.recorder.follow.recorder_list import RecorderList
 from seriatim.recorder.follow.remote_wakeup import RemoteWakeup
 from seriatim.recorder.follow.sources import ANY_POSITION, Batch, Wakeup
 from seriatim.schemas import (
@@ -77,7 +78,7 @@ class RemoteSource:
 
     def __init__(
         self,
-        address: tuple[str, Sequence[str], str | None],
+        address: tuple[str, Sequence[str] | RecorderList, str | None],
         content: str,
         position: tuple[int, int, LogPosition | None],
         key: bytes,
@@ -91,7 +92,11 @@ class RemoteSource:
         self._trailer = MARK if attributed else b""
         self._attribution_messages: list[bytes] = []  # of the next record
         self._attribution = b""  # of the record whose pieces are arriving
-        self._aeron_dir, self._channels, self._response_channel = address
+        self._aeron_dir, channels, self._response_channel = address
+        settings = {"aeron_dir": self._aeron_dir, "egress": self._response_channel, "user": user, "tls_ca": tls_ca}
+        self._recorders = (
+            channels if isinstance(channels, RecorderList) else RecorderList(channels, key=key, **settings)
+        )
         self._channel = ""
         self._refused_by: set[str] = set()  # since the last progress
         self._stalled_heartbeats = 0
@@ -124,6 +129,10 @@ class RemoteSource:
             except (NoAnswer, Disconnected):
                 if attempt >= len(self._channels) * (2 if self._refused_by else 1):  # a repeated refusal is raised
                     raise
+
+    @property
+    def _channels(self) -> list[str]:
+        return self._recorders.current()
 
     @property
     def _can_fail_over(self) -> bool:
@@ -196,6 +205,7 @@ class RemoteSource:
         try:
             if self._poll():
                 self._received_at = time.monotonic()
+                self._recorders.refresh_if_due(self._received_at)
             elif self._connection is None or not self._connection.is_connected:
                 self._lost_reason = "the stream has ended"
             elif (silent_s := time.monotonic() - self._received_at) > RECORDER_LAG_S and (
@@ -336,7 +346,8 @@ class RemoteSource:
         """Connect step by step. Whenever it must wait, yields the message to report if that wait times out."""
         self._is_streaming, self._lost_reason, self._stalled_heartbeats, self._target_seq = False, None, 0, None
         self._attribution_messages, self._attribution, self._records = [], b"", []
-        channels = list(self._channels)
+        self._recorders.refresh()
+        channels = self._channels
         index = channels.index(self._channel) + 1 if self._channel in channels else 0
         lookups = [Lookup(channel) for channel in channels[index:] + channels[:index]]
         while not (lookup := first_usable(lookups)).is_done:
@@ -423,6 +434,7 @@ class RemoteSource:
     def close(self) -> None:
         """Release all resources."""
         self._disconnect()
+        self._recorders.close()
         vars(self).pop("_waiter", None)  # closes its descriptors
 
     def _disconnect(self) -> None:

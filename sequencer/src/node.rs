@@ -2,6 +2,7 @@
 //! and close lost connections. The production agent runs it over Aeron and a writer thread; the simulator runs the same
 //! code over a faulty network and disk.
 
+pub mod addresses;
 pub mod held_refusals;
 pub mod ingress;
 pub mod leadership;

@@ -253,7 +253,11 @@ class MemberSource(ABC):
 
     @abstractmethod
     def extend(self, config: "ClientConfig") -> "ClientConfig":
-        """Return `config` itself, or a copy with further `members` and `recorders` appended."""
+        """Return `config` itself, or a copy with the current `members` and `recorders`."""
+
+    def supplies_recorders(self, config: "ClientConfig") -> bool:
+        """True unless the program has chosen the `recorders` in `config`."""
+        return not config.recorders
 
 
 @loads_older_pickles
@@ -273,9 +277,10 @@ class ClientConfig:
         recorder: Aeron channel of a recorder, from which the client replays events that it missed. By default a local
             client looks for one on `aeron:ipc` for two seconds, and longer while one is subscribed; "" for none.
         fallback: Transport to the node and its recorder for when UDP is blocked: a `Fallback`, or its address.
-        members: For a cluster, in place of `ingress`: one ingress channel of each member, in the order of their ids.
+        members: For a cluster, in place of `ingress`: ingress channels of one or more members. It learns the others.
         recorders: For a cluster, in place of `recorder`: the channels of several recorders, which are tried in turn.
-        member_source: Adds the members that join later. `seriatim.cluster.clients` sets it, to follow a cluster file.
+            Without either, the client uses those that the members advertise.
+        member_source: Follows a cluster file; `seriatim.cluster.clients` sets it.
         tls_ca: The venue's certificate authorities, as PEM. With them all UDP to nodes and recorders is encrypted.
         tls_ca_file: File that holds them, as `seriatim keygen --tls` writes it, in place of `tls_ca`.
     """
@@ -327,7 +332,7 @@ class ClientConfig:
         return self.members or (self.ingress,)
 
     def current(self) -> "ClientConfig":
-        """Return these settings, or a copy with the members and recorders that have joined since."""
+        """Return these settings, or a copy with the members and recorders that their cluster file has now."""
         return self if self.member_source is None else self.member_source.extend(self)
 
 

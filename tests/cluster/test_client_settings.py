@@ -51,10 +51,13 @@ def test_settings_pick_up_new_channels_from_the_cluster_file_unless_they_were_se
         write(unusable)
         assert (config.current() is config, tuple(recorders)) == (True, RECORDERS[:2])
     write(text, without=1)
-    assert (config.current().members, config.current().recorders) == (MEMBERS, RECORDERS)
+    assert (config.current().members, config.current().recorders) == (MEMBERS[1:], RECORDERS[1:])
     assert tuple(recorders) == RECORDERS[1:]
     assert own_members.current() is own_members
-    assert (own_recorders.current().members, own_recorders.current().recorders) == (MEMBERS, RECORDERS[:1])
+    assert (own_recorders.current().members, own_recorders.current().recorders) == (MEMBERS[1:], RECORDERS[:1])
+    changed = config.current()
+    write(text)
+    assert (changed.current().members, changed.current().recorders) == (MEMBERS, RECORDERS)
 
 
 def test_a_gateway_config_takes_either_a_cluster_file_or_channel_lists(file: Path):

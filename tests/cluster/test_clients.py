@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 
 from seriatim._common.limits import NODE_SILENCE_S
+from seriatim._transport.discovery import Discovery, addresses_of
 from seriatim._transport.recorder_choice import RecorderChoice
 from seriatim.aeron import Aeron
 from seriatim.client import Client, Link, administer
@@ -136,10 +137,10 @@ def test_a_client_and_a_link_that_start_during_an_election_wait_for_the_leader(v
     with Link(venue.config) as link, Client(venue.config) as client:
         for session in (link.session(), client):
             assert session.call(order(1, quantity=10**6))["kind"].tolist() == [EventKind.ACCEPTED]
-    assert RecorderChoice(venue.config).channel == venue.config.recorders[venue.cluster.leader().id - 1]
+    assert RecorderChoice(Discovery(venue.config)).channel == venue.config.recorders[venue.cluster.leader().id - 1]
 
 
-def test_an_idle_client_and_a_follower_reach_a_member_that_is_added_to_their_cluster_file(
+def test_an_idle_client_and_a_follower_reach_a_member_that_their_cluster_file_lacks(
     venue: ClusterVenue, tmp_path: Path
 ):
     cluster, file = venue.cluster, tmp_path / "cluster.toml"
@@ -151,17 +152,23 @@ def test_an_idle_client_and_a_follower_reach_a_member_that_is_added_to_their_clu
         client.call(ConfigureSession(CancelOn.DISCONNECT))
         seq = int(client.call(order(1, price=1, quantity=10**6))["seq"][0])
         follower = stack.enter_context(follow(seq, channel=recorders_of(file), **settings))
-        file.write_text(text)
         for member, recorder in zip(cluster.members, venue.recorders, strict=True):
             if member is not added:
                 stack.enter_context(suspended(recorder))
         transfer(cluster.config, added.id)
-        wait_for(lambda: client._link.core.member == 2 and client._link.core.is_connected)
+        wait_for(lambda: addresses_of(config).leader == added.ingress[0] and client._link.core.is_connected)
         last_seq = int(client.call(order(2, price=1, quantity=10**6))["seq"][0])
         assert (len(client.orders().orders), client.epoch) == (2, 1)
         assert take_until(follower, last_seq)["seq"].tolist() == list(range(seq, last_seq + 1))
-        with Client(config) as late:
-            assert len(late.config.members) == 3
+
+
+def test_a_link_that_reaches_no_member_follows_its_cluster_file(venue: ClusterVenue, tmp_path: Path):
+    text, file = venue.cluster.file.read_text(), tmp_path / "cluster.toml"
+    file.write_text(re.sub(r"endpoint=127.0.0.1:\d+", lambda _: f"endpoint=127.0.0.1:{free_port()}", text))
+    link = Link(venue_config(file, aeron_dir=venue.config.aeron_dir, key=venue.cluster.key, timeout_s=TIMEOUT_S))
+    file.write_text(text)
+    with link:
+        assert link.session().session
 
 
 def test_a_leader_that_steps_down_challenges_its_clients_again(venue: ClusterVenue):
@@ -188,9 +195,9 @@ def test_a_member_whose_channel_aeron_refuses_is_skipped(venue: ClusterVenue):
         assert client.session
 
 
-def test_a_client_of_one_member_waits_for_it_to_lead_or_times_out_with_advice(venue: ClusterVenue):
+def test_a_client_over_ipc_waits_for_its_member_to_lead_or_times_out_with_advice(venue: ClusterVenue):
     def config_of(member: SupervisedMember, timeout_s: float) -> ClientConfig:
-        return replace(venue.config, members=(), ingress=member.ingress[0], timeout_s=timeout_s)
+        return ClientConfig(aeron_dir=member.aeron_dir, key=venue.cluster.key, timeout_s=timeout_s)
 
     venue.cluster.await_caught_up()  # the successor needs a member that an earlier test may have restarted
     follower, leader = followers(venue.cluster)[0], venue.cluster.leader()

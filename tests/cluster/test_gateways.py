@@ -208,7 +208,7 @@ def test_a_client_without_udp_trades_over_grpc_while_the_leader_fails(venue: Gat
 
 
 @pytest.mark.serial
-def test_gateways_reach_a_member_that_is_added_to_their_cluster_file(venue: GatewayVenue, tmp_path: Path):
+def test_gateways_reach_a_member_that_their_cluster_file_lacks(venue: GatewayVenue, tmp_path: Path):
     text, added = venue.cluster.file.read_text(), followers(venue.cluster)[0]
     (tmp_path / "cluster").mkdir()
     file = tmp_path / "cluster" / venue.cluster.file.name
@@ -222,8 +222,6 @@ def test_gateways_reach_a_member_that_is_added_to_their_cluster_file(venue: Gate
         machine.start()
         fix, web = stack.enter_context(fix_client(site, "LATE")), HttpClient(site.http.port)
         subscribers = [stack.enter_context(kind(site, "OAK4")) for kind in (FixSubscriber, WebSubscriber)]
-        file.write_text(text)
-        wait_for(lambda: all(has_logged(p, "cluster file reloaded") for p in (site.fix, site.http)))
         transfer(venue.cluster.config, added.id)
         for member in venue.cluster.members:
             if member is not added:

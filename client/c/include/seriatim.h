@@ -411,7 +411,7 @@ typedef struct SeriatimConfig {
     const char *aeron_dir;
     // Aeron channel on which a single node receives commands; by default `aeron:ipc`.
     const char *ingress;
-    // For a cluster, in place of `ingress`: one ingress channel of each member, in the order of their ids.
+    // For a cluster, in place of `ingress`: ingress channels of one or more members. The client learns the others.
     const char *const *members;
     // Aeron channel for responses; by default they return the way that requests go, also through NAT.
     const char *egress;

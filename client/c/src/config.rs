@@ -15,7 +15,7 @@ pub struct SeriatimConfig {
     pub aeron_dir: *const c_char,
     /// Aeron channel on which a single node receives commands; by default `aeron:ipc`.
     pub ingress: *const c_char,
-    /// For a cluster, in place of `ingress`: one ingress channel of each member, in the order of their ids.
+    /// For a cluster, in place of `ingress`: ingress channels of one or more members. The client learns the others.
     pub members: *const *const c_char,
     /// Aeron channel for responses; by default they return the way that requests go, also through NAT.
     pub egress: *const c_char,

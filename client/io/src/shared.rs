@@ -39,7 +39,6 @@ struct Shared {
 
 struct State {
     link: AeronLink,
-    channels: Channels,
     waiters: Waiters,
     /// Set during the conductor's long park, with the time at which that began.
     parked_conductor: Option<(Arc<BroadcastParker>, i64)>,
@@ -92,9 +91,10 @@ impl SharedLink {
         static REGISTER_FORK_HANDLER: Once = Once::new();
         // SAFETY: the handler is async-signal-safe.
         REGISTER_FORK_HANDLER.call_once(|| _ = unsafe { libc::pthread_atfork(None, None, Some(count_fork)) });
-        let link = Link::new(config, AeronTransport::new(channels.aeron_dir.clone()));
+        let mut link = Link::new(config, AeronTransport::new(channels.aeron_dir.clone()));
+        link.transport.set_channels(&channels);
         let (waiters, parked_conductor, turn) = Default::default();
-        let state = ManuallyDrop::new(Mutex::new(State { link, channels, waiters, parked_conductor, generation: 0 }));
+        let state = ManuallyDrop::new(Mutex::new(State { link, waiters, parked_conductor, generation: 0 }));
         Self(Arc::new(Shared { state, start: Instant::now(), forks: FORKS.load(Ordering::Relaxed), turn }))
     }
 
@@ -126,19 +126,16 @@ impl SharedLink {
         let conductor = std::thread::Builder::new().name("seriatim-client".into());
         let spawned = conductor.spawn(move || run_conductor(&shared, generation));
         spawned.map_err(|error| Error::System(format!("cannot start the client's thread: {error}")))?;
-        let channels = link.0.channels.clone();
-        link.transport.set_channels(&channels);
         link.open(self.now_ns());
         link.do_work(self.now_ns());
         Ok(true)
     }
 
-    /// Adds members and recorders; see [`Link::add_members`].
-    pub fn add_members(&self, config: Config, channels: Channels) -> Result<(), Error> {
+    /// Adopts new settings; see [`Link::reconfigure`].
+    pub fn reconfigure(&self, config: Config, channels: &Channels) -> Result<(), Error> {
         let mut link = self.lock()?;
-        link.add_members(config)?;
-        link.transport.set_channels(&channels);
-        link.0.channels = channels;
+        link.transport.set_channels(channels);
+        link.reconfigure(config);
         Ok(())
     }
 

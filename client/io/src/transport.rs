@@ -25,15 +25,11 @@ const RESPONSE_STREAM_MIN: i32 = 1_000;
 /// Interval at which the driver is checked while a connection is being opened.
 const DRIVER_CHECK_NS: i64 = 100 * MS_NS;
 
-/// The channels of a venue.
+/// The settings that apply to all of a link's channels.
 #[derive(Clone, Debug, Default)]
 pub struct Channels {
     /// The directory of the client's media driver.
     pub aeron_dir: PathBuf,
-    /// The ingress channel of a single node, or those of a cluster's members.
-    pub members: Vec<String>,
-    /// The channels of the recorders.
-    pub recorders: Vec<String>,
     /// The channel for responses; by default they return on the flow of the requests.
     pub egress: Option<String>,
     /// The trusted certificate authorities. If set, every connection that uses UDP is encrypted.
@@ -77,6 +73,7 @@ impl Driver {
 /// Opens [`AeronConnection`]s.
 pub struct AeronTransport {
     aeron_dir: PathBuf,
+    egress: Option<String>,
     members: Vec<Server>,
     recorders: Vec<Server>,
     driver: Rc<Driver>,
@@ -87,26 +84,19 @@ pub struct AeronTransport {
 }
 
 impl AeronTransport {
-    /// Creates a transport that has no servers until [`AeronTransport::set_channels`].
+    /// Creates a transport that has no servers until its link is opened.
     pub fn new(aeron_dir: PathBuf) -> Self {
         let (client, needs_liveness_check, relay) = (RefCell::new(Err(String::new())), Cell::default(), Rc::default());
-        let (members, recorders, has_received, authorities) = Default::default();
+        let (egress, members, recorders, has_received, authorities) = Default::default();
         let driver = Rc::new(Driver { client, needs_liveness_check, has_received, relay, authorities });
-        Self { aeron_dir, members, recorders, driver, last_check_ns: 0, wakeup: None, is_attached: false }
+        Self { aeron_dir, egress, members, recorders, driver, last_check_ns: 0, wakeup: None, is_attached: false }
     }
 
-    /// Sets the channels of the connections that are opened from now on. The new certificate authorities also apply to
+    /// Sets up the connections that are opened from now on. The new certificate authorities also apply to
     /// open connections whose server has not responded yet.
     pub fn set_channels(&mut self, channels: &Channels) {
         self.driver.authorities.replace(channels.authorities.clone());
-        let known: Vec<_> = self.members.drain(..).chain(self.recorders.drain(..)).map(|old| old.resolver).collect();
-        let server = |channel: &str, uses_egress: bool| {
-            let resolver = known.iter().find(|resolver| resolver.channel() == channel).cloned();
-            let egress = channels.egress.clone().filter(|_| uses_egress);
-            Server { resolver: resolver.unwrap_or_else(|| Resolver::new(channel)), egress }
-        };
-        self.members.extend(channels.members.iter().map(|channel| server(channel, true)));
-        self.recorders.extend(channels.recorders.iter().map(|channel| server(channel, !channel.starts_with(IPC))));
+        self.egress.clone_from(&channels.egress);
     }
 
     /// Disconnects from the driver, once the last connection is closed.
@@ -192,6 +182,17 @@ impl AeronTransport {
 
 impl Transport for AeronTransport {
     type Connection = AeronConnection;
+
+    fn set_routes(&mut self, members: &[String], recorders: &[String]) {
+        let known: Vec<_> = self.members.drain(..).chain(self.recorders.drain(..)).map(|old| old.resolver).collect();
+        let server = |channel: &str, uses_egress: bool| {
+            let resolver = known.iter().find(|resolver| resolver.channel() == channel).cloned();
+            let egress = self.egress.clone().filter(|_| uses_egress);
+            Server { resolver: resolver.unwrap_or_else(|| Resolver::new(channel)), egress }
+        };
+        self.members.extend(members.iter().map(|channel| server(channel, true)));
+        self.recorders.extend(recorders.iter().map(|channel| server(channel, !channel.starts_with(IPC))));
+    }
 
     fn open(&mut self, endpoint: Endpoint) -> AeronConnection {
         let (server, stream_id) = match endpoint {

@@ -18,11 +18,12 @@ pub struct Config {
     pub aeron_dir: Option<PathBuf>,
     /// Aeron channel on which a single node receives commands; by default `aeron:ipc`.
     pub ingress: Option<String>,
-    /// For a cluster, in place of `ingress`: one ingress channel of each member, in the order of their ids.
+    /// For a cluster, in place of `ingress`: ingress channels of one or more members. The client learns the others.
     pub members: Vec<String>,
     /// Aeron channel for responses; by default they return the way that requests go, also through NAT.
     pub egress: Option<String>,
-    /// Channels of the recorders from which missed events are replayed. By default a local client tries `aeron:ipc`.
+    /// Channels of the recorders from which missed events are replayed. By default a local client tries `aeron:ipc`,
+    /// and that of a cluster learns them.
     pub recorders: Option<Vec<String>>,
     /// Owner of the key; empty for the operator.
     pub user: String,
@@ -81,9 +82,11 @@ impl Config {
         check_channels("egress", self.egress.as_slice())?;
         let user = padded(&self.user).filter(|_| self.user.bytes().all(|byte| byte.is_ascii_graphic()));
         let config = link::Config {
-            members: members.clone(),
+            members,
             is_cluster,
             recorders: recorders.len(),
+            recorder_channels: recorders,
+            learns_recorders: self.recorders.is_none(),
             uses_default_recorder: self.recorders.is_none(),
             has_fallback: false,
             is_shared: false,
@@ -94,7 +97,7 @@ impl Config {
         };
         let (aeron_dir, egress) = (self.driver_folder()?, self.egress.clone());
         let authorities = self.tls_ca_file.as_deref().map(read_authorities).transpose()?;
-        Ok((config, Channels { aeron_dir, members, recorders, egress, authorities }))
+        Ok((config, Channels { aeron_dir, egress, authorities }))
     }
 
     /// Returns the session to ask for, or describes an invalid setting.

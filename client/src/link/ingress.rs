@@ -54,9 +54,10 @@ impl<T: Transport> Link<T> {
             if is_lost || !responses.is_empty() {
                 return false;
             }
-            if let Some(leadership) = Leadership::read(message) {
-                is_lost = handshake.on_leadership(&leadership).is_some();
+            if handshake.addresses.on_message(message) {
+                return true;
             }
+            is_lost = Leadership::read(message).is_some_and(|it| handshake.on_leadership(&it).is_some());
             if let Some(session) = unshared_slot.map(|slot| sessions.get(slot)) {
                 match reader {
                     Some((_, queue_limit)) if session.is_logged_on() && session.is_caught_up() => {

@@ -150,6 +150,7 @@ impl<T: Transport> Link<T> {
 
     #[cold]
     pub(super) fn on_logon_response(&mut self, response: LogonResponse, now_ns: i64) {
+        self.learn_addresses(now_ns); // the recorders for its catch-up may have arrived in the same read
         match response {
             LogonResponse::Opened(opened) => self.on_opened(opened, now_ns),
             LogonResponse::Refused { number, reason, expected } => self.on_refused(number, reason, expected, now_ns),

@@ -6,7 +6,7 @@ use sequencer::node::leadership::Leadership;
 use sequencer::node::presence::PRESENCE_ID;
 use sequencer::session::drop_copies::CopyPosition;
 
-fn announce(wire: &SharedWire, member: u64, term: u64, leader: u64) {
+pub fn announce(wire: &SharedWire, member: u64, term: u64, leader: u64) {
     let leadership = Leadership { member, term, leader, seq: 40, is_roll_call: false };
     wire.borrow_mut().responses.push_back(encoded(64, |buffer| leadership.write(buffer)));
 }
@@ -233,8 +233,7 @@ fn a_link_reaches_a_member_that_is_added_while_it_runs() {
         recorders: 3,
         ..Config::default()
     };
-    assert!(script.link.add_members(with(&["node", "node", "new"])).is_err());
-    script.link.add_members(with(&["node", "node", "node", "new"])).unwrap();
+    script.link.reconfigure(with(&["node", "node", "node", "new"]));
     script.run(1);
     let added = script.accept(Endpoint::Member(3), Some(3));
     announce(&added, 4, 6, 4);

@@ -1,6 +1,7 @@
 //! Tests of the link against scripted servers, for situations that a real or simulated venue does not produce.
 
 mod callers;
+mod discovery;
 mod failover;
 
 use client::config::{Claim, Config, EVENTS_KEPT_MAX, MS_NS, SECOND_NS};
@@ -42,11 +43,16 @@ struct ClientEnd(SharedWire);
 #[derive(Default)]
 struct Wires {
     opened: Vec<(Endpoint, SharedWire)>,
+    members: Vec<String>,
     last_random: u64,
 }
 
 impl Transport for Wires {
     type Connection = ClientEnd;
+
+    fn set_routes(&mut self, members: &[String], _: &[String]) {
+        self.members = members.to_vec();
+    }
 
     fn open(&mut self, endpoint: Endpoint) -> ClientEnd {
         let wire = SharedWire::default();

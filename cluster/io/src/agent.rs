@@ -240,6 +240,10 @@ impl Agent {
             let peers: Vec<_> = endpoints.iter().map(|(id, _)| *id).filter(|id| *id != own).collect();
             self.member.consensus.set_peers(&peers);
         }
+        if let Some(members) = inbox.advertised.take() {
+            self.member.advertise(members);
+            work += 1;
+        }
         for (revision, changes) in inbox.proposals.drain(..) {
             work += usize::from(self.member.change_settings(revision, &changes));
         }

@@ -10,6 +10,7 @@ use cluster::problem::Problem;
 use cluster::request::{Refusal, Request};
 use cluster::wire::Status;
 use sequencer::ingress::credentials::CredentialRules;
+use sequencer::node::addresses::MemberAddresses;
 use sequencer::replica::settings::{SettingChanges, Settings};
 use sequencer::session::users::UserName;
 use sequencer_io::mailbox::Mailbox;
@@ -32,6 +33,8 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 pub(crate) struct Inbox {
     /// New addresses of the members.
     pub endpoints: Option<Vec<(MemberId, String)>>,
+    /// New addresses for clients.
+    pub advertised: Option<Vec<MemberAddresses>>,
     /// Members that seem dead, each with the length of silence that confirms the suspicion.
     pub suspects: Vec<(MemberId, i64)>,
     /// Changes of the settings, each with the revision on which it is based.
@@ -170,6 +173,11 @@ impl Control {
     /// Gives the agent new addresses of the members.
     pub fn set_endpoints(&self, endpoints: Vec<(MemberId, String)>) {
         self.inbox().endpoints = Some(endpoints);
+    }
+
+    /// Gives the agent the addresses that clients learn.
+    pub fn advertise(&self, members: Vec<MemberAddresses>) {
+        self.inbox().advertised = Some(members);
     }
 
     /// Gives the agent new users, and waits up to `timeout` until it accepts them.

@@ -2,6 +2,7 @@
 
 use super::{Member, Role};
 use crate::ports::Now;
+use sequencer::node::addresses::{AddressList, MemberAddresses};
 use sequencer::node::leadership::Leadership;
 use sequencer::node::responses::ResponseStreams;
 
@@ -20,6 +21,19 @@ pub(super) struct Announcements {
 }
 
 impl<A: ResponseStreams> Member<A> {
+    /// Sets the addresses that clients learn from this member.
+    pub fn advertise(&mut self, members: Vec<MemberAddresses>) {
+        let config = self.consensus.config();
+        let list = AddressList { cluster: config.cluster, sender: config.id, members };
+        match &mut self.role {
+            Role::Follower(follower) => {
+                follower.redirector.streams.set_addresses(&list, &mut follower.redirector.connections)
+            }
+            Role::Leader(leader) => leader.node.streams.set_addresses(&list, &mut leader.node.egress.connections),
+            Role::Failed => {}
+        }
+    }
+
     /// Sends an announcement if one is due. Returns the amount of work done.
     #[inline]
     pub(super) fn announce(&mut self, now: Now) -> usize {

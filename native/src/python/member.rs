@@ -25,6 +25,7 @@ use journal_io::WalFiles;
 use pyo3::prelude::*;
 use sequencer::ingress::credentials::{Credential, CredentialRules};
 use sequencer::log::end::LogEnd;
+use sequencer::node::addresses::MemberAddresses;
 use sequencer::replica::Replica;
 use sequencer::replica::settings::SettingChanges;
 use sequencer_io::error::Error;
@@ -199,6 +200,13 @@ impl MemberHandle {
 
     fn set_members(&self, py: Python<'_>, members: Vec<(MemberId, String)>) -> PyResult<()> {
         self.0.get(py).map(|member| member.control.set_endpoints(members))
+    }
+
+    fn advertise(&self, py: Python<'_>, members: Vec<(MemberId, String, String, String, String)>) -> PyResult<()> {
+        let members = members.into_iter().map(|(member, ingress, recorder, market_channel, market_requests)| {
+            MemberAddresses { member, ingress, recorder, market_channel, market_requests }
+        });
+        self.0.get(py).map(|member| member.control.advertise(members.collect()))
     }
 
     fn replace_users(

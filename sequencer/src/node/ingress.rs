@@ -287,7 +287,9 @@ impl<A: ResponseStreams> Node<A> {
         if state_query::is_query(&message[root_end..]) {
             return self.query_state(connection, &fields, &message[root_end..]);
         }
-        if self.streams.take_presence(connection, &fields, &mut self.egress.connections) {
+        if self.streams.take_presence(connection, &fields, &mut self.egress.connections)
+            || self.streams.take_subscription(connection, &fields, &mut self.egress.connections)
+        {
             return;
         }
         let (number, session) = (fields.correlation_id(), fields.session());
@@ -356,7 +358,7 @@ fn has_root_block_end(message: &[u8], root_end: usize) -> bool {
     MessageHeader::read(message).is_some_and(|header| header.block_length as usize == root_end - MESSAGE_HEADER_BYTES)
 }
 
-fn var_data(bytes: &[u8]) -> Option<&[u8]> {
+pub(super) fn var_data(bytes: &[u8]) -> Option<&[u8]> {
     let (length, rest) = bytes.split_first_chunk::<2>()?;
     rest.get(..u16::from_le_bytes(*length) as usize)
 }

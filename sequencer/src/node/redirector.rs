@@ -76,6 +76,7 @@ impl<A: ResponseStreams> Redirector<A> {
         } else if template == Some(logon_codec::SBE_TEMPLATE_ID)
             && let Some(logon) = read_logon(message)
             && !self.streams.take_presence(connection, &logon, &mut self.connections)
+            && !self.streams.take_subscription(connection, &logon, &mut self.connections)
         {
             self.connections.authenticate(connection, &logon, &[]); // lifts the limits on senders without a key
             let (number, session) = (logon.correlation_id(), logon.session());

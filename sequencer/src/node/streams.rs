@@ -5,6 +5,7 @@ use super::responses::ResponseStreams;
 use crate::ingress::in_flight::{InFlightBytes, InFlightTable};
 use crate::ingress::intake::ConnectionId;
 use crate::session::users::{OPERATOR, UserName};
+use std::collections::BTreeSet;
 
 /// The evidence that a connection's client reaches this member.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -41,6 +42,9 @@ pub struct IngressStreams {
     /// Index of the stream polled first. It rotates, so that the same streams do not always lose out when capacity runs
     /// out mid-cycle.
     first: usize,
+    /// The encoded addresses of the cluster's members; empty on a single node.
+    pub(super) addresses: Vec<u8>,
+    pub(super) address_subscribers: BTreeSet<ConnectionId>,
 }
 
 impl IngressStreams {
@@ -113,6 +117,7 @@ impl IngressStreams {
     #[cold]
     pub fn cut(&mut self, connection: ConnectionId, responses: &mut impl ResponseStreams) {
         responses.cut(connection);
+        self.address_subscribers.remove(&connection);
         if let Some(stream) = self.slots.get_mut(slot_index(connection)).and_then(Option::as_mut) {
             (stream.connect_id, stream.presence) = (0, Presence::Unknown);
         }
@@ -165,6 +170,7 @@ impl IngressStreams {
     #[cold]
     pub fn remove(&mut self, connection: ConnectionId) {
         self.slots[slot_index(connection)] = None;
+        self.address_subscribers.remove(&connection);
     }
 }
 

@@ -89,8 +89,8 @@ class Link:
     @property
     def connections(self) -> int: ...
     @property
-    def member(self) -> int | None:
-        """The index of the member that the link uses, or used last."""
+    def address_changes(self) -> int:
+        """Increases whenever `addresses` may have changed."""
     @property
     def is_on_fallback(self) -> bool: ...
     @property
@@ -100,8 +100,10 @@ class Link:
     def open(self) -> bool:
         """Begin to connect. Returns False if it is open already."""
     def close(self) -> None: ...
-    def add_members(self, settings: tuple[Any, ...]) -> None:
-        """Add the members and recorders that `settings` append to the link's lists."""
+    def reconfigure(self, settings: tuple[Any, ...]) -> None:
+        """Adopt the channels, the key and the authorities in `settings`."""
+    def addresses(self) -> tuple[Any, ...]:
+        """The fields of `seriatim._transport.discovery.Addresses`."""
     def session(self, claim: object, last_event: tuple[int, int] | None) -> Session: ...
     def connected(self) -> Request: ...
     def reconnected(self, timeout_s: float) -> Request: ...

@@ -87,11 +87,16 @@ class Request:
     """A request or notification from a loop; `gateways/fix/io/src/conductor.rs` describes each."""
 
     @final
+    class VenueAddresses(Request):
+        __match_args__ = ("fields",)
+        def __new__(cls, fields: tuple[Any, ...]) -> Self: ...
+        fields: Final[tuple[Any, ...]]
+
+    @final
     class VenueConnected(Request):
-        __match_args__ = ("connection", "member")
-        def __new__(cls, connection: int, member: int) -> Self: ...
+        __match_args__ = ("connection",)
+        def __new__(cls, connection: int) -> Self: ...
         connection: Final[int]
-        member: Final[int]
 
     @final
     class VenueLost(Request):

@@ -42,6 +42,8 @@ class Member:
     def set_blocked(self, is_blocked: bool) -> None:
         """Set whether checkpoints are blocked, in which case the member does not lead."""
 
+    def advertise(self, members: Sequence[tuple[int, str, str, str, str]]) -> None:
+        """Give clients each member's id, ingress channels, recorder, market channel and market request channel."""
     def set_members(self, members: Sequence[tuple[int, str]]) -> None:
         """Replace the ids and addresses of the members."""
 

@@ -9,6 +9,7 @@ import numpy as np
 
 from seriatim._common.limits import NODE_SILENCE_S
 from seriatim._core.crc import crc32c
+from seriatim._transport.discovery import Discovery
 from seriatim._transport.driver_warnings import with_mtu_warning
 from seriatim._transport.recorder_choice import STEP_MAX_S, RecorderChoice
 from seriatim._transport.recorder_connection import (
@@ -26,6 +27,7 @@ from seriatim.errors import Disconnected, FollowRefused, LogonRefused, NoAnswer,
 from seriatim.schemas import CodecError, FollowEnd, FollowEnded, FollowPosition, RefusalReason, decode
 
 RETRY_PAUSE_S = 0.05
+ADDRESSES_POLL_S = 0.005
 FINAL_REASONS = {FollowEnd.DENIED, FollowEnd.NOT_ALLOWED, FollowEnd.UNSUPPORTED_VERSION, FollowEnd.FAILED}
 """The end reasons for which a retry would get the same response."""
 SEQ_TRAILER, SEQ_MARK = struct.Struct("<8sQ"), b"reflects"
@@ -63,8 +65,8 @@ class RecorderQuery:
         trailer: bytes = b"",
         is_current: bool = False,
     ) -> None:
-        has_recorder = config.recorder or config.current().recorders
-        self._leader = NodeQuery(config, pool) if is_current and config.members and has_recorder else None
+        self._discovery, self._is_current = Discovery(config), is_current
+        self._leader: NodeQuery | None = None
         self._seq = 0
         """The seq that the response must reflect."""
         self._end_seq: int | None = None
@@ -78,15 +80,22 @@ class RecorderQuery:
         self._connecting: Iterator[str] | None = None
         self._failure = "no connection has been attempted yet"
         self._retry_at = self._received_at = 0.0
-        self._choice = RecorderChoice(config)
         self._slow_channels: set[str] = set()
         """The recorders to which a new connection did not open in time."""
+        self._choose_servers()
         self.start_timeout()
+
+    def _choose_servers(self) -> None:
+        addresses = self._discovery.addresses
+        self._awaits_addresses = addresses.is_pending and self._discovery.learns_recorders and not addresses.recorders
+        self._choice = RecorderChoice(self._discovery)
+        if self._is_current and addresses.is_cluster and addresses.recorders:
+            self._leader = NodeQuery(self._config, self._discovery, self._pool)
 
     def start_timeout(self) -> None:
         """Set the deadline for the first response, counted from now."""
         self._started_at = time.monotonic()
-        is_configured = self._config.recorder or self._config.recorders
+        is_configured = self._config.recorder or self._config.recorders or self._discovery.learns_recorders
         self._deadline = self._started_at + (self._timeout_s if is_configured else DISCOVERY_TIMEOUT_S)
 
     @property
@@ -104,7 +113,7 @@ class RecorderQuery:
         the last message of a response; a poll after it resends the request. Raises NoAnswer and FollowRefused.
         """
         now = time.monotonic()
-        if now < self._retry_at or not self._has_seq(now):
+        if now < self._retry_at or not self._has_addresses(now) or not self._has_seq(now):
             return []
         try:
             if self._connection is None or self._connecting is not None:
@@ -130,6 +139,18 @@ class RecorderQuery:
         responses, self._responses = self._responses, []
         return responses
 
+    def _has_addresses(self, now: float) -> bool:
+        """Return False while a client without a recorder waits for a member to name them."""
+        if self._awaits_addresses:
+            self._discovery.start()
+            self._choose_servers()
+        if self._awaits_addresses:
+            self._failure = "none is configured, and no node responds that could name one"
+            self._retry_at = now + ADDRESSES_POLL_S
+            if now > self._deadline:
+                raise self.timeout_error()
+        return not self._awaits_addresses
+
     def _has_seq(self, now: float) -> bool:
         """Advance the query to the leader. Return True once a recorder can be asked."""
         if self._leader is None:
@@ -141,7 +162,7 @@ class RecorderQuery:
             is_denied = error.reason == RefusalReason.LOGON_DENIED
             raise FollowRefused(str(error), FollowEnd.DENIED if is_denied else FollowEnd.NOT_ALLOWED) from None
         if state is not None:
-            self._leader, self._seq, self._choice = None, state.seq, RecorderChoice(self._config)
+            self._leader, self._seq, self._choice = None, state.seq, RecorderChoice(self._discovery)
         elif now > self._deadline:
             raise self.timeout_error()
         return state is not None
@@ -191,6 +212,8 @@ class RecorderQuery:
                     "`recorder` of each member in the cluster file" if self._config.members else "ClientConfig.recorder"
                 )
                 self._failure = f"none is configured ({setting})"
+                if self._discovery.learns_recorders:
+                    self._failure += ", and no node names one to this user and key"
                 raise self.timeout_error()
             idle = self._pool.acquire(channel) if self._pool is not None else None
             steps = self._use(idle or RecorderConnection.for_client(self._config, channel, self._on_message))
@@ -246,7 +269,7 @@ class RecorderQuery:
         """Close the connection. The query is resent over a new one after `RETRY_PAUSE_S`."""
         if self._connection is not None:
             self._choice.on_failure(self._connection.channel)
-        self.close()
+        self._disconnect()
         self._failure = reason
         self._retry_at = time.monotonic() + RETRY_PAUSE_S
 
@@ -269,7 +292,11 @@ class RecorderQuery:
         return FollowRefused(f"a recorder refused to serve {self._what}: {reason.name.lower()}", reason)
 
     def close(self) -> None:
-        """Disconnect from the recorder. A later `poll` reconnects."""
+        """Disconnect. A later `poll` reconnects."""
+        self._discovery.stop()
+        self._disconnect()
+
+    def _disconnect(self) -> None:
         self._connecting = None
         if self._leader is not None:
             self._leader.close()

@@ -11,6 +11,7 @@ from contextlib import closing, suppress
 from typing import NamedTuple
 
 from seriatim._common.limits import NODE_SILENCE_S
+from seriatim._transport.discovery import Discovery
 from seriatim._transport.recorder_choice import known_leader, prefer_recorder_of
 from seriatim._transport.recorder_connection import STEP_MAX_S, RecorderConnection, RecorderConnectionPool
 from seriatim._transport.response_stream import PROTOCOL_VERSION, new_correlation_id
@@ -123,13 +124,17 @@ class _Attempt:
 
 class NodeQuery:
     """A non-blocking query. It begins with the last known leader, and adds one member after another. With a `pool`, the
-    connection to the leader is kept for the next query.
+    connection to the leader is kept for the next query. If no known member leads, it starts the `discovery`.
     """
 
-    def __init__(self, config: ClientConfig, pool: RecorderConnectionPool | None = None, symbol: str = "") -> None:
+    def __init__(
+        self, config: ClientConfig, discovery: Discovery, pool: RecorderConnectionPool | None = None, symbol: str = ""
+    ) -> None:
         self._config, self._pool, self._symbol = config.current(), pool, symbol
-        leader = known_leader(self._config)
-        self._unasked = sorted(self._config.ingress_channels, key=lambda channel: channel != leader)
+        self._discovery, addresses = discovery, discovery.addresses
+        self._is_cluster, leader = addresses.is_cluster, addresses.leader or known_leader(self._config)
+        self._unasked = sorted(addresses.members, key=lambda channel: channel != leader)
+        self._known, self._asked = set(self._unasked), 0
         self._attempts: list[_Attempt] = []
         self._next_member_at = 0.0
         self._failure = ""
@@ -149,12 +154,19 @@ class NodeQuery:
                 self._complete(attempt)
                 return state
             if attempt.is_refused and not was_refused:
-                self._next_member_at = 0.0
+                self._next_member_at, self._is_cluster = 0.0, True
         return None
 
     def _ask_next(self) -> None:
-        if not self._unasked or time.monotonic() < self._next_member_at:
+        if time.monotonic() < self._next_member_at:
             return
+        if self._is_cluster and self._asked >= len(self._known):
+            self._discovery.start()
+            self._unasked[:0] = [each for each in self._discovery.addresses.members if each not in self._known]
+            self._known.update(self._unasked)
+        if not self._unasked:
+            return
+        self._asked += 1
         channel, self._next_member_at = self._unasked.pop(0), time.monotonic() + NEXT_MEMBER_S
         idle = None if self._pool is None else self._pool.acquire(channel, INGRESS_STREAM)
         connection = idle or _NodeConnection.for_client(self._config, channel, lambda _: None)
@@ -164,7 +176,7 @@ class NodeQuery:
 
     def _complete(self, attempt: _Attempt) -> None:
         if (channel := attempt.connection.channel) != known_leader(self._config):
-            prefer_recorder_of(self._config, channel)
+            prefer_recorder_of(self._config, self._discovery.addresses, channel)
         if self._pool is not None:
             self._attempts.remove(attempt)
             self._pool.release(attempt.connection)
@@ -187,7 +199,7 @@ class NodeQuery:
 
     def timeout_error(self, what: str) -> NoAnswer:
         """Return the error to raise when the query for `what` has timed out."""
-        if not self._config.members:
+        if not self._is_cluster:
             return NoAnswer(f"cannot look up {what}: the node does not respond{self._failure}; check that it runs")
         return NoAnswer(
             f"cannot look up {what}: no leader with a majority confirms what is current{self._failure}; "
@@ -196,6 +208,7 @@ class NodeQuery:
 
     def close(self) -> None:
         """Disconnect. A later `poll` reconnects."""
+        self._discovery.stop()
         for attempt in list(self._attempts):
             self._drop(attempt)
 
@@ -203,7 +216,7 @@ class NodeQuery:
 def look_up_symbol(config: ClientConfig, symbol: str) -> NodeState:
     """Ask the node for a symbol, and block until it responds. Raises NoAnswer and LogonRefused."""
     deadline = time.monotonic() + config.timeout_s
-    with closing(NodeQuery(config, symbol=symbol)) as query:
+    with closing(NodeQuery(config, Discovery(config), symbol=symbol)) as query:
         while (state := query.poll()) is None:
             if time.monotonic() > deadline:
                 raise query.timeout_error(f"the symbol {symbol}")

@@ -5,13 +5,14 @@ import weakref
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
-from typing import NamedTuple
+from functools import partial
 
 from seriatim._core import client as core
+from seriatim._transport.discovery import SharedAddresses, read_addresses
 from seriatim._transport.drivers import is_driver_running
 from seriatim._transport.grpc_relay import Relay, load_grpc, open_channel
+from seriatim._transport.link_settings import link_settings
 from seriatim._transport.recorder_choice import prefer_recorder_of
-from seriatim._transport.recorder_connection import recorder_channel
 from seriatim.aeron import AeronError
 from seriatim.aeron.liveness import check_access
 from seriatim.config import ClientConfig, Fallback, check_settings
@@ -21,45 +22,8 @@ RELAY_CHECK_S = 0.05
 MEMBERS_CHECK_S = 0.5
 
 
-class LinkSettings(NamedTuple):
-    """A `ClientConfig` as the native link takes it; see `client/src/config.rs`."""
-
-    aeron_dir: str
-    members: tuple[str, ...]
-    recorders: tuple[str, ...]
-    egress: str | None
-    tls_ca: bytes | None
-    is_cluster: bool
-    uses_default_recorder: bool
-    has_fallback: bool
-    is_shared: bool
-    user: str
-    key: bytes
-    timeout_s: float
-    reconnect_s: float
-
-
-def link_settings(config: ClientConfig, *, is_shared: bool) -> LinkSettings:
-    """Convert a client's settings."""
-    return LinkSettings(
-        aeron_dir=config.aeron_dir,
-        members=config.ingress_channels,
-        recorders=config.recorders or tuple(filter(None, [recorder_channel(config)])),
-        egress=config.egress or None,
-        tls_ca=config.tls_ca,
-        is_cluster=bool(config.members),
-        uses_default_recorder=config.recorder is None and not config.recorders,
-        has_fallback=config.fallback is not None,
-        is_shared=is_shared,
-        user=config.user,
-        key=config.key,
-        timeout_s=config.timeout_s,
-        reconnect_s=config.reconnect_s,
-    )
-
-
 class NativeLink:
-    """The native link, and the threads that provide its gRPC relay and add a cluster's new members."""
+    """The native link, and the threads that provide its gRPC relay and follow its cluster file."""
 
     def __init__(self, config: ClientConfig | None, *, is_shared: bool) -> None:
         config = ClientConfig() if config is None else config
@@ -72,6 +36,7 @@ class NativeLink:
         self.core = core.Link(link_settings(config, is_shared=is_shared))
         self._relay_thread: threading.Thread | None = None
         self._closed = threading.Event()
+        self._shared: SharedAddresses | None = None
 
     def open(self) -> bool:
         """Begin to connect. Returns False if the link is open already."""
@@ -82,38 +47,46 @@ class NativeLink:
         if not self.core.open():
             return False
         self._closed = closed = threading.Event()
+        self._share()
         if isinstance(fallback, Fallback):
             weakref.finalize(self, closed.set)
             self._relay_thread = _start("fallback", _provide_relay, self.core, fallback, self.config.aeron_dir, closed)
         if self.config.member_source is not None:
-            _start("members", _add_members_until, weakref.ref(self), closed)
+            _start("members", _follow_file_until, weakref.ref(self), closed)
         return True
 
-    def add_members(self) -> None:
-        """Adopt the members and recorders that have joined."""
+    def follow_file(self) -> None:
+        """Adopt the changes to the cluster file."""
         if (config := self.config.current()) is not self.config:
-            self.config = config  # first, because the link may change to a new member at once
-            self.core.add_members(link_settings(config, is_shared=False))
+            self._reconfigure(config)
 
     def set_credentials(self, key: bytes, tls_ca: bytes | None) -> None:
-        """Adopt a new key and new certificate authorities. It may block, like `add_members`."""
-        self.config = config = replace(self.config.current(), key=key, tls_ca=tls_ca)
-        self.core.add_members(link_settings(config, is_shared=False))
+        """Adopt a new key and new certificate authorities."""
+        self._reconfigure(replace(self.config.current(), key=key, tls_ca=tls_ca))
+
+    def _reconfigure(self, config: ClientConfig) -> None:
+        self.config = config
+        self.core.reconfigure(link_settings(config, is_shared=False))
+        if self._shared is not None:
+            self._share()
+
+    def _share(self) -> None:
+        self._shared = SharedAddresses(self.config, partial(read_addresses, self.core))
 
     def close(self, *, waits: bool = True) -> None:
         """Close the connection without waiting for responses. If `waits`, let the relay forward the last messages."""
         self.core.close()
         self._closed.set()
+        self._shared = None
         thread, self._relay_thread = self._relay_thread, None
         if thread is not None:
             thread.join(None if waits else 0)
 
     def recorder_config(self) -> ClientConfig:
         """Return the settings for recorder queries over the current transport, and prefer the leader's recorder."""
-        # `config` is read last, so that it includes a member that another thread has just added.
-        member, relay, config = self.core.member, self.core.relay, self.config
-        if member is not None:
-            prefer_recorder_of(config, config.ingress_channels[member])
+        addresses, relay, config = read_addresses(self.core), self.core.relay, self.config
+        if addresses.leader is not None:
+            prefer_recorder_of(config, addresses, addresses.leader)
         elif relay is not None:
             recorder = relay if config.recorder or config.recorders else config.recorder
             return replace(config, ingress=relay, egress=None, recorder=recorder, members=(), recorders=())
@@ -126,10 +99,10 @@ def _start(name: str, target: Callable[..., None], *arguments: object) -> thread
     return thread
 
 
-def _add_members_until(reference: weakref.ref[NativeLink], closed: threading.Event) -> None:
-    """Poll for new members until the link closes. Even an idle client must reach a new leader, or its logon ends."""
+def _follow_file_until(reference: weakref.ref[NativeLink], closed: threading.Event) -> None:
+    """Poll the cluster file. It is the only source if the members are of an older release, or have all moved."""
     while not closed.is_set() and (link := reference()) is not None:
-        link.add_members()
+        link.follow_file()
         del link  # a program may drop its client without closing it
         closed.wait(MEMBERS_CHECK_S)
 

@@ -3,6 +3,7 @@
 
 use aeron_io::wakeup_fd::WakeupFd;
 use client::config::{Claim, Config};
+use client::directory::Addresses;
 use client::error::Error;
 use client_io::transport::Channels;
 use engine::command::{Instrument, TradingPhase};
@@ -91,12 +92,12 @@ impl Admission {
 
 /// A request or notification from an event loop to the conductor.
 pub enum ConductorRequest {
+    /// Reports the venue's addresses, after each change and before each new connection.
+    VenueAddresses(Box<Addresses>),
     /// Reports a new connection to the venue, and requests [`OrderMessage::Serve`] for it.
     VenueConnected {
         /// The connection's number.
         connection: u64,
-        /// The index of the node's channel.
-        member: usize,
     },
     /// Reports that the connection to the venue has ended.
     VenueLost,

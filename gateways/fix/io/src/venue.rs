@@ -3,7 +3,6 @@
 use crate::conductor::{ConductorProxy, ConductorRequest};
 use client::config::{Config, SECOND_NS};
 use client::link::{Link, QUIET_INTERVAL_NS};
-use client::transport::Endpoint;
 use client_io::transport::{AeronTransport, Channels};
 
 /// Interval between reports to the conductor while there is no connection.
@@ -17,6 +16,8 @@ pub struct VenueLink {
     reported: Option<u64>,
     /// The number of the last connection for which the conductor has supplied the instruments.
     released: u64,
+    /// The value of [`Link::address_changes`] at the last report of the addresses.
+    address_changes: u64,
     next_work_ns: i64,
     next_report_ns: i64,
 }
@@ -29,14 +30,20 @@ impl VenueLink {
         let mut link = Link::new(config, AeronTransport::new(channels.aeron_dir.clone()));
         link.transport.set_channels(channels);
         link.open(now_ns);
-        Self { link, reported: None, released: 0, next_work_ns: now_ns, next_report_ns: now_ns + REPORT_INTERVAL_NS }
+        Self {
+            link,
+            reported: None,
+            released: 0,
+            address_changes: 0,
+            next_work_ns: now_ns,
+            next_report_ns: now_ns + REPORT_INTERVAL_NS,
+        }
     }
 
-    /// Adopts new channels, and any members that `config` adds.
+    /// Adopts new channels, and the members and the key in `config`.
     pub fn set_channels(&mut self, channels: &Channels, config: Config) {
-        if self.link.add_members(config).is_ok() {
-            self.link.transport.set_channels(channels);
-        }
+        self.link.transport.set_channels(channels);
+        self.link.reconfigure(config);
     }
 
     /// Returns true if clients may be served over the current connection.
@@ -62,6 +69,9 @@ impl VenueLink {
             self.next_work_ns = now_ns + self.link.do_work(now_ns);
         }
         let is_ready = self.link.poll_ready(now_ns) == Ok(true);
+        if std::mem::replace(&mut self.address_changes, self.link.address_changes) != self.address_changes {
+            requests.send(ConductorRequest::VenueAddresses(Box::new(self.link.addresses())));
+        }
         if self.reported.is_none() || self.reported != self.connection() {
             self.report(requests, now_ns);
         }
@@ -93,8 +103,8 @@ impl VenueLink {
             self.next_report_ns = now_ns + REPORT_INTERVAL_NS;
             requests.send(ConductorRequest::VenueLost);
         }
-        if let (Some(connection), Some(Endpoint::Member(member))) = (current, self.link.endpoint()) {
-            requests.send(ConductorRequest::VenueConnected { connection, member });
+        if let Some(connection) = current {
+            requests.send(ConductorRequest::VenueConnected { connection });
         } else if now_ns >= self.next_report_ns {
             self.next_report_ns = now_ns + REPORT_INTERVAL_NS;
             requests.send(ConductorRequest::VenueUnreachable(self.link.connect_error(REPORT_INTERVAL_NS)));

@@ -5,6 +5,7 @@ use super::session::Session;
 use super::{Handle, disconnected_error, nanoseconds, raise};
 use aeron_tls::settings::Authorities;
 use client::config::{Claim, Config};
+use client::directory::Addresses;
 use client::error::Error;
 use client::link::Slot;
 use client::transport::Endpoint;
@@ -34,6 +35,7 @@ pub struct Settings {
     tls_ca: Option<Vec<u8>>,
     is_cluster: bool,
     uses_default_recorder: bool,
+    learns_recorders: bool,
     has_fallback: bool,
     is_shared: bool,
     user: String,
@@ -55,13 +57,27 @@ pub struct ClaimFields {
     client_tag: [u8; 16],
 }
 
+/// The fields of `seriatim._transport.discovery.Addresses`.
+pub type AddressFields =
+    (Vec<String>, Vec<String>, Vec<(u64, String, String, bool)>, Option<String>, Option<String>, bool, bool);
+
+pub fn address_fields(addresses: Addresses) -> AddressFields {
+    let Addresses { members, recorders, advertised, leader, leaders_recorder, is_cluster, is_pending } = addresses;
+    let publishers = advertised
+        .into_iter()
+        .map(|(it, is_configured)| (it.member, it.market_channel, it.market_requests, is_configured));
+    (members, recorders, publishers.collect(), leader, leaders_recorder, is_cluster, is_pending)
+}
+
 impl Settings {
     pub fn split(self) -> PyResult<(Config, Channels)> {
         let Settings { aeron_dir, members, recorders, egress, is_cluster, uses_default_recorder, .. } = self;
         let config = Config {
-            members: members.clone(),
+            members,
             is_cluster,
             recorders: recorders.len(),
+            recorder_channels: recorders,
+            learns_recorders: self.learns_recorders,
             uses_default_recorder,
             has_fallback: self.has_fallback,
             is_shared: self.is_shared,
@@ -72,7 +88,7 @@ impl Settings {
         };
         let authorities = self.tls_ca.as_deref().map(Authorities::new).transpose();
         let authorities = authorities.map_err(|reason| raise(Error::InvalidArgument(reason)))?;
-        Ok((config, Channels { aeron_dir, members, recorders, egress, authorities }))
+        Ok((config, Channels { aeron_dir, egress, authorities }))
     }
 }
 
@@ -111,9 +127,9 @@ impl Link {
         py.detach(|| self.0.link.close()).map_err(raise)
     }
 
-    fn add_members(&self, py: Python, settings: Settings) -> PyResult<()> {
+    fn reconfigure(&self, py: Python, settings: Settings) -> PyResult<()> {
         let (config, channels) = settings.split()?;
-        py.detach(|| self.0.link.add_members(config, channels)).map_err(raise)
+        py.detach(|| self.0.link.reconfigure(config, &channels)).map_err(raise)
     }
 
     fn session(&self, claim: ClaimFields, last_event: Option<(u64, u32)>) -> PyResult<Session> {
@@ -203,8 +219,12 @@ impl Link {
     }
 
     #[getter]
-    fn member(&self) -> PyResult<Option<usize>> {
-        self.0.with(|link, _| Ok(if let Some(Endpoint::Member(index)) = link.endpoint() { Some(index) } else { None }))
+    fn address_changes(&self) -> PyResult<u64> {
+        self.0.with(|link, _| Ok(link.address_changes))
+    }
+
+    fn addresses(&self) -> PyResult<AddressFields> {
+        self.0.with(|link, _| Ok(address_fields(link.addresses())))
     }
 
     #[getter]

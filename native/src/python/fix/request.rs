@@ -1,12 +1,14 @@
 //! The event loops' requests, as classes that Python can match on.
 
+use crate::python::client::link::{AddressFields, address_fields};
 use fix_io::conductor::{ClientId, ConductorRequest};
 use pyo3::prelude::*;
 
 /// A [`ConductorRequest`] with Python's types.
 #[pyclass(frozen, module = "seriatim._core.fix")]
 pub enum Request {
-    VenueConnected { connection: u64, member: usize },
+    VenueAddresses { fields: AddressFields },
+    VenueConnected { connection: u64 },
     VenueLost {},
     VenueUnreachable { reason: String },
     Admit { client: ClientId, logon: Vec<u8>, address: String },
@@ -24,7 +26,8 @@ impl From<ConductorRequest> for Request {
     fn from(request: ConductorRequest) -> Self {
         use ConductorRequest::*;
         match request {
-            VenueConnected { connection, member } => Self::VenueConnected { connection, member },
+            VenueAddresses(addresses) => Self::VenueAddresses { fields: address_fields(*addresses) },
+            VenueConnected { connection } => Self::VenueConnected { connection },
             VenueLost => Self::VenueLost {},
             VenueUnreachable(error) => Self::VenueUnreachable { reason: error.to_string() },
             Admit { client, logon, address } => Self::Admit { client, logon, address: address.to_string() },

@@ -1,0 +1,97 @@
+"""Gives queries, followers and gateways the addresses that a native link learns from a cluster's members."""
+
+import os
+import weakref
+from collections.abc import Callable, Sequence
+from typing import NamedTuple
+
+from seriatim._core import client as core
+from seriatim._transport.link_settings import learns_recorders, link_settings
+from seriatim.config import IPC, ClientConfig
+
+
+class Addresses(NamedTuple):
+    """A venue's configured and learned channels; see `client/src/directory.rs`."""
+
+    members: Sequence[str]
+    recorders: Sequence[str]
+    publishers: Sequence[tuple[int, str, str, bool]] = ()
+    """Each member's id and its publisher's two channels, with True if a configured channel leads to that member."""
+    leader: str | None = None
+    leaders_recorder: str | None = None
+    is_cluster: bool = False
+    is_pending: bool = False
+
+
+class SharedAddresses:
+    """While it exists, `read` supplies the addresses for all settings in this process with the channels of `config`."""
+
+    def __init__(self, config: ClientConfig, read: Callable[[], Addresses]) -> None:
+        self.key, self.read = _key(config), read
+        if _can_learn(config):
+            _shared[id(self)] = self
+
+
+_shared = weakref.WeakValueDictionary[int, SharedAddresses]()
+os.register_at_fork(after_in_child=_shared.clear)
+
+
+def addresses_of(config: ClientConfig) -> Addresses:
+    """The addresses that an open link with these settings knows, or else the configured ones."""
+    config = config.current()
+    if (shared := _find_shared(config)) is not None:
+        return shared.read()
+    settings = link_settings(config, is_shared=True)
+    return Addresses(
+        settings.members, settings.recorders, is_cluster=settings.is_cluster, is_pending=_can_learn(config)
+    )
+
+
+def read_addresses(link: core.Link) -> Addresses:
+    """The addresses that `link` knows."""
+    return Addresses(*link.addresses())
+
+
+class Discovery:
+    """Learns addresses on demand, over a link without a session. It never blocks."""
+
+    def __init__(self, config: ClientConfig) -> None:
+        self._config = config
+        self.learns_recorders = _can_learn(config) and learns_recorders(config)
+        self._link: core.Link | None = None
+
+    @property
+    def addresses(self) -> Addresses:
+        """All that is known so far."""
+        link = self._link
+        return addresses_of(self._config) if link is None or link.is_forked else read_addresses(link)
+
+    def start(self) -> None:
+        """Ask the members until `stop`, unless a link of this process does so anyway."""
+        config = self._config.current()
+        if self._link is None or self._link.is_forked:
+            if not _can_learn(config) or _find_shared(config):
+                return
+            self._link = core.Link(link_settings(config, is_shared=True)._replace(has_fallback=False))
+        elif config is not self._config:
+            self._link.reconfigure(link_settings(config, is_shared=True))
+        self._config = config
+        self._link.open()
+
+    def stop(self) -> None:
+        """Disconnect, and keep the addresses."""
+        if self._link is not None and not self._link.is_forked:
+            self._link.close()
+
+
+def _can_learn(config: ClientConfig) -> bool:
+    return bool(config.key) and not all(channel.startswith(IPC) for channel in config.ingress_channels)
+
+
+def _key(config: ClientConfig) -> tuple[object, ...]:
+    return config.aeron_dir, config.ingress_channels, config.recorder, config.recorders
+
+
+def _find_shared(config: ClientConfig) -> SharedAddresses | None:
+    key, references = _key(config), _shared.valuerefs()  # a copy, because other threads open links
+    return next((shared for reference in references if (shared := reference()) and shared.key == key), None)

@@ -1,0 +1,51 @@
+"""Converts a client's settings to those of the native link."""
+
+from typing import NamedTuple
+
+from seriatim._transport.recorder_connection import recorder_channel
+from seriatim.config import ClientConfig
+
+
+class LinkSettings(NamedTuple):
+    """A `ClientConfig` as the native link takes it; see `client/src/config.rs`."""
+
+    aeron_dir: str
+    members: tuple[str, ...]
+    recorders: tuple[str, ...]
+    egress: str | None
+    tls_ca: bytes | None
+    is_cluster: bool
+    uses_default_recorder: bool
+    learns_recorders: bool
+    has_fallback: bool
+    is_shared: bool
+    user: str
+    key: bytes
+    timeout_s: float
+    reconnect_s: float
+
+
+def link_settings(config: ClientConfig, *, is_shared: bool) -> LinkSettings:
+    """Convert a client's settings."""
+    return LinkSettings(
+        aeron_dir=config.aeron_dir,
+        members=config.ingress_channels,
+        recorders=config.recorders or tuple(filter(None, [recorder_channel(config)])),
+        egress=config.egress or None,
+        tls_ca=config.tls_ca,
+        is_cluster=bool(config.members),
+        uses_default_recorder=config.recorder is None and not config.recorders,
+        learns_recorders=learns_recorders(config),
+        has_fallback=config.fallback is not None,
+        is_shared=is_shared,
+        user=config.user,
+        key=config.key,
+        timeout_s=config.timeout_s,
+        reconnect_s=config.reconnect_s,
+    )
+
+
+def learns_recorders(config: ClientConfig) -> bool:
+    """True unless the program has named its recorders itself."""
+    source = config.member_source
+    return config.recorder is None and (not config.recorders if source is None else source.supplies_recorders(config))

@@ -1,0 +1,129 @@
+"""Clients that begin with one member's address, while every member of a real cluster is replaced."""
+
+import re
+from contextlib import ExitStack, closing
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from seriatim._transport.discovery import addresses_of
+from seriatim._transport.state_query import look_up_symbol
+from seriatim.client import Client, Link
+from seriatim.client._instruments import instruments
+from seriatim.cluster.clients import recorders_of, venue_config
+from seriatim.cluster.status import cluster_status
+from seriatim.config import ClientConfig
+from seriatim.engine import EventKind
+from seriatim.errors import LogonRefused, NoRecorder
+from seriatim.gateways.fix.client import FixClient
+from seriatim.gateways.grpc.routes import VenueRoutes
+from seriatim.recorder.follow import follow, recorder_list
+from seriatim.schemas import Side
+from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
+from seriatim.venue.supervisor.helpers import free_port
+from seriatim.venue.supervisor.process import SupervisedProcess
+from seriatim.venue.supervisor.services import SMALL_LOG
+from seriatim.venue.supervisor.venue import SupervisedVenue
+from tests.bus.bus_help import SMALL_SEGMENTS, instrument, order
+from tests.cluster.cluster_help import followers, new_cluster, wait_queried
+from tests.command_line import output_of
+from tests.gateways.deployment import order as fix_order
+from tests.gateways.http_venue import HttpClient, write_http_config
+from tests.recorder.recorder_help import take_until
+from tests.waiting import TIMEOUT_S, wait_for
+
+pytestmark = pytest.mark.system
+
+
+class Site:
+    """An encrypted cluster with a recorder and a publisher beside each member."""
+
+    def __init__(self, venue: SupervisedVenue) -> None:
+        self.venue, self.tls = venue, venue.folder / "tls"
+        output_of("keygen", "--tls", self.tls)
+        files = "--tls-certificate", str(self.tls / "server.pem"), "--tls-key", str(self.tls / "server.key")
+        self.options = *files, "--require-tls"
+        venue.add_driver()
+        settings = {"with_recorders": True, "with_publishers": True, "election_timeout_ms": 2_000}
+        self.cluster = venue.add_cluster(new_cluster(venue.folder, options=self.options, **settings))
+        self.recorders = {member.id: self._add_recorder(member) for member in self.cluster.members}
+        venue.start()
+        self.cluster.administer(instrument())
+
+    def _add_recorder(self, member: SupervisedMember) -> SupervisedProcess:
+        recorders = self.cluster.recorders(*SMALL_LOG, *self.options, marketdata=SMALL_SEGMENTS)
+        return self.venue.add(f"recorder {member.id}", recorders[member.id])
+
+    def replace(self, old: SupervisedMember) -> None:
+        """Add a member on new ports, and then remove `old`."""
+        cluster = self.cluster
+        output_of("cluster", "add", cluster.file)
+        grown = SupervisedCluster(cluster.file, (*SMALL_SEGMENTS, *self.options))
+        cluster.config, new = grown.config, grown.members[-1]
+        cluster.members.append(self.venue.add(f"member {new.id}", new))
+        new.start()
+        self._add_recorder(new).start()
+        wait_queried(lambda: new.id in cluster_status(cluster.config)["voters"])
+        output_of("cluster", "remove", cluster.file, old.id)
+        cluster.members.remove(old)
+        for process in (self.recorders[old.id], old):
+            process.close()
+
+
+def test_clients_of_one_follower_outlive_all_members(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
+    monkeypatch.setattr(recorder_list, "REFRESH_INTERVAL_S", 1.0)
+    with SupervisedVenue(tmp_path) as venue, ExitStack() as stack:
+        site = Site(venue)
+        cluster, first, outdated = site.cluster, followers(site.cluster)[0], tmp_path / "outdated.toml"
+        outdated.write_text(re.sub(rf"\[member\.(?!{first.id}\])\d+\](\n.+)+", "", cluster.file.read_text()))
+        settings = {"aeron_dir": venue.aeron_dir, "key": cluster.key, "tls_ca_file": site.tls / "ca.pem"}
+        config = ClientConfig(
+            ingress=first.ingress[0].replace("127.0.0.1", "localhost"), timeout_s=TIMEOUT_S, **settings
+        )
+        from_file = venue_config(outdated, timeout_s=TIMEOUT_S, **settings)
+        assert (len(instruments(config)), look_up_symbol(from_file, "OAK").matches) == (1, 1)
+        with pytest.raises(NoRecorder):
+            instruments(replace(config, recorder=""))
+        with pytest.raises(LogonRefused):
+            Client(replace(config, key=b"0" * 64)).connect()
+
+        table = (
+            f'[venue]\ningress = "{first.ingress[0]}"\nkey-file = "{cluster.key_file}"\ntls-ca-file = "tls/ca.pem"\n'
+        )
+        (tmp_path / "fix.toml").write_text(table)
+        fix = venue.add_gateway("fix", "--config", str(tmp_path / "fix.toml"))
+        market = "--market-data", f"127.0.0.1:{free_port()}"
+        http = venue.add_gateway("http", "--config", str(write_http_config(tmp_path, table)), *market)
+        venue.start()
+        client, link = stack.enter_context(Client(config)), stack.enter_context(Link(from_file))
+        grpc_routes = stack.enter_context(closing(VenueRoutes(from_file)))
+        follower = stack.enter_context(follow(1, channel=recorders_of(outdated), reconnect_s=TIMEOUT_S, **settings))
+        seller = link.session()
+        seller.call(order(1, side=Side.SELL, quantity=100))
+        seller.close()
+        wait_for(lambda: len(addresses_of(config).members) == 3)
+
+        for number, old in enumerate(list(cluster.members), 1):
+            site.replace(old)
+            assert len(take_until(follower, int(client.call(order(number, side=Side.BUY, quantity=1))["seq"][0])))
+        cluster.leader().kill()
+        leader = cluster.leader()
+
+        client.call(order(4, side=Side.BUY, price=1))
+        assert len(client.orders().orders) == 1
+        seller.connect()
+        missed: list[int] = []
+        wait_for(lambda: missed.extend(seller.poll()["kind"].tolist()) or len(missed) >= 3)
+        assert missed == [EventKind.FILLED] * 3
+        wait_for(lambda: grpc_routes.leader() == leader.ingress[0])
+        assert grpc_routes.recorder == cluster.config.member(leader.id).recorder
+        web = HttpClient(http.port, timeout_s=TIMEOUT_S)
+        wait_for(lambda: web.request("GET", "/ready").status == 200)
+        assert web.order("sell", 2, "200").status == 201
+        with FixClient("127.0.0.1", fix.port, sender="FIRM", target="SERIATIM", timeout_s=TIMEOUT_S) as firm:
+            firm.send("D", fix_order("late", 2, 1, "200", "OAK"))
+            assert firm.receive(TIMEOUT_S)[150] == "0"
+        wait_for(lambda: len(web.request("GET", "/instruments/OAK/book").body.get("asks", ())) == 2)
+        advertised = {cluster.config.member(member.id).recorder for member in cluster.members}
+        wait_for(lambda: set(addresses_of(config).recorders) == advertised)
