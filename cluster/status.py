@@ -58,6 +58,7 @@ def query_members(
             with Source(cluster, member_id, tls, timeout_s, threading.Event()) as source:
                 status = source.status()
                 if with_hosts and status["age_ms"] <= STALE_MS:
+                    source.timeout_s = min(timeout_s, STALE_MS / 1e3)  # the node may have just been paused
                     with suppress(SeriatimError, PeerError):  # an earlier release has no such report
                         status["host"] = source.call("host")
         except PeerError as error:

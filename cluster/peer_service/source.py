@@ -63,7 +63,7 @@ class Source(Closeable):
         connect_timeout_s: float | None = None,
     ) -> None:
         self.cluster_id, self.member_id = cluster.cluster_id, member_id
-        self._timeout_s, self._stop = timeout_s, stop
+        self.timeout_s, self._stop = timeout_s, stop
         name = certificate_name(cluster.cluster_id, member_id)
         self._open(cluster.node(member_id).address, tls, name, connect_timeout_s or timeout_s)
 
@@ -82,7 +82,7 @@ class Source(Closeable):
         with ExitStack() as undo:
             try:
                 plain = dial(*address, connect_timeout_s)
-                self._connection = undo.enter_context(TlsSocket(plain, credentials, name, self._timeout_s))
+                self._connection = undo.enter_context(TlsSocket(plain, credentials, name, self.timeout_s))
                 chain = self._connection.handshake()
             except OSError as error:
                 raise _peer_error(error) from None
@@ -175,7 +175,7 @@ class Source(Closeable):
 
     def _request(self, **request: Any) -> tuple[Fields, memoryview]:
         try:
-            self._connection.timeout_s = self._timeout_s
+            self._connection.timeout_s = self.timeout_s
             send_message(self._connection, request)
             self._connection.timeout_s = POLL_S
             fields, payload = receive_message(self._read_into, RESPONSE_BYTES_MAX)
@@ -188,7 +188,7 @@ class Source(Closeable):
         return fields, payload
 
     def _read_into(self, buffer: memoryview) -> int:
-        deadline = time.monotonic() + self._timeout_s
+        deadline = time.monotonic() + self.timeout_s
         while not self._stop.is_set():
             try:
                 return self._connection.recv_into(buffer)

@@ -46,7 +46,7 @@ class AddressFile:
         with suppress(OSError):  # a member also starts on a full disk
             self._addresses.set_baseline(self._addresses.edits.baseline)
         if self._is_member:
-            keeper.service.handlers["move standby"] = Handler(self._move_standby, is_node)
+            keeper.service.handlers["move node"] = Handler(self._move_caller, is_node)
         keeper.add_duty("keep the cluster file in step with the cluster", self._synchronize)
 
     def first_entries(self) -> Changes:
@@ -86,14 +86,16 @@ class AddressFile:
         return as_changes(removed)
 
     def _propose(self, edits: FileEdits, changed: Nodes) -> None:
-        keeper = self._keeper
+        keeper, own = self._keeper, changed.get(edits.own_id)
+        if own and own["addresses"] != listed_nodes(keeper.cluster)[edits.own_id]["addresses"]:
+            return  # until its restart, this node must stay reachable
         if self._is_member and keeper.service.status.get("leader"):
             keeper.update(partial(self._plan, edits))
-        elif not self._is_member and keeper.node_id in changed:
+        elif own:  # a leader does not find a member that has moved
             fields = {"baseline": edits.baseline[edits.own_id], "listed": edits.listed[edits.own_id]}
-            for member in keeper.cluster.members:
+            for member in (member for member in keeper.cluster.members if member.id != edits.own_id):
                 with suppress(PeerError):
-                    keeper.call(member.id, "move standby", revision=edits.revision, **fields)
+                    keeper.call(member.id, "move node", revision=edits.revision, **fields)
                     return
 
     def _plan(self, edits: FileEdits, settings: Settings) -> Changes:
@@ -101,8 +103,8 @@ class AddressFile:
         with_nodes(self._keeper.cluster, held | changed)
         return as_changes(changed)
 
-    def _move_standby(self, call: Call) -> Fields:
-        """Commit a standby's edit of its own address. It cannot change those of others."""
+    def _move_caller(self, call: Call) -> Fields:
+        """Commit a node's edit of its own addresses. A standby cannot change those of others."""
         own_id = call.caller.node_id
         baseline, listed = ({own_id: call.fields[name]} for name in ("baseline", "listed"))
         edits = FileEdits(own_id, baseline, listed, call.fields["revision"], Membership())

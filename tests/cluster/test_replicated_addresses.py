@@ -100,6 +100,13 @@ def test_all_addresses_are_edited_in_a_stopped_cluster_and_an_old_copy_reverts_n
         wait_queried(lambda: all(each.get("leader") for each in cluster_status(load_cluster(files[2]))["members"]))
         assert held(third.journal) == wanted
 
+        files[2].write_text(files[2].read_text().replace(wanted[3], former := cluster.config.member(3).peer))
+        wait_logged(third, "needs a restart")
+        third.stop()
+        assert held(journals[0]) == wanted
+        third.start()
+        wait_for(lambda: listed(files[0])[3] == former and third.counters()["leader id"])
+
 
 def test_racing_and_repeated_admissions_get_one_id_each(tmp_path: Path):
     cluster = new_cluster(tmp_path)

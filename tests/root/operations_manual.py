@@ -71,6 +71,12 @@ TESTED_ELSEWHERE = {
     "seriatim bench path --nodes 3": (
         "tools/test_cluster_demo.py::test_the_path_benchmark_measures_a_cluster_beside_one_node"
     ),
+    **{
+        f"seriatim cluster {command}": (
+            "cluster/test_hosts.py::test_a_standby_joins_and_a_member_that_lost_its_disk_is_replaced"
+        )
+        for command in ("token cluster.toml", "join venue TOKEN", "join venue TOKEN --replace 3")
+    },
     "seriatim bench catch-up": (
         "tools/test_cluster_demo.py::test_the_leader_is_benchmarked_before_and_during_a_catch_up"
     ),

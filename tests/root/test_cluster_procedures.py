@@ -17,6 +17,7 @@ from unittest.mock import patch
 import pytest
 from manual_operator import POISON, Operator, command_line
 from operations_manual import unfollowed
+from page_reader import pages
 
 from seriatim.auth.keys import read_key
 from seriatim.cluster.clients import venue_config
@@ -206,33 +207,28 @@ def lose_a_member(operator: Operator, venue: ClusterVenue) -> None:
 def replace_the_lost_member(operator: Operator, venue: ClusterVenue) -> None:
     with operator.under_load():
         shutil.copy("venue/ca.key", ".")
-        command, steps = operator.read("membership", "Replace a member")
-        operator.type(command, f"--timeout {TIMEOUT_S}")
-        operator.follow(steps)
+        run_from_the_reference("replace")
         start_new_member(operator, venue, 4)
         operator.type(*operator.read("membership", "Transfer the leadership"), f"--timeout {TIMEOUT_S}")
 
 
 def move_a_member(operator: Operator, venue: ClusterVenue) -> None:
     with operator.under_load():
-        operator.type(*operator.read("membership", "Add a member"), f"--timeout {TIMEOUT_S}", replacing=NETWORK)
+        for command in operator.read("membership", "From another machine"):
+            operator.type(command, replacing=NETWORK)
+        run_from_the_reference("add")
         start_new_member(operator, venue, 5)
-        command, steps = operator.read("membership", "Remove a member")
-        operator.type(command, f"--timeout {TIMEOUT_S}")
-        operator.follow(steps)
+        operator.type(*operator.read("membership", "Remove a member"), f"--timeout {TIMEOUT_S}")
         lose(venue, 1)
-        distribute_the_file(venue)
         assert settled_status(venue)["voters"] == [2, 4, 5]
 
 
-def distribute_the_file(venue: ClusterVenue) -> None:
-    for member, machine in venue.machines.items():
-        if member != 2:
-            shutil.copy("cluster.toml", machine.folder)
+def run_from_the_reference(command: str) -> None:
+    (line,) = re.findall(f"^seriatim (cluster {command} .*)", pages()["reference/cluster"].read_text(), re.MULTILINE)
+    output_of(*line.replace(*NETWORK).split(), "--timeout", TIMEOUT_S)
 
 
 def start_new_member(operator: Operator, venue: ClusterVenue, member: int) -> None:
-    distribute_the_file(venue)
     venue.machines[member] = Machine(operator, member, Path())
     venue.start()
     wait_for(lambda: member in status()["voters"])
