@@ -73,7 +73,7 @@ class Source(Closeable):
     ) -> Self:
         """Connect to whichever node is at HOST:PORT. Its certificate gives `cluster_id` and `member_id`."""
         source = cls.__new__(cls)
-        source._timeout_s, source._stop = timeout_s, stop or threading.Event()
+        source.timeout_s, source._stop = timeout_s, stop or threading.Event()
         source._open(split_address(address, "the address"), tls, None, timeout_s)
         return source
 
