@@ -91,6 +91,7 @@ nav:
       - reference/protocol.md
       - reference/rows.md
       - reference/tables.md
+      - reference/journal.md
       - reference/cluster.md
       - reference/member-errors.md
       - reference/separate-processes.md

@@ -93,7 +93,8 @@ def take_over(config: NodeConfig, meta: Meta, sealed: SealedSettings) -> Collect
     if inherited.revision and not meta.has_superseded_settings:
         held, own = Settings(0, inherited.entries).section("user"), entries_of(config)
         differing = sorted(name or "the operator" for name, entry in held.items() if own.get(name) != entry)
-        log.warning("this is a cluster's journal, but a single node takes its users and roles from its files",
+        log.warning("this is a cluster's journal, but a single node takes users, roles, API keys and FIX passwords from "
+                    "files; check that they are current",
                     **({"differing": ", ".join(differing)} if differing else {}))  # fmt: skip
     if inherited.key and (store := SettingsStore(config.journal)).read().revision < inherited.revision:
         with suppress(OSError):  # for the recorder
