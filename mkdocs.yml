@@ -95,6 +95,7 @@ nav:
       - reference/cluster.md
       - reference/member-errors.md
       - reference/separate-processes.md
+      - reference/separate-recovery.md
       - reference/venue-file.md
       - reference/performance.md
   - Internals:

@@ -29,6 +29,7 @@ from seriatim.schemas import AssignedKind
 from seriatim.sequencer.node.conductor import recover_replica
 from seriatim.sequencer.node.notices import log_notices
 from seriatim.sequencer.node.resources import NodeResources, native_users
+from seriatim.sequencer.recovery.generation import log_trading_if_restored
 from seriatim.sequencer.recovery.overrides import authenticated_skips
 from seriatim.sequencer.recovery.replay import remaining_blocks, replay
 from seriatim.sequencer.replica import Replica, State, read_state
@@ -78,6 +79,7 @@ class MemberRun(Closeable):
             if replica is None or not _continue_replay(replica, config, self.writer.position.index):
                 replica, _ = recover_replica(config, on_replay)
             _check_logic_version(config, replica)
+            log_trading_if_restored(self.writer.meta, replica, log)
             self._resources = NodeResources(stack, config, cluster.cluster_id, certificate)
             self._watchdog = self._resources.watchdog(self.writer, self._set_moved, None)
             self._reports = MemberReports(self._resources.aeron, cluster.cluster_id, member_id, self.writer.folder)

@@ -12,6 +12,9 @@ from seriatim.venue.supervisor.process import SupervisedProcess
 
 log = Log("seriatim.up")
 
+SHOWN_WARNINGS = (
+    r"\S+ (warning|error): (a certificate |started on a backup|the restored venue |.*the journal's cluster)"
+)
 STOP_TIMEOUT_S = 30.0
 RESTART_DELAY_S = 2.0
 """Delay before a component that has exited is restarted."""
@@ -33,7 +36,7 @@ class Component:
     """The publisher's directory, for a recorder that also runs the publisher."""
 
     def __post_init__(self) -> None:
-        self.supervised.on_log = self._show_expiry
+        self.supervised.on_log = self._show_warning
 
     def forward_log(self) -> None:
         """Repeat the component's whole log in this process's."""
@@ -48,9 +51,9 @@ class Component:
             emit, event, details = log.error, line, {}
         emit(event, **details | {"component": self.name})
 
-    def _show_expiry(self, line: str) -> None:
-        """Print certificate expiry warnings from the component's log, which is otherwise hidden."""
-        if re.match(r"\S+ (warning|error): a certificate ", line):
+    def _show_warning(self, line: str) -> None:
+        """Print the warnings about certificates and restores from the component's log, which is otherwise hidden."""
+        if re.match(SHOWN_WARNINGS, line):
             warn(f"{self.name}: {line}")
 
     @property

@@ -5,6 +5,7 @@ last accepted, so that a process can restart while the venue file is invalid.
 """
 
 import os
+import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -13,7 +14,9 @@ from typing import Any
 import tomli_w
 
 from seriatim._common.log import Log
+from seriatim._common.text_files import read_text
 from seriatim._common.validation import read_toml
+from seriatim._reload.apply import write_files
 from seriatim.auth.keys import read_key, write_key
 from seriatim.auth.users import check_users, read_users
 from seriatim.cluster.admin.init import CLUSTER_FILE, OPERATOR_KEY_FILE
@@ -98,6 +101,16 @@ def _first_key(secret: str) -> dict[str, Any]:
 def venue_table(directory: Path) -> str:
     """The table that connects a gateway to the venue in its directory; empty if it needs none."""
     return f"{tomli_w.dumps({'venue': table})}\n" if (table := _connection(directory)) else ""
+
+
+def connect_gateways(directory: Path) -> None:
+    """Add the cluster and its key to the gateways' own files, after a single node has grown. Raises ConfigError."""
+    paths = plain_files(directory).paths
+    for path in filter(Path.exists, (paths["http"], paths["fix"])):
+        text, table = read_text(path), read_toml(path, dict).get("venue")
+        lines = tomli_w.dumps({key: name for key, name in _connection(directory).items() if key not in (table or {})})
+        text += "\n[venue]\n" if table is None else ""
+        write_files(path, {path: re.sub(r"(?m)^\[venue\].*\n", rf"\g<0>{lines}", text, count=1).encode()})
 
 
 def _connection(directory: Path) -> dict[str, str]:

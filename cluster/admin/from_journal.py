@@ -1,5 +1,5 @@
 """Creates a cluster that continues a journal. Its first member is the only voter, and uses that journal in place;
-the others are learners with empty journals.
+the others are learners with empty journals, or hosts that join with tokens.
 
 1. The cluster's files are written to a staging directory, from which nothing can start. The journal is checked.
 2. One transaction turns the journal into the first member's, and notes the digest of the staged cluster file.
@@ -16,26 +16,29 @@ import pwd
 import secrets
 import shutil
 from collections.abc import Collection, Iterator
-from contextlib import ExitStack, contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
-from seriatim._common.log import Log
+from seriatim._common.log import Log, only_problems
 from seriatim.auth.keys import read_key, retiring_file
 from seriatim.cluster.admin import init
 from seriatim.cluster.admin.addresses import AddressPlan
 from seriatim.cluster.admin.file_edit import load_draft, locked_folder
 from seriatim.cluster.admin.generation import open_generation
 from seriatim.cluster.admin.preflight import check_convertible
-from seriatim.cluster.config import MemberConfig, StandbyConfig, check_size, split_address
+from seriatim.cluster.config import ClusterConfig, MemberConfig, StandbyConfig, check_size, load_cluster, split_address
+from seriatim.cluster.hosts.create import TIMEOUTS_MS, TOKENS_NOTE, FirstHost
+from seriatim.cluster.hosts.directory import JOURNAL
+from seriatim.cluster.hosts.setup import write_certificate
 from seriatim.cluster.peer_service.peer_claims import claim_for
-from seriatim.cluster.settings.inherited import Inheritance, check_operator_key, inherit
+from seriatim.cluster.settings.inherited import check_operator_key, inherit
 from seriatim.cluster.settings.store import SettingsStore
-from seriatim.cluster.settings.table import SETTINGS_LOGIC_VERSION
+from seriatim.cluster.settings.table import SETTINGS_LOGIC_VERSION, Changes
 from seriatim.cluster.settings.users import OPERATOR
 from seriatim.errors import ConfigError
-from seriatim.journal import JournalDamaged, Meta
+from seriatim.journal import JournalDamaged, Meta, NotAJournal
 from seriatim.journal.conversion import convert_to_member, whole_log_end
 from seriatim.journal.format.layout import sync_folder
 from seriatim.journal.maintenance.inventory import check_complete
@@ -50,8 +53,9 @@ log = Log("seriatim.node")
 
 PEER_CLAIMS = "member-", "standby-"
 """Name prefixes of the reader claims that hold back truncation for other members and standbys."""
+INTERRUPTED = "`seriatim cluster recover` was interrupted; run it again"
 SEED_FILE = "seed.json"
-SURVIVORS_NOTES = ["user-files"]
+SURVIVORS_NOTES = ["user-files", "venue-file"]
 """The notes that a survivor keeps, so that its files' edits since it stopped still take effect."""
 SKIPPED_TERMS = 1_000_000
 """A cluster that continues another's log begins this many terms later, so that no term has a leader in both."""
@@ -63,7 +67,7 @@ def init_from_journal(
     plan: AddressPlan,
     *,
     key_file: Path | None = None,
-    timeouts_ms: tuple[int, int] = (init.ELECTION_TIMEOUT_MS, init.STALL_TIMEOUT_MS),
+    timeouts_ms: tuple[int, int] = TIMEOUTS_MS,
     wal_bytes: int = MEMBER_WAL_BYTES,
 ) -> Path:
     """Create a cluster in `folder` whose member 1 continues a stopped single node's journal, and return the path of its
@@ -73,30 +77,82 @@ def init_from_journal(
     """
     file = Path(folder).expanduser().absolute() / init.CLUSTER_FILE
     with Conversion.open(file, Path(journal).expanduser(), plan, key_file) as conversion:
-        if conversion.resume() is not None:
-            return file
-        with Meta(conversion.journal) as meta:
-            if meta.is_member:
-                raise ConfigError(f"{journal} already belongs to a cluster; use `seriatim cluster recover` instead")
-            is_backup, was_backup = meta.is_backup(whole_log_end(conversion.journal).index), meta.was_backup
-        init.check_absent(file.parent, [file.name, init.CA_FILE, init.CA_KEY_FILE])
-        conversion.stage(1, timeouts_ms, wal_bytes)
-        if damage := conversion.check(wal_bytes, runs_node=is_backup):
-            raise JournalDamaged(f"{journal} is damaged: {damage[0]}. Restore that file, or truncate the journal")
-        for warning in conversion.warnings:
-            log.warning(warning)
-        if is_backup:
-            conversion.run_node(halt=False)
-        conversion.commit({}, skips_terms=was_backup)
+        if conversion.resume() is None:
+            _check_single(conversion)
+            init.check_absent(file.parent, [file.name, init.CA_FILE, init.CA_KEY_FILE])
+            conversion.stage(1, timeouts_ms, wal_bytes)
+            _grow(conversion, wal_bytes)
     return file
 
 
-class Conversion:
-    """Converts `journal` into the first member's journal for the cluster defined in `file`."""
+def has_journal_to_continue(folder: Path) -> bool:
+    """True if a directory has a single node's journal or a backup, or an interrupted conversion of one."""
+    with suppress(NotAJournal), Meta(folder / JOURNAL) as meta:
+        return not meta.is_member or _is_committed(folder / init.STAGING_NAME / init.CLUSTER_FILE, meta)
+    return False
 
-    def __init__(self, file: Path, journal: Path, plan: AddressPlan, key_file: Path | None) -> None:
+
+def create_from_journal(folder: Path, first: FirstHost, wal_bytes: int = MEMBER_WAL_BYTES) -> None:
+    """Make a directory that `has_journal_to_continue` a cluster's first host. It replaces the files of a former cluster
+    of that journal. Raises as `init_from_journal`, and OperationIncomplete.
+    """
+    file, plan = folder.absolute() / init.CLUSTER_FILE, first.options.plan(first.options.host or "")
+    with Conversion.open(file, folder / JOURNAL, plan, None, first) as conversion:
+        if conversion.resume() is not None:
+            return
+        cluster_id, former = _check_single(conversion), load_cluster(file) if file.exists() else None
+        if former is None or former.cluster_id != cluster_id:
+            init.check_absent(folder, [file.name])
+            first.check_no_other_ca(folder)
+        elif "kept" in conversion.note():
+            raise ConfigError(INTERRUPTED)
+        conversion.stage(first_free_id(former, 1) if former else 1, TIMEOUTS_MS, wal_bytes, require_tls=True)
+        _grow(conversion, wal_bytes)
+
+
+def first_free_id(cluster: ClusterConfig, count: int) -> int:
+    """The first of `count` consecutive ids that are above all old member ids and unused by standbys."""
+    first_id = cluster.members[-1].id + 1
+    for standby in cluster.standbys:
+        if first_id <= standby.id < first_id + count:
+            first_id = standby.id + 1
+    return first_id
+
+
+def _check_single(conversion: "Conversion") -> bytes:
+    """Return the journal's id. Raises ConfigError for a member's."""
+    with Meta(conversion.journal) as meta:
+        if meta.is_member:
+            raise ConfigError(
+                f"{conversion.journal} already belongs to a cluster; use `seriatim cluster recover` instead"
+            )
+        return meta.cluster_id
+
+
+def _grow(conversion: "Conversion", wal_bytes: int) -> None:
+    with Meta(journal := conversion.journal) as meta:
+        is_backup, was_backup = meta.is_backup(whole_log_end(journal).index), meta.was_backup
+    runs_node = is_backup or conversion.first_host is not None
+    if damage := conversion.check(wal_bytes, runs_node=runs_node):
+        raise JournalDamaged(f"{journal} is damaged: {damage[0]}. Restore that file, or truncate the journal")
+    for warning in conversion.warnings:
+        log.warning(warning)
+    if runs_node:
+        with only_problems():
+            conversion.run_node(halt=False)
+    conversion.commit({}, wal_bytes, skips_terms=was_backup)
+
+
+class Conversion:
+    """Converts `journal` into the first member's journal for the cluster defined in `file`. With `first_host`, that is
+    its only member.
+    """
+
+    def __init__(
+        self, file: Path, journal: Path, plan: AddressPlan, key_file: Path | None, first_host: FirstHost | None
+    ) -> None:
         self.journal = Path(os.path.abspath(journal))
-        self._file, self._plan = file, plan
+        self._file, self._plan, self.first_host = file, plan, first_host
         self._staging = file.with_name(init.STAGING_NAME)
         self._draft = self._staging / file.name
         self._own_key_file = file.with_name(init.OPERATOR_KEY_FILE)
@@ -104,16 +160,20 @@ class Conversion:
         self.old_key = read_key(self._key_file)
         """The operator's key before the conversion; empty if there was none."""
         self.driver_folder = self._staging / "aeron"
-        self.inherited = Inheritance()
+        self._entries: Changes = {}
+        """The settings with which the cluster begins."""
+        self._tokens: list[str] = []
         self.warnings: list[str] = []
 
     @classmethod
     @contextmanager
-    def open(cls, file: Path, journal: Path, plan: AddressPlan, key_file: Path | None) -> "Iterator[Conversion]":
+    def open(
+        cls, file: Path, journal: Path, plan: AddressPlan, key_file: Path | None, first_host: FirstHost | None = None
+    ) -> "Iterator[Conversion]":
         """Check that the journal is not in use, and exclude other conversions. After an error the staged files are
         removed, unless the journal needs them.
         """
-        conversion = cls(file, journal, plan, key_file)
+        conversion = cls(file, journal, plan, key_file, first_host)
         conversion._check_journal()
         with ExitStack() as undo:
             init.make_folders(file.parent, undo)
@@ -144,7 +204,8 @@ class Conversion:
             return json.loads(meta.conversion_note or b"{}")
 
     def _is_committed(self) -> bool:
-        return self._draft.exists() and self.note().get("file_sha256") == _sha256(self._draft)
+        with Meta(self.journal) as meta:
+            return _is_committed(self._draft, meta)
 
     def resume(self, *, dry_run: bool = False) -> dict[str, Any] | None:
         """Complete an attempt that was interrupted after its `commit` had changed the journal, and return its result.
@@ -168,9 +229,12 @@ class Conversion:
         wal_bytes: int,
         retired: Collection[tuple[str, int]] = (),
         survivor: MemberConfig | StandbyConfig | None = None,
+        *,
+        require_tls: bool = False,
     ) -> None:
         """Check the journal and the key, and write the cluster's files. The journal is not changed."""
-        check_size(self._plan.nodes)
+        if (host := self.first_host) is None:
+            check_size(self._plan.nodes)
         folder, members = self._file.parent, dict(enumerate(self._plan.settings(retired), first_id))
         init.check_absent(folder, map(init.member_folder, members))
         if self._own_key_file.exists() and read_key(self._own_key_file) != self.old_key:
@@ -183,13 +247,21 @@ class Conversion:
         members[first_id]["journal"] = str(self.journal.relative_to(folder) if is_inside else self.journal)
         if survivor is not None and (listen := _kept_listen(survivor, str(members[first_id]["peer"]))):
             members[first_id]["listen"] = listen
-        text = init.cluster_text(cluster_id, members, timeouts_ms)
+        if host is not None and host.options.listen:
+            members[first_id]["listen"] = list(host.options.listen)
+        text = init.cluster_text(cluster_id, members, timeouts_ms, require_tls=require_tls, is_host=host is not None)
         shutil.rmtree(self._staging, ignore_errors=True)
         self._staging.mkdir()
         undo = ExitStack()  # never run: `open` removes the whole directory
         init.write_new_file(self._draft, f"{text}\n# Continues a journal; attempt {secrets.token_hex(8)}.\n", undo)
         cluster = load_draft(self._draft)
-        init.write_certificates(cluster, undo)
+        if host is None:
+            init.write_certificates(cluster, undo)
+        else:
+            trusted, own, authority_entries = host.certify(cluster_id, first_id)
+            write_certificate(cluster, first_id, trusted, own)
+            token_entries, self._tokens = host.new_tokens(cluster)
+            self._entries = authority_entries | token_entries
         for learner in cluster.members[1:]:
             init.create_journal(cluster, learner, [first_id], segment_bytes=segment_bytes, wal_bytes=wal_bytes)
 
@@ -197,20 +269,21 @@ class Conversion:
         """Replay the journal, and stage the credentials that it passes on. Return the damage that a snapshot covers."""
         driver_folder = self.driver_folder if runs_node else None
         damage, sealed = check_convertible(self.journal, self.old_key, wal_bytes, driver_folder)
-        self.inherited = inherit(self.journal, sealed, is_survivor=is_survivor)
-        self.warnings += filter(None, [self.inherited.warning])
-        entries = self.inherited.entries
-        operator = {f"user/{OPERATOR}": {"keys": self._stage_operator_keys()}}
-        seed = {"entries": entries and entries | operator, "replaces_revision": sealed.revision}
+        inherited = inherit(self.journal, sealed, is_survivor=is_survivor)
+        self.warnings += filter(None, [inherited.warning])
+        operator = {f"user/{OPERATOR}": {"keys": self._stage_operator_keys(inherited.entries)}}
+        if inherited.entries:
+            self._entries |= inherited.entries | operator
+        seed: dict[str, Any] = {"entries": self._entries, "replaces_revision": sealed.revision, "tokens": self._tokens}
         seed["kept_notes"] = SURVIVORS_NOTES if is_survivor else []
         init.write_new_file(self._staging / SEED_FILE, json.dumps(seed), ExitStack(), 0o600)
         sync_folder(self._staging)
         sync_folder(self._file.parent)
         return damage
 
-    def _stage_operator_keys(self) -> list[str]:
+    def _stage_operator_keys(self, entries: Changes) -> list[str]:
         """Stage the operator's key file unless it is up to date. Return the current key and any retiring one."""
-        file, entries = self._staging / init.OPERATOR_KEY_FILE, self.inherited.entries
+        file = self._staging / init.OPERATOR_KEY_FILE
         if not (keys := entries.get(f"user/{OPERATOR}", {}).get("keys")):
             check_operator_key(self.old_key, entries)
             keys = [(self.old_key or init.new_operator_key().strip().encode()).hex()]
@@ -223,19 +296,18 @@ class Conversion:
 
     def run_node(self, *, halt: bool) -> State:
         """Open a generation if the journal is a backup, at a logic version that can hold the staged settings."""
-        version = SETTINGS_LOGIC_VERSION if self.inherited.entries else GENERATIONS
+        version = SETTINGS_LOGIC_VERSION if self._entries or self.first_host else GENERATIONS
         return open_generation(self.journal, self.old_key, self.driver_folder, halt=halt, logic_version_min=version)
 
-    def commit(self, result: dict[str, Any], *, skips_terms: bool) -> None:
+    def commit(self, result: dict[str, Any], wal_bytes: int, *, skips_terms: bool) -> None:
         """Change the journal, which must be a single node's by now, and move the staged files into place."""
         shutil.rmtree(self.driver_folder, ignore_errors=True)
         first, *learners = load_draft(self._draft).members
         key_file = self._staging / init.OPERATOR_KEY_FILE
         key = read_key(key_file) if key_file.exists() else self.old_key
-        with Meta(self.journal) as meta, Meta(learners[0].journal) as learner_meta:
+        with Meta(self.journal) as meta:
             skips = authenticated_skips(meta, self.old_key)
             sealed = {skip.seq: seal(key, meta.cluster_id, skip.seq, skip.crc) for skip in skips}
-            wal_bytes = learner_meta.wal_bytes
         note = {"file_sha256": _sha256(self._draft), "plan": asdict(self._plan), "result": result}
         convert_to_member(
             self.journal,
@@ -253,6 +325,8 @@ class Conversion:
         if (seed_file := self._staging / SEED_FILE).exists():
             seed, store = json.loads(seed_file.read_bytes()), SettingsStore(self.journal)
             store.drop_notes(seed.pop("kept_notes"))
+            if tokens := seed.pop("tokens"):
+                store.save(TOKENS_NOTE, tokens)
             store.seed(**seed)
             seed_file.unlink()
             sync_folder(self._staging)
@@ -267,6 +341,9 @@ class Conversion:
             path.replace(folder / path.name)
         sync_folder(folder)
         self._staging.rmdir()
+        for key in folder.glob("standby-*/key.pem") if self.first_host else ():  # a new standby may get its id
+            _keep_replaced(key)
+            key.unlink()
 
 
 def _kept_listen(survivor: MemberConfig | StandbyConfig, peer: str) -> list[str]:
@@ -285,6 +362,10 @@ def _keep_replaced(path: Path) -> None:
     if path.is_file():
         names = (path.with_name(f"{path.name}.replaced-{number}") for number in itertools.count(1))
         os.link(path, next(name for name in names if not name.exists()))
+
+
+def _is_committed(draft: Path, meta: Meta) -> bool:
+    return draft.exists() and json.loads(meta.conversion_note or b"{}").get("file_sha256") == _sha256(draft)
 
 
 def _sha256(path: Path) -> str:

@@ -10,7 +10,7 @@ from pathlib import Path
 from seriatim.auth.keys import KEY_BYTES
 from seriatim.cluster.admin.addresses import AddressPlan, Settings
 from seriatim.cluster.admin.file_edit import load_draft, table_text
-from seriatim.cluster.certificates import Identity, generate
+from seriatim.cluster.certificates import Identity, generate, new_request, sign
 from seriatim.cluster.config import CLUSTER_ID_BYTES, ClusterConfig, MemberConfig, StandbyConfig, check_size
 from seriatim.cluster.peer_service.peer_claims import claim_for
 from seriatim.errors import ConfigError
@@ -155,6 +155,11 @@ def cluster_text(
 def write_certificates(cluster: ClusterConfig, undo: contextlib.ExitStack) -> None:
     """Create a certificate authority, and each member's directory with its certificate and key."""
     authority, identities = generate(cluster.cluster_id, [member.id for member in cluster.members])
+    if cluster.require_tls:  # these certificates also serve clients
+        requests = {member.id: new_request() for member in cluster.members}
+        identities = [
+            Identity(sign(authority, cluster.cluster_id, key, it.pem), it.key) for key, it in requests.items()
+        ]
     write_new_file(cluster.ca, authority.certificate, undo)
     write_new_file(cluster.ca.with_name(CA_KEY_FILE), authority.key, undo, 0o600)
     for member, identity in zip(cluster.members, identities, strict=True):

@@ -12,12 +12,14 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
+from seriatim._common.ports import LOOPBACK
 from seriatim.cluster.admin.addresses import AddressPlan
-from seriatim.cluster.admin.from_journal import Conversion
+from seriatim.cluster.admin.from_journal import INTERRUPTED, Conversion, first_free_id
 from seriatim.cluster.admin.generation import replayed_instruments
 from seriatim.cluster.admin.init import OPERATOR_KEY_FILE
 from seriatim.cluster.certificates import TlsContext, tls_context
 from seriatim.cluster.config import ClusterConfig, MemberConfig, StandbyConfig, check_size, load_cluster
+from seriatim.cluster.hosts.create import FirstHost
 from seriatim.cluster.peer_service.protocol import PeerError
 from seriatim.cluster.peer_service.source import Source
 from seriatim.cluster.settings.inherited import lost_revocations_warning
@@ -30,7 +32,6 @@ from seriatim.journal.member import MEMBER_WAL_BYTES
 from seriatim.sequencer.node.conductor import open_writer
 
 TIMEOUT_S = 5.0
-INTERRUPTED = "`seriatim cluster recover` was interrupted; run it again"
 
 
 class RecoveryRefused(SeriatimError):
@@ -55,20 +56,23 @@ def recover_cluster(
     *,
     survivor_id: int | None = None,
     key_file: Path | None = None,
+    first_host: FirstHost | None = None,
     force: bool = False,
     dry_run: bool = False,
     timeout_s: float = TIMEOUT_S,
     wal_bytes: int = MEMBER_WAL_BYTES,
 ) -> dict[str, Any]:
     """Replace the cluster in `file` by one whose first member continues the journal of the stopped member or standby
-    `survivor_id`, by default the one on this machine. Return the log ends of all survivors.
+    `survivor_id`, by default the one on this machine. Return the log ends of all survivors. With
+    `first_host`, that member is the only one, by default on the survivor's host.
 
     The new cluster has recorders and publishers if the old one had. `force` overrides the objections, unless the
     recovery `would_fail`. `dry_run` makes the same checks, and only returns their result. Raises RecoveryRefused,
     ConfigError, `JournalError` and the errors of `Node`; a retry is safe.
     """
     file = Path(file).expanduser().absolute()
-    check_size(plan.nodes)
+    if first_host is None:
+        check_size(plan.nodes)
     old = load_cluster(file)
     own = _local_node(old) if survivor_id is None else old.node(survivor_id)
     plan = replace(
@@ -76,7 +80,11 @@ def recover_cluster(
         with_recorders=any(member.recorder for member in old.members),
         with_publishers=any(member.market_channel for member in old.members),
     )
-    with Conversion.open(file, own.journal, plan, key_file or file.with_name(OPERATOR_KEY_FILE)) as conversion:
+    if first_host is not None:
+        own_host = [] if own.address[0] == LOOPBACK else [own.address[0]]
+        plan = replace(plan, nodes=1, hosts=plan.hosts or own_host, with_recorders=True)
+    key_file = key_file or file.with_name(OPERATOR_KEY_FILE)
+    with Conversion.open(file, own.journal, plan, key_file, first_host) as conversion:
         if (result := conversion.resume(dry_run=dry_run)) is not None:
             return result | {"objections": [], "would_fail": False} if dry_run else result
         is_member, can_vote = _check_survivor(old, own)
@@ -100,7 +108,7 @@ def recover_cluster(
         state = conversion.run_node(halt=True)
         result |= _end_fields(Position(**kept["end"]))
         result |= {"generation": state.generation, "halted_before": kept["halted"]}
-        conversion.commit(result, skips_terms=True)
+        conversion.commit(result, wal_bytes, skips_terms=True)
     return result
 
 
@@ -110,7 +118,8 @@ def _prepare(
     """Take every step that leaves the journal unchanged. Return the objections, and whether a recovery would fail."""
     timeouts_ms = old.election_timeout_ns // 1_000_000, old.stall_timeout_ns // 1_000_000
     try:
-        conversion.stage(_first_id(old, nodes), timeouts_ms, wal_bytes, old.addresses(), own)
+        first_id = first_free_id(old, nodes)
+        conversion.stage(first_id, timeouts_ms, wal_bytes, old.addresses(), own, require_tls=old.require_tls)
         damage = conversion.check(wal_bytes, runs_node=True, is_survivor=True)
     except ConfigError:
         raise
@@ -220,15 +229,6 @@ def _make_backup_in_place(journal: Path, key: bytes, *, is_member: bool) -> dict
     }
     convert_to_backup(journal, json.dumps({"kept": kept}).encode())
     return kept
-
-
-def _first_id(cluster: ClusterConfig, count: int) -> int:
-    """The first of `count` consecutive ids that are above all old member ids and unused by standbys."""
-    first_id = cluster.members[-1].id + 1
-    for standby in cluster.standbys:
-        if first_id <= standby.id < first_id + count:
-            first_id = standby.id + 1
-    return first_id
 
 
 def _end_fields(end: Position) -> dict[str, int]:

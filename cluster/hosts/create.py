@@ -2,11 +2,11 @@
 
 import secrets
 import time
+from dataclasses import dataclass, field
 from pathlib import Path
 
 from seriatim.auth.certificates import read_pem
 from seriatim.auth.keys import read_key
-from seriatim.cluster.admin.addresses import Settings
 from seriatim.cluster.admin.file_edit import check_text
 from seriatim.cluster.admin.init import (
     CA_FILE,
@@ -18,14 +18,15 @@ from seriatim.cluster.admin.init import (
     new_operator_key,
 )
 from seriatim.cluster.authority.new_nodes import issued_elsewhere
-from seriatim.cluster.authority.state import Authority, new_authority
+from seriatim.cluster.authority.state import new_authority
 from seriatim.cluster.certificates import SERVER_NAME, Identity, new_request
 from seriatim.cluster.config import CLUSTER_ID_BYTES, ClusterConfig
 from seriatim.cluster.hosts.directory import API_KEY_FILE, JOURNAL, NEW_VENUE_NOTE, Host
 from seriatim.cluster.hosts.setup import SECRET, HostOptions, setting_up, write_certificate, write_file
-from seriatim.cluster.hosts.tokens import Token, entry_name, new_tokens
+from seriatim.cluster.hosts.tokens import HOUR_NS, VALID_HOURS, Token, entry_name, new_tokens
 from seriatim.cluster.settings.gateway_credentials import first_api_key
 from seriatim.cluster.settings.store import SettingsStore
+from seriatim.cluster.settings.table import Changes
 from seriatim.journal import SEGMENT_BYTES
 from seriatim.journal.member import MEMBER_WAL_BYTES
 
@@ -35,64 +36,60 @@ TOKENS_NOTE = "first-tokens"
 TIMEOUTS_MS = ELECTION_TIMEOUT_MS, STALL_TIMEOUT_MS
 
 
-def create_host(
-    folder: Path,
-    options: HostOptions,
-    api_key: str,
-    *,
-    tokens: int,
-    valid_ns: int,
-    ca: Path | None = None,
-    ca_key: Path | None = None,
-) -> Host:
+@dataclass(frozen=True, slots=True, kw_only=True)
+class FirstHost:
+    """The operator's choices for a cluster's first host."""
+
+    options: HostOptions = field(default_factory=HostOptions)
+    tokens: int = 2
+    valid_ns: int = VALID_HOURS * HOUR_NS
+    ca: Path | None = None
+    ca_key: Path | None = None
+
+    def check_no_other_ca(self, folder: Path) -> None:
+        """Raise ConfigError if the authority's file would replace an unrelated one."""
+        check_absent(folder, [] if self.ca and self.ca.resolve() == (folder / CA_FILE).resolve() else [CA_FILE])
+
+    def certify(self, cluster_id: bytes, node_id: int) -> tuple[str, Identity, Changes]:
+        """The text of `ca.pem`, the member's identity, and the entries of an online authority."""
+        if self.ca and self.options.certificate:
+            trusted = read_pem(self.ca).decode()
+            return trusted, issued_elsewhere(cluster_id, node_id, trusted, self.options.certificate, SERVER_NAME), {}
+        authority, request = new_authority(self.ca, self.ca_key), new_request()
+        own = Identity(authority.sign_node(cluster_id, node_id, request.pem), request.key)
+        return authority.trusted, own, authority.entries()
+
+    def new_tokens(self, cluster: ClusterConfig) -> tuple[Changes, list[str]]:
+        """The entries and texts of the first tokens, once the member's certificate is written."""
+        return new_tokens(cluster, cluster.members[0].id, self.tokens, time.time_ns() + self.valid_ns)
+
+
+def create_host(folder: Path, first: FirstHost, api_key: str) -> Host:
     """Create the first host. An operator's key in `folder` is kept. Raises ConfigError or OperationIncomplete."""
     with setting_up(folder) as setup:
         if not setup.is_writing:
             check_absent(folder, [CLUSTER_FILE, API_KEY_FILE, f"{JOURNAL}-settings"])
-            check_absent(folder, [] if ca and ca.resolve() == (folder / CA_FILE).resolve() else [CA_FILE])
+            first.check_no_other_ca(folder)
         cluster_id = bytes.fromhex(setup.state.get("cluster_id") or secrets.token_hex(CLUSTER_ID_BYTES))
-        table = options.addresses(options.host or "") | options.local
+        table = first.options.addresses(first.options.host or "") | first.options.local
         text = cluster_text(cluster_id, {FIRST_ID: table}, TIMEOUTS_MS, require_tls=True, is_host=True)
         cluster, entries = check_text(folder / CLUSTER_FILE, text), first_api_key(API_KEY_NAME, api_key)
         host = Host(folder, cluster, cluster.member(FIRST_ID))
         operator_key = read_key(host.key_file) + b"\n" if host.key_file.exists() else new_operator_key()
         setup.save(cluster_id=cluster_id.hex())
-        if ca and options.certificate:
-            trusted = read_pem(ca).decode()
-            own = issued_elsewhere(cluster_id, FIRST_ID, trusted, options.certificate, SERVER_NAME)
-        else:
-            authority = new_authority(ca, ca_key)
-            trusted, own = authority.trusted, _identity(authority, cluster_id, FIRST_ID)
-            entries |= authority.entries()
+        trusted, own, authority_entries = first.certify(cluster_id, FIRST_ID)
         setup.save(is_writing=True)
         write_certificate(cluster, FIRST_ID, trusted, own)
         write_file(host.key_file, operator_key, SECRET)
         write_file(folder / API_KEY_FILE, f"{api_key}\n", SECRET)
         setup.create_journal(host, [FIRST_ID], segment_bytes=SEGMENT_BYTES, wal_bytes=MEMBER_WAL_BYTES)
-        token_entries, texts = new_tokens(cluster, FIRST_ID, tokens, time.time_ns() + valid_ns)
+        token_entries, texts = first.new_tokens(cluster)
         store = SettingsStore(host.node.journal)
-        store.seed(entries | token_entries)
+        store.seed(entries | authority_entries | token_entries)
         store.save(TOKENS_NOTE, texts)
         store.save(NEW_VENUE_NOTE, True)
         setup.finish(text)
     return host
-
-
-def write_first_host(
-    folder: Path,
-    cluster_id: bytes,
-    node_id: int,
-    table: Settings,
-    authority: Authority,
-    *,
-    timeouts_ms: tuple[int, int] = TIMEOUTS_MS,
-    require_tls: bool = True,
-) -> tuple[str, ClusterConfig]:
-    """Write the certificates of a cluster's only member. Return the text and the settings of its cluster file."""
-    text = cluster_text(cluster_id, {node_id: table}, timeouts_ms, require_tls=require_tls, is_host=True)
-    cluster = check_text(folder / CLUSTER_FILE, text)
-    write_certificate(cluster, node_id, authority.trusted, _identity(authority, cluster_id, node_id))
-    return text, cluster
 
 
 def unused_tokens(host: Host) -> dict[int, str]:
@@ -105,8 +102,3 @@ def unused_tokens(host: Host) -> dict[int, str]:
         return entry is not None and "ticket" not in entry and time.time_ns() < entry["expires_ns"]
 
     return {number: text for number, text in enumerate(store.load(TOKENS_NOTE) or (), 1) if is_unused(text)}
-
-
-def _identity(authority: Authority, cluster_id: bytes, node_id: int) -> Identity:
-    request = new_request()
-    return Identity(authority.sign_node(cluster_id, node_id, request.pem), request.key)

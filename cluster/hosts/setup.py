@@ -41,9 +41,13 @@ class HostOptions:
 
     def addresses(self, host: str) -> Settings:
         """The address keys of a member's table. Raises ConfigError."""
+        return self.plan(host).settings()[0]
+
+    def plan(self, host: str) -> AddressPlan:
+        """The plan for this one member. Raises ConfigError."""
         names = "peer_port", "ingress_port", "recorder_port", "publisher_port"
         ports = {f"{name}s": [port] for name in names if (port := getattr(self, name))}
-        return AddressPlan(nodes=1, hosts=[host], with_recorders=True, with_publishers=True, **ports).settings()[0]
+        return AddressPlan(nodes=1, hosts=[host], with_recorders=True, with_publishers=True, **ports)
 
     @property
     def local(self) -> Settings:

@@ -71,7 +71,7 @@ def missing_key_warning(journal: Path, sealed: SealedSettings) -> str:
     if not sealed.revision or store.key(sealed.key_id):
         return ""
     return (
-        f"the key of the cluster's settings is not in {store.folder}. Removed users stay removed, but all other "
+        f"the key of the journal's cluster is not in {store.folder}. Removed users stay removed, but all other "
         "credentials come from files, so a revoked key that is still in a file works again. Copy that directory from "
         "a member, a standby or a backup, or else check the files"
     )
@@ -93,7 +93,7 @@ def take_over(config: NodeConfig, meta: Meta, sealed: SealedSettings) -> Collect
     if inherited.revision and not meta.has_superseded_settings:
         held, own = Settings(0, inherited.entries).section("user"), entries_of(config)
         differing = sorted(name or "the operator" for name, entry in held.items() if own.get(name) != entry)
-        log.warning("this is a cluster's journal, but a single node takes users, roles, API keys and FIX passwords from "
+        log.warning("unlike the journal's cluster, a single node takes users, roles, API keys and FIX passwords from "
                     "files; check that they are current",
                     **({"differing": ", ".join(differing)} if differing else {}))  # fmt: skip
     if inherited.key and (store := SettingsStore(config.journal)).read().revision < inherited.revision:

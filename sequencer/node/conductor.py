@@ -39,7 +39,10 @@ from seriatim.sequencer.node.resources import NodeResources, check_driver, nativ
 from seriatim.sequencer.node.retention import start_retention
 from seriatim.sequencer.node.watchdog import CHECK_INTERVAL_S
 from seriatim.sequencer.recovery.clock_check import check_clock, check_clock_before_recovery
-from seriatim.sequencer.recovery.generation import open_generation_if_backup, trading_counts, trading_notice
+from seriatim.sequencer.recovery.generation import (
+    log_trading_if_restored,
+    open_generation_if_backup,
+)
 from seriatim.sequencer.recovery.overrides import check_overrides_reached
 from seriatim.sequencer.recovery.replay import ReplayStatistics, remaining_blocks, replay
 from seriatim.sequencer.recovery.snapshot_store import restore_replica
@@ -130,8 +133,7 @@ class Node(NodeLifecycle):
     def _open_venue(self, replica: Replica) -> None:
         meta, sealed = self._writer.meta, sealed_settings(replica)
         self._inherited = take_over(self.config, meta, sealed)
-        if meta.is_newly_restored(replica.state.index):
-            log.warning(trading_notice(*trading_counts(replica.linked_listings())))
+        log_trading_if_restored(meta, replica, log)
         self._native = self._build(replica)
         if sealed.revision:
             meta.supersede_settings()

@@ -43,6 +43,12 @@ def open_generation_if_backup(meta: Meta, replica: Replica, logic_version: int |
                     generation=generation, last_seq=state.seq, last_time=last_time)  # fmt: skip
 
 
+def log_trading_if_restored(meta: Meta, replica: Replica, log: Log) -> None:
+    """At the first start after a restore or recovery, log whether the venue trades."""
+    if meta.is_newly_restored(replica.state.index):
+        log.warning(trading_notice(*trading_counts(replica.linked_listings())))
+
+
 def trading_counts(listings: "np.ndarray") -> tuple[int, int]:
     """The numbers of listed instruments that are not halted, and that are."""
     phases = listings["phase"][listings["status"] == 0].tolist()

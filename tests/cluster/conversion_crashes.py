@@ -1,8 +1,8 @@
-"""Kills `cluster init --from` or `cluster recover` before each of its changes to the disk, and runs it again.
+"""Kills `cluster init --from`, `create` or `recover` before each of its changes to the disk, and runs it again.
 
-    python -m tests.cluster.conversion_crashes init|recover DIR [--every N]
+    python -m tests.cluster.conversion_crashes init|create|recover DIR [--every N]
 
-For `init`, DIR has a single node's `journal` and no key. For `recover`, it has a cluster file and one survivor. DIR is
+For `recover`, DIR has a cluster file and one survivor; otherwise a single node's `journal` and no key. DIR is
 not changed. With `--every`, only each Nth step is tried.
 """
 
@@ -21,11 +21,14 @@ from typing import Any
 from seriatim._common.log import Log
 from seriatim.auth.keys import read_key
 from seriatim.cluster.admin.addresses import AddressPlan
-from seriatim.cluster.admin.from_journal import init_from_journal
+from seriatim.cluster.admin.from_journal import create_from_journal, has_journal_to_continue, init_from_journal
 from seriatim.cluster.admin.generation import replayed_instruments
 from seriatim.cluster.admin.recovery import recover_cluster
 from seriatim.cluster.certificates import issue, tls_context
 from seriatim.cluster.config import ClusterConfig, load_cluster
+from seriatim.cluster.hosts.create import FirstHost, unused_tokens
+from seriatim.cluster.hosts.directory import find_host
+from seriatim.cluster.hosts.setup import HostOptions
 from seriatim.cluster.identity import check_identity
 from seriatim.cluster.settings.store import SettingsStore
 from seriatim.errors import ConfigError, MemberUnfit
@@ -69,7 +72,8 @@ def in_child(action: Callable[[], object]) -> int:
 class Case:
     """One crash trial: a copy of the directory, and its journal's end position before the command runs."""
 
-    def __init__(self, folder: Path, *, is_recovery: bool) -> None:
+    def __init__(self, folder: Path, command: str) -> None:
+        self.is_host, is_recovery = command == "create", command == "recover"
         self.file, self.is_recovery = folder / "cluster.toml", is_recovery
         self.old = load_cluster(self.file) if is_recovery else None
         self.journal = next(path.parent for path in folder.glob("**/journal/meta.lmdb"))
@@ -77,6 +81,12 @@ class Case:
         self.users = SettingsStore(self.journal).read().section("user")
 
     def run(self) -> None:
+        if self.is_host:
+            assert has_journal_to_continue(self.file.parent)
+            create_from_journal(
+                self.file.parent, FirstHost(options=HostOptions(host="127.0.0.1")), MEMBER_WAL_BYTES_MIN
+            )
+            return
         if not self.is_recovery:
             init_from_journal(self.file.parent, self.journal, PLAN, wal_bytes=MEMBER_WAL_BYTES_MIN)
             return
@@ -106,7 +116,10 @@ class Case:
         for member in cluster.members:
             check_identity(member.journal, cluster, member.id)
             tls_context(member.certificate, member.key, cluster.ca, is_server=True)
-        issue(cluster.cluster_id, 99, cluster.ca, self.file.with_name("ca.key"))
+        if self.is_host:
+            assert len(unused_tokens(find_host(self.file.parent))) == 2
+        else:
+            issue(cluster.cluster_id, 99, cluster.ca, self.file.with_name("ca.key"))
         with JournalReader(self.journal) as reader:
             assert self.end.hash in [block.hash() for block in reader]
         state, instruments = replayed_instruments(self.journal, read_key(self.file.with_name("operator.key")))
@@ -116,14 +129,14 @@ class Case:
 
 def main() -> None:
     parser = argparse.ArgumentParser()
-    parser.add_argument("command", choices=["init", "recover"])
+    parser.add_argument("command", choices=["init", "create", "recover"])
     parser.add_argument("folder", type=Path)
     parser.add_argument("--every", type=int, default=1)
     options = parser.parse_args()
     Log.handler = staticmethod(lambda *_: None)
     for crashes, step in enumerate(itertools.count(options.every, options.every)):
         with tempfile.TemporaryDirectory(dir=options.folder.parent) as scratch:
-            case = Case(shutil.copytree(options.folder, Path(scratch, "copy")), is_recovery=options.command != "init")
+            case = Case(shutil.copytree(options.folder, Path(scratch, "copy")), options.command)
             code = in_child(lambda: crash_before(step) or case.run())  # noqa: B023 - called at once
             assert code in (0, CRASH_EXIT_CODE), f"step {step}: exit code {code}"
             assert in_child(case.finish) == 0, f"after a crash before step {step}"

@@ -9,7 +9,7 @@ from page_reader import BLOCK, pages
 SECTIONS = {
     (name.partition("/")[2], section.partition("\n")[0].removeprefix("# ")): section
     for name, path in pages().items()
-    if name.startswith(("operations/", "reference/separate-processes"))
+    if name.startswith(("operations/", "reference/separate-"))
     for section in re.split(r"^#{2,4} ", path.read_text(), flags=re.MULTILINE)
 }
 """The text of each section, by page and heading."""
@@ -24,6 +24,7 @@ OWN_TESTS = {
     "disaster-recovery",
     "clocks",
     "separate-processes",
+    "separate-recovery",
 }
 """The pages that have their own tests; test_procedures.py covers the rest."""
 

@@ -131,7 +131,7 @@ def undo_on_a_cluster(operator: Operator, venue: GrowingVenue, kept: History, or
         for path in ("ca.key", "journal", "journal-public", *(machine.folder for machine in venue.others)):
             shutil.move(path, "discarded")
         cut(operator, commands, order_id)
-        output_of(*local(operator.read("growing", "Grow")[0]))
+        output_of(*local(operator.read("separate-recovery", "Grow")[0]))
     for setting, value in edits:
         FILE.write_text(re.sub(rf"{setting}\d+", setting + value, FILE.read_text()))
     venue.run_first_member(Machine(operator, HOME, venue.aeron_dir), take_back=True)

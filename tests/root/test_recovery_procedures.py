@@ -1,4 +1,4 @@
-"""The procedures of docs/operations/growing.md and disaster-recovery.md run as printed, while orders keep arriving.
+"""The procedures of docs/reference/separate-recovery.md run as printed, while orders keep arriving.
 
 A machine is a directory, a media driver and a loopback address. The clients, gateways and sinks of `seriatim drill
 years` run on the first machine, and must agree with the journal after each procedure.
@@ -131,7 +131,7 @@ def grow(operator: Operator, venue: GrowingVenue) -> None:
         stop_clients(operator)
         venue.stop()
         operator.flow.abandon()
-        init, show, steps = operator.read("growing", "Grow")
+        init, show, steps = operator.read("separate-recovery", "Grow")
         operator.follow(steps), operator.follow(show)
         with operator.drill.replacing_journal(operator.drill.oracle.catch_up()):
             output_of(*local(operator.follow(init)))
@@ -150,7 +150,7 @@ def grow(operator: Operator, venue: GrowingVenue) -> None:
 
 
 def add_a_standby(operator: Operator, venue: GrowingVenue) -> Machine:
-    add, *start, steps = operator.read("disaster-recovery", "Add a standby")
+    add, *start, steps = operator.read("separate-recovery", "Add a standby")
     operator.follow(steps)
     output_of(*local(operator.follow(add)))
     for member in venue.others:
@@ -174,7 +174,7 @@ def await_standby(operator: Operator, venue: GrowingVenue, machine: Machine) -> 
 def recover(operator: Operator, venue: GrowingVenue, survivor: Machine, hosts: str = "") -> int:
     """Run steps 3 to 8 of "Recover", without the learners. Return the count of acknowledged orders reported lost."""
     operator.flow.abandon()
-    dry_run, command, resume, steps = operator.read("disaster-recovery", "Recover")
+    dry_run, command, resume, steps = operator.read("separate-recovery", "Recover")
     operator.follow(steps)
     with chdir(survivor.folder):
         outputs = [output_of(*local(operator.follow(line), hosts)) for line in (dry_run, command)]
@@ -238,4 +238,4 @@ def test_every_client_and_sink_continues_when_a_node_grows_and_after_a_lost_majo
         operator.open(venue)
         for procedure in (grow, lose_the_majority, lose_the_site):
             procedure(operator, venue)
-    assert unfollowed(operator.followed, of_cluster=True, pages=("growing", "disaster-recovery")) == []
+    assert unfollowed(operator.followed, of_cluster=True, pages=("separate-recovery",)) == []

@@ -12,9 +12,11 @@ import click
 from seriatim._common.text_files import open_text
 from seriatim.cluster.access import ClusterAccess
 from seriatim.cluster.admin.addresses import INGRESS_PORT, PEER_PORT, PUBLISHER_PORT, RECORDER_PORT
+from seriatim.cluster.admin.from_journal import create_from_journal, has_journal_to_continue
 from seriatim.cluster.admin.operations import LeaderClient
+from seriatim.cluster.certificates import authority_pin
 from seriatim.cluster.config import MemberConfig
-from seriatim.cluster.hosts.create import create_host, unused_tokens
+from seriatim.cluster.hosts.create import FirstHost, create_host, unused_tokens
 from seriatim.cluster.hosts.directory import API_KEY_FILE, Host
 from seriatim.cluster.hosts.join import RETRY_S, join_host
 from seriatim.cluster.hosts.setup import SECRET, HostOptions, existing_host, write_file
@@ -28,6 +30,7 @@ from seriatim.tools.options.param_types import Integer, NonEmptyPath, Number
 from seriatim.tools.options.shared import FILE, json_option, option, stacked
 from seriatim.tools.output import emit
 from seriatim.tools.output.logs import set_up_logs
+from seriatim.venue.settings_files import connect_gateways
 
 PORTS = {
     "peer": (PEER_PORT, "Port for the other hosts, UDP and TCP."),
@@ -82,6 +85,7 @@ def create_command(
     """Create a cluster with this host as its first member, and print the command that joins each further host.
 
     Start it with `seriatim up DIR`. If DIR is a host's already, this only prints the tokens that are still unused.
+    The cluster continues a stopped single node's DIR/journal, or a backup that was restored there.
 
     \b
     Example:
@@ -90,6 +94,11 @@ def create_command(
     options = HostOptions(**settings)
     if bool(ca_key) + bool(options.certificate) != bool(ca):
         raise click.UsageError("--ca goes with either --ca-key or --certificate.")
+    first = FirstHost(options=options, tokens=tokens, valid_ns=round(valid_hours * HOUR_NS), ca=ca, ca_key=ca_key)
+    if has_journal_to_continue(folder):
+        set_up_logs(as_json)
+        create_from_journal(folder, first)
+        connect_gateways(folder)
     if host := existing_host(folder):
         _check_same_address(host, options)
     elif token_dir and any(token_dir.glob("*.token")):
@@ -98,8 +107,7 @@ def create_command(
             "join`; for a new cluster, delete them"
         )
     else:
-        valid_ns = round(valid_hours * HOUR_NS)
-        host = create_host(folder, options, new_secret(), tokens=tokens, valid_ns=valid_ns, ca=ca, ca_key=ca_key)
+        host = create_host(folder, first, new_secret())
     unused = unused_tokens(host)
     if token_dir:
         token_dir.mkdir(parents=True, exist_ok=True)
@@ -159,7 +167,7 @@ def join_command(
     token = sys.stdin.read() if token == "-" else token
     if (host := existing_host(folder)) and not is_vacant(host.node.journal):
         _check_same_address(host, options)
-        is_other_cluster = token and not host.cluster.cluster_id.startswith(Token.decode(token).cluster_prefix)
+        is_other_cluster = token and _is_of_other_cluster(Token.decode(token), host)
         if is_other_cluster or replaces == host.node.id or is_standby == isinstance(host.node, MemberConfig):
             raise ConfigError(
                 f"{_describe(host)}. To join anew, stop it, and move all files out of {host.node.journal}"
@@ -209,6 +217,14 @@ def _describe(host: Host) -> str:
 
 def _fields(host: Host) -> dict[str, Any]:
     return {"cluster_id": host.cluster.cluster_id.hex(), "id": host.node.id, "peer": host.node.peer}
+
+
+def _is_of_other_cluster(token: Token, host: Host) -> bool:
+    """A recovered cluster keeps its id, but has other addresses and another authority."""
+    if not host.cluster.cluster_id.startswith(token.cluster_prefix):
+        return True
+    is_elsewhere = all(node.peer not in token.addresses for node in host.cluster.nodes)
+    return is_elsewhere and token.pin != authority_pin(host.cluster, host.node.id)
 
 
 def _check_same_address(host: Host, options: HostOptions) -> None:

@@ -9,6 +9,10 @@ import click
 from seriatim.cluster.admin.init import OPERATOR_KEY_FILE
 from seriatim.cluster.admin.recovery import TIMEOUT_S, recover_cluster
 from seriatim.cluster.config import load_cluster
+from seriatim.cluster.hosts.create import FirstHost, unused_tokens
+from seriatim.cluster.hosts.directory import Host, find_host
+from seriatim.errors import ConfigError
+from seriatim.tools.cluster import hosts
 from seriatim.tools.cluster.addresses import address_options, address_plan, cluster_fields, print_start_commands
 from seriatim.tools.options.param_types import Integer, NonEmptyPath, Number
 from seriatim.tools.options.shared import json_option, key_file_option, option
@@ -21,7 +25,7 @@ WOULD_REFUSE = 3
 
 
 @click.command("recover", short_help="Continue after a lost majority, or promote a standby.")
-@click.argument("file", type=NonEmptyPath(dir_okay=False))
+@click.argument("target", metavar="DIR|FILE", type=NonEmptyPath())
 @option(
     "--from",
     "survivor_id",
@@ -31,7 +35,7 @@ WOULD_REFUSE = 3
     help="The stopped member or standby whose journal the new cluster continues.",
 )
 @address_options
-@key_file_option(f"Operator's key, which the new cluster keeps. [default: {OPERATOR_KEY_FILE} beside FILE]")
+@key_file_option(f"Operator's key, which the new cluster keeps. [default: {OPERATOR_KEY_FILE} in DIR or beside FILE]")
 @option("--dry-run", is_flag=True, help="Only check, and report the loss. Exits with 3 if the command would refuse.")
 @option(
     "--force",
@@ -48,7 +52,7 @@ WOULD_REFUSE = 3
 )
 @json_option
 def recover_command(
-    file: Path,
+    target: Path,
     *,
     survivor_id: int | None,
     key_file: Path | None,
@@ -58,25 +62,46 @@ def recover_command(
     as_json: bool,
     **addresses: Any,
 ) -> None:
-    """Replace the cluster in FILE, whose majority is lost for good, with one that continues a survivor's journal.
+    """Replace a cluster whose majority is lost for good with one that continues a survivor's journal.
 
-    Commands that only the lost members had are lost, even if they were acknowledged. The new cluster opens a
-    generation, with every instrument halted. It has new certificates, member ids and addresses: a port that the old
-    cluster has on a host is skipped. The first of --hosts is this machine. If the command is interrupted, run it again.
+    Given a host's directory DIR, that host becomes the only member, and others join with the printed tokens. Given a
+    cluster FILE, the files of all new members are created; the first of --hosts is this machine.
+
+    Commands and revocations that only the lost members had are lost, even if they were acknowledged. The new cluster
+    opens a generation, with every instrument halted. It has new certificates, member ids and addresses: a port that the
+    old cluster has on a host is skipped. If the command is interrupted, run it again.
 
     \b
     Examples:
-      seriatim cluster recover cluster.toml --dry-run \\
-          --hosts 10.0.0.2,10.0.0.4,10.0.0.5
+      seriatim cluster recover venue --dry-run
+      seriatim cluster recover venue
       seriatim cluster recover cluster.toml --hosts 10.0.0.2,10.0.0.4,10.0.0.5
     """
-    plan = address_plan(**addresses)
-    if not plan.hosts and not all(node.address[0].startswith("127.") for node in load_cluster(file).nodes):
-        raise click.UsageError("Name the new members' machines with --hosts, this one first.")
+    plan, file, first_host = address_plan(**addresses), target, None
+    if target.is_dir():
+        if addresses["nodes"] or len(plan.hosts) > 1:
+            raise click.UsageError("With DIR the other hosts join later; omit --nodes, and name only this host.")
+        old = _host_in(target)
+        first_host = FirstHost(tokens=max(len(old.cluster.members) - 1, FirstHost().tokens))
+        file, survivor_id = old.file, survivor_id or old.node.id
+    elif not plan.hosts and not all(node.address[0].startswith("127.") for node in load_cluster(file).nodes):
+        raise click.UsageError(
+            "Give a host's directory, or name the new members' machines with --hosts, this one first."
+        )
     set_up_logs(as_json)
     result = recover_cluster(
-        file, plan, survivor_id=survivor_id, key_file=key_file, force=force, dry_run=dry_run, timeout_s=timeout_s
+        file,
+        plan,
+        survivor_id=survivor_id,
+        key_file=key_file,
+        first_host=first_host,
+        force=force,
+        dry_run=dry_run,
+        timeout_s=timeout_s,
     )
+    if first_host and not dry_run:
+        host = _host_in(target)
+        result |= {"id": host.node.id, "peer": host.node.peer, "tokens": list(unused_tokens(host).values())}
     if as_json:
         emit(result if dry_run else result | cluster_fields(file.absolute()), as_json)
     else:
@@ -106,8 +131,21 @@ def print_next_steps(result: dict[str, Any], file: Path) -> None:
     print(f"Opened generation {result['generation']}. Trading is halted until `seriatim admin halt --all --resume`.")
     if result["halted_before"]:
         print(f"Already halted before the recovery: {', '.join(result['halted_before'])}.")
-    print(f"Give the new {file.name} to all members, gateways and clients, and the new ca.pem to the members.")
-    print_start_commands(file)
+    cluster = load_cluster(file)
+    if "tokens" in result:
+        ports = ", ".join(map(str, sorted({port for _, port in cluster.addresses()})))
+        print(f"Give the new {file.name} and ca.pem to clients and separate gateways.")
+        print(f"This host is now member {result['id']}. Open UDP ports {ports}, and TCP at {result['peer']}.")
+        hosts.print_next_steps(file.parent, result["tokens"])
+    else:
+        print(f"Give the new {file.name} and ca.pem to all members, gateways and clients.")
+        print_start_commands(file)
+
+
+def _host_in(folder: Path) -> Host:
+    if (host := find_host(folder)) is None:
+        raise ConfigError(f"{folder} is not the directory of one host; name that, or a cluster file")
+    return host
 
 
 def _end_text(fields: dict[str, Any]) -> str:
