@@ -76,6 +76,7 @@ nav:
       - operations/calendars.md
       - operations/security.md
       - operations/reloading.md
+      - operations/certificates.md
       - operations/journal.md
       - operations/retention.md
       - operations/clocks.md
@@ -93,6 +94,7 @@ nav:
       - reference/tables.md
       - reference/journal.md
       - reference/cluster.md
+      - reference/certificates.md
       - reference/member-errors.md
       - reference/separate-processes.md
       - reference/separate-recovery.md

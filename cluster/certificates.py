@@ -127,6 +127,7 @@ class TlsContext:
         self.chain, keys, self.ca = map(read_pem, self.files)
         try:
             self.key = matching_key(self.chain, keys)
+            self.leaf = certificates.parse(self.chain)[0]
             # A client that has only a pin needs the authority's certificate.
             self.native = Credentials(self.ca, self.chain + (as_pem(*self.anchors()).encode() * is_server), self.key)
         except ValueError as error:
@@ -134,10 +135,9 @@ class TlsContext:
 
     def anchors(self) -> list[bytes]:
         """The authorities in the CA file that accept the certificate, as DER."""
-        leaf, *rest = certificates.parse(self.chain)
-        issuers = {each.issuer for each in (leaf, *rest)}
+        issuers = {each.issuer for each in certificates.parse(self.chain)}
         found = [each.der for each in certificates.parse(self.ca) if each.subject in issuers]
-        name = next((name for name in leaf.names if name.startswith("member-")), SERVER_NAME)
+        name = next((name for name in self.leaf.names if name.startswith("member-")), SERVER_NAME)
         return [der for der in found if not certificates.refusal(as_pem(der).encode(), self.chain, name, IGNORE_EXPIRY)]
 
     def latest(self) -> "TlsContext":

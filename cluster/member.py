@@ -21,8 +21,11 @@ from typing import Any, TypeVar
 from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
 from seriatim.auth._tls import read_server_certificate, reload_server_certificate
+from seriatim.auth.certificates import read_pem
 from seriatim.cluster.admin.admission import serve_node_changes
 from seriatim.cluster.authority.node_certificates import NodeCertificates
+from seriatim.cluster.authority.renewal import Renewal, renew_before_start
+from seriatim.cluster.authority.rotation import Rotation
 from seriatim.cluster.catch_up import catch_up
 from seriatim.cluster.catch_up.counters import CopyCounters
 from seriatim.cluster.catch_up.scrubber import Scrubber
@@ -113,10 +116,11 @@ class ClusterMember(NodeLifecycle):
         self._ended.clear()
         with avoiding_core(self.config.core), ExitStack() as stack:
             check_channels(self.config.ingress)
-            self._certificate = read_server_certificate(self.config.tls_certificate, self.config.tls_key)
             check_unlocked(Path(self.config.journal))
             check_identity(Path(self.config.journal), self.cluster, self.member_id)
             check_clock_before_recovery(self.config)
+            self._is_renewed = renew_before_start(self.cluster, self.member_id, self.config.key)
+            self._certificate = read_server_certificate(self.config.tls_certificate, self.config.tls_key)
             check_driver(stack, self.config)
             start_embedded_driver(stack, self.config)
             self._service = stack.enter_context(PeerService(self.cluster, self.member_id))
@@ -141,6 +145,9 @@ class ClusterMember(NodeLifecycle):
         self._user_files = UserFiles(keeper, self.config, has_users_file=has_users_file)
         self._settings = LoggedSettings(keeper, self._user_files, AddressFile(keeper))
         serve_node_changes(keeper)
+        Renewal(keeper, self._certificates, self.config, is_renewed=self._is_renewed)
+        served, own = self.config.tls_certificate, self.cluster.member(self.member_id).certificate
+        Rotation(keeper, self._certificates, has_clients=served is not None and read_pem(served) == read_pem(own))
         self._service.handlers[USER_CALL] = user_handler(keeper.await_change, lambda: entries_of(self.config))
         serve_host_reports(keeper, self.config.aeron_dir)
         self._service.handlers["commit change"] = Handler(partial(commit_change, keeper), is_administrator)

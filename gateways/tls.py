@@ -1,6 +1,7 @@
-"""Replaceable TLS settings for the ports that are not native: HTTP's and gRPC's."""
+"""Replaceable TLS settings for the ports that are not native: HTTP's and gRPC's. Their TLS libraries check a client's
+chain first, but none is served unless the verifier of the native ports accepts it.
+"""
 
-import re
 import ssl
 from typing import Any
 
@@ -8,8 +9,6 @@ from seriatim._core import certificates
 from seriatim.errors import ConfigError
 from seriatim.gateways.settings import Tls
 from seriatim.gateways.sockets import tls_pems
-
-CERTIFICATE = re.compile(rb"-----BEGIN CERTIFICATE-----([^-]+)")
 
 
 class LoadedTls:
@@ -20,17 +19,11 @@ class LoadedTls:
         if previous is not None and (previous.authorities is None) != (self.authorities is None):
             raise ConfigError("adding or removing the setting authorities in [tls] needs a restart")
         self.context = _server_context(tls, self.authorities)
-        self._trusted: set[bytes] = set(CERTIFICATE.findall(self.authorities or b""))
-        self._ever_trusted: set[bytes] = self._trusted | (previous._ever_trusted if previous else set())
+        certificates.check_gateway(self.pems)
 
-    @property
-    def has_revocations(self) -> bool:
-        """True if a reload has removed an authority."""
-        return self._trusted != self._ever_trusted
-
-    def is_revoked(self, chain: bytes) -> bool:
-        """True if a client that was accepted with this PEM chain is no longer trusted."""
-        return self.has_revocations and not certificates.trusts(self.authorities or b"", chain)
+    def refuses(self, chain: bytes) -> bool:
+        """True if a client with this PEM chain is not trusted now."""
+        return self.authorities is not None and not certificates.trusts(self.authorities, chain)
 
 
 def _server_context(tls: Tls, authorities: bytes | None) -> ssl.SSLContext:
@@ -43,7 +36,7 @@ def _server_context(tls: Tls, authorities: bytes | None) -> ssl.SSLContext:
             context.load_verify_locations(cadata=authorities.decode())
             context.verify_mode = ssl.CERT_REQUIRED
             context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN  # as on the native ports, the CA need not be a root
-            context.options |= ssl.OP_NO_TICKET  # a ticket omits the intermediates, which a reload needs
+            context.options |= ssl.OP_NO_TICKET  # a ticket omits the intermediates, which `refuses` needs
     except (OSError, ValueError) as error:
         raise ConfigError(f"{files} cannot be used for TLS: {error}") from None
     return context
@@ -56,13 +49,13 @@ class SwitchingContext(ssl.SSLContext):
 
     def switch_to(self, loaded: LoadedTls) -> None:
         """Use these settings from now on."""
-        is_revoked = self.is_revoked
+        refuses = self.refuses
 
         class CheckedObject(ssl.SSLObject):
             def do_handshake(self) -> None:
                 super().do_handshake()
-                if is_revoked(self):  # a reload came during the handshake
-                    raise ssl.SSLError("the client's certificate is no longer trusted")
+                if refuses(self):
+                    raise ssl.SSLError("the client's certificate is not trusted")
 
         loaded.context.sslobject_class = CheckedObject
         self.current = loaded
@@ -71,9 +64,9 @@ class SwitchingContext(ssl.SSLContext):
         """Begin a connection."""
         return self.current.context.wrap_bio(*arguments, **options)
 
-    def is_revoked(self, connection: Any) -> bool:
-        """True if the client of this `ssl.SSLObject` was accepted by an authority that has been removed."""
-        if connection.context is self.current.context or not self.current.has_revocations:
+    def refuses(self, connection: Any) -> bool:
+        """True if the client of this `ssl.SSLObject` is not trusted now."""
+        if self.current.authorities is None:
             return False
         chain = connection._sslobj.get_unverified_chain() or ()  # public only from Python 3.13
-        return self.current.is_revoked("".join(certificate.public_bytes() for certificate in chain).encode())
+        return self.current.refuses("".join(certificate.public_bytes() for certificate in chain).encode())

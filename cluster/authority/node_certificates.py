@@ -63,21 +63,24 @@ class NodeCertificates(Closeable):
         TlsContext.in_use.pop(self.current.files, None)
 
     def _check_with(self, new: TlsContext, peer: int) -> None:
-        if self._probe(new, peer) and not self._probe(self.current, peer):
+        cluster = self._service.cluster
+        if probe(cluster, new, peer) and not probe(cluster, self.current, peer):
             time.sleep(SERVICE_DELAY_S)
-            if error := self._probe(new, peer):
+            if error := probe(cluster, new, peer):
                 raise ConfigError(
                     f"the new certificate files would cut this node off from member {peer}: {error}. Reload every node "
                     f"with both authorities in {new.files[2].name}, and remove the old one after its last certificate"
                 )
 
-    def _probe(self, tls: TlsContext, peer: int) -> PeerError | None:
-        try:
-            with Source(self._service.cluster, peer, tls, PROBE_TIMEOUT_S, threading.Event()) as source:
-                source.status()
-        except PeerError as error:
-            return error
-        return None
+
+def probe(cluster: ClusterConfig, tls: TlsContext, peer: int) -> PeerError | None:
+    """The error of a request to a peer, if it fails."""
+    try:
+        with Source(cluster, peer, tls, PROBE_TIMEOUT_S, threading.Event()) as source:
+            source.status()
+    except PeerError as error:
+        return error
+    return None
 
 
 def read_checked(cluster: ClusterConfig, node_id: int) -> TlsContext:

@@ -64,7 +64,10 @@ class Authority:
         """Like `sign_node`, with the Unix times of this certificate's issue and of its predecessor's."""
         if (issuer := self.issuer) is None:
             raise ConfigError("the cluster is changing its authority; try again in a moment")
-        return sign(issuer, cluster_id, node_id, request_pem, (issued_s + LIFETIME_S, (self.epoch, previous_s)))
+        # Peers must outlast an intermediate's expiry, because only a running cluster can replace it.
+        chain = certificates.parse(issuer.certificate.encode())
+        cutoff_s = min([previous_s, *(each.not_after_s for each in chain if each.issuer != each.subject)])
+        return sign(issuer, cluster_id, node_id, request_pem, (issued_s + LIFETIME_S, (self.epoch, cutoff_s)))
 
 
 def new_authority(ca: Path | None = None, ca_key: Path | None = None) -> Authority:

@@ -19,6 +19,7 @@ from seriatim._common.closeable import Closeable
 from seriatim._common.log import Log
 from seriatim._common.throttled_log import ThrottledLog
 from seriatim.cluster.authority.node_certificates import NodeCertificates
+from seriatim.cluster.authority.renewal import Renewal, renew_before_start
 from seriatim.cluster.catch_up.copier import Copier
 from seriatim.cluster.catch_up.scrubber import Scrubber
 from seriatim.cluster.catch_up.segment_repair import finding, reopening
@@ -71,6 +72,7 @@ class Standby(Closeable):
         self._known_seq = 0
         self._target: Progress | None = None
         """The report to reach in order to count as in sync. Under load a standby never reaches the latest one."""
+        is_renewed = renew_before_start(self._cluster, standby_id, config.key)
         with ExitStack() as stack:
             self._service = stack.enter_context(PeerService(self._cluster, standby_id))
             self._certificates = stack.enter_context(NodeCertificates(self._service, standby_id, threading.RLock()))
@@ -78,6 +80,7 @@ class Standby(Closeable):
             AddressFile(self._keeper)
             self._service.handlers[USER_CALL] = user_handler(self._keeper.await_change, lambda: entries_of(config))
             serve_host_reports(self._keeper, config.aeron_dir)
+            Renewal(self._keeper, self._certificates, config, is_renewed=is_renewed)
             if _key_file:
                 follow_operator_key(self._keeper, _key_file, config.aeron_dir)
             self._counts = stack.enter_context(Counts("standby", str(standby_id), config.aeron_dir))

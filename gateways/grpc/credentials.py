@@ -40,7 +40,7 @@ class ServerCredentials:
         """Read the files again, in the event loop. Nothing changes if it raises ConfigError."""
         self._loaded = LoadedTls(tls, self._loaded)
         for timeout, chain in self._chains.items():
-            if not timeout.expired() and self._loaded.is_revoked(chain):
+            if not timeout.expired() and self._loaded.refuses(chain):
                 timeout.reschedule(0)
 
     @asynccontextmanager
@@ -50,7 +50,7 @@ class ServerCredentials:
         """
         peer = context.auth_context()
         chain = b"".join([*peer.get("x509_pem_cert", ()), *peer.get("x509_pem_cert_chain", ())])
-        if self._loaded.is_revoked(chain):
+        if self._loaded.refuses(chain):
             raise CertificateRevoked(REVOKED)
         timeout = asyncio.timeout(None)
         self._chains[timeout] = chain

@@ -68,5 +68,5 @@ class GatewayReload:
         if tls is not None:
             self._context.switch_to(tls)
             for transport in [connection.transport for connection in self._server.server_state.connections]:
-                if not transport.is_closing() and self._context.is_revoked(transport.get_extra_info("ssl_object")):
+                if not transport.is_closing() and self._context.refuses(transport.get_extra_info("ssl_object")):
                     transport.abort()

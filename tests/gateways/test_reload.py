@@ -189,6 +189,30 @@ def test_a_certificate_is_accepted_on_all_ports_or_on_none(venue: Venue, firm: s
     assert set(venue.shown_certificates(firm)) == set(venue.ports if firm in ACCEPTED else ())
 
 
+@pytest.mark.system
+def test_the_http_port_refuses_a_certificate_that_only_openssl_accepts(venue: Venue):
+    create_certificate(venue.folder, "sha224", f"{LEAF} -sha224", "authority")
+    for port in ("http", "http market"):
+        for firm in ("chained", "sha224"):
+            plain, response = socket.create_connection(("127.0.0.1", venue.ports[port]), TIMEOUT_S), b""
+            with suppress(OSError), venue.context(firm).wrap_socket(plain, server_hostname="127.0.0.1") as tls:
+                tls.sendall(b"GET / HTTP/1.1\r\nHost: venue\r\n\r\n")
+                response = tls.recv(4)
+            assert (response == b"HTTP") == (firm == "chained")
+
+
+@pytest.mark.system
+def test_an_intermediate_can_be_the_only_authority_on_all_ports(venue: Venue):
+    with ExitStack() as stack:
+        stack.callback(venue.admin, "reload")
+        stack.callback(join, venue.folder, "firms", *AUTHORITIES)
+        join(venue.folder, "firms", "marked_as_ca")
+        venue.admin("reload")
+        assert set(venue.shown_certificates("chained")) == set(venue.ports)
+        assert not venue.shown_certificates("leaf")
+        venue.client(firm="chained").close()
+
+
 def test_a_native_port_sends_close_notify_and_no_session_ticket(venue: Venue):
     """A ticket can make a client with a reader thread lose its first request."""
     plain = socket.create_connection(("127.0.0.1", venue.ports["http market"]), TIMEOUT_S)

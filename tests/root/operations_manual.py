@@ -47,6 +47,9 @@ GUIDE = [list(shell_lines(text)) for _, text in BLOCK.findall(SECTIONS["cluster"
 """The commands for the first host, for each other host, and for any host."""
 
 TESTED_ELSEWHERE = {
+    "seriatim cluster rotate-authority my-venue": (
+        "cluster/test_certificate_changes.py::test_rotations_keep_the_leader_and_nodes_that_were_down_rejoin"
+    ),
     **dict.fromkeys(
         (line for block in GUIDE for line in block),
         "root/test_three_hosts.py::test_three_hosts_behind_firewalls_trade_after_two_commands_each",

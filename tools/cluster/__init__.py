@@ -3,6 +3,7 @@
 import click
 
 from seriatim.tools.cluster import hosts, operations
+from seriatim.tools.cluster.authority import rotate_authority_command
 from seriatim.tools.cluster.client_files import client_files_command
 from seriatim.tools.cluster.init import init_command
 from seriatim.tools.cluster.recover import recover_command
@@ -27,6 +28,7 @@ command.add_command(hosts.join_command)
 command.add_command(hosts.token_command)
 command.add_command(init_command)
 command.add_command(recover_command)
+command.add_command(rotate_authority_command)
 command.add_command(standby_command)
 command.add_command(status_command)
 command.add_command(client_files_command)

@@ -19,6 +19,7 @@ from seriatim.tools.options.service import service
 from seriatim.tools.options.shared import driver_option, json_option, key_file_option, option, segment_option
 from seriatim.tools.output import emit
 from seriatim.venue.runtime.readiness import notify_serving
+from seriatim.venue.runtime.reload import Reloader
 from seriatim.venue.runtime.signals import stop_signals
 
 FILE = click.argument("file", type=NonEmptyPath(dir_okay=False))
@@ -87,6 +88,7 @@ def run_command(
     """Copy the committed log of the cluster in FILE to a standby's journal, until SIGINT or SIGTERM.
 
     It copies from any member that responds, and continues by itself after an outage. A recorder can run beside it.
+    SIGHUP reloads its certificate.
 
     \b
     Example:
@@ -96,9 +98,14 @@ def run_command(
     chosen = _choose(cluster, standby_id)
     cluster = current_cluster(cluster, chosen.id)
     config = NodeConfig(journal=chosen.journal, key=read_key(key_file), segment_bytes=segment_mib << 20, **settings)
-    with stop_signals() as stopped, Standby(config, cluster, chosen.id, _key_file=key_file) as standby:
+    certificates = cluster.ca, chosen.certificate
+    with (
+        stop_signals() as stopped,
+        Standby(config, cluster, chosen.id, _key_file=key_file) as standby,
+        Reloader("standby", config.aeron_dir, standby.reload, files={}, certificates=lambda: certificates) as reloader,
+    ):
         notify_serving()
-        return standby.run(lambda: stopped.is_set() or parent_exited())
+        return standby.run(reloader.polling(lambda: stopped.is_set() or parent_exited()))
 
 
 def _choose(cluster: ClusterConfig, standby_id: int | None) -> StandbyConfig:

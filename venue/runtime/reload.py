@@ -11,7 +11,7 @@ from typing import Self
 
 from seriatim._common.log import Log
 from seriatim._transport.control import Commands, ControlServer
-from seriatim.auth.certificates import Expiry, first_expiry
+from seriatim.auth.certificates import RENEWED, Expiry, first_expiry
 from seriatim.errors import ConfigError, SeriatimError
 from seriatim.metrics.counters import Counts
 from seriatim.venue.runtime.signals import on_hangup
@@ -86,6 +86,9 @@ class Reloader:
         if self._server is not None and (is_woken or now >= self._retry_at):
             self._retry_at = now + RETRY_INTERVAL_S
             self._server.poll()
+        if RENEWED.is_set():
+            RENEWED.clear()
+            self._read_expiries()
         if now >= self._warn_at:
             self._warn_at = now + WARNING_INTERVAL_S
             self._warn_of_expiries()

@@ -4,7 +4,7 @@ import fcntl
 import os
 import stat
 import tempfile
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from pathlib import Path
@@ -15,7 +15,7 @@ from seriatim._transport.control import LocalProcess, local_processes
 from seriatim.config import driver_folder
 from seriatim.errors import ConfigError, NoAnswer
 
-SERVERS, GATEWAYS = ("up", "node", "recorder"), ("http", "fix", "grpc")
+SERVERS, GATEWAYS = ("up", "node", "standby", "recorder"), ("http", "fix", "grpc")
 """Kinds of processes, in the order of a reload: a key must be accepted before a gateway uses it."""
 TIMEOUT_S = 20.0
 FOLLOWED_CLUSTER = "followed cluster"
@@ -85,9 +85,12 @@ def write_files(file: Path, writes: Writes) -> None:
                 _write(path, content)
 
 
-def reload_processes(aeron_dir: str, cluster_file: Path | None) -> list[Outcome]:
-    """Reload all `venue_processes`."""
-    return list(map(_reload, venue_processes(aeron_dir, cluster_file and str(cluster_file))))
+def reload_processes(
+    aeron_dir: str, cluster_file: Path | None, kinds: Container[str] = SERVERS + GATEWAYS
+) -> list[Outcome]:
+    """Reload the `venue_processes` of these kinds."""
+    processes = venue_processes(aeron_dir, cluster_file and str(cluster_file))
+    return [_reload(process) for process in processes if process.kind in kinds]
 
 
 def _change_file(change: Change, file: Path, readers: Sequence[LocalProcess]) -> list[Outcome]:

@@ -5,6 +5,7 @@ from contextlib import suppress
 from datetime import UTC, datetime
 from pathlib import Path
 
+from seriatim._core.certificates import parse
 from seriatim._core.tls import ServerCertificate, Tunnel, generate_authority
 from seriatim.auth.certificates import first_expiry, matching_key, read_pem
 from seriatim.errors import ConfigError
@@ -59,7 +60,9 @@ def read_server_certificate(certificate: Path | None, key: Path | None) -> Serve
         raise ConfigError(
             f"{certificate} cannot be used with {key}: {error}. Use the server.pem and server.key from {KEYGEN}"
         ) from None
-    if (expiry := first_expiry(certificate)) and expiry.not_after < datetime.now(UTC):
+    # Only a running cluster can replace a self-renewing certificate's issuer, so its expiry must not prevent a start.
+    is_self_renewing = any(leaf.renewal for leaf in parse(chain_pem)[:1])
+    if not is_self_renewing and (expiry := first_expiry(certificate)) and expiry.not_after < datetime.now(UTC):
         raise ConfigError(f"{certificate} expired on {expiry.not_after:%Y-%m-%d}, so clients would refuse it; renew it")
     # The clients' authority is unknown here. Any CA will do: rustls checks for these defects before the issuer.
     refusal = handshake_error(generate_authority()[0].encode(), loaded)
