@@ -24,7 +24,7 @@ class GatewayView:
     """The gateway's revoked credentials in hex, each with its name."""
     pins: dict[str, int] = field(default_factory=dict[str, int])
     tag_key: str = ""
-    """The key of the digests that an HTTP gateway stores in the log."""
+    """The key of the digests that the gateway stores in the log."""
 
     def refuses(self, name: str, fingerprint: str) -> bool:
         """True if this credential is revoked."""
@@ -53,6 +53,5 @@ def view_of(settings: Settings, kind: str, listed: dict[str, str]) -> GatewayVie
         if is_refused(settings, entries.get(name), fingerprint)
     }
     pins = {name: entry.pinned_at for name, entry in entries.items() if entry.pinned_at}
-    has_tags = kind == "api-key" and settings.key
-    tag_key = hmac.digest(bytes.fromhex(settings.key), b"client tags", "sha256").hex() if has_tags else ""
+    tag_key = hmac.digest(bytes.fromhex(settings.key), f"{kind} tags".encode(), "sha256").hex() if settings.key else ""
     return GatewayView(kind, settings.revision, issued, refused, pins, tag_key)

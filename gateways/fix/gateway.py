@@ -228,6 +228,7 @@ class FixGateway:
     def _follow_cluster(self) -> None:
         """Apply a new view, and confirm it once its revoked clients are gone."""
         is_awaited = not self._follower.applied.is_set()
+        self._owners.tag_key = self._follower.view.tag_key
         if (view := self._follower.view) is not self._view:
             self._view, config = view, self._merged(self._own_config, view)
             if config.counterparties != self.config.counterparties:

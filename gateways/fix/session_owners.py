@@ -42,6 +42,8 @@ class SessionOwners:
         self._changed_at: dict[str, float] = {}
         self._queried_at = self._listed_at = self._failed_at = self._wanted_at = -math.inf
         self._failure = ""
+        self.tag_key = ""
+        """A cluster's secret, without which a tag in the journal would confirm a guess of the gateway's key."""
         self.configure(config)
 
     def configure(self, config: FixConfig) -> None:
@@ -59,15 +61,20 @@ class SessionOwners:
 
     def tag(self, name: str, user: str) -> bytes:
         """Return the client tag that proves that the gateway has opened a user's session for a listed client."""
+        return self._tag(name, user, self.tag_key)
+
+    def _tag(self, name: str, user: str, tag_key: str) -> bytes:
         if not (user and self._clients):
             return NO_TAG
-        return hmac.digest(self._config.venue.key, f"FIX session\0{user}\0{name}".encode(), "sha256")[: len(NO_TAG)]
+        key = self._config.venue.key + tag_key.encode()
+        return hmac.digest(key, f"FIX session\0{user}\0{name}".encode(), "sha256")[: len(NO_TAG)]
 
     def is_authentic(self, session: GatewaySession, comp_id: str) -> bool:
         """True if a session that is named after a client is that client's. Any user can give a session any name."""
         if session.owner == self._config.venue.user or (comp_id, session.owner) in self._configured:
             return True
-        return NO_TAG != session.client_tag == self.tag(session.name, session.owner)
+        tags = {self._tag(session.name, session.owner, tag_key) for tag_key in (self.tag_key, "")}
+        return session.client_tag in tags - {NO_TAG}
 
     def can_choose(self, logon: Logon, arrived_at: float) -> bool:
         """True if the logon need not wait for a session list. Otherwise `poll` fetches one."""

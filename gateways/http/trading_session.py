@@ -65,7 +65,7 @@ class TradingSession:
         self.session, self._enqueue = session, enqueue
         self.connection = connection
         """The link's connection on which the session first logged on."""
-        self.credentials = frozenset((b"",))
+        self.credentials = frozenset[bytes]((b"",))
         """Those of the keys that may send commands. A cluster ends the logon when it revokes one of them."""
         self.orders = OrderTracker(codec)
         self.batches = Batches(session, self.orders)

@@ -73,7 +73,7 @@ class VenueLink:
         self._outage_end: asyncio.Future[None] | None = None
         """Set while requests wait for the venue; done when it is back, or the outage has timed out."""
         self._link = Link(config, waits=False, early_outcomes=False)  # a response needs its order's events
-        self._logon_keys = LogonKeys(self._link, self._run_blocking)
+        self._logon_keys = LogonKeys(self._link, self._run_when_reachable)
         self.recorder_pool = RecorderConnectionPool()
         self._logons: dict[Owner, asyncio.Future[TradingSession | None]] = {}
         self.directory = KeyDirectory(lambda: self._config, lambda owner: owner in self._logons, self._record_tag)
@@ -253,11 +253,9 @@ class VenueLink:
         """Return the key's session, taking it over if necessary. Raises SeriatimError."""
         trader = await self.held(caller.owner)
         while trader is None:
+            await self._logon_keys.check(caller.credential)  # keys that join its logon must not share a refusal
             if request.state.has_hung_up():  # a logon would take the session from the client's new gateway
                 raise venue_unreachable()
-            if caller.credential:  # the user's other keys may join this logon, and must not share its refusal
-                await self.ensure_reachable()
-                await self._logon_keys.check(caller.credential)
             trader = await self.log_on(caller.owner, caller.credential, yields=False)
         if caller.credential not in trader.credentials:
             await self._logon_keys.add(trader, caller.credential)
@@ -325,12 +323,7 @@ class VenueLink:
         await self._pause_if_refused(owner)
         try:
             await self._check_predecessor(owner)
-            session = None
-            while session is None:  # an outage may begin while other logons hold the link
-                await self.ensure_reachable()
-                session = await self._run_blocking(
-                    lambda: None if self.is_unreachable else self._open(owner, credential, yields)
-                )
+            session = await self._run_when_reachable(lambda: self._open(owner, credential, yields))
             try:
                 trader = await self._load_history(session)
             except SeriatimError:
@@ -523,6 +516,14 @@ class VenueLink:
         earlier = {session for session, trader in self._by_session.items() if trader.connection < connection}
         if earlier <= set(failed):  # after a restore, a lost instrument's id may have been reused
             self.instruments.clear()
+
+    async def _run_when_reachable(self, work: Callable[[], T]) -> T:
+        """Like `_run_blocking`, after `ensure_reachable`. `work` must not return None."""
+        result = None
+        while result is None:  # an outage may begin while other logons hold the link
+            await self.ensure_reachable()
+            result = await self._run_blocking(lambda: None if self.is_unreachable else work())
+        return result
 
     async def _run_blocking(self, work: Callable[[], T]) -> T:
         """Run a blocking operation in a thread, with exclusive use of the link."""

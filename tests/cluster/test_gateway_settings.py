@@ -7,7 +7,7 @@ import pytest
 
 from seriatim._reload.change import Change
 from seriatim.auth._credentials import client_fingerprint, key_fingerprint
-from seriatim.client._named_sessions import NamedSession
+from seriatim.client._named_sessions import GatewaySession, NamedSession
 from seriatim.cluster.settings.gateway_credentials import plan_command
 from seriatim.cluster.settings.gateway_edits import FileEdit
 from seriatim.cluster.settings.gateway_view import view_of
@@ -15,7 +15,8 @@ from seriatim.cluster.settings.table import Changes, Settings
 from seriatim.errors import ConfigError
 from seriatim.gateways.fix.admission import Logon, NotAdmitted, admission
 from seriatim.gateways.fix.cluster_clients import with_cluster_clients
-from seriatim.gateways.fix.settings import FixConfig
+from seriatim.gateways.fix.session_owners import SessionOwners
+from seriatim.gateways.fix.settings import Counterparty, FixConfig
 from seriatim.gateways.http.cluster_keys import ClusterKey, effective_keys, listed_keys
 from seriatim.gateways.http.key_sessions import assign_sessions, tag_of
 from seriatim.gateways.http.keys import ApiKey, hash_of
@@ -144,6 +145,15 @@ def test_a_gateway_that_gets_another_user_revokes_no_client_of_the_former(cluste
     old, new = ({"OPEN": client_fingerprint("OPEN", b"", user)} for user in ("", "gateway"))
     cluster.commit(FileEdit("fix-client", "gateway", old, new, {}, []).plan(cluster.settings))
     assert view_of(cluster.settings, "fix-client", old).refused == {}
+
+
+def test_a_fix_gateway_recognises_its_tags_from_before_and_after_it_got_the_tag_key():
+    owners = SessionOwners(FixConfig(counterparties=[Counterparty(comp_id="A")]), pytest.fail, has_custom_admit=False)
+    session = GatewaySession._make([0] * len(GatewaySession._fields))._replace(name="A", owner="former")
+    old, owners.tag_key = owners.tag("A", "former"), "k"
+    assert old != (new := owners.tag("A", "former"))
+    tags = old, new, owners.tag("B", "former")
+    assert [owners.is_authentic(session._replace(client_tag=tag), "A") for tag in tags] == [True, True, False]
 
 
 def test_a_renamed_key_finds_its_session_by_a_tag_from_before_tags_were_keyed():
