@@ -31,6 +31,7 @@ from seriatim.venue.supervisor.services import GatewayProcess
 from seriatim.venue.supervisor.venue import Stage, SupervisedVenue
 from tests.bus.bus_help import instrument, order
 from tests.cluster.cluster_help import new_cluster
+from tests.cluster.hosts import Hosts, request
 from tests.command_line import output_of, run_main
 from tests.gateways import deployment
 from tests.gateways.http_venue import HttpClient
@@ -270,6 +271,21 @@ def test_a_gateway_user_follows_another_member_and_misses_nothing_while_paused(v
         wait_for(lambda: gateway.orders("paused", "resumed") == [401, 201])
     venue.cluster.members[0].start()
     venue.cluster.await_caught_up()
+
+
+def test_commands_reach_the_gateways_whose_files_are_generated(tmp_path: Path):
+    with Hosts(tmp_path) as hosts:
+        host, file = hosts.create(), tmp_path / "secret"
+        for kind in ("api-key", "fix-client"):
+            host.run("admin", kind, "add", "NEW", file)
+        password = file.read_text().strip()
+        assert request(host.ports["http"], "/orders", password) == (200, [])
+        with FixClient("127.0.0.1", host.ports["fix"], sender="NEW", target="SERIATIM", password=password) as firm:
+            for kind in ("api-key", "fix-client"):
+                host.run("admin", kind, "remove", "NEW")
+            with pytest.raises(Disconnected, match="revoked"):
+                firm.receive(TIMEOUT_S)
+        assert request(host.ports["http"], "/orders", password)[0] == 401
 
 
 def test_running_gateways_keep_their_keys_and_clients_through_the_upgrade(tmp_path: Path):

@@ -151,8 +151,8 @@ def test_a_fix_gateway_recognises_its_tags_from_before_and_after_it_got_the_tag_
     owners = SessionOwners(FixConfig(counterparties=[Counterparty(comp_id="A")]), pytest.fail, has_custom_admit=False)
     session = GatewaySession._make([0] * len(GatewaySession._fields))._replace(name="A", owner="former")
     old, owners.tag_key = owners.tag("A", "former"), "k"
-    assert old != (new := owners.tag("A", "former"))
-    tags = old, new, owners.tag("B", "former")
+    tags = old, owners.tag("A", "former"), owners.tag("B", "former")
+    assert old != tags[1]
     assert [owners.is_authentic(session._replace(client_tag=tag), "A") for tag in tags] == [True, True, False]
 
 
