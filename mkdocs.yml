@@ -100,6 +100,8 @@ nav:
       - reference/separate-recovery.md
       - reference/venue-file.md
       - reference/performance.md
+      - reference/network.md
+      - reference/metrics.md
   - Internals:
       - internals/source-tree.md
       - internals/contributing.md

@@ -33,6 +33,7 @@ from seriatim.cluster.catch_up.segment_repair import finding, reopening
 from seriatim.cluster.catch_up.sources import CopyProgress
 from seriatim.cluster.certificates import TlsContext
 from seriatim.cluster.config import ClusterConfig
+from seriatim.cluster.doctor.nodes import serve_doctor
 from seriatim.cluster.host_report import serve_host_reports
 from seriatim.cluster.hosts.service import JoinService
 from seriatim.cluster.identity import check_identity
@@ -141,6 +142,7 @@ class ClusterMember(NodeLifecycle):
                  ingress=list(self.config.ingress), aeron_dir=self.config.aeron_dir)  # fmt: skip
 
     def _start_settings(self, keeper: SettingsKeeper) -> None:
+        serve_doctor(self._service, keeper.node_id, self.config.aeron_dir)
         has_users_file = self._files is None or self._files["users"] is not None
         self._user_files = UserFiles(keeper, self.config, has_users_file=has_users_file)
         self._settings = LoggedSettings(keeper, self._user_files, AddressFile(keeper))

@@ -13,6 +13,7 @@ COMMANDS = {
     "up": "Run a complete venue: node, recorder, market data and gateways.",
     "node": "Run a node: sequencer, journal and matching engine.",
     "cluster": "Create, inspect and operate a cluster.",
+    "doctor": "Check a host and the paths to its peers.",
     "driver": "Run a standalone Aeron media driver.",
     "keygen": "Generate a logon key, or a key pair for seals.",
     "recorder": "Write a journal's event log and serve it to followers.",

@@ -35,14 +35,15 @@ os.register_at_fork(after_in_child=_lookups.clear)
 
 def dial(host: str, port: int, timeout_s: float) -> socket.socket:
     """Connect to the host's current address, or else to its last known one. Raises OSError."""
-    *preferred, last = _resolve(host, timeout_s)
+    *preferred, last = resolve(host, timeout_s)
     for address in preferred:
         with suppress(OSError):
             return socket.create_connection((address, port), timeout_s)
     return socket.create_connection((last, port), timeout_s)
 
 
-def _resolve(host: str, timeout_s: float) -> list[str]:
+def resolve(host: str, timeout_s: float) -> list[str]:
+    """The host's current IP addresses, or else its last known ones. Raises OSError."""
     with suppress(OSError, UnicodeError):
         return _addresses(host, socket.AI_NUMERICHOST)
     lookup = _lookups.get(host)

@@ -25,6 +25,7 @@ from seriatim.cluster.catch_up.scrubber import Scrubber
 from seriatim.cluster.catch_up.segment_repair import finding, reopening
 from seriatim.cluster.catch_up.sources import CopyProgress, Sources
 from seriatim.cluster.config import ClusterConfig
+from seriatim.cluster.doctor.nodes import serve_doctor
 from seriatim.cluster.host_report import serve_host_reports
 from seriatim.cluster.peer_service.logons import USER_CALL, user_handler
 from seriatim.cluster.peer_service.service import PeerService
@@ -84,6 +85,7 @@ class Standby(Closeable):
             if _key_file:
                 follow_operator_key(self._keeper, _key_file, config.aeron_dir)
             self._counts = stack.enter_context(Counts("standby", str(standby_id), config.aeron_dir))
+            serve_doctor(self._service, standby_id, config.aeron_dir)
             self._retention = start_retention(stack, config, log)
             self._monitor = self._new_monitor()
             self._stack = stack.pop_all()

@@ -81,6 +81,12 @@ TESTED_ELSEWHERE = {
         )
         for command in ("token cluster.toml", "join venue TOKEN", "join venue TOKEN --replace 3")
     },
+    "seriatim doctor my-venue": (
+        "tools/test_doctor.py::test_a_single_node_is_checked_before_its_start_and_while_it_runs"
+    ),
+    "seriatim doctor 10.0.0.1 --key-file operator.key": (
+        "cluster/test_doctor.py::test_a_laptop_checks_every_host_and_path_without_disturbing_them"
+    ),
     "seriatim bench catch-up": (
         "tools/test_cluster_demo.py::test_the_leader_is_benchmarked_before_and_during_a_catch_up"
     ),

@@ -1,0 +1,1 @@
+"""The measurements of `seriatim doctor` (docs/operations/network.md). Internal."""
