@@ -36,6 +36,7 @@ from tests.cluster.cluster_help import (
     wait_executed,
     wait_queried,
 )
+from tests.cluster import hosts
 from tests.cluster.company import authority
 from tests.command_line import output_of, run_main
 from tests.waiting import TIMEOUT_S, wait_for
@@ -149,6 +150,21 @@ def test_rotations_keep_the_leader_and_nodes_that_were_down_rejoin():
         wait_for(lambda: not authority_of(SettingsStore(absent.journal).read()).missed)
         with Source.at(peer, KeyLogon(cluster.key), TIMEOUT_S) as source:
             assert not source.call("reissue certificate", node=source.member_id, epoch=0, request=new_request().pem)
+        token = output_of("cluster", "token", cluster.file).strip()
+        assert hosts.Host(Path.cwd() / "joiner").join(token, "--standby")["id"] == 102
+
+
+def test_hosts_under_a_company_join_and_trade_after_a_rotation(tmp_path: Path):
+    (root, _), (_, key) = authority("root"), authority("issuing", "root")
+    with hosts.Hosts(tmp_path) as machines:
+        first = machines.create("--tokens=0")
+        output_of("cluster", "rotate-authority", first.folder, "--ca", root, "--ca-key", key, "--timeout", TIMEOUT_S)
+        second = machines.join()
+        machines.await_voters(2)
+        output_of("cluster", "transfer", first.folder, "--to", second.id, "--timeout", TIMEOUT_S)
+        for host in (first, second):
+            hosts.trade(host.ports["http"], machines.api_key)
+            assert (host.folder / "ca.pem").read_text() == root.read_text()
 
 
 @needs_libfaketime
