@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from decimal import Decimal
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -20,10 +21,11 @@ from seriatim.cluster.admin.init import init_cluster
 from seriatim.cluster.hosts.tokens import Token
 from seriatim.cluster.settings.store import SettingsStore
 from seriatim.errors import SeriatimError
+from seriatim.gateways.fix.client import FixClient
 from tests.cluster.hosts import Host, Hosts, request, trade
 from tests.command_line import error_of, output_of, run_process
 from tests.tools.test_up import children
-from tests.waiting import wait_for
+from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = [pytest.mark.system, pytest.mark.timeout(400)]
 
@@ -84,6 +86,13 @@ def test_a_token_admits_one_host_once_and_only_to_its_cluster(hosts: Hosts):
     assert hosts.await_voters(2)["voters"] == [1, 4]
     with pytest.raises(SeriatimError, match=r"(?i)tls|encrypt"), Client(replace(late.client_config(), tls_ca=None)):
         pass
+    desk = partial(FixClient, "127.0.0.1", first.ports["fix"], sender="DESK", target="SERIATIM", timeout_s=TIMEOUT_S)
+    with pytest.raises(SeriatimError), desk():
+        pass
+    late.run("admin", "fix-client", "add", "DESK", password := hosts.folder / "desk.password")
+    with desk(password=password.read_text().strip()) as client:
+        client.send("D", {11: "1", 55: "OAK", 54: 2, 38: 1, 40: 2, 44: "50.25", 60: "20261224-10:00:00"})
+        assert client.receive()[39] == "0"
     late.run("admin", "halt", "OAK")
     late.run("admin", "api-key", "remove", "admin")
     wait_for(lambda: request(first.ports["http"], "/orders", hosts.api_key)[0] == 401)
@@ -135,8 +144,13 @@ def test_a_stale_or_missing_venue_file_undoes_nothing(hosts: Hosts):
     wait_for(lambda: "sink started" in second.log.read_text())
     assert state() == ("Europe/Paris", 3)
     assert "the venue file may be outdated" in second.log.read_text()
-    first.stop()
-    second.stop()
+    first.run("admin", "operator-key", "rotate", hosts.folder / "new.key", "--keep-old")
+    wait_for(lambda: second.log.read_text().count("sink started") == 2)
+    leader = hosts.await_voters(2)["leader"]
+    old, successor = (first, second) if leader == first.id else (second, first)
+    old.stop()
+    assert f'"leader": {successor.id}' in successor.log.read_text(), "one of two voters leads only by a handover"
+    successor.stop()
     (first.folder / "venue.toml").unlink()
     write(second, "Asia/Tokyo", 4)
     second.start(wait=False)
@@ -159,8 +173,9 @@ def test_up_runs_the_machines_of_an_initialised_cluster_and_restarts_a_member(ho
     host = hosts.all[0]
     assert host.locations["recorder"] == str(host.folder / "log")
     assert host.process is not None
-    os.kill(children(host.process.pid)["node"], signal.SIGKILL)
-    wait_for(lambda: host.log.read_text().count('"node started"') == 2)
+    for starts, victim in enumerate(("node", "driver"), 2):
+        os.kill(children(host.process.pid)[victim], signal.SIGKILL)
+        wait_for(lambda starts=starts: host.log.read_text().count('"node started"') == starts)
     with Client(host.client_config(user="alice", key_file=key)) as alice:
         assert alice.session
 

@@ -2,6 +2,7 @@
 
 import threading
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass, field
 
 from seriatim.cluster.clients import venue_config
@@ -10,7 +11,7 @@ from seriatim.cluster.hosts.directory import Host
 from seriatim.config import ClientConfig
 from seriatim.errors import NoAnswer
 from seriatim.gateways.http.settings import read_config as read_http_config
-from seriatim.venue.components import Component
+from seriatim.venue.components import STOP_TIMEOUT_S, Component
 from seriatim.venue.host.listing import HostListing
 from seriatim.venue.listing import Listing
 from seriatim.venue.running import RunningVenue
@@ -26,6 +27,7 @@ class RunningHost(RunningVenue):
     host: Host
     _listing: HostListing | None = None
     _lister: threading.Thread = field(default_factory=threading.Thread)
+    _credentials: tuple[bytes, bytes] | None = None
 
     @property
     def is_up(self) -> bool:
@@ -47,6 +49,21 @@ class RunningHost(RunningVenue):
             self._listing = HostListing(self.host.cluster, self.host.node, self._operator)
             self._lister = threading.Thread(target=self._listing.start, args=(self.venue, stopped), daemon=True)
             self._lister.start()
+
+    def poll(self) -> None:
+        """Also restart the sinks after a rotation of the operator's key or the authority, as they cannot reload."""
+        super().poll()
+        if not self._sinks:
+            return
+        with suppress(OSError):
+            before, self._credentials = (
+                self._credentials,
+                (self.host.key_file.read_bytes(), self.host.cluster.ca.read_bytes()),
+            )
+            if before not in (None, self._credentials):
+                for sink in self._sinks.values():
+                    sink.supervised.terminate(STOP_TIMEOUT_S)
+                    sink.supervised.spawn()
 
     def _spawn_sink(self, component: Component) -> None:
         component.forward_log()
