@@ -69,7 +69,7 @@ def test_with_the_cluster_s_options_the_units_run_the_commands_of_the_manual():
 
     for page, units in (
         ("reference/separate-processes", ("driver", "member", "recorder", "marketdata")),
-        ("operations/disaster-recovery", ("standby", "recorder")),
+        ("reference/separate-recovery", ("standby", "recorder")),
     ):
         manual = re.sub(r"\S+/journal", "journal", pages()[page].read_text())
         assert "\n".join(commands(*units)) in manual
