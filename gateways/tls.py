@@ -19,7 +19,6 @@ class LoadedTls:
         if previous is not None and (previous.authorities is None) != (self.authorities is None):
             raise ConfigError("adding or removing the setting authorities in [tls] needs a restart")
         self.context = _server_context(tls, self.authorities)
-        certificates.check_gateway(self.pems)
 
     def refuses(self, chain: bytes) -> bool:
         """True if a client with this PEM chain is not trusted now."""

@@ -260,7 +260,7 @@ def test_a_standby_that_cannot_be_added_leaves_nothing_behind(file: Path, tmp_pa
         (["10.1.0.1"], "it must be HOST:PORT"),
         ([load_cluster(file).member(2).peer], "is used twice"),
         (["10.1.0.1:9401", "--ca-key", other_key], "is not the key of"),
-        (["10.1.0.1:9401", "--ca-key", tmp_path / "missing"], "cannot use"),
+        (["10.1.0.1:9401", "--ca-key", tmp_path / "missing"], "cannot be read"),
     ):
         assert message in error_of("cluster", "standby", "add", file, *arguments)
         assert (sorted(file.parent.iterdir()), file.read_text()) == before

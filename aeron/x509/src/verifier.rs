@@ -42,7 +42,7 @@ impl Verifier {
         Ok(Self { subjects: roots.subjects(), roots, is_deferred: false, ..Self::deferred() })
     }
 
-    /// Checks only that a server has the key of its certificate, for a client that authenticates it after the handshake.
+    /// Checks only that a server has the key of its certificate, for a client that authenticates it later.
     pub fn deferred() -> Self {
         Self {
             admits_anonymous: false,

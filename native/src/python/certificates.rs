@@ -86,11 +86,6 @@ pub mod certificates {
     }
 
     #[pyfunction]
-    fn check_gateway(pems: super::Pems) -> PyResult<()> {
-        super::ServerTls::new(&pems).map(drop).map_err(super::config_error)
-    }
-
-    #[pyfunction]
     fn public_key(key_pem: &[u8]) -> PyResult<Vec<u8>> {
         signing::public_key(key_pem).map_err(invalid)
     }

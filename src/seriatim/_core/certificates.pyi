@@ -3,7 +3,6 @@ from typing import final
 
 __all__ = [
     "Certificate",
-    "check_gateway",
     "cross_sign",
     "generate",
     "parse",
@@ -46,9 +45,6 @@ def trusts(authorities_pem: bytes, chain_pem: bytes) -> bool:
 
 def refusal(ca_pem: bytes, chain_pem: bytes, name: str, expiry_cutoff_s: int | None) -> str | None:
     """The reason for which a peer would now refuse this chain. Expiries from the cutoff on are ignored."""
-
-def check_gateway(pems: tuple[bytes, bytes, bytes | None]) -> None:
-    """Raise ConfigError unless a gateway can use this chain, key and authorities."""
 
 def public_key(key_pem: bytes) -> bytes:
     """The `Certificate.public_key` of a private key. Raises ValueError, as do the following."""
