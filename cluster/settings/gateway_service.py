@@ -75,7 +75,8 @@ class GatewayService:
 
     def _response(self, settings: Settings, kind: str, listed: dict[str, str]) -> Fields:
         leads = bool(self._keeper.service.status.get("serving"))
-        return {"view": asdict(view_of(settings, kind, listed)), "leads": leads}
+        peers = [(member.id, member.peer) for member in self._keeper.cluster.members]
+        return {"view": asdict(view_of(settings, kind, listed)), "leads": leads, "peers": peers}
 
     def _serve_poll(self, call: Call) -> Fields:
         self._current()

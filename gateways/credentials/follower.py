@@ -13,6 +13,7 @@ from pathlib import Path
 from seriatim._common.closeable import Closeable
 from seriatim._common.log import Log
 from seriatim._reload.apply import venue_processes
+from seriatim._transport.discovery import addresses_of, await_addresses
 from seriatim.auth._credentials import KINDS, credential, issued_fingerprint
 from seriatim.client import Link
 from seriatim.cluster.clients import watch_of
@@ -20,7 +21,7 @@ from seriatim.cluster.peer_service.protocol import Fields, PeerError
 from seriatim.cluster.peer_service.source import Source, Stopped
 from seriatim.cluster.peer_service.tls import KeyLogon
 from seriatim.cluster.settings.gateway_view import POLL_S, GatewayView
-from seriatim.config import ClientConfig
+from seriatim.config import IPC, ClientConfig
 from seriatim.errors import ConfigError, NoAnswer, SeriatimError
 from seriatim.gateways.credentials.node_check import revoked_among
 from seriatim.gateways.credentials.notes import Notes
@@ -54,6 +55,8 @@ class CredentialFollower(Closeable):
         self._thread = threading.Thread(target=self._run, name="seriatim-credentials", daemon=True)
         self._member, self._is_connected, self._pause_s = 0, False, RETRY_MIN_S
         self._link: Link | None = None
+        self._peers: dict[int, str] = {}
+        """The members' peer addresses in the last response, because the cluster file may lack some."""
 
     @property
     def is_cluster(self) -> bool:
@@ -111,11 +114,16 @@ class CredentialFollower(Closeable):
 
     def _members(self) -> list[int]:
         ids = [member.id for member in self._watch.current().members] if self._watch else []
-        return sorted(ids, key=lambda member: member != self._member)
+        return sorted(dict.fromkeys([*self._peers, *ids]), key=lambda member: member != self._member)
 
     def _connect(self, member: int, venue: ClientConfig) -> Source:
         assert self._watch is not None
         cluster = self._watch.current()
+        if all(each.id != member for each in cluster.members):
+            if (peer := self._peers.get(member)) is None:
+                raise PeerError("it has left the cluster")
+            learned = replace(cluster.members[0], id=member, peer=peer, listen=())
+            cluster = replace(cluster, members=(learned,), standbys=())
         logon = KeyLogon(venue.key, venue.user)
         return Source(cluster, member, logon, CALL_TIMEOUT_S, self._stopping, connect_timeout_s=CONNECT_TIMEOUT_S)
 
@@ -203,6 +211,7 @@ class CredentialFollower(Closeable):
             raise PeerError("its settings are outdated")
 
     def _adopt(self, response: Fields) -> None:
+        self._peers = dict(response["peers"])
         self._set_view(view := GatewayView(**response["view"]))
         if not response.get("is_preview"):
             if outdated := sorted(name for each, name in view.refused.items() if each not in self._notes.view.refused):
@@ -232,7 +241,10 @@ class CredentialFollower(Closeable):
             return
         try:
             if self._link is None:
-                self._link = Link(replace(self._venue.current(), timeout_s=RETRY_MAX_S, reconnect_s=RETRY_MAX_S))
+                venue, known = self._venue.current(), addresses_of(self._venue)
+                if known.is_cluster and known.members:
+                    venue = replace(venue, ingress=IPC, members=tuple(known.members))
+                self._link = Link(replace(venue, timeout_s=RETRY_MAX_S, reconnect_s=RETRY_MAX_S))
                 self._link.connect()
             refused = {each.hex(): names[each] for each in revoked_among(self._link, list(names))}
         except (SeriatimError, OSError):
@@ -250,7 +262,7 @@ class CredentialFollower(Closeable):
 
 
 def _leads_to_cluster(venue: ClientConfig) -> bool:
-    if venue.members:
+    if venue.members or await_addresses(venue).is_cluster:
         return True
     with suppress(ConfigError, OSError):
         return any(each.kind == "node" and "cluster" in each.files for each in venue_processes(venue.aeron_dir))

@@ -14,9 +14,7 @@ import uvicorn
 import uvloop
 
 from seriatim._common.log import Log
-from seriatim._transport.discovery import addresses_of
-from seriatim._transport.recorder_query import ADDRESSES_POLL_S
-from seriatim.config import ClientConfig
+from seriatim._transport.discovery import await_addresses
 from seriatim.errors import NoAnswer
 from seriatim.gateways.async_waiting import run_until
 from seriatim.gateways.credentials.follower import CredentialFollower
@@ -113,15 +111,6 @@ def serve(
             )
 
 
-async def _has_recorder(venue: ClientConfig) -> bool:
-    """True if a recorder is configured or advertised. A node names them shortly after it has accepted the link."""
-    for _ in range(round(venue.timeout_s / ADDRESSES_POLL_S)):
-        if (addresses := addresses_of(venue)).recorders or not addresses.is_pending:
-            break
-        await asyncio.sleep(ADDRESSES_POLL_S)
-    return bool(addresses_of(venue).recorders)
-
-
 async def _run_startup_step(step: Callable[[], Awaitable[None]], ended: Callable[[], bool], *, retries: bool) -> bool:
     """Run a startup step; with `retries`, repeat it after each timeout. Return False if `ended()` comes first."""
     while not ended():
@@ -160,7 +149,7 @@ async def _serve(
     try:
         await asyncio.to_thread(follower.sync, "{}:{}".format(*listener.getsockname()))
         keys = effective_keys(config, follower.view, is_cluster=follower.is_cluster)
-        has_recorder = await _has_recorder(config.venue)
+        has_recorder = bool((await asyncio.to_thread(await_addresses, config.venue)).recorders)
         if not await _run_startup_step(functools.partial(venue.load, keys), ended, retries=has_recorder):
             return
         tls = config.tls

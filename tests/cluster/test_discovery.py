@@ -23,7 +23,7 @@ from seriatim.schemas import Side
 from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.process import SupervisedProcess
-from seriatim.venue.supervisor.services import SMALL_LOG
+from seriatim.venue.supervisor.services import SMALL_LOG, GatewayProcess
 from seriatim.venue.supervisor.venue import SupervisedVenue
 from tests.bus.bus_help import SMALL_SEGMENTS, instrument, order
 from tests.cluster.cluster_help import followers, new_cluster, wait_queried
@@ -71,6 +71,23 @@ class Site:
             process.close()
 
 
+def check_gateways(
+    cluster: SupervisedCluster, http: GatewayProcess, fix: GatewayProcess, fix_of_file: GatewayProcess
+) -> None:
+    def trade(gateway: GatewayProcess, sender: str) -> None:
+        with FixClient("127.0.0.1", gateway.port, sender=sender, target="SERIATIM", timeout_s=TIMEOUT_S) as firm:
+            firm.send("D", fix_order("late", 2, 1, "200", "OAK"))
+            assert firm.receive(TIMEOUT_S)[150] == "0"
+
+    web = HttpClient(http.port, timeout_s=TIMEOUT_S)
+    wait_for(lambda: web.request("GET", "/ready").status == 200)
+    assert web.order("sell", 2, "200").status == 201
+    wait_for(lambda: len(web.request("GET", "/instruments/OAK/book").body.get("asks", ())) == 2)
+    trade(fix, "FIRM")
+    wait_queried(lambda: f":{fix_of_file.port}" in str(cluster_status(cluster.config)))  # it follows the credentials
+    trade(fix_of_file, "OTHER")
+
+
 def test_clients_of_one_follower_outlive_all_members(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     monkeypatch.setattr(recorder_list, "REFRESH_INTERVAL_S", 1.0)
     with SupervisedVenue(tmp_path) as venue, ExitStack() as stack:
@@ -95,6 +112,8 @@ def test_clients_of_one_follower_outlive_all_members(tmp_path: Path, monkeypatch
         fix = venue.add_gateway("fix", "--config", str(tmp_path / "fix.toml"))
         market = "--market-data", f"127.0.0.1:{free_port()}"
         http = venue.add_gateway("http", "--config", str(write_http_config(tmp_path, table)), *market)
+        (tmp_path / "outdated-fix.toml").write_text(re.sub("ingress = .*", 'cluster = "outdated.toml"', table))
+        fix_of_file = venue.add("second fix", GatewayProcess(venue.aeron_dir, f"--config={tmp_path}/outdated-fix.toml"))
         venue.start()
         client, link = stack.enter_context(Client(config)), stack.enter_context(Link(from_file))
         grpc_routes = stack.enter_context(closing(VenueRoutes(from_file)))
@@ -118,12 +137,6 @@ def test_clients_of_one_follower_outlive_all_members(tmp_path: Path, monkeypatch
         assert missed == [EventKind.FILLED] * 3
         wait_for(lambda: grpc_routes.leader() == leader.ingress[0])
         assert grpc_routes.recorder == cluster.config.member(leader.id).recorder
-        web = HttpClient(http.port, timeout_s=TIMEOUT_S)
-        wait_for(lambda: web.request("GET", "/ready").status == 200)
-        assert web.order("sell", 2, "200").status == 201
-        with FixClient("127.0.0.1", fix.port, sender="FIRM", target="SERIATIM", timeout_s=TIMEOUT_S) as firm:
-            firm.send("D", fix_order("late", 2, 1, "200", "OAK"))
-            assert firm.receive(TIMEOUT_S)[150] == "0"
-        wait_for(lambda: len(web.request("GET", "/instruments/OAK/book").body.get("asks", ())) == 2)
+        check_gateways(cluster, http, fix, fix_of_file)
         advertised = {cluster.config.member(member.id).recorder for member in cluster.members}
         wait_for(lambda: set(addresses_of(config).recorders) == advertised)

@@ -1,6 +1,7 @@
 """Gives queries, followers and gateways the addresses that a native link learns from a cluster's members."""
 
 import os
+import time
 import weakref
 from collections.abc import Callable, Sequence
 from typing import NamedTuple
@@ -8,6 +9,8 @@ from typing import NamedTuple
 from seriatim._core import client as core
 from seriatim._transport.link_settings import learns_recorders, link_settings
 from seriatim.config import IPC, ClientConfig
+
+ADDRESSES_POLL_S = 0.005
 
 
 class Addresses(NamedTuple):
@@ -45,6 +48,18 @@ def addresses_of(config: ClientConfig) -> Addresses:
     return Addresses(
         settings.members, settings.recorders, is_cluster=settings.is_cluster, is_pending=_can_learn(config)
     )
+
+
+def await_addresses(config: ClientConfig) -> Addresses:
+    """Block until a node has responded with its list, or that it has none, for at most `config.timeout_s`."""
+    discovery, deadline = Discovery(config), time.monotonic() + config.timeout_s
+    try:
+        while (addresses := discovery.addresses).is_pending and time.monotonic() < deadline:
+            discovery.start()
+            time.sleep(ADDRESSES_POLL_S)
+        return addresses
+    finally:
+        discovery.stop()
 
 
 def read_addresses(link: core.Link) -> Addresses:

@@ -9,7 +9,7 @@ import numpy as np
 
 from seriatim._common.limits import NODE_SILENCE_S
 from seriatim._core.crc import crc32c
-from seriatim._transport.discovery import Discovery
+from seriatim._transport.discovery import ADDRESSES_POLL_S, Discovery
 from seriatim._transport.driver_warnings import with_mtu_warning
 from seriatim._transport.recorder_choice import STEP_MAX_S, RecorderChoice
 from seriatim._transport.recorder_connection import (
@@ -27,7 +27,6 @@ from seriatim.errors import Disconnected, FollowRefused, LogonRefused, NoAnswer,
 from seriatim.schemas import CodecError, FollowEnd, FollowEnded, FollowPosition, RefusalReason, decode
 
 RETRY_PAUSE_S = 0.05
-ADDRESSES_POLL_S = 0.005
 FINAL_REASONS = {FollowEnd.DENIED, FollowEnd.NOT_ALLOWED, FollowEnd.UNSUPPORTED_VERSION, FollowEnd.FAILED}
 """The end reasons for which a retry would get the same response."""
 SEQ_TRAILER, SEQ_MARK = struct.Struct("<8sQ"), b"reflects"
