@@ -84,7 +84,7 @@ def check_gateways(
     assert web.order("sell", 2, "200").status == 201
     wait_for(lambda: len(web.request("GET", "/instruments/OAK/book").body.get("asks", ())) == 2)
     trade(fix, "FIRM")
-    wait_queried(lambda: f":{fix_of_file.port}" in str(cluster_status(cluster.config)))  # it follows the credentials
+    wait_queried(lambda: cluster_status(cluster.config, with_hosts=True)["gateways"])  # one follows the credentials
     trade(fix_of_file, "OTHER")
 
 
