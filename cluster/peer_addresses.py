@@ -17,7 +17,7 @@ from seriatim.errors import ConfigError
 
 log = Log("seriatim.cluster")
 
-FILE_LACKS_MEMBERS = "the cluster file lacks members; copy the current one to this machine"
+FILE_LACKS_MEMBERS = "the cluster file lacks members; unless it is updated soon, copy the current one to this machine"
 BASELINE = "cluster-file"
 
 

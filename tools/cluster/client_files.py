@@ -29,7 +29,7 @@ def client_files_command(target: str, folder: Path, *, key_file: Path | None, us
 
     \b
     Example:
-      seriatim cluster client-files 10.0.0.1 client --user desk --key-file desk.key
+      seriatim cluster client-files 10.0.0.1 client --key-file operator.key
     """
     access = open_cluster(target, key_file, user, only_reads=True)
     file, ca = folder / CLUSTER_FILE, folder / CA_FILE
