@@ -26,6 +26,7 @@ from seriatim.venue.supervisor.cluster import SupervisedCluster
 from seriatim.venue.supervisor.process import SupervisedProcess
 from tests.bus.bus_help import order, popen
 from tests.clock_that_steps import needs_libfaketime, shifted
+from tests.cluster import hosts
 from tests.cluster.cluster_help import (
     STABLE_TIMEOUT_MS,
     client_of,
@@ -36,7 +37,6 @@ from tests.cluster.cluster_help import (
     wait_executed,
     wait_queried,
 )
-from tests.cluster import hosts
 from tests.cluster.company import authority
 from tests.command_line import output_of, run_main
 from tests.waiting import TIMEOUT_S, wait_for

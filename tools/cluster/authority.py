@@ -36,7 +36,7 @@ def rotate_authority_command(
     \b
     Examples:
       seriatim cluster rotate-authority my-venue
-      seriatim cluster rotate-authority 10.0.0.1 --key-file operator.key --ca root.pem --ca-key issuing.key
+      seriatim cluster rotate-authority 10.0.0.1 --key-file operator.key
     """
     new, client = new_authority(ca, ca_key), LeaderClient(access, timeout_s)
     begun = client.call("rotate authority", ca=new.ca, chain=new.chain, key=new.key, force=force)
