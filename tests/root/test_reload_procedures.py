@@ -171,7 +171,6 @@ def change_authority(venue: Venue) -> None:
     venue.admin("reload")
     config.ca.write_text(authority.certificate)
     venue.admin("reload")
-    venue.follow("Certificates", "3 steps")
 
 
 def rotate_log(venue: Venue) -> None:
