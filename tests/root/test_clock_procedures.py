@@ -3,6 +3,7 @@
 The clients, gateways and sinks of `seriatim drill years` trade before the jump, during it and after it is undone.
 """
 
+import json
 import os
 import re
 import shlex
@@ -16,23 +17,27 @@ from unittest.mock import patch
 
 import pytest
 from manual_operator import Operator
-from operations_manual import unfollowed
+from operations_manual import SECTIONS, instructions, unfollowed
+from test_host_recovery import follow
 from test_recovery_procedures import FILE, HOME, GrowingVenue, Machine, grow, local, start_learners, stop_clients
 
 from seriatim import Client
 from seriatim.engine import NewOrder, Side, TimeInForce
 from seriatim.errors import NodeFailed
+from seriatim.journal.storage.bounds import journal_end
 from seriatim.tools.drill.years.oracle import History
 from seriatim.venue.supervisor.driver import supervised_driver
 from seriatim.venue.supervisor.process import SupervisedProcess, start_together
 from tests.bus.bus_help import has_logged
 from tests.clock_that_steps import needs_libfaketime, shifted
+from tests.cluster.hosts import Hosts, request, trade
 from tests.command_line import output_of, run_process
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = [pytest.mark.system, needs_libfaketime]
 
 DAY_S = 86_400
+ON_A_HOST = instructions(SECTIONS["clocks", "On a cluster"])
 
 
 @contextmanager
@@ -121,7 +126,7 @@ def undo_on_a_single_node(operator: Operator, venue: GrowingVenue, kept: History
 
 
 def undo_on_a_cluster(operator: Operator, venue: GrowingVenue, kept: History, order_id: int) -> None:
-    make, move, *commands, steps = operator.read("clocks", "On a cluster")
+    make, move, *commands, steps = operator.read("separate-recovery", "Undo a time jump")
     operator.follow(steps)
     edits = re.findall(r"(\w+-timeout-ms = )(\d+)", FILE.read_text())
     with operator.drill.replacing_journal(kept):
@@ -157,4 +162,29 @@ def test_expired_orders_return_and_every_client_and_sink_continues_when_a_jump_i
                 assert order_until_tomorrow(venue) > order_id
             assert order_id in operator.drill.oracle.catch_up().orders
             assert all(trader.notices.pop("restore") for trader in operator.drill.traders)
-    assert unfollowed(operator.followed, of_cluster=True, pages=("clocks",)) == []
+    assert unfollowed(operator.followed, of_cluster=True, pages=("clocks",), exempt=ON_A_HOST) == []
+
+
+@pytest.mark.timeout(600)
+def test_a_host_discards_the_commands_since_a_start_but_keeps_their_revocations(tmp_path: Path):
+    with Hosts(tmp_path) as hosts:
+        host = hosts.create()
+        trade(host.ports["http"], hosts.api_key)
+        host.stop()
+        seq = journal_end(host.folder / "journal") + 1
+        host.start()
+        trade(host.ports["http"], hosts.api_key)
+        host.run("admin", "api-key", "add", "later", tmp_path / "later.key")
+        host.run("admin", "api-key", "remove", "admin")
+        host.stop()
+
+        make, move, restore, publish, create = ON_A_HOST
+        subprocess.run(["bash", "-ec", f"{make}; {move}"], cwd=host.folder, check=True, timeout=TIMEOUT_S)
+        follow(host, restore.replace("4711", str(seq)))
+        assert run_process(*publish.split()[1:], cwd=host.folder).returncode == 0
+        hosts.tokens = json.loads(follow(host, create, *host.port_options(), "--json"))["tokens"]
+        host.start()
+        port, key = hosts.join().ports["http"], (tmp_path / "later.key").read_text().strip()
+        trade(port, key)
+        assert request(port, "/orders", hosts.api_key)[0] == 401
+        wait_for(lambda: str(request(port, "/instruments/OAK/trades", key)[1]).count("'price'") == 2)

@@ -238,4 +238,5 @@ def test_every_client_and_sink_continues_when_a_node_grows_and_after_a_lost_majo
         operator.open(venue)
         for procedure in (grow, lose_the_majority, lose_the_site):
             procedure(operator, venue)
-    assert unfollowed(operator.followed, of_cluster=True, pages=("separate-recovery",)) == []
+    missed = unfollowed(operator.followed, of_cluster=True, pages=("separate-recovery",))
+    assert {heading for (_, heading), _ in missed} == {"Undo a time jump"}  # test_clock_procedures.py follows it
