@@ -1,18 +1,26 @@
 # docker build --tag seriatim --file deploy/Dockerfile .
-FROM rust:1.88.0-slim-bookworm AS wheel
+# Other bases must be the same release of Debian, 12 or later. The first needs `cargo` on its PATH.
+ARG BUILD_BASE=rust:1.88.0-slim-bookworm
+ARG RUN_BASE=debian:12.11-slim
+
+FROM ${BUILD_BASE} AS wheel
 RUN apt-get update && apt-get install --yes --no-install-recommends g++ python3-dev python3-venv
 WORKDIR /source
 COPY . .
+# `quick` compiles in half the time, and runs slower.
+ARG SERIATIM_PROFILE=release
 RUN python3 -m venv /build && /build/bin/pip wheel --no-deps --wheel-dir /wheels .
 
-FROM debian:12.11-slim
+FROM ${RUN_BASE}
 RUN apt-get update && apt-get install --yes --no-install-recommends python3-venv && rm -rf /var/lib/apt/lists/*
 COPY --from=wheel /source/constraints.txt /wheels/
 COPY --from=wheel /wheels/ /wheels/
+# A volume at /tokens takes that directory's owner; compose.cluster.yaml passes join tokens in it.
 RUN python3 -m venv /usr/local/lib/seriatim \
     && /usr/local/lib/seriatim/bin/pip install --no-cache-dir --constraint /wheels/constraints.txt "$(ls /wheels/*.whl)[grpc,parquet,postgres,redis]" \
     && ln -s ../lib/seriatim/bin/seriatim /usr/local/bin/seriatim \
-    && useradd --system --create-home --home-dir /var/lib/seriatim seriatim
+    && useradd --system --create-home --home-dir /var/lib/seriatim seriatim \
+    && install --directory --owner seriatim --mode 700 /tokens
 USER seriatim
 WORKDIR /var/lib/seriatim
 VOLUME /var/lib/seriatim

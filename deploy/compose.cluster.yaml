@@ -1,81 +1,43 @@
 # Three members with gateways, Prometheus and Grafana: docker compose --file deploy/compose.cluster.yaml up --build
 name: seriatim-cluster
 
-x-memory: &memory {type: volume, source: memory, target: /dev/shm, volume: {nocopy: true}}
-
-x-process: &process
+x-member: &member
   image: seriatim
-  network_mode: host # every address is on the host's loopback, which needs no TLS
-  pid: host # LMDB tells the readers of a journal apart by their process ids
-  ipc: host # a member hands its blocks to its recorder in System V shared memory
-  volumes: ["cluster:/var/lib/seriatim", *memory]
+  network_mode: host # each member has its own address on the host's loopback, where its gateways need no TLS
+  shm_size: 1g
+  init: true
   restart: unless-stopped
   stop_grace_period: 1m
-  depends_on: {create: {condition: service_completed_successfully}}
+  entrypoint: # runs the service's command, which changes nothing after the first start, and then the member
+    - sh
+    - -ec
+    - |
+      seriatim "$$@" --host $$ADDRESS
+      exec seriatim up venue --http $$ADDRESS:8080 --http-market-data $$ADDRESS:8081 \
+        --fix $$ADDRESS:9878 --fix-market-data $$ADDRESS:9978 --metrics $$ADDRESS:9464 ${RETENTION_OPTIONS:-}
+    - member
 
 services:
-  create: # prints the API key
-    image: seriatim
+  member-1: # has the API key, in venue/api.key
+    <<: *member
     build: {context: .., dockerfile: deploy/Dockerfile}
-    entrypoint: ["sh", "/create.sh"]
-    network_mode: none
-    volumes: ["cluster:/var/lib/seriatim", "./cluster/create.sh:/create.sh:ro"]
-
-  member-1:
-    <<: *process
-    command: node --cluster cluster.toml --member 1 --key-file operator.key ${RETENTION_OPTIONS:-}
-  recorder-1:
-    <<: *process
-    command: >-
-      recorder member-1/journal member-1/log --cluster cluster.toml --key-file operator.key ${RETENTION_OPTIONS:-}
-      --marketdata='--cluster cluster.toml ${RETENTION_OPTIONS:-}'
-  metrics-1:
-    <<: *process
-    command: metrics --aeron-dir compose-1 --listen 127.0.0.1:9461
+    command: cluster create venue --token-dir /tokens
+    environment: {ADDRESS: 127.0.0.1}
+    volumes: ["member-1:/var/lib/seriatim", "tokens:/tokens"]
 
   member-2:
-    <<: *process
-    command: node --cluster cluster.toml --member 2 --key-file operator.key ${RETENTION_OPTIONS:-}
-  recorder-2:
-    <<: *process
-    command: >-
-      recorder member-2/journal member-2/log --cluster cluster.toml --key-file operator.key ${RETENTION_OPTIONS:-}
-      --marketdata='--cluster cluster.toml ${RETENTION_OPTIONS:-}'
-  metrics-2:
-    <<: *process
-    command: metrics --aeron-dir compose-2 --listen 127.0.0.1:9462
+    <<: *member
+    command: cluster join venue --token-file /tokens/1.token
+    environment: {ADDRESS: 127.0.0.2}
+    volumes: ["member-2:/var/lib/seriatim", "tokens:/tokens:ro"]
+    depends_on: [member-1]
 
   member-3:
-    <<: *process
-    command: node --cluster cluster.toml --member 3 --key-file operator.key ${RETENTION_OPTIONS:-}
-  recorder-3:
-    <<: *process
-    command: >-
-      recorder member-3/journal member-3/log --cluster cluster.toml --key-file operator.key ${RETENTION_OPTIONS:-}
-      --marketdata='--cluster cluster.toml ${RETENTION_OPTIONS:-}'
-  metrics-3:
-    <<: *process
-    command: metrics --aeron-dir compose-3 --listen 127.0.0.1:9463
-
-  driver: # the gateways' media driver, which outlives any member
-    <<: *process
-    command: driver
-  http:
-    <<: *process
-    command: gateway http --config http.toml --listen 127.0.0.1:8080 --market-data 127.0.0.1:8081
-    depends_on: [driver]
-  fix:
-    <<: *process
-    command: gateway fix --config fix.toml --listen 127.0.0.1:9878 --market-data 127.0.0.1:9978
-    depends_on: [driver]
-  metrics:
-    <<: *process
-    command: metrics --listen 127.0.0.1:9464
-  instrument: # lists OAK, and exits
-    <<: *process
-    command: admin instrument define 1 OAK --tick-size 0.01 --lot-size 1 --cluster cluster.toml --key-file operator.key
-    restart: on-failure
-    depends_on: [driver]
+    <<: *member
+    command: cluster join venue --token-file /tokens/2.token
+    environment: {ADDRESS: 127.0.0.3}
+    volumes: ["member-3:/var/lib/seriatim", "tokens:/tokens:ro"]
+    depends_on: [member-1]
 
   prometheus:
     image: prom/prometheus:v3.5.0
@@ -96,8 +58,9 @@ services:
     restart: unless-stopped
 
 volumes:
-  cluster:
+  member-1:
+  member-2:
+  member-3:
+  tokens:
   prometheus:
   grafana:
-  memory: # shared memory of all processes
-    driver_opts: {type: tmpfs, device: tmpfs, o: "size=2g,mode=1777"}

@@ -19,7 +19,7 @@ from tests.fork_server import ForkServer
 
 WHOLE_VENUE_TESTS = (
     "tests/cluster/",
-    "tests/deploy/test_compose.py",
+    "tests/deploy/test_image.py",
     "tests/root/test_cluster_procedures.py",
     "tests/root/test_failover_tutorial.py",
     "tests/root/test_page_examples.py",

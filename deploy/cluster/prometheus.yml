@@ -7,4 +7,4 @@ rule_files: [../prometheus/alerts.yml]
 scrape_configs:
   - job_name: seriatim
     static_configs:
-      - targets: ["127.0.0.1:9461", "127.0.0.1:9462", "127.0.0.1:9463", "127.0.0.1:9464"]
+      - targets: ["127.0.0.1:9464", "127.0.0.2:9464", "127.0.0.3:9464"]
