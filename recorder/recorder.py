@@ -14,7 +14,7 @@ from seriatim._aliases import with_member_aliases
 from seriatim._core.follower import EventOutput, SealedRecord
 from seriatim.aeron import Aeron
 from seriatim.auth._tls import read_server_certificate, reload_server_certificate
-from seriatim.cluster.settings.inherited import check_operator_key, without_revoked
+from seriatim.cluster.settings.inherited import check_operator_key, seeded_users, without_revoked
 from seriatim.cluster.settings.store import SettingsStore
 from seriatim.cluster.settings.table import Settings
 from seriatim.cluster.settings.users import recorder_users
@@ -73,7 +73,8 @@ class Recorder(LogBuilder[Endpoints]):
 
     def _with_cluster_users(self) -> RecorderConfig:
         if self._is_member_journal:
-            return recorder_users(self.config, self._cluster_settings)
+            settings = self._cluster_settings
+            return recorder_users(self.config, settings if settings.revision else seeded_users(self._store))
         # Removed names are left to the replica, because a single node can enable them again.
         return without_revoked(self.config, {f"revoked/{name}" for name in self._cluster_settings.section("revoked")})
 

@@ -65,6 +65,12 @@ def inherit(journal: Path, sealed: SealedSettings, *, is_survivor: bool = False)
     return Inheritance(sealed.revision, kept, key, warning)
 
 
+def seeded_users(store: SettingsStore) -> Settings:
+    """The inherited settings, for a recorder that starts before its member has put them into the log."""
+    entries = (store.load("seed") or {}).get("entries", {})
+    return Settings(1, entries) if f"user/{OPERATOR}" in entries else Settings()
+
+
 def missing_key_warning(journal: Path, sealed: SealedSettings) -> str:
     """A warning if a journal has settings that cannot be decrypted here; otherwise empty."""
     store = SettingsStore(journal)

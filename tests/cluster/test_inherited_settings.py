@@ -9,16 +9,17 @@ from pathlib import Path
 
 import pytest
 
-from seriatim import Client, ClientConfig
+from seriatim import Client, ClientConfig, follow
 from seriatim.auth.keys import read_key
 from seriatim.auth.users import read_credentials
 from seriatim.client import fetch_instruments
 from seriatim.cluster.settings.store import SettingsStore
-from seriatim.config import NodeConfig
+from seriatim.config import IPC, NodeConfig
 from seriatim.errors import ConfigError, FollowRefused, LogonRefused
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.sequencer.node import Node
 from seriatim.venue.supervisor.cluster import SupervisedCluster
+from seriatim.venue.supervisor.driver import supervised_driver
 from seriatim.venue.supervisor.process import SupervisedProcess
 from tests.bus.bus_help import SMALL_SEGMENTS
 from tests.cluster.cluster_help import standby_process, trade
@@ -113,6 +114,17 @@ def test_a_promoted_standby_has_all_users_without_a_file_even_after_a_second_rec
     assert read_key("cluster/operator.key") == read_key(".new")
     output_of("cluster", "recover", FILE, "--from", 4)
     assert valid_in_cluster(FILE) == CURRENT
+
+
+def test_a_recorder_that_starts_before_its_promoted_member_overrules_stale_files():
+    def follow_once(config: ClientConfig) -> None:
+        follow(channel=IPC, aeron_dir=config.aeron_dir, key=config.key, user=config.user, timeout_s=TIMEOUT_S).close()
+
+    output_of("cluster", "recover", FILE)
+    with supervised_driver() as aeron_dir:
+        options = "--aeron-dir", aeron_dir, "--key-file", ".key", *STALE_USERS
+        with SupervisedProcess(("recorder", str(STANDBY), "log", *options)):
+            assert valid_keys(aeron_dir, follow_once) == {".new"}  # no user may observe
 
 
 def test_the_settings_survive_a_crash_at_any_step_of_a_promotion():
