@@ -65,7 +65,8 @@ def check_gateways(directory: Path, venue: VenueFile, *, is_running: bool) -> It
 
 
 def _options(venue: VenueFile) -> list[tuple[str, str]]:
-    return [option.partition("=")[::2] for options in venue.options.values() for option in options]
+    parts = (option.partition("=") for options in venue.options.values() for option in options)
+    return [(name, value) for name, _, value in parts]
 
 
 def check_listener(use: str, address: str, *, is_running: bool) -> Finding:

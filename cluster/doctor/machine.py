@@ -1,6 +1,7 @@
 """Checks this machine's disk, shared memory, socket buffers, clock and certificates."""
 
 import os
+import re
 import shutil
 import socket
 import statistics
@@ -108,7 +109,7 @@ def check_shared_memory(aeron_dir: str, venue_bytes: int) -> Finding:
 
 def configured_size(channel: str, parameter: str, variable: str, default_bytes: int) -> int:
     """The size in a channel's parameter, or else in the media driver's environment variable. Raises ConfigError."""
-    given = dict(pair.partition("=")[::2] for pair in channel.partition("?")[2].split("|"))
+    given = dict[str, str](re.findall(r"[?|]([^=|]+)=([^|]*)", channel))
     if not (text := given.get(parameter) or os.environ.get(variable)):
         return default_bytes
     try:

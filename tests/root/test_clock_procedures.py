@@ -173,7 +173,7 @@ def test_a_host_discards_the_commands_since_a_start_but_keeps_their_revocations(
         host.stop()
         seq = journal_end(host.folder / "journal") + 1
         host.start()
-        trade(host.ports["http"], hosts.api_key)
+        host.run("admin", "instrument", "define", 2, "ELM", "--tick-size=1", "--lot-size=1")
         host.run("admin", "api-key", "add", "later", tmp_path / "later.key")
         host.run("admin", "api-key", "remove", "admin")
         host.stop()
@@ -187,4 +187,5 @@ def test_a_host_discards_the_commands_since_a_start_but_keeps_their_revocations(
         port, key = hosts.join().ports["http"], (tmp_path / "later.key").read_text().strip()
         trade(port, key)
         assert request(port, "/orders", hosts.api_key)[0] == 401
-        wait_for(lambda: str(request(port, "/instruments/OAK/trades", key)[1]).count("'price'") == 2)
+        wait_for(lambda: "trade_id" in str(request(port, "/instruments/OAK/trades", key)[1]))
+        assert "ELM" not in str(request(port, "/instruments", key)[1])
