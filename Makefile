@@ -31,7 +31,7 @@ TESTS = $(or $(addprefix tests/,$(PART)),tests)
 # Without cached bytecode, every process compiles its imports again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: demo check test test-system soak style lint docs setup fuzz
+.PHONY: demo check test test-system soak style lint docs setup fuzz installed-wheel
 demo: .venv/installed
 	$(BIN)/seriatim demo --page --nodes $(NODES) --seconds $(SECONDS)
 
@@ -43,11 +43,18 @@ test: setup .venv/rust-tests
 	$(PYTEST_FIXED) $(PARALLEL) --tier quick $(TESTS)
 
 # Serial tests run last and alone, also if others have failed (exit code 1). A part may have none (exit code 5).
-test-system: setup .venv/rust-tests
+test-system: export SERIATIM_INSTALLED = $(CURDIR)/build/installed/bin/seriatim
+test-system: setup .venv/rust-tests installed-wheel
 	@$(BIN)/python -m tests.other_programs
 	@$(PYTEST_FIXED) $(PARALLEL) --tier system -m 'not serial' $(TESTS); \
 	case $$? in 0|5) failed=0;; 1) failed=1;; *) exit 2;; esac; \
 	$(PYTEST_FIXED) --tier system -m serial $(TESTS) || [ $$? = 5 ] && exit $$failed
+
+# The guide for three hosts is tested as a user would run it.
+installed-wheel: setup
+	@rm -rf build/installed && $(BIN)/python -m venv build/installed
+	@$(BIN)/pip wheel --quiet --disable-pip-version-check --no-deps --wheel-dir build/installed .
+	@build/installed/bin/pip install --quiet --disable-pip-version-check --constraint constraints.txt build/installed/*.whl
 
 # Runs each long test once, or repeats them for MINUTES.
 soak: setup

@@ -9,7 +9,7 @@ use sequencer::session::users::UserName;
 pub type SettingsFields = (u64, SettingChanges, Vec<UserName>);
 
 pub fn settings_fields(settings: &Settings, removed_users: Vec<UserName>) -> SettingsFields {
-    (settings.revision, settings.entries.iter().map(|(name, value)| (*name, value.to_vec())).collect(), removed_users)
+    (settings.revision, settings.entries.clone(), removed_users)
 }
 
 fn cipher(key: [u8; 32]) -> LessSafeKey {

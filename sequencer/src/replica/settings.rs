@@ -6,7 +6,6 @@ use engine::snapshot::{Reader, SnapshotError, Writer};
 use messages::boolean::Boolean;
 use messages::{ReadBuf, SBE_SCHEMA_VERSION, change_setting_codec};
 use std::collections::BTreeMap;
-use std::sync::Arc;
 
 /// Bytes of a value that one `ChangeSetting` carries.
 const PART_BYTES: usize = 112;
@@ -17,13 +16,13 @@ pub type SettingName = [u8; 64];
 /// New values of distinct entries. An empty value deletes its entry.
 pub type SettingChanges = BTreeMap<SettingName, Vec<u8>>;
 
-/// The settings at one position of the log. A clone shares the entries.
+/// The settings at one position of the log.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Settings {
     /// Seq of the last change; 0 if the log holds no settings.
     pub revision: u64,
     /// The values, none of which is empty.
-    pub entries: Arc<BTreeMap<SettingName, Arc<[u8]>>>,
+    pub entries: BTreeMap<SettingName, Vec<u8>>,
 }
 
 /// The fields of a `ChangeSetting`.
@@ -83,11 +82,11 @@ impl SettingsState {
             return;
         }
         self.current.revision = seq;
-        let entries = Arc::make_mut(&mut self.current.entries);
+        let entries = &mut self.current.entries;
         for (name, value) in std::mem::take(&mut self.incomplete) {
             match value.is_empty() {
                 true => entries.remove(&name),
-                false => entries.insert(name, value.into()),
+                false => entries.insert(name, value),
             };
         }
     }
@@ -102,22 +101,22 @@ impl SettingsState {
     pub fn load(reader: &mut Reader, seq: u64) -> Result<Self, SnapshotError> {
         let revision = reader.u64()?;
         reader.check(revision <= seq, "the settings are newer than the log")?;
-        let entries = Arc::new(load_values::<Arc<[u8]>>(reader)?);
+        let entries = load_values(reader)?;
         reader.check(entries.values().all(|value| revision != 0 && !value.is_empty()), "a setting was never set")?;
         Ok(Self { current: Settings { revision, entries }, incomplete: load_values(reader)? })
     }
 }
 
-fn save_values(values: &BTreeMap<SettingName, impl AsRef<[u8]>>, out: &mut Writer) {
+fn save_values(values: &SettingChanges, out: &mut Writer) {
     out.count(values.len());
     for (name, value) in values {
         out.bytes(name);
-        out.count(value.as_ref().len());
-        out.bytes(value.as_ref());
+        out.count(value.len());
+        out.bytes(value);
     }
 }
 
-fn load_values<V: for<'a> From<&'a [u8]>>(reader: &mut Reader) -> Result<BTreeMap<SettingName, V>, SnapshotError> {
+fn load_values(reader: &mut Reader) -> Result<SettingChanges, SnapshotError> {
     let mut values = BTreeMap::new();
     for _ in 0..reader.u32()? {
         let name: SettingName = reader.bytes(size_of::<SettingName>())?.try_into().expect("a name's length");

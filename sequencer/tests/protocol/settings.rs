@@ -11,7 +11,7 @@ fn changes(values: &[(u8, usize)]) -> SettingChanges {
 }
 
 fn entries(replica: &Replica) -> SettingChanges {
-    replica.settings().entries.iter().map(|(name, value)| (*name, value.to_vec())).collect()
+    replica.settings().entries.clone()
 }
 
 fn change(node: &mut TestSequencer, values: &[(u8, usize)]) {
