@@ -13,6 +13,7 @@ from seriatim.cluster.admin.file_edit import load_draft, table_text
 from seriatim.cluster.certificates import Identity, generate, new_request, sign
 from seriatim.cluster.config import CLUSTER_ID_BYTES, ClusterConfig, MemberConfig, StandbyConfig, check_size
 from seriatim.cluster.peer_service.peer_claims import claim_for
+from seriatim.cluster.settings.addresses import default_paths
 from seriatim.errors import ConfigError
 from seriatim.journal.format.layout import sync_parent
 from seriatim.journal.member import MEMBER_WAL_BYTES, check_wal_bytes, create_member_journal
@@ -94,8 +95,7 @@ def member_folder(member_id: int) -> str:
 
 def member_paths(member_id: int) -> dict[str, str]:
     """The keys of a member's table that name its files."""
-    name = member_folder(member_id)
-    return {"journal": f"{name}/journal", "certificate": f"{name}/certificate.pem", "key": f"{name}/key.pem"}
+    return default_paths("member", member_id)
 
 
 def member_driver_name(cluster_id: bytes, member_id: int) -> str:

@@ -5,16 +5,14 @@ import itertools
 import os
 from pathlib import Path
 
-from seriatim.cluster.access import (
-    ClusterAccess,
-)
+from seriatim.cluster.access import ClusterAccess
 from seriatim.cluster.admin.file_edit import editing, replace_file, table_text
 from seriatim.cluster.admin.init import create_journal, write_identity
 from seriatim.cluster.admin.membership import Added, current_text, record
 from seriatim.cluster.admin.operations import LeaderClient
 from seriatim.cluster.authority.new_nodes import new_identity
 from seriatim.cluster.config import FIRST_STANDBY_ID, StandbyConfig, load_cluster, split_address
-from seriatim.cluster.settings.addresses import listed_nodes, nodes_of
+from seriatim.cluster.settings.addresses import default_paths, listed_nodes, nodes_of
 from seriatim.cluster.settings.store import SettingsStore
 from seriatim.errors import ConfigError
 from seriatim.journal import SEGMENT_BYTES, Meta
@@ -49,8 +47,7 @@ def _add(
     # A promoted standby is a member, but keeps its directory's name.
     taken = {*os.listdir(folder), *(member.journal.parent.name for member in cluster.members)}
     standby_id = next(number for number in ids if f"standby-{number}" not in taken)
-    name = f"standby-{standby_id}"
-    paths = {"journal": f"{name}/journal", "certificate": f"{name}/certificate.pem", "key": f"{name}/key.pem"}
+    paths = default_paths("standby", standby_id)
     standby = StandbyConfig(id=standby_id, peer=peer, listen=(), **{key: folder / path for key, path in paths.items()})
     with contextlib.ExitStack() as undo:
         write_identity(standby, new_identity(cluster, standby_id, *signing), undo)

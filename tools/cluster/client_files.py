@@ -4,11 +4,11 @@ from pathlib import Path
 
 import click
 
+from seriatim._common.atomic_files import write_file
 from seriatim.cluster.access import open_cluster
 from seriatim.cluster.admin.init import CA_FILE, CLUSTER_FILE
 from seriatim.cluster.config import load_cluster
 from seriatim.errors import ConfigError
-from seriatim.journal.format.layout import unfinished_path
 from seriatim.tools.options.cluster_access import cluster_argument
 from seriatim.tools.options.param_types import NonEmptyPath
 from seriatim.tools.options.shared import json_option, key_file_option, user_option
@@ -42,8 +42,7 @@ def client_files_command(target: str, folder: Path, *, key_file: Path | None, us
         raise ConfigError(f"{ca} holds another authority; name another directory")
     folder.mkdir(parents=True, exist_ok=True)
     for path, text in contents.items():
-        (draft := unfinished_path(path)).write_text(text, encoding="utf-8")
-        draft.replace(path)
+        write_file(path, text)
     if as_json:
         emit({"cluster_file": str(file), "ca": str(ca)}, as_json)
     else:
