@@ -66,7 +66,7 @@ class ClusterAccess:
             raise connection_error({peer: str(error)}, is_refused=isinstance(error, AuthenticationFailed)) from None
         access = cls(replace(check_text(Path(CLUSTER_FILE), description["text"]), file=None), key, user)
         access._apply(description)
-        return access if description["is_current"] else access.learn()
+        return access if description["is_current"] else access.learn(timeout_s)
 
     @cached_property
     def tls(self) -> PeerTls:
@@ -90,14 +90,14 @@ class ClusterAccess:
         """See `query_members`."""
         return query_members(self.cluster, ids, self.tls, timeout_s)
 
-    def learn(self) -> Self:
+    def learn(self, timeout_s: float = LEARN_TIMEOUT_S) -> Self:
         """Update `cluster` from the leader, or else from the node with the newest addresses."""
         responses = queue.SimpleQueue[tuple[int, Fields | Exception]]()
         cluster, tls, stop = self.cluster, self.tls, threading.Event()
 
         def ask(node_id: int) -> None:
             try:
-                with Source(cluster, node_id, tls, LEARN_TIMEOUT_S, stop) as source:
+                with Source(cluster, node_id, tls, min(timeout_s, LEARN_TIMEOUT_S), stop) as source:
                     responses.put((node_id, source.call("describe")))
             except Exception as error:  # the caller waits for a response from each thread
                 responses.put((node_id, error))
@@ -171,7 +171,7 @@ def open_cluster(
     if user and key is None:
         raise ConfigError(f"name the key of user {user!r} with --key-file")
     if file := cluster_file_of(target):
-        return ClusterAccess(load_cluster(file), key, user, only_reads=only_reads).learn()
+        return ClusterAccess(load_cluster(file), key, user, only_reads=only_reads).learn(timeout_s)
     if key is None:
         raise ConfigError(f"there is no file or directory {target}; if it is a host, add --key-file")
     return ClusterAccess.at(peer_address(str(target)), key, user, timeout_s)

@@ -161,14 +161,15 @@ class SettingsKeeper(Closeable):
 
     def _fetch(self, settings: Settings) -> None:
         status = self.service.status
-        is_following = status.get("state") == "running" and status.get("leader")
-        if not status or (is_following and status["settings_revision"] <= settings.revision):
+        if not status or _has_nothing_after(status, settings.revision):
             return self._disconnect()
         for node_id in {node.id for node in self.cluster.nodes} - {self.node_id}:
             try:
                 if node_id not in self._sources:
                     self._sources[node_id] = self._connect(node_id)
-                self.publish(Settings(**self._sources[node_id].call("settings", after=self.current.revision)))
+                source, revision = self._sources[node_id], self.current.revision
+                if not _has_nothing_after(source.status(), revision):  # unlike a call, this does not wake the member
+                    self.publish(Settings(**source.call("settings", after=revision)))
             except (PeerError, NoAnswer):
                 if source := self._sources.pop(node_id, None):
                     source.close()
@@ -181,3 +182,9 @@ class SettingsKeeper(Closeable):
     def _store_key(self, call: Call) -> Fields:
         self.store.add_key(call.fields["key"])
         return {}
+
+
+def _has_nothing_after(status: Fields, revision: int) -> bool:
+    """True for a member that has a leader, and no later revision in its log."""
+    is_following = status.get("state") == "running" and bool(status.get("leader"))
+    return is_following and status.get("settings_revision", 0) <= revision

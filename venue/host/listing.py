@@ -29,8 +29,6 @@ log = Log("seriatim.up")
 BASELINE_NOTE = "venue-file"
 POLL_S, RETRY_S = 0.1, 1.0
 CALL_TIMEOUT_S = 20.0
-DIGESTS_PER_CALL = 30
-"""So many fit into a request."""
 REJECTIONS_MAX = 5
 """A rejected command is planned again, because hosts that start together compete for the ids of new instruments."""
 
@@ -90,9 +88,8 @@ class HostListing:
     def _apply(self, steps: list[Step], applied: Digests, edits: Digests) -> None:
         if steps:
             send_steps(self._operator(), steps)
-        items = list(applied.items())
-        for first in range(0, len(items), DIGESTS_PER_CALL):
-            self._record(dict(items[first : first + DIGESTS_PER_CALL]))
+        if applied:
+            self._record(applied)
         if edits or self._baseline is None:
             self._baseline = (self._baseline or {}) | edits
             with suppress(OSError):  # the cluster's record keeps the next start from repeating them
