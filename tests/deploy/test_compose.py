@@ -1,14 +1,21 @@
 """The Compose files use valid commands, existing files and pinned images. test_image.py runs the cluster's."""
 
+import os
 import re
 import shlex
 import shutil
 import subprocess
+import sys
+from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
 import yaml
 
+from seriatim.gateways.http.keys import hash_of
+from tests.cluster.hosts import kill_tree, trade
+from tests.command_line import output_of
+from tests.private_network import configure, in_private_network
 from tests.root.page_reader import parse
 from tests.waiting import TIMEOUT_S
 
@@ -50,3 +57,28 @@ def test_every_mounted_file_exists():
 def test_docker_compose_accepts_the_file(file: Path):
     assert COMPOSE is not None
     subprocess.run([COMPOSE, "--file", file, "config", "--quiet"], check=True, timeout=TIMEOUT_S)
+
+
+@pytest.mark.timeout(600)
+@in_private_network
+def test_the_members_continue_the_cluster_in_the_volume_of_an_earlier_release(tmp_path: Path):
+    configure("mount -t tmpfs tmpfs /dev/shm")
+    old, venue = tmp_path / "cluster", '[venue]\ncluster = "cluster.toml"\nkey-file = "operator.key"\n'
+    output_of("cluster", "init", old, "--hosts=127.0.0.1", "--recorder-ports=9501", "--publisher-ports=9601")
+    (old / "fix.toml").write_text(venue)
+    (old / "http.toml").write_text(f'{venue}[key.first]\nhash = "{hash_of("old")}"\n')
+    (old / "http.key").write_text("The key: old\n[key.first]\n")
+    with ExitStack() as stack:
+        for name in ("member-1", "member-2"):
+            service = CLUSTER_SERVICES[name]
+            assert "cluster:/mnt" in service["volumes"]
+            (old / name / "log").mkdir()
+            (home := tmp_path / name).mkdir()
+            words = [word.replace("$$", "$").replace("/mnt", str(old)) for word in service["entrypoint"]]
+            variables = service["environment"] | {"PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}"}
+            member = subprocess.Popen([*words, *service["command"].split()], cwd=home, env=os.environ | variables)
+            stack.callback(kill_tree, stack.enter_context(member).pid)
+        oak = "1", "OAK", "--tick-size=0.01", "--lot-size=1"
+        output_of("admin", "instrument", "define", *oak, "--cluster", old, "--timeout", TIMEOUT_S)
+        trade(8080, "old")
+    assert any((old / "member-1/log").iterdir())
