@@ -4,7 +4,7 @@ import asyncio
 import time
 from collections.abc import Awaitable, Callable
 
-from seriatim.gateways.waiting import POLL_INTERVAL_S, TICK_S, descriptors_of
+from seriatim.gateways.waiting import POLL_INTERVAL_S, TICK_S, descriptors_of, wait_readable
 from seriatim.metrics.counters import WRITE_INTERVAL_S
 
 
@@ -18,17 +18,19 @@ async def wait_for_event(event: asyncio.Event, timeout_s: float) -> None:
     event.clear()
 
 
-async def run_until(ended: Callable[[], bool], tick: Callable[[], Awaitable[None]]) -> None:
-    """Call `tick` at once and then every `TICK_S`, until `ended()` is true."""
+async def run_until(ended: Callable[[], bool], tick: Callable[[], Awaitable[None]], *, may_block: bool = False) -> None:
+    """Call `tick` at once and then every `TICK_S`, until `ended()` is true. If that `may_block` once its descriptor is
+    readable, another thread calls it then.
+    """
     loop, readable, descriptors, ticked_at = asyncio.get_running_loop(), asyncio.Event(), descriptors_of(ended), 0.0
-    for descriptor in descriptors:
-        loop.add_reader(descriptor, readable.set)
-    try:
-        while not ended():
-            if time.monotonic() >= ticked_at + WRITE_INTERVAL_S:
-                await tick()
-                ticked_at = time.monotonic()
+    while not (await asyncio.to_thread(ended) if may_block and wait_readable(descriptors, 0) else ended()):
+        if time.monotonic() >= ticked_at + WRITE_INTERVAL_S:
+            await tick()
+            ticked_at = time.monotonic()
+        for descriptor in descriptors:  # only for this wait, or the loop would spin while `ended` blocks
+            loop.add_reader(descriptor, readable.set)
+        try:
             await wait_for_event(readable, ticked_at + TICK_S - time.monotonic() if descriptors else POLL_INTERVAL_S)
-    finally:
-        for descriptor in descriptors:
-            loop.remove_reader(descriptor)
+        finally:
+            for descriptor in descriptors:
+                loop.remove_reader(descriptor)

@@ -2,6 +2,7 @@
 
 import asyncio
 import ssl
+import threading
 from functools import partial
 
 import uvicorn
@@ -15,6 +16,8 @@ from seriatim.gateways.http.settings import RELOADABLE, HttpConfig
 from seriatim.gateways.http.venue_link import VenueLink
 from seriatim.gateways.settings import check_gateway_reload
 from seriatim.gateways.tls import LoadedTls, SwitchingContext
+
+RELEASE_TIMEOUT_S = 1.5
 
 
 class GatewayReload:
@@ -40,15 +43,29 @@ class GatewayReload:
             server.config.load()  # otherwise uvicorn loads it at startup, which overwrites `ssl`
             server.config.ssl = self._context
         self._follower, self._tasks = follower, set[asyncio.Task[None]]()
+        self._loop, self._loop_thread = asyncio.get_running_loop(), threading.current_thread()
         if follower.is_cluster:
-            follower.on_change = partial(asyncio.get_running_loop().call_soon_threadsafe, self._follow)
+            follower.on_change = partial(self._loop.call_soon_threadsafe, self._follow)
             self._follow()
 
     def apply(self, config: HttpConfig) -> None:
-        """Apply these settings, in the event loop. Nothing changes if it raises ConfigError. Raises NoAnswer."""
+        """Apply these settings, from any thread. Nothing changes if it raises ConfigError. Raises NoAnswer."""
         check_gateway_reload(self._config, config, RELOADABLE)
         tls = None if config.tls is None else LoadedTls(config.tls, self._context.current)
-        self._follower.reload(config.venue, listed_keys(config), partial(self._apply, config, tls))
+        self._follower.reload(config.venue, listed_keys(config), partial(self._apply_in_loop, config, tls))
+        if self._follower.is_cluster:  # a newer view may have overtaken the one that was applied
+            self._loop.call_soon_threadsafe(self._follow)
+
+    def _apply_in_loop(self, config: HttpConfig, tls: LoadedTls | None, view: GatewayView) -> None:
+        async def apply_and_release() -> None:
+            """A key must leave its user's logon before it is revoked, or the leader ends that for all its keys."""
+            self._apply(config, tls, view)
+            await asyncio.wait(self._tasks, timeout=RELEASE_TIMEOUT_S)
+
+        if threading.current_thread() is self._loop_thread:
+            self._apply(config, tls, view)
+        else:
+            asyncio.run_coroutine_threadsafe(apply_and_release(), self._loop).result()
 
     def _follow(self) -> None:
         self._apply(self._config, None, self._follower.view)

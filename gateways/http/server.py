@@ -68,7 +68,7 @@ class _Server(uvicorn.Server):
             await self.on_tick(0)  # renews the Date header
             self._tick()
 
-        await run_until(self._ended, tick)
+        await run_until(self._ended, tick, may_block=True)  # a reload waits for the cluster
 
     @contextmanager
     def capture_signals(self) -> Iterator[None]:
@@ -87,7 +87,7 @@ def serve(
     SeriatimError if a single node is unreachable. It waits for a cluster's leader, and for a recorder.
 
     `on_reloadable` receives a function that applies new settings or raises ConfigError. Call that function only from
-    within `ended`.
+    within `ended`, which runs in another thread while its descriptor is readable.
     """
     with (
         open_listening_socket(config.listen) as listener,

@@ -1,0 +1,39 @@
+"""An HTTP gateway keeps trading while its cluster commits the edits of its file."""
+
+import json
+import signal
+import socket
+from pathlib import Path
+
+import pytest
+
+from seriatim.cluster.config import load_cluster
+from seriatim.venue.supervisor.venue import SupervisedVenue
+from tests.cluster.test_gateway_credentials import Gateway, Venue, key, secret
+from tests.gateways.market_venue import open_socket
+from tests.waiting import TIMEOUT_S, wait_for
+
+pytestmark = pytest.mark.system
+
+
+def test_a_reload_spares_a_user_s_other_keys_and_waits_for_members_in_the_background(tmp_path: Path):
+    kept, gone = (key(name, 'user = "desk"') for name in ("kept", "gone"))
+    with SupervisedVenue(tmp_path) as supervised, Gateway(venue := Venue(supervised), "http", kept + gone) as gateway:
+        assert gateway.orders("kept", "gone") == [201, 201]
+        with open_socket(gateway.port, "/trade?cancel_on_disconnect=0", secret("kept")) as trader:
+            assert json.loads(trader.recv(TIMEOUT_S)) == {"ready": True}
+            gateway.write(kept + key("last"))
+            venue.reload()
+            assert gateway.orders("kept", "gone") == [201, 401]
+            assert trader.ping().wait(TIMEOUT_S)
+
+        gateway.set_cut_off(True)
+        with socket.create_server(load_cluster(gateway.file.with_suffix(".cluster")).member(3).address) as silent:
+            silent.settimeout(TIMEOUT_S)
+            wait_for(lambda: "cluster file reloaded" in str(gateway.timed_log()))
+            gateway.write(kept)
+            gateway.process.send_signal(signal.SIGHUP)
+            with silent.accept()[0]:
+                assert gateway.orders("kept") == [201]
+                assert "has not confirmed" not in str(gateway.timed_log())
+        wait_for(lambda: gateway.orders("last") == [401])
