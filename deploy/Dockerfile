@@ -15,12 +15,12 @@ FROM ${RUN_BASE}
 RUN apt-get update && apt-get install --yes --no-install-recommends python3-venv && rm -rf /var/lib/apt/lists/*
 COPY --from=wheel /source/constraints.txt /wheels/
 COPY --from=wheel /wheels/ /wheels/
-# A volume at /tokens takes that directory's owner; compose.cluster.yaml passes join tokens in it.
+# compose.cluster.yaml mounts volumes at /tokens and /former, which take the owner of those directories.
 RUN python3 -m venv /usr/local/lib/seriatim \
     && /usr/local/lib/seriatim/bin/pip install --no-cache-dir --constraint /wheels/constraints.txt "$(ls /wheels/*.whl)[grpc,parquet,postgres,redis]" \
     && ln -s ../lib/seriatim/bin/seriatim /usr/local/bin/seriatim \
     && useradd --system --create-home --home-dir /var/lib/seriatim seriatim \
-    && install --directory --owner seriatim --mode 700 /tokens
+    && install --directory --owner seriatim --mode 700 /tokens /former
 USER seriatim
 WORKDIR /var/lib/seriatim
 VOLUME /var/lib/seriatim

@@ -12,12 +12,12 @@ x-member: &member
     - sh
     - -ec
     - |
-      if [ ! -e /mnt/cluster.toml ]; then
+      if [ ! -e /former/cluster.toml ]; then
         seriatim "$$@" --host $$ADDRESS
       elif [ ! -e venue ]; then # continue the cluster of release 0.3.0, whose journals and logs stay in their volume
         rm -rf venue.new && mkdir -m 700 venue.new
-        find /mnt -mindepth 1 -maxdepth 1 ! -name 'member-*' ! -name http.key -exec cp -a {} venue.new ';'
-        ln -s /mnt/member-$${ADDRESS##*.} /mnt/member-$${ADDRESS##*.}/log venue.new
+        find /former -mindepth 1 -maxdepth 1 ! -name 'member-*' ! -name http.key -exec cp -a {} venue.new ';'
+        ln -s /former/member-$${ADDRESS##*.} /former/member-$${ADDRESS##*.}/log venue.new
         sync -f venue.new && mv venue.new venue
       fi
       exec seriatim up venue --http $$ADDRESS:8080 --http-market-data $$ADDRESS:8081 \
@@ -30,20 +30,20 @@ services:
     build: {context: .., dockerfile: deploy/Dockerfile}
     command: cluster create venue --token-dir /tokens
     environment: {ADDRESS: 127.0.0.1}
-    volumes: ["member-1:/var/lib/seriatim", "tokens:/tokens", "cluster:/mnt"]
+    volumes: ["member-1:/var/lib/seriatim", "tokens:/tokens", "cluster:/former"]
 
   member-2:
     <<: *member
     command: cluster join venue --token-file /tokens/1.token
     environment: {ADDRESS: 127.0.0.2}
-    volumes: ["member-2:/var/lib/seriatim", "tokens:/tokens:ro", "cluster:/mnt"]
+    volumes: ["member-2:/var/lib/seriatim", "tokens:/tokens:ro", "cluster:/former"]
     depends_on: [member-1]
 
   member-3:
     <<: *member
     command: cluster join venue --token-file /tokens/2.token
     environment: {ADDRESS: 127.0.0.3}
-    volumes: ["member-3:/var/lib/seriatim", "tokens:/tokens:ro", "cluster:/mnt"]
+    volumes: ["member-3:/var/lib/seriatim", "tokens:/tokens:ro", "cluster:/former"]
     depends_on: [member-1]
 
   prometheus:

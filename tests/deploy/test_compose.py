@@ -71,10 +71,10 @@ def test_the_members_continue_the_cluster_in_the_volume_of_an_earlier_release(tm
     with ExitStack() as stack:
         for name in ("member-1", "member-2"):
             service = CLUSTER_SERVICES[name]
-            assert "cluster:/mnt" in service["volumes"]
+            assert "cluster:/former" in service["volumes"]
             (old / name / "log").mkdir()
             (home := tmp_path / name).mkdir()
-            words = [word.replace("$$", "$").replace("/mnt", str(old)) for word in service["entrypoint"]]
+            words = [word.replace("$$", "$").replace("/former", str(old)) for word in service["entrypoint"]]
             variables = service["environment"] | {"PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}"}
             member = subprocess.Popen([*words, *service["command"].split()], cwd=home, env=os.environ | variables)
             stack.callback(kill_tree, stack.enter_context(member).pid)
