@@ -17,7 +17,9 @@ x-member: &member
       elif [ ! -e venue ]; then # continue the cluster of release 0.3.0, whose journals and logs stay in their volume
         rm -rf venue.new && mkdir -m 700 venue.new
         find /former -mindepth 1 -maxdepth 1 ! -name 'member-*' ! -name http.key -exec cp -a {} venue.new ';'
-        ln -s /former/member-$${ADDRESS##*.} /former/member-$${ADDRESS##*.}/log venue.new
+        own=/former/member-$${ADDRESS##*.}
+        [ -e $$own/log ] || mkdir -m 700 $$own/log
+        ln -s $$own $$own/log venue.new
         sync -f venue.new && mv venue.new venue
       fi
       exec seriatim up venue --http $$ADDRESS:8080 --http-market-data $$ADDRESS:8081 \

@@ -72,7 +72,6 @@ def test_the_members_continue_the_cluster_in_the_volume_of_an_earlier_release(tm
         for name in ("member-1", "member-2"):
             service = CLUSTER_SERVICES[name]
             assert "cluster:/former" in service["volumes"]
-            (old / name / "log").mkdir()
             (home := tmp_path / name).mkdir()
             words = [word.replace("$$", "$").replace("/former", str(old)) for word in service["entrypoint"]]
             variables = service["environment"] | {"PATH": f"{Path(sys.executable).parent}:{os.environ['PATH']}"}
