@@ -2,7 +2,7 @@
 
 import hashlib
 import os
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -61,10 +61,10 @@ def sign(
 
 def intermediates(chain: str) -> str:
     """A chain without its roots."""
-    return as_pem(*(each.der for each in certificates.parse(chain.encode()) if each.issuer != each.subject))
+    return as_pem(*(each.der for each in certificates.parse(chain.encode()) if not each.is_root))
 
 
-def read_issuer(ca: Path, ca_key: Path, chains: Sequence[Path] = ()) -> Identity:
+def read_issuer(cluster_id: bytes, ca: Path, ca_key: Path, chains: Sequence[Path] = ()) -> Identity:
     """The key of an authority with its certificates, which may be in its file, beside it, in `ca` or in `chains`."""
     texts = [key := read_pem(ca_key), read_pem(ca)]
     try:
@@ -76,31 +76,45 @@ def read_issuer(ca: Path, ca_key: Path, chains: Sequence[Path] = ()) -> Identity
         if os.path.isfile(file):
             with suppress(ConfigError):
                 texts.append(read_pem(file))
-    known = [each for text in texts for each in certificates.parse(text)]
+    known = [*{each.der: each for text in texts for each in certificates.parse(text)}.values()]
     known.sort(key=lambda each: -each.not_after_s)
-    if not (chain := [each for each in known if each.public_key == public_key][:1]):
+    reasons = list[str]()
+    for path in (path for each in known if each.public_key == public_key for path in _paths([each], known)):
+        issuer = Identity(as_pem(*(each.der for each in path)), key.decode())
+        if not (reason := issuer_refusal(cluster_id, texts[1].decode(), issuer)):
+            return issuer
+        reasons.append(reason)
+    if not reasons:
         raise ConfigError(
             f"{ca_key} is not the key of {ca}; use that key, or append an intermediate's certificate to its key"
         )
-    while chain[-1].issuer not in {each.subject for each in chain}:
-        if (parent := next((each for each in known if each.subject == chain[-1].issuer), None)) is None:
-            break
-        chain.append(parent)
-    issuer = Identity(as_pem(*(each.der for each in chain)), key.decode())
-    if reason := issuer_refusal(texts[1].decode(), issuer):
-        raise ConfigError(f"{ca_key} is not the key of {ca} or of a valid intermediate; of its certificate, {reason}")
-    return issuer
+    raise ConfigError(
+        f"{ca_key} is not the key of {ca} or of a usable intermediate. A certificate from it is refused: {reasons[0]}"
+    )
 
 
-def issuer_refusal(ca: str, issuer: Identity) -> str | None:
-    """The reason for which the certificates of this issuer would be refused under `ca`."""
-    return certificates.refusal(ca.encode(), sign(issuer, bytes(16), 1, new_request().pem).encode(), SERVER_NAME, None)
+def _paths(
+    start: list[certificates.Certificate], known: list[certificates.Certificate]
+) -> Iterator[list[certificates.Certificate]]:
+    """The continuations of a chain, judged by names alone. A bundle may hold several generations of one authority."""
+    keys, last = {each.public_key for each in start}, start[-1]
+    parents = [each for each in known if each.subject == last.issuer and each.public_key not in keys]
+    if last.is_root or not parents:
+        yield start
+        return
+    for parent in parents:
+        yield from _paths([*start, parent], known)
+
+
+def issuer_refusal(cluster_id: bytes, ca: str, issuer: Identity) -> str | None:
+    """The reason for which this issuer's certificates for a cluster would be refused under `ca`."""
+    return certificates.refusal(ca.encode(), sign(issuer, cluster_id, 1, new_request().pem).encode(), SERVER_NAME, None)
 
 
 def issue(cluster_id: bytes, member_id: int, ca: Path, ca_key: Path, chains: Sequence[Path] = ()) -> Identity:
     """Create an identity that does not expire, with the authority of `read_issuer`. Raises ConfigError."""
-    request = new_request()
-    return Identity(sign(read_issuer(ca, ca_key, chains), cluster_id, member_id, request.pem), request.key)
+    request, issuer = new_request(), read_issuer(cluster_id, ca, ca_key, chains)
+    return Identity(sign(issuer, cluster_id, member_id, request.pem), request.key)
 
 
 def check_certificate(cluster_id: bytes, node_id: int, ca: str, identity: Identity, *more_names: str) -> None:

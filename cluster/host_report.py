@@ -5,7 +5,7 @@ from functools import partial
 from importlib.metadata import version
 from pathlib import Path
 
-from seriatim.auth.certificates import first_expiry, read_pem
+from seriatim.auth.certificates import first_expiry, read_certificates
 from seriatim.cluster.config import MemberConfig
 from seriatim.cluster.peer_service.calls import Call, Handler, is_administrator, is_node
 from seriatim.cluster.peer_service.protocol import Fields
@@ -31,7 +31,7 @@ def _describe(keeper: SettingsKeeper, _: Call) -> Fields:
     return {
         "nodes": held,
         "text": render(cluster, listed_nodes(cluster) | held),
-        "ca": read_pem(cluster.ca).decode(),
+        "ca": read_certificates(cluster.ca),
         "is_current": status.get("state") == "running" and bool(status.get("serving")),
     }
 

@@ -23,7 +23,7 @@ from seriatim.marketdata.settings import PublisherConfig
 from seriatim.recorder import Recorder
 from seriatim.recorder.builder.damage_watch import rebuilding
 from seriatim.tools.marketdata import companion_config
-from seriatim.tools.options.cluster_tls import required_tls
+from seriatim.tools.options.cluster_tls import check_shared_certificate, required_tls
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
 from seriatim.tools.options.retention import fix_hold_option, retention_options
 from seriatim.tools.options.service import service
@@ -168,6 +168,7 @@ def record(
         return recorder.is_serving and (companion is None or companion.publisher.is_serving)
 
     def reload() -> None:
+        check_shared_certificate(files["cluster"], config.journal, config.tls_certificate)
         recorder.reload(replace(config, **read_credentials(files["key"], files["users"])))
 
     end_seq, certificates = journal_end(config.journal), list(filter(None, [config.tls_certificate]))

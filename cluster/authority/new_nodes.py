@@ -3,7 +3,7 @@
 from pathlib import Path
 
 from seriatim._reload.apply import write_files
-from seriatim.auth.certificates import read_pem
+from seriatim.auth.certificates import read_certificates, read_pem
 from seriatim.cluster.admin.init import CA_KEY_FILE
 from seriatim.cluster.authority.state import authority_of
 from seriatim.cluster.certificates import SERVER_NAME, Identity, check_certificate, issue, new_request
@@ -39,7 +39,7 @@ def issued_elsewhere(cluster_id: bytes, node_id: int, ca: str, file: Path, *more
     if file in (key_file, request_file):
         raise ConfigError(f"{file} cannot be the certificate's name; use {file.with_suffix('.pem')}")
     if file.exists():
-        identity = Identity(read_pem(file).decode(), read_pem(key_file).decode())
+        identity = Identity(read_certificates(file), read_pem(key_file).decode())
         check_certificate(cluster_id, node_id, ca, identity, *more_names)
         return identity
     names = certificate_name(cluster_id, node_id), *more_names

@@ -5,6 +5,7 @@ switch   nodes use certificates from the new one
 done     nodes trust only the new one
 """
 
+import re
 import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
@@ -14,7 +15,15 @@ from seriatim._core import certificates
 from seriatim.auth.certificates import as_pem
 from seriatim.cluster.authority.node_certificates import NodeCertificates
 from seriatim.cluster.authority.state import Authority, authority_of
-from seriatim.cluster.certificates import Identity, intermediates, issuer_refusal
+from seriatim.cluster.certificates import (
+    IGNORE_EXPIRY,
+    SERVER_NAME,
+    Identity,
+    intermediates,
+    issuer_refusal,
+    new_request,
+    sign,
+)
 from seriatim.cluster.peer_service.calls import Call, Handler, is_administrator
 from seriatim.cluster.peer_service.protocol import Fields, PeerError
 from seriatim.cluster.settings.keeper import SettingsKeeper
@@ -27,24 +36,36 @@ MISSED_INTERVAL_S = 10.0
 """Interval at which the leader looks for nodes that have missed a completed rotation."""
 
 
-def begin(old: Authority | None, old_ca: str, new: Authority, *, has_clients: bool, force: bool) -> Authority:
+def begin(
+    cluster_id: bytes, old: Authority | None, old_ca: str, new: Authority, *, has_clients: bool, force: bool
+) -> Authority:
     """The first step from `old` to `new`. Without an `old`, the nodes trust `old_ca`, and with `has_clients` so do the
     clients. Raises OperationRefused if a client would be cut off; `force` keeps at most those of `old`.
     """
-    if reason := issuer_refusal(new.ca, Identity(new.chain, new.key)):
+
+    def trusts(ca: str, signer: Authority, links: str = "") -> bool:
+        return not issuer_refusal(cluster_id, ca, Identity(signer.chain + links, signer.key))
+
+    if reason := issuer_refusal(cluster_id, new.ca, Identity(new.chain, new.key)):
         raise ConfigError(f"the members would refuse a certificate from the new authority: {reason}")
     old_ca = old.ca if old else old_ca
     if _is_built_in(new.ca) and not _is_built_in(old_ca) and not force:
         raise OperationRefused(
             "the cluster uses your own authority; name the next with --ca and --ca-key, or leave it with --force"
         )
-    links = "" if force or old is None else old.cross_certificates
-    if old and issuer_refusal(old.ca, Identity(new.chain, new.key)):
-        anchors = (as_pem(each.der) for each in certificates.parse(new.ca.encode()))
-        anchor = next(each for each in anchors if not issuer_refusal(each, Identity(new.chain, new.key)))
-        links = as_pem(certificates.cross_sign((old.chain, old.key), anchor)) + intermediates(old.chain) + links
+    if old and _covers_retired_key(cluster_id, new, old):
+        new = replace(new, ca=as_pem(_signer(new).der))
+        if _covers_retired_key(cluster_id, new, old) and not force:
+            raise OperationRefused("the new authority would trust an earlier one's key; use another, or add --force")
     wanted = [*old.former, old.ca] if old else [old_ca] if has_clients else []
-    kept = [ca for ca in wanted if not issuer_refusal(ca, Identity(new.chain + links, new.key))]
+    links = "" if force or old is None else old.cross_certificates
+    if old and not trusts(old.ca, new):
+        anchors = (as_pem(each.der) for each in certificates.parse(new.ca.encode()))
+        anchor = next(each for each in anchors if trusts(each, new))
+        links = as_pem(certificates.cross_sign((old.chain, old.key), anchor)) + links
+        if not all(trusts(ca, new, links) for ca in wanted):  # a needless intermediate would raise expiry warnings
+            links += intermediates(old.chain)
+    kept = [ca for ca in wanted if trusts(ca, new, links)]
     if kept != wanted and not force:
         which, needed = ("an earlier", "the current one") if old_ca in kept else ("the current", "the new authority")
         raise OperationRefused(f"this would cut off clients with {which} ca.pem, which need {needed}; add --force")
@@ -64,8 +85,23 @@ def advanced(authority: Authority, missed: list[int]) -> Authority:
     return replace(authority, missed=missed)
 
 
+def _signer(authority: Authority) -> certificates.Certificate:
+    return certificates.parse(authority.chain.encode())[0]
+
+
+def _covers_retired_key(cluster_id: bytes, new: Authority, old: Authority) -> bool:
+    """True if the new anchors would accept a key that removed hosts hold, such as a root its previous intermediate."""
+    former = {each.public_key for each in certificates.parse("".join(old.former).encode())} - {_signer(old).public_key}
+    if any(each.public_key in former for each in certificates.parse(new.ca.encode())):
+        return True
+    chain = sign(Identity(old.chain, old.key), cluster_id, 1, new_request().pem).encode()
+    is_new_key = _signer(new).public_key != _signer(old).public_key
+    return is_new_key and not certificates.refusal(new.ca.encode(), chain, SERVER_NAME, IGNORE_EXPIRY)
+
+
 def _is_built_in(ca: str) -> bool:
-    return all(each.common_name.startswith("Seriatim ") for each in certificates.parse(ca.encode()))
+    names = (each.common_name for each in certificates.parse(ca.encode()))
+    return all(re.fullmatch("Seriatim (cluster|venue) [0-9a-f]{32}", name) for name in names)
 
 
 class Rotation:
@@ -81,17 +117,18 @@ class Rotation:
 
     def _begin(self, call: Call) -> Fields:
         new = Authority(ca=call.fields["ca"], chain=call.fields["chain"], key=call.fields["key"])
-        result = {"cuts_off_clients": False}
+        result, cluster_id = {"cuts_off_clients": False}, self._keeper.cluster.cluster_id
 
         def plan(settings: Settings) -> Changes:
             old, old_ca = authority_of(settings), self._own.current.ca.decode()
-            if old and ((old.ca, old.chain) == (new.ca, new.chain) or (old.step != "done" and _is_built_in(new.ca))):
+            is_repeated = old and old.chain == new.chain and old.ca in (new.ca, as_pem(_signer(new).der))
+            if old and (is_repeated or (old.step != "done" and _is_built_in(new.ca))):
                 return {}
             if old and old.step != "done":
                 raise OperationRefused("another rotation is under way; repeat this without --ca to complete it first")
-            first = begin(old, old_ca, new, has_clients=self._has_clients, force=call.fields["force"])
+            first = begin(cluster_id, old, old_ca, new, has_clients=self._has_clients, force=call.fields["force"])
             result["cuts_off_clients"] = self._has_clients and first.retiring not in first.former
-            return first.entries()
+            return first.entries() | {f"token/{name}": None for name in settings.section("token")}
 
         return {"revision": self._keeper.update(plan).revision} | result
 

@@ -66,18 +66,22 @@ class Authority:
             raise ConfigError("the cluster is changing its authority; try again in a moment")
         # Peers must outlast an intermediate's expiry, because only a running cluster can replace it.
         chain = certificates.parse(issuer.certificate.encode())
-        cutoff_s = min([previous_s, *(each.not_after_s for each in chain if each.issuer != each.subject)])
+        cutoff_s = min([previous_s, *(each.not_after_s for each in chain if not each.is_root)])
         return sign(issuer, cluster_id, node_id, request_pem, (issued_s + LIFETIME_S, (self.epoch, cutoff_s)))
 
 
-def new_authority(ca: Path | None = None, ca_key: Path | None = None) -> Authority:
-    """A built-in authority, or a company's from its trust anchors and a signing key. Raises ConfigError."""
+def new_authority(
+    ca: Path | None = None, ca_key: Path | None = None, cluster_id: bytes = bytes(CLUSTER_ID_BYTES)
+) -> Authority:
+    """A built-in authority, or a company's from its trust anchors and a signing key. Raises ConfigError, also if its
+    name constraints exclude this cluster.
+    """
     if ca is None and ca_key is None:
         root, _ = generate(secrets.token_bytes(CLUSTER_ID_BYTES), [])  # its name must differ from its predecessors'
         return Authority(ca=root.certificate, chain=root.certificate, key=root.key)
     if ca is None or ca_key is None:
         raise ConfigError("your own authority needs both its root (--ca) and the key that signs (--ca-key)")
-    issuer, anchors = read_issuer(ca, ca_key), certificates.parse(read_pem(ca))
+    issuer, anchors = read_issuer(cluster_id, ca, ca_key), certificates.parse(read_pem(ca))
     return Authority(ca=as_pem(*(each.der for each in anchors)), chain=issuer.certificate, key=issuer.key)
 
 

@@ -5,7 +5,7 @@ import time
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from seriatim.auth.certificates import read_pem
+from seriatim.auth.certificates import read_certificates
 from seriatim.auth.keys import read_key
 from seriatim.cluster.admin.file_edit import check_text
 from seriatim.cluster.admin.init import (
@@ -53,9 +53,9 @@ class FirstHost:
     def certify(self, cluster_id: bytes, node_id: int) -> tuple[str, Identity, Changes]:
         """The text of `ca.pem`, the member's identity, and the entries of an online authority."""
         if self.ca and self.options.certificate:
-            trusted = read_pem(self.ca).decode()
+            trusted = read_certificates(self.ca)
             return trusted, issued_elsewhere(cluster_id, node_id, trusted, self.options.certificate, SERVER_NAME), {}
-        authority, request = new_authority(self.ca, self.ca_key), new_request()
+        authority, request = new_authority(self.ca, self.ca_key, cluster_id), new_request()
         own = Identity(authority.sign_node(cluster_id, node_id, request.pem), request.key)
         return authority.trusted, own, authority.entries()
 

@@ -6,6 +6,7 @@ import time
 from contextlib import suppress
 
 from seriatim._common.log import Log
+from seriatim.auth.certificates import read_certificates
 from seriatim.cluster.admin.admission import admit
 from seriatim.cluster.authority.state import authority_of
 from seriatim.cluster.config import split_address
@@ -76,7 +77,7 @@ class JoinService:
             "id": node_id,
             "replaced": replaced,
             "cluster_file": render(keeper.cluster, nodes_of(keeper.current), {node_id: fields["local"]}),
-            "ca": keeper.cluster.ca.read_text(),
+            "ca": read_certificates(keeper.cluster.ca),
             "certificate": None if fields["has_certificate"] else self._sign(node_id, fields["request"]),
             "operator_keys": keeper.current.entries[f"user/{OPERATOR}"]["keys"],
             "sizes": sizes,

@@ -13,7 +13,7 @@ from seriatim.cluster.authority.node_certificates import read_checked
 from seriatim.cluster.authority.renewal import update_files
 from seriatim.cluster.authority.rotation import advanced, begin
 from seriatim.cluster.authority.state import LIFETIME_S, Authority, new_authority
-from seriatim.cluster.certificates import SERVER_NAME, Identity, check_certificate, new_request
+from seriatim.cluster.certificates import SERVER_NAME, Identity, check_certificate, issue, new_request
 from seriatim.cluster.config import ClusterConfig, MemberConfig, certificate_name
 from seriatim.errors import ConfigError, OperationIncomplete, OperationRefused
 from tests.cluster.company import P256, authority, openssl
@@ -45,14 +45,14 @@ def update(online: Authority, day: int = 0) -> bool:
 
 
 def rotate(old: Authority, new: Authority, *, force: bool = False) -> Authority:
-    state = begin(old, "", new, has_clients=True, force=force)
+    state = begin(CLUSTER.cluster_id, old, "", new, has_clients=True, force=force)
     for _ in range(3):
         before = read_checked(CLUSTER, 1)
         assert update(state)
         after, state = read_checked(CLUSTER, 1), advanced(state, [])
         assert certificates.trusts(before.ca, after.chain)
         assert certificates.trusts(after.ca, before.chain)
-    assert CA.read_text() == new.ca
+    assert CA.read_text() == state.ca
     return state
 
 
@@ -82,7 +82,7 @@ def test_an_unusable_signing_key_is_explained():
 
 
 def test_a_certificate_from_elsewhere_is_requested_and_then_checked():
-    def issue(extension: str = "", days: int = 9, chain: str = "issuing.pem") -> Identity:
+    def certify(extension: str = "", days: int = 9, chain: str = "issuing.pem") -> Identity:
         Path("extension").write_text(extension or "keyUsage=digitalSignature")
         options = f"-CA issuing.pem -CAkey issuing.key -days {days} -copy_extensions copy -extfile extension"
         CERTIFICATE.write_text(openssl(f"x509 -req -in own.csr {options}") + Path(chain).read_text())
@@ -93,7 +93,7 @@ def test_a_certificate_from_elsewhere_is_requested_and_then_checked():
     authority("issuing", "ca")
     with pytest.raises(OperationIncomplete, match=f"sign own.csr .*{NAME}"):
         new_identity(CLUSTER, 1, None, CERTIFICATE)
-    assert issue().key == KEY.read_text()
+    assert certify().key == KEY.read_text()
     for defect, text in (
         ({"extension": "extendedKeyUsage=serverAuth"}, "clientAuth"),
         ({"extension": "subjectAltName=DNS:www.example"}, f"lacks subjectAltName=DNS:{NAME}"),
@@ -102,10 +102,10 @@ def test_a_certificate_from_elsewhere_is_requested_and_then_checked():
         ({"days": 0}, "expired"),
     ):
         with pytest.raises(ConfigError, match=text):
-            issue(**defect)
+            certify(**defect)
     KEY.write_text(new_request().key)
     with pytest.raises(ConfigError, match="belongs to another certificate"):
-        issue()
+        certify()
 
 
 def test_renewals_follow_the_clock_but_a_wrong_one_cuts_no_node_off():
@@ -137,7 +137,7 @@ def test_peers_outlast_the_expiry_of_their_intermediate():
 @pytest.mark.parametrize("files_written", range(3))
 def test_the_files_work_after_a_failure_between_any_two(files_written: int, monkeypatch: pytest.MonkeyPatch):
     old, renames = install(new_authority()), [os.replace] * files_written
-    state = advanced(begin(old, "", new_authority(), has_clients=True, force=False), [])
+    state = advanced(begin(CLUSTER.cluster_id, old, "", new_authority(), has_clients=True, force=False), [])
     with monkeypatch.context() as patch:
         patch.setattr(os, "replace", lambda *paths: renames.pop()(*paths))  # noqa: PLW0108
         with pytest.raises(IndexError):
@@ -159,12 +159,41 @@ def test_clients_outlast_rotations_until_the_operator_agrees_to_cut_them_off():
     assert list(filter(serves_client_of, history)) == history[-1:]
 
 
-def test_a_cluster_moves_to_a_company_and_to_its_next_intermediate():
-    first, (root, _) = install(new_authority()), authority("root")
-    state = first
-    for name in ("issuing", "next"):
-        state = rotate(state, new_authority(root, authority(name, "root")[1]))
-        assert all(map(serves_client_of, (first, state)))
-    for new, text in ((new_authority(), "your own"), (new_authority(*authority("other")), "with the current")):
+def test_a_cluster_moves_to_a_company_and_each_intermediate_shuts_out_the_earlier_ones():
+    first, (root, root_key) = install(new_authority()), authority("root")
+    history = [first, rotate(first, new_authority(root, authority("issuing", "root")[1]))]
+    for new, text in ((new_authority(*authority("other")), "with the current"), (new_authority(root, root_key), "key")):
         with pytest.raises(OperationRefused, match=text):
-            rotate(state, new)
+            rotate(history[-1], new)
+    for name in ("next", "third", "Seriatim issuing"):
+        history.append(rotate(history[-1], new_authority(root, authority(name, "root")[1])))
+        assert all(map(serves_client_of, history))
+        for retired in history[:-1]:
+            chain = retired.sign_node(CLUSTER.cluster_id, 1, new_request().pem)
+            assert not certificates.trusts(CA.read_bytes(), chain.encode() + CERTIFICATE.read_bytes())
+    assert Path("third.pem").read_text() not in CERTIFICATE.read_text()
+    with pytest.raises(OperationRefused, match="your own"):
+        rotate(history[-1], new_authority())
+
+
+def test_an_intermediate_may_have_the_name_of_its_root():
+    (root, _), (_, key) = authority("root", options="-subj /O=Acme"), authority("sub", "root", options="-subj /O=Acme")
+    assert serves_client_of(install(new_authority(root, key)))
+
+
+def test_name_constraints_may_permit_only_one_cluster():
+    cluster_id = bytes(range(16))
+    names = f"permitted;DNS:{cluster_id.hex()}.seriatim.invalid,permitted;DNS:{SERVER_NAME}"
+    (root, _), (_, key) = authority("root"), authority("issuing", "root", options=f"-addext nameConstraints={names}")
+    check_certificate(cluster_id, 2, root.read_text(), issue(cluster_id, 2, root, key))
+    assert begin(cluster_id, new_authority(), "", new_authority(root, key, cluster_id), has_clients=True, force=False)
+    with pytest.raises(ConfigError, match="name constraints must permit"):
+        issue(bytes(16), 2, root, key)
+
+
+@pytest.mark.parametrize("options", ["-sha512", "-addext inhibitAnyPolicy=critical,0"])
+def test_an_unsupported_intermediate_is_explained_and_works_as_an_anchor(options: str):
+    (root, _), (issuing, key) = authority("root"), authority("issuing", "root", options=options)
+    with pytest.raises(ConfigError, match=r"has an unsupported .* issuer in the CA file"):
+        new_authority(root, key)
+    assert serves_client_of(install(new_authority(issuing, key)))

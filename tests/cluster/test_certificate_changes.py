@@ -37,8 +37,8 @@ from tests.cluster.cluster_help import (
     wait_executed,
     wait_queried,
 )
-from tests.cluster.company import authority
-from tests.command_line import output_of, run_main
+from tests.cluster.company import authority, openssl
+from tests.command_line import error_of, output_of, run_main
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = pytest.mark.system
@@ -165,6 +165,41 @@ def test_hosts_under_a_company_join_and_trade_after_a_rotation(tmp_path: Path):
         for host in (first, second):
             hosts.trade(host.ports["http"], machines.api_key)
             assert (host.folder / "ca.pem").read_text() == root.read_text()
+
+
+def test_a_rotation_under_the_same_root_voids_what_a_removed_host_holds(tmp_path: Path):
+    (root, _), (_, old_key), (_, key) = authority("root"), authority("old", "root"), authority("new", "root")
+    with hosts.Hosts(tmp_path) as machines:
+        first = machines.create("--tokens=1", "--ca", root, "--ca-key", old_key)
+        own = (cluster := load_cluster(first.file)).member(1)
+        old = TlsContext(own.certificate, own.key, root)
+        command = "cluster", "rotate-authority", first.folder, "--ca", root, "--ca-key", key, "--timeout", TIMEOUT_S
+        output_of(*command)
+        after = SettingsStore(own.journal).read()
+        assert isinstance(probe(cluster, old, 1), AuthenticationFailed)
+        assert not after.section("token")
+        output_of(*command)
+        assert authority_of(SettingsStore(own.journal).read()) == authority_of(after)
+
+
+def test_a_host_passes_on_no_key_and_its_recorder_refuses_a_foreign_certificate(tmp_path: Path):
+    (root, root_key), _ = authority("root"), authority("other")
+    root.write_text(root.read_text() + root_key.read_text())
+    options = "--ca", root, "--certificate", "own.pem"
+    sign = "x509 -req -in own.csr -copy_extensions copy -CA {0}.pem -CAkey {0}.key"
+    assert "own.csr" in error_of("cluster", "create", "host-1", "--host=127.0.0.1", *options)
+    Path("own.pem").write_text(openssl(sign.format("root")) + Path("own.key").read_text())
+    with hosts.Hosts(tmp_path) as machines:
+        first = machines.create(*options)
+        ca, certificate = first.folder / "ca.pem", load_cluster(first.file).member(1).certificate
+        assert "PRIVATE" not in ca.read_text() + certificate.read_text()
+        ca.write_text(root.read_text(), "utf-16")
+        output_of("cluster", "client-files", first.folder, "client")
+        assert "PRIVATE" not in Path("client/ca.pem").read_text()
+        joiner = "joiner", machines.token(), "--standby", "--certificate=new.pem", "--timeout=10"
+        assert "new.csr" in error_of("cluster", "join", *joiner, *machines.add().port_options(is_standby=True))
+        certificate.write_text(openssl(sign.format("other")))
+        assert "recorder" in run_main("admin", "reload", "--aeron-dir", first.aeron_dir).stderr
 
 
 @needs_libfaketime

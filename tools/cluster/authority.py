@@ -38,13 +38,13 @@ def rotate_authority_command(
       seriatim cluster rotate-authority my-venue
       seriatim cluster rotate-authority 10.0.0.1 --key-file operator.key
     """
-    new, client = new_authority(ca, ca_key), LeaderClient(access, timeout_s)
+    new, client = new_authority(ca, ca_key, access.cluster.cluster_id), LeaderClient(access, timeout_s)
     begun = client.call("rotate authority", ca=new.ca, chain=new.chain, key=new.key, force=force)
     status = _await_end(access, begun["revision"], timeout_s)
     if as_json:
         emit({"ca": status["ca"], "down": status["down"], "cuts_off_clients": begun["cuts_off_clients"]}, as_json)
         return
-    print("The cluster has its new authority, and its certificates renew themselves. Unused tokens may be void.")
+    print("The cluster has its new authority, and its certificates renew themselves. Earlier tokens are void.")
     for node in status["down"]:
         print(f"Node {node} is down. Start it with the current operator.key, and it fetches a new certificate.")
     if not status["has_clients"]:

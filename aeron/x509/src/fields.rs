@@ -12,7 +12,9 @@ const BASIC_CONSTRAINTS: [u8; 5] = [6, 3, 85, 29, 19];
 const COMMON_NAME: [u8; 5] = [6, 3, 85, 4, 3];
 const ORGANIZATIONAL_UNIT: [u8; 5] = [6, 3, 85, 4, 11];
 const SUBJECT_KEY_ID: [u8; 5] = [6, 3, 85, 29, 14];
+const AUTHORITY_KEY_ID: [u8; 5] = [6, 3, 85, 29, 35];
 const SUBJECT_ALT_NAME: [u8; 5] = [6, 3, 85, 29, 17];
+const KEY_ID_TAG: u8 = 0x80;
 const DNS_NAME_TAG: u8 = 0x82;
 const TRUE: [u8; 3] = [1, 1, 0xFF];
 /// Indexes of the fields after the version.
@@ -40,6 +42,8 @@ pub struct Certificate {
     pub public_key: Vec<u8>,
     /// For a self-renewing certificate: the epoch of its authority, and the Unix seconds of its predecessor's issue.
     pub renewal: Option<(u64, u64)>,
+    /// True if it names itself as its issuer. An intermediate may share the name, but not the key id (RFC 5280, 6.1).
+    pub is_root: bool,
     pub(crate) is_ca: bool,
     pub(crate) key_id: Option<Vec<u8>>,
 }
@@ -54,6 +58,8 @@ impl Certificate {
         let subject = fields.get(SUBJECT)?;
         let list = |id: &[u8]| extension(&fields, id).and_then(|value| elements(&value)).unwrap_or_default();
         let names = list(&SUBJECT_ALT_NAME).into_iter().filter(|name| name[0] == DNS_NAME_TAG);
+        let key_id = extension(&fields, &SUBJECT_KEY_ID).and_then(|value| content(&value));
+        let issuer_key_id = list(&AUTHORITY_KEY_ID).into_iter().find(|part| part[0] == KEY_ID_TAG);
         Some(Self {
             not_after_s: time.ok()?.unix_timestamp(),
             common_name: attribute(subject, &COMMON_NAME).unwrap_or_default(),
@@ -65,8 +71,9 @@ impl Certificate {
                 let (epoch, previous_s) = unit.strip_prefix(RENEWAL_PREFIX)?.split_once(' ')?;
                 epoch.parse().ok().zip(previous_s.parse().ok())
             }),
+            is_root: *subject == fields[ISSUER] && issuer_key_id.is_none_or(|id| content(&id) == key_id),
             is_ca: list(&BASIC_CONSTRAINTS).first().is_some_and(|flag| *flag == TRUE),
-            key_id: extension(&fields, &SUBJECT_KEY_ID).and_then(|value| content(&value)),
+            key_id,
         })
     }
 }

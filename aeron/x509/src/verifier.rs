@@ -108,6 +108,25 @@ pub fn explain(error: &rustls::Error) -> String {
         CertificateError::NotValidForNameContext { expected, .. } => {
             return format!("it lacks subjectAltName=DNS:{}", expected.to_str());
         }
+        CertificateError::Other(OtherError(other)) => match other.downcast_ref() {
+            Some(webpki::Error::NameConstraintViolation) => {
+                "an issuer's name constraints must permit its DNS names (seriatim.invalid), and have no dirName"
+            }
+            Some(
+                webpki::Error::UnsupportedSignatureAlgorithmContext(_)
+                | webpki::Error::UnsupportedSignatureAlgorithmForPublicKeyContext(_),
+            ) => {
+                "its chain has an unsupported signature; use RSA with SHA-2 (PSS with a salt of the hash's length), \
+                 P-256 or P-384 with SHA-256 or SHA-384, or Ed25519, or list its issuer in the CA file"
+            }
+            Some(webpki::Error::UnsupportedCriticalExtension) => {
+                "its chain has an unsupported critical extension, such as a policy; if that is an issuer's, list the \
+                 issuer in the CA file"
+            }
+            Some(webpki::Error::EndEntityUsedAsCa) => "an issuer lacks basicConstraints=CA:TRUE",
+            Some(webpki::Error::PathLenConstraintViolated) => "its chain is longer than an issuer's pathlen allows",
+            _ => return other.to_string(),
+        },
         _ => return cause.to_string(),
     })
 }

@@ -50,15 +50,24 @@ pub mod certificates {
         issuer: Vec<u8>,
         public_key: Vec<u8>,
         renewal: Option<(u64, u64)>,
+        is_root: bool,
     }
 
     #[pyfunction]
     fn parse(pem: &[u8]) -> Vec<Certificate> {
         let convert = |der: Vec<u8>| {
             let x509::fields::Certificate {
-                not_after_s, common_name, names, subject, issuer, public_key, renewal, ..
+                not_after_s,
+                common_name,
+                names,
+                subject,
+                issuer,
+                public_key,
+                renewal,
+                is_root,
+                ..
             } = x509::fields::Certificate::parse(&der)?;
-            Some(Certificate { der, not_after_s, common_name, names, subject, issuer, public_key, renewal })
+            Some(Certificate { der, not_after_s, common_name, names, subject, issuer, public_key, renewal, is_root })
         };
         settings::certificates(pem).unwrap_or_default().iter().filter_map(|der| convert(der.to_vec())).collect()
     }

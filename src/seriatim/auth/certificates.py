@@ -34,6 +34,11 @@ def read_pem(path: Path | str) -> bytes:
     return b"".join(line.strip() + b"\n" for line in text.splitlines())
 
 
+def read_certificates(path: Path) -> str:
+    """Like `read_pem`, but without any private key that shares the file, so that the result can be passed on."""
+    return PRIVATE_KEY.sub(b"", read_pem(path)).decode()
+
+
 def as_pem(*ders: bytes) -> str:
     """Certificates as PEM."""
     bodies = ("\n".join(re.findall(".{1,64}", base64.b64encode(der).decode())) for der in ders)
