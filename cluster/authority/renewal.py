@@ -6,9 +6,10 @@ Each node signs its own certificate, so a renewal needs neither a leader nor a v
 import time
 from contextlib import suppress
 
+from seriatim._common.atomic_files import write_file
 from seriatim._common.log import Log
 from seriatim._core import certificates
-from seriatim._reload.apply import GATEWAYS, reload_processes, write_files
+from seriatim._reload.apply import GATEWAYS, reload_processes
 from seriatim.auth.certificates import RENEWED
 from seriatim.cluster.authority.node_certificates import SERVICE_DELAY_S, NodeCertificates, probe, read_checked
 from seriatim.cluster.authority.state import LIFETIME_S, Authority, authority_of
@@ -108,10 +109,7 @@ def _write(old: TlsContext, ca: str | None, identity: Identity | None) -> bool:
         writes += [] if is_combined else [(key_file, own)]
         writes += [(certificate_file, identity.certificate + own * is_combined)]
     for file, text in writes:
-        mode = file.stat().st_mode
-        write_files(file, {file: text.encode()})
-        if file != key_file:
-            file.chmod(mode)  # clients under other accounts read ca.pem
+        write_file(file.resolve(strict=True), text)  # only an existing file has permissions to keep
     log.info("certificate renewed" if identity else "trusted authorities updated", file=str(writes[-1][0]))
     RENEWED.set()
     return True

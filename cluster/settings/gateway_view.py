@@ -6,6 +6,7 @@ from typing import Any
 
 from seriatim.auth._credentials import credential, issued_fingerprint
 from seriatim.cluster.settings.gateway_credentials import entries_of, is_refused
+from seriatim.cluster.settings.sealing import keys_of
 from seriatim.cluster.settings.table import Settings
 
 POLL_S = 5.0
@@ -53,5 +54,6 @@ def view_of(settings: Settings, kind: str, listed: dict[str, str]) -> GatewayVie
         if is_refused(settings, entries.get(name), fingerprint)
     }
     pins = {name: entry.pinned_at for name, entry in entries.items() if entry.pinned_at}
-    tag_key = hmac.digest(bytes.fromhex(settings.key), f"{kind} tags".encode(), "sha256").hex() if settings.key else ""
+    first_key = keys_of(settings)[0]  # the tags in the log outlast a rotation
+    tag_key = hmac.digest(bytes.fromhex(first_key), f"{kind} tags".encode(), "sha256").hex() if first_key else ""
     return GatewayView(kind, settings.revision, issued, refused, pins, tag_key)

@@ -1,5 +1,6 @@
 """Connects a member's log to its keeper: decrypts each revision, and proposes changes while the member leads."""
 
+import hmac
 import json
 import secrets
 import threading
@@ -7,13 +8,14 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor, as_completed
 from contextlib import suppress
 
+from seriatim.cluster.authority.state import authority_of
 from seriatim.cluster.member_run import MemberRun
 from seriatim.cluster.peer_service.calls import Call, Handler, is_member
 from seriatim.cluster.peer_service.protocol import RESPONSE_BYTES_MAX, Fields, PeerError
 from seriatim.cluster.settings.addresses_file import AddressFile
 from seriatim.cluster.settings.gateway_credentials import node_rules
 from seriatim.cluster.settings.keeper import SettingsKeeper
-from seriatim.cluster.settings.sealing import KEY_ENTRY, Cipher, SealedSettings, key_id
+from seriatim.cluster.settings.sealing import FORMER_KEYS, Cipher, SealedSettings, key_id, keys_of
 from seriatim.cluster.settings.table import SETTINGS_LOGIC_VERSION, Changes, Settings
 from seriatim.cluster.settings.user_files import UserFiles
 from seriatim.errors import ConfigError
@@ -89,8 +91,18 @@ class LoggedSettings:
             raise PeerError(f"member {self._keeper.node_id} has not put the settings into the log; see its log")
         if changes and call.fields["revision"] == before.revision:
             self._check(before, before.changed(changes))
-            self._propose(before.revision, self._cipher.seal(changes))
+            self._propose(before.revision, self._seal(before, changes))
         return self._enforced.as_json()
+
+    def _seal(self, before: Settings, changes: Changes) -> dict[bytes, bytes]:
+        """A new authority comes with a new key, or a removed host could read it from any later copy of the journal."""
+        after = before.changed(changes | {FORMER_KEYS: keys_of(before)})
+        old, new = authority_of(before), authority_of(after)
+        if new is None or (old and old.key == new.key):
+            return self._cipher.seal(changes)
+        cipher = Cipher(hmac.digest(bytes.fromhex(before.key), new.key.encode(), "sha256").hex())  # as in each retry
+        self._distribute(cipher.key, self._keeper.service.status["voters"])
+        return cipher.seal_all(after.entries, self._sealed)
 
     def _check(self, before: Settings, after: Settings) -> None:
         added = (
@@ -123,8 +135,7 @@ class LoggedSettings:
         first = self._files.first_settings(
             self._seed["entries"], [name.decode().rstrip("\0") for name in old.removed_users]
         )
-        sealed = cipher.seal({**first.entries, **self._addresses.first_entries()}) | {KEY_ENTRY: cipher.key_id.encode()}
-        self._propose(old.revision, dict.fromkeys(old.entries, b"") | sealed)
+        self._propose(old.revision, cipher.seal_all({**first.entries, **self._addresses.first_entries()}, old))
 
     def _distribute(self, key: str, voters: list[int]) -> None:
         """Store a new key on a majority, so that every later majority can decrypt the log."""

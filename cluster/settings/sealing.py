@@ -16,6 +16,8 @@ PADDING_BYTES = 256
 """A value is padded to a multiple of this, so that its length does not reveal a password's."""
 KEY_ENTRY = b"key".ljust(NAME_BYTES, b"\0")
 """The one entry that is not encrypted. It holds the id of the key."""
+FORMER_KEYS = "sealing/former"
+"""The entry that lists the earlier keys, oldest first."""
 PUBLIC_KINDS = "user", "removed", "node"
 """The kinds whose names stay readable. Any other name is replaced by a keyed hash."""
 
@@ -39,6 +41,11 @@ def key_id(key: str) -> str:
     return hashlib.sha256(b"seriatim settings key" + bytes.fromhex(key)).hexdigest()[:16]
 
 
+def keys_of(settings: Settings) -> list[str]:
+    """All keys that the cluster has had, oldest first."""
+    return [*settings.entries.get(FORMER_KEYS, ()), settings.key]
+
+
 class Cipher:
     """Encrypts and decrypts entries with one key. It decrypts only those that have changed since the last call."""
 
@@ -51,6 +58,10 @@ class Cipher:
     def seal(self, changes: Changes) -> dict[bytes, bytes]:
         """The changes in the form of the log."""
         return dict(self._seal(name, value) for name, value in changes.items())
+
+    def seal_all(self, entries: Mapping[str, Any], old: SealedSettings) -> dict[bytes, bytes]:
+        """The change that replaces all entries of the log, and its key."""
+        return dict.fromkeys(old.entries, b"") | self.seal({**entries}) | {KEY_ENTRY: self.key_id.encode()}
 
     def open(self, sealed: SealedSettings) -> Settings:
         """Decrypt the settings. Raises ConfigError."""

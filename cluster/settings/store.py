@@ -8,7 +8,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from seriatim.cluster.settings.sealing import key_id
+from seriatim.cluster.settings.sealing import key_id, keys_of
 from seriatim.cluster.settings.table import Changes, Settings
 from seriatim.errors import ConfigError
 from seriatim.journal.format.layout import sync_parent
@@ -32,8 +32,9 @@ class SettingsStore:
         return self._cached[1]
 
     def write(self, settings: Settings) -> None:
-        """Store the settings and their key."""
-        self.add_key(settings.key)
+        """Store the settings and their keys."""
+        for key in keys_of(settings):
+            self.add_key(key)
         self.save("current", settings.as_json())
 
     def key(self, wanted_id: str) -> str | None:

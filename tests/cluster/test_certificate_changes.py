@@ -21,6 +21,7 @@ from seriatim.cluster.config import load_cluster
 from seriatim.cluster.peer_service.protocol import AuthenticationFailed
 from seriatim.cluster.peer_service.source import Source
 from seriatim.cluster.peer_service.tls import KeyLogon
+from seriatim.cluster.settings.gateway_view import view_of
 from seriatim.cluster.settings.store import SettingsStore
 from seriatim.venue.supervisor.cluster import SupervisedCluster
 from seriatim.venue.supervisor.process import SupervisedProcess
@@ -165,6 +166,7 @@ def test_hosts_under_a_company_join_and_trade_after_a_rotation(tmp_path: Path):
         for host in (first, second):
             hosts.trade(host.ports["http"], machines.api_key)
             assert (host.folder / "ca.pem").read_text() == root.read_text()
+            assert len(list(host.folder.glob("journal-settings/key-*"))) == 2
 
 
 def test_a_rotation_under_the_same_root_voids_what_a_removed_host_holds(tmp_path: Path):
@@ -172,12 +174,14 @@ def test_a_rotation_under_the_same_root_voids_what_a_removed_host_holds(tmp_path
     with hosts.Hosts(tmp_path) as machines:
         first = machines.create("--tokens=1", "--ca", root, "--ca-key", old_key)
         own = (cluster := load_cluster(first.file)).member(1)
-        old = TlsContext(own.certificate, own.key, root)
+        old, before = TlsContext(own.certificate, own.key, root), SettingsStore(own.journal).read()
         command = "cluster", "rotate-authority", first.folder, "--ca", root, "--ca-key", key, "--timeout", TIMEOUT_S
         output_of(*command)
         after = SettingsStore(own.journal).read()
         assert isinstance(probe(cluster, old, 1), AuthenticationFailed)
         assert not after.section("token")
+        assert after.key != before.key
+        assert view_of(after, "api-key", {}) == view_of(before, "api-key", {})
         output_of(*command)
         assert authority_of(SettingsStore(own.journal).read()) == authority_of(after)
 

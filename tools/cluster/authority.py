@@ -45,6 +45,7 @@ def rotate_authority_command(
         emit({"ca": status["ca"], "down": status["down"], "cuts_off_clients": begun["cuts_off_clients"]}, as_json)
         return
     print("The cluster has its new authority, and its certificates renew themselves. Earlier tokens are void.")
+    print("The settings have a new key; back up JOURNAL-settings again.")
     for node in status["down"]:
         print(f"Node {node} is down. Start it with the current operator.key, and it fetches a new certificate.")
     if not status["has_clients"]:
