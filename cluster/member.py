@@ -142,9 +142,9 @@ class ClusterMember(NodeLifecycle):
                  ingress=list(self.config.ingress), aeron_dir=self.config.aeron_dir)  # fmt: skip
 
     def _start_settings(self, keeper: SettingsKeeper) -> None:
+        self._keeper = keeper
         serve_doctor(self._service, keeper.node_id, self.config.aeron_dir)
-        has_users_file = self._files is None or self._files["users"] is not None
-        self._user_files = UserFiles(keeper, self.config, has_users_file=has_users_file)
+        self._user_files = UserFiles(keeper, self.config, self._files)
         self._settings = LoggedSettings(keeper, self._user_files, AddressFile(keeper))
         serve_node_changes(keeper)
         Renewal(keeper, self._certificates, self.config, is_renewed=self._is_renewed)
@@ -156,7 +156,7 @@ class ClusterMember(NodeLifecycle):
         GatewayService(keeper)
         self._service.handlers["record listing"] = Handler(partial(record_listing, keeper), is_administrator)
         JoinService(keeper, self.config.aeron_dir)
-        if key_file := self._files and self._files["key"]:
+        if self._files and (key_file := self._files["key"]):
             follow_operator_key(keeper, key_file, self.config.aeron_dir)
 
     def stop(self) -> State:
@@ -258,6 +258,8 @@ class ClusterMember(NodeLifecycle):
         needs_index = self._awaited_index if self._awaited_index > status["commit"] else self._scrubber.needs_index
         if needs_index:
             status = status | {"needs_index": needs_index, "waiting": True}
+        if self._keeper.problem and not status["problem"]:
+            status = status | {"problem": self._keeper.problem}
         self._service.set_status(status, run.operate)
         self._settings.poll(run)
         self.cluster = self._service.cluster

@@ -182,7 +182,7 @@ def upgrade(
     leader, deadline = client.status(), time.monotonic() + timeout_s
     before = leader["logic_version"]
     # The leader would wait for an absent member too, whose users must be compared first.
-    while before < SETTINGS_LOGIC_VERSION and (absent := [it["id"] for it in leader["peers"] if not it["connected"]]):
+    while before < SETTINGS_LOGIC_VERSION and (absent := _unreported(client, leader)):
         if time.monotonic() > deadline:
             raise OperationRefused(f"member {absent[0]} does not respond; start it or remove it first")
         time.sleep(POLL_S)
@@ -190,6 +190,19 @@ def upgrade(
     if before < SETTINGS_LOGIC_VERSION <= _supported_logic(leader):
         _prefer_common_users(client, leader, warn)
     return before, client.execute("upgrade", 0, is_done)["logic_version"]
+
+
+def _unreported(client: LeaderClient, leader: Status) -> list[int]:
+    """The members of which the leader has no status, or one that may be from before a restart with a new release."""
+    older = {
+        peer["id"]: peer["logic_version_max"]
+        for peer in leader["peers"]
+        if peer["logic_version_max"] < leader["logic_version_max"]
+    }
+    listed = [member.id for member in client.access.cluster.members if member.id in older]
+    statuses = client.access.query(listed, QUERY_TIMEOUT_S) if listed else []
+    outdated = {it["id"] for it in statuses if not it.get("refused") and it.get("logic_version_max") != older[it["id"]]}
+    return [peer["id"] for peer in leader["peers"] if not peer["connected"] or peer["id"] in outdated]
 
 
 def _supported_logic(leader: Status) -> int:

@@ -36,6 +36,8 @@ class SettingsKeeper(Closeable):
         self.service, self.node_id = service, node_id
         self.store = SettingsStore(service.cluster.node(node_id).journal)
         self.current = self.store.read()
+        self.problem = ""
+        """Set while the current settings are only in memory."""
         self.stopping = threading.Event()
         self._changed = threading.Condition()
         self._log = ThrottledLog("seriatim.cluster")
@@ -67,7 +69,15 @@ class SettingsKeeper(Closeable):
                 self.current = settings
                 self._changed.notify_all()
             if self.current.revision != self.store.read().revision:
-                self.store.write(self.current)
+                try:
+                    self.store.write(self.current)
+                except OSError as error:
+                    self.problem = (
+                        f"it cannot write to {self.store.folder} ({error.strerror}), so its recorder goes by outdated "
+                        "keys; repair that directory"
+                    )
+                    raise
+            self.problem = ""
 
     def wake(self) -> None:
         """Run the duties now."""

@@ -20,12 +20,12 @@ def follow_operator_key(keeper: SettingsKeeper, file: Path, aeron_dir: str) -> N
         nonlocal checked_revision
         if settings.revision == checked_revision:
             return
-        checked_revision = settings.revision
         own, keys = read_key(file).hex(), settings.entries[f"user/{OPERATOR}"]["keys"]
         if keys and (own in keys[1:] or revocation(OPERATOR, own) in settings.entries):
             current, retiring, *_ = *(bytes.fromhex(key) + b"\n" for key in keys), None
             write_files(file, {retiring_file(file): retiring, file: current})
             log.info("the operator's key was rotated", file=str(file))
             reload_processes(aeron_dir, keeper.cluster.file)
+        checked_revision = settings.revision
 
     keeper.add_duty("update the operator's key file", update)

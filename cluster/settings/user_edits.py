@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 from typing import Self
 
 from seriatim.cluster.settings.table import Changes, Settings
-from seriatim.cluster.settings.users import OPERATOR, Entry, replace_user, revocation
+from seriatim.cluster.settings.users import KEYS_UNKNOWN, OPERATOR, Entry, replace_user, revocation
 from seriatim.errors import ConfigError
 
 
@@ -20,6 +20,13 @@ class Baseline:
     is_merged: bool = False
     dropped: list[str] = field(default_factory=list[str], repr=False)
     """The `revocation` of each key that these files have had and lost."""
+    is_generated: bool = False
+    """True if the users came from a venue file."""
+
+    def moved(self, users: dict[str, Entry]) -> Self:
+        """The baseline after a change between a users file and a venue file. Users that stay behind are not removed."""
+        kept = {name: entry for name, entry in self.users.items() if name in users}
+        return replace(self, users=kept, is_generated=not self.is_generated)
 
     def advanced(self, users: dict[str, Entry]) -> Self:
         """The baseline after files with these users were merged."""
@@ -28,9 +35,11 @@ class Baseline:
 
 
 def plan_edits(baseline: Baseline, users: dict[str, Entry], settings: Settings, *, is_reload: bool) -> Changes:
-    """The changes for files that now have `users`. Raises ConfigError if they have regained a revoked key."""
+    """The changes for files that now have `users`. Raises ConfigError if they seem to be an old copy."""
     if baseline.is_merged:
         _check_not_stale(baseline, users, settings, is_reload=is_reload)
+        if not is_reload:
+            _check_not_reverted(baseline, users, settings)
     changes: Changes = {}
     for name in baseline.users.keys() | users.keys():
         old, new, held = baseline.users.get(name), users.get(name), settings.entries.get(f"user/{name}")
@@ -60,6 +69,20 @@ def _check_not_stale(baseline: Baseline, users: dict[str, Entry], settings: Sett
             )
 
 
+def _check_not_reverted(baseline: Baseline, users: dict[str, Entry], settings: Settings) -> None:
+    """Look for the signs of an old copy that no revocation shows. At a reload they count as edits."""
+    for name, entry in users.items():
+        old, held = baseline.users.get(name), settings.entries.get(f"user/{name}", {"keys": []})["keys"]
+        is_relisted = not old and settings.entries.get(f"removed/{name}") == KEYS_UNKNOWN
+        undoes_rotation = old and old["keys"] != entry["keys"] == held[1:] != []
+        regains_key = any(key not in held and revocation(name, key) in baseline.dropped for key in entry["keys"])
+        if is_relisted or undoes_rotation or regains_key:
+            raise ConfigError(
+                f"the files undo a removal or rotation for {_describe(name)}, so they seem to be an old copy; if that "
+                "is intended, use `seriatim admin`"
+            )
+
+
 def _merge_first(
     name: str, old: Entry | None, new: Entry | None, held: Entry | None, settings: Settings
 ) -> Entry | None:
@@ -78,6 +101,8 @@ def _merge(name: str, old: Entry | None, new: Entry | None, held: Entry | None, 
     if "roles" in new:
         gained, lost = new["roles"] & ~old["roles"], old["roles"] & ~new["roles"]
         merged["roles"] = (held["roles"] | gained) & ~lost or new["roles"]
+    if new["keys"] == held["keys"][:1] and not {*new["keys"]} & {*old["keys"]}:
+        return merged | {"keys": held["keys"]}  # catching up with a rotation does not end its overlap
     kept = [key for key in held["keys"] if key in new["keys"] or key not in old["keys"]]
     valid = [key for key in new["keys"] if key not in old["keys"] or revocation(name, key) not in settings.entries]
     has_new_key = bool({*new["keys"]} - {*old["keys"], *held["keys"]})

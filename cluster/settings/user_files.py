@@ -1,34 +1,44 @@
 """A member's own key and users files, whose edits it proposes to the cluster."""
 
 import threading
-from collections.abc import Iterable
+from collections.abc import Iterable, Mapping
 from contextlib import suppress
 from dataclasses import asdict
 from functools import partial
+from pathlib import Path
 
 from seriatim._common.log import Log
 from seriatim.cluster.settings.keeper import SettingsKeeper
 from seriatim.cluster.settings.table import Changes, Settings
 from seriatim.cluster.settings.user_edits import Baseline, overruled, plan_edits
-from seriatim.cluster.settings.users import entries_of, with_users
+from seriatim.cluster.settings.users import KEYS_UNKNOWN, entries_of, with_users
 from seriatim.config import NodeConfig
 from seriatim.errors import ConfigError
 
 log = Log("seriatim.node")
 
+GENERATED_USERS_FILE = ".venue.users.toml"
+"""`seriatim up` writes it for any venue file, even one without users."""
+
 
 class UserFiles:
-    """The users in a member's `config`. Without `has_users_file` it has none, which removes none from the cluster."""
+    """The users in a member's `config`, which is from `files`, if any. Without a users file it removes none."""
 
-    def __init__(self, keeper: SettingsKeeper, config: NodeConfig, *, has_users_file: bool) -> None:
-        self._keeper, self._config, self._has_users_file = keeper, config, has_users_file
+    def __init__(self, keeper: SettingsKeeper, config: NodeConfig, files: Mapping[str, Path | None] | None) -> None:
+        users_file = files["users"] if files else None
+        is_generated = users_file is not None and users_file.name == GENERATED_USERS_FILE
+        self._keeper, self._config, self._has_users_file = keeper, config, files is None or users_file is not None
         self._lock = threading.Lock()
         self._is_pending = True
         """True until the files that were read at the start are merged."""
         if stored := keeper.store.load("user-files"):
             self._baseline = Baseline(**stored)
         else:
-            self._set_baseline(Baseline(entries_of(config)))
+            self._set_baseline(Baseline(entries_of(config), is_generated=is_generated))
+        if users_file and is_generated != self._baseline.is_generated:
+            if left := sorted(self._baseline.users.keys() - entries_of(config)):
+                log.warning("the users of this member's former file stay in the cluster", users=", ".join(left))
+            self._set_baseline(self._baseline.moved(entries_of(config)))
         keeper.add_duty("pass on the edits of this member's users and keys", self._merge_pending)
 
     def check(self, settings: Settings) -> None:
@@ -50,7 +60,8 @@ class UserFiles:
         with suppress(ConfigError):
             self.check(merged := first.changed(plan_edits(Baseline(users), users, first, is_reload=False)))
             first = merged
-        return first.changed({f"removed/{name}": True for name in removed_users if f"user/{name}" not in first.entries})
+        unknown = {*removed_users}.difference(first.section("user"), first.section("removed"))
+        return first.changed({f"removed/{name}": KEYS_UNKNOWN for name in unknown})
 
     def reload(self, config: NodeConfig) -> None:
         """Commit the edits in `config`. Raises ConfigError, or NoAnswer if they are not confirmed."""

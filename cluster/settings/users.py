@@ -2,7 +2,7 @@
 
 user/NAME             its `keys` (the current one, and a retiring one), `roles`, `accounts` and `groups`
 user/                 the operator's `keys`
-removed/NAME          true, for a name that was listed once
+removed/NAME          true for a name that was listed once, or KEYS_UNKNOWN
 revoked/FINGERPRINT   what has revoked a credential: a "file" or a "command"
 """
 
@@ -18,6 +18,10 @@ from seriatim.errors import ConfigError
 from seriatim.schemas import AssignedKind, Roles
 
 OPERATOR = ""
+KEYS_UNKNOWN = "keys unknown"
+"""Marks a user that was removed before the log held settings."""
+FIELDS = {"roles": "roles", "accounts": "accounts", "self-trade-groups": "groups"}
+"""The field of an entry for each setting of a users file."""
 
 C = TypeVar("C", NodeConfig, RecorderConfig)
 Entry = dict[str, Any]
@@ -57,11 +61,16 @@ def plan_command(change: Change, settings: Settings) -> Changes:
     if change.action == "add":
         new = _entry(_user_from_table(name, change.table, key))
         if old not in (None, new):
-            raise ConfigError(f"{name!r} exists with other settings; rotate its key, or remove it first")
-    elif change.action == "remove" and (old or f"removed/{name}" in settings.entries):
+            raise ConfigError(f"{name!r} exists with other settings; use `seriatim admin user change` or `rotate`")
+    elif change.action == "remove" and not old and f"removed/{name}" in settings.entries:
+        return {}
+    elif change.action == "remove" and old:
         new = None
     elif old is None:
         raise UnknownName(f"the cluster has no user {name!r}; check the name")
+    elif change.action == "change":
+        given = _entry(_user_from_table(name, {"roles": ["trade"]} | change.table, bytes.fromhex(old["keys"][0])))
+        new = old | {field: given[field] for setting, field in FIELDS.items() if setting in change.table}
     else:
         new = old | {"keys": _rotated(old["keys"], key.hex(), change)}
     return replace_user(settings, name, new, "command")

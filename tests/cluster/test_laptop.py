@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from seriatim.auth.keys import write_key
-from seriatim.cluster.admin.operations import transfer
+from seriatim.cluster.admin.operations import LeaderClient, transfer
 from seriatim.cluster.settings.store import SettingsStore
 from seriatim.cluster.status import summarize
 from seriatim.venue.supervisor.driver import fresh_aeron_dir
@@ -99,7 +99,9 @@ def test_a_leader_that_only_its_follower_reaches_is_not_reported_as_missing(is_c
 
 
 @pytest.mark.system
-def test_a_leader_with_a_stale_users_file_hands_over_before_the_upgrade(tmp_path: Path):
+def test_a_leader_with_a_stale_users_file_hands_over_before_the_upgrade(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+):
     give_own_files(cluster := new_cluster(tmp_path), "ann")
     for member in cluster.members:
         member.command += ["--logic-version", "7"]
@@ -112,6 +114,12 @@ def test_a_leader_with_a_stale_users_file_hands_over_before_the_upgrade(tmp_path
         cluster.start()
         wait_shown(cluster, "All members support")
         transfer(cluster.config, stale.id, timeout_s=TIMEOUT_S)
+        assert "cluster upgrade" in error_of(
+            "admin", "user", "change", "ann", "--role=trade", "--cluster", cluster.file
+        )
+        status, early = LeaderClient.status, [LeaderClient(cluster.config).status()]
+        early[0]["peers"][0]["logic_version_max"] = 7  # as just after that member's restart
+        monkeypatch.setattr(LeaderClient, "status", lambda client: early.pop() if early else status(client))
         done = run_main("cluster", "upgrade", cluster.file, "--timeout", TIMEOUT_S)
         assert (done.returncode, "handed over" in done.stderr, "of member 1 differ" in done.stderr) == (0, True, True)
         assert cluster.leader() is not stale

@@ -13,8 +13,12 @@ from seriatim.auth.keys import read_key, write_key
 from seriatim.cluster.admin.operations import transfer
 from seriatim.cluster.settings.store import SettingsStore
 from seriatim.errors import LogonRefused
+from seriatim.schemas import Roles
+from seriatim.tools.options.venue_file import command_named
+from seriatim.venue.file import read_venue_file
+from seriatim.venue.settings_files import settings_files
 from seriatim.venue.supervisor.cluster import SupervisedCluster, SupervisedMember
-from tests.cluster.cluster_help import new_cluster, standby_process, wait_logged
+from tests.cluster.cluster_help import new_cluster, standby_process, wait_logged, wait_shown
 from tests.command_line import output_of, run_main
 from tests.waiting import TIMEOUT_S, wait_for
 
@@ -99,6 +103,55 @@ def test_an_edit_of_one_file_applies_everywhere_but_an_old_copy_or_a_missing_opt
         wait_logged(second, "old copy")
         wait_logged(third, "outdated")
         assert [admitted(cluster, member) for member in cluster.members] == [{"bob", "cy", "dan"}] * 3
+
+
+def test_neither_an_older_users_file_nor_a_new_venue_file_removes_a_user():
+    with running("ann") as cluster:
+        first, second, _ = cluster.members
+        admin(cluster, "user add bob bob.key")
+        list_users(1, "ann")
+        output_of("admin", "reload", "--aeron-dir", first.aeron_dir)
+        second.stop()
+        Path("machine-2/venue.toml").write_text("keep-days = 30")
+        (
+            files := settings_files(
+                Path("machine-2"), read_venue_file(Path("machine-2"), command_named), None, second.aeron_dir
+            )
+        ).write()
+        second.command[-1] = str(files.paths["users"])
+        second.start()
+        assert admitted(cluster, second) == {"ann", "bob"}
+
+
+def test_a_command_changes_only_the_given_settings_of_a_user():
+    with running("ann") as cluster:
+        store = SettingsStore(cluster.members[0].journal)
+        expected = store.read().entries["user/ann"]
+        for options, changed in (
+            ("--role observe --account 1-9", {"roles": Roles.OBSERVE, "accounts": [[1, 9]]}),
+            ("--self-trade-group 4", {"groups": [[4, 4]]}),
+            ("--account none", {"accounts": []}),
+        ):
+            admin(cluster, f"user change ann {options}")
+            expected = expected | changed
+            wait_for(lambda entry=expected: store.read().entries["user/ann"] == entry)
+
+
+def test_a_member_that_cannot_write_is_named_and_catches_up_once_it_can():
+    with running() as cluster:
+        store, lock = SettingsStore(cluster.members[2].journal), Path("machine-3/.seriatim-admin.lock")
+        cluster.members[2].stop()
+        shutil.rmtree(store.folder)
+        store.folder.touch()
+        cluster.members[2].start()
+        lock.unlink(missing_ok=True)
+        lock.mkdir()
+        admin(cluster, "operator-key rotate new.secret")
+        wait_shown(cluster, "Member 3: it cannot write")
+        wait_logged(cluster.members[2], "cannot update the operator's key file")
+        store.folder.unlink()
+        lock.rmdir()
+        wait_for(lambda: store.read().revision and read_key("machine-3/operator.key") == read_key("new.secret"))
 
 
 def test_a_change_without_a_majority_is_not_acknowledged():

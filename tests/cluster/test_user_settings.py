@@ -12,7 +12,7 @@ from seriatim.cluster.settings.sealing import Cipher, SealedSettings, key_id
 from seriatim.cluster.settings.store import SettingsStore
 from seriatim.cluster.settings.table import Settings
 from seriatim.cluster.settings.user_edits import Baseline, plan_edits
-from seriatim.cluster.settings.users import entries_of, plan_command, recorder_users, with_users
+from seriatim.cluster.settings.users import KEYS_UNKNOWN, entries_of, plan_command, recorder_users, with_users
 from seriatim.config import NodeConfig, RecorderConfig
 from seriatim.errors import ConfigError
 from seriatim.schemas import Roles
@@ -115,6 +115,31 @@ def test_a_command_that_does_not_fit_is_refused(held: Cluster, change):
     held.command("rotate", "ann", "a2", keeps_old=True)
     with pytest.raises(ConfigError):
         held.command(*change, keeps_old=True)
+
+
+def test_a_start_with_the_files_from_before_an_overlap_keeps_the_new_key(held: Cluster):
+    held.read(1, ann="a2 a1")
+    held.read(2, ann="a1")
+    with pytest.raises(ConfigError, match="old copy"):
+        held.read(1, ann="a1")
+    held.read(1, is_reload=True, ann="a1")
+    held.check(ann="a1")
+
+
+def test_giving_the_new_key_to_a_member_that_was_down_does_not_end_the_overlap(held: Cluster):
+    held.command("rotate", "ann", "a2", keeps_old=True)
+    held.read(2, ann="a2")
+    held.check(ann="a2 a1")
+
+
+def test_a_start_revives_no_user_and_no_key_from_before_the_upgrade(held: Cluster):
+    held.settings = held.settings.changed({"removed/bob": KEYS_UNKNOWN})
+    held.command("remove", "bob")
+    held.read(3, ann="a0")
+    held.read(3, ann="a1")
+    for old_copy in ({"ann": "a0"}, {"ann": "a1", "bob": "b1"}):
+        with pytest.raises(ConfigError, match="old copy"):
+            held.read(3, **old_copy)
 
 
 def test_a_recorder_follows_the_cluster_and_keeps_its_own_users(held: Cluster):

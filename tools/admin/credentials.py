@@ -74,9 +74,27 @@ def _numbers(texts: tuple[str, ...]) -> list[int | str]:
 def add_user(
     *, name: str, file: Path, role: tuple[str, ...], account: tuple[str, ...], group: tuple[str, ...], **options: Any
 ) -> None:
-    """Add a user to the users file."""
+    """Add a user."""
     table = _table(roles=list(role), accounts=_numbers(account), self_trade_groups=_numbers(group))
     deliver(Change("add", "users", name, _secret(file), table), **options)
+
+
+@_subcommand(
+    user,
+    "change desk --role observe --cluster cluster.toml",
+    name_argument,
+    option("--role", type=click.Choice(list(ROLES)), multiple=True, help="Replace its roles. Repeatable."),
+    option("--account", multiple=True, metavar="N[-M]|none", help="Replace its accounts. Repeatable."),
+    option("--self-trade-group", "group", multiple=True, metavar="N[-M]|none", help="Replace its groups. Repeatable."),
+)
+def change_user(
+    *, name: str, role: tuple[str, ...], account: tuple[str, ...], group: tuple[str, ...], **options: Any
+) -> None:
+    """Change the roles, accounts or groups of a cluster's user."""
+    if not (given := _table(roles=list(role), accounts=_numbers(account), self_trade_groups=_numbers(group))):
+        raise click.UsageError("Give --role, --account or --self-trade-group.")
+    table: dict[str, Any] = {setting: [] if values == ["none"] else values for setting, values in given.items()}
+    deliver(Change("change", "users", name, table=table), **options)
 
 
 @_subcommand(user, "rotate desk desk-2.key --keep-old", name_argument, file_argument, keep_old_option)

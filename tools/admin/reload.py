@@ -52,11 +52,15 @@ def deliver(*changes: Change, cluster: str | None, key_file: Path | None, aeron_
         raise click.UsageError("Each member uses its own media driver; omit --aeron-dir with --cluster.")
     if cluster is None and key_file is not None:
         raise click.UsageError("--key-file needs --cluster; without it, run this as the venue's system account.")
+    if cluster is None and changes[0].action == "change":
+        raise click.UsageError("This needs --cluster. For a single node, edit its users file and reload.")
     if cluster is None:
         return _report(changes, _locally(changes, aeron_dir), f"with the media driver {aeron_dir}", as_json=as_json)
     check_size(changes[0])
     delivery = open_delivery(cluster, key_file, changes[0])
     if (result := delivery.commit(changes[0])) is None:
+        if changes[0].action == "change":
+            raise ConfigError("this needs `seriatim cluster upgrade`; until then, edit the users files and reload")
         return _report(changes, delivery.change_files(changes), "on the members' machines", as_json=as_json)
     return _report_commit(changes, delivery, result, as_json=as_json)
 
@@ -69,9 +73,10 @@ def _report_commit(changes: Sequence[Change], delivery: Delivery, result: dict[s
         click.echo(
             f"No gateway has reported {changes[0].name!r}; check the name. It applies to any that has it.", err=True
         )
-    if changes[0].target in READERS and changes[0].action == "add":  # an old copy of the file would seem to remove it
-        changes = [replace(changes[0], action="mirror")]
-    outcomes = (row for row in delivery.change_files(changes) if row[1].result in ("changed", "reloaded"))
+    edits = changes
+    if changes[0].action in ("add", "change"):  # if a file had it, an old copy of that file would seem to undo it
+        edits = [replace(changes[0], action="mirror")] if changes[0].target in READERS else []
+    outcomes = (row for row in delivery.change_files(edits) if row[1].result in ("changed", "reloaded"))
     lacking = delivery.standbys_lacking(result["revision"], result["standbys"])
     _print(outcomes, as_json=as_json, seq=result["revision"], standbys_lacking=lacking)
     for standby in lacking:
