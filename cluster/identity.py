@@ -21,16 +21,19 @@ def check_identity(journal: Path, cluster: ClusterConfig, member_id: int) -> Non
             unfit_reason, wal_bytes, is_standby = meta.unfit_reason, meta.wal_bytes, meta.is_standby
     except NotAJournal:
         raise MemberUnfit(
-            f"member {member_id} has no journal in {journal}. For its first start, move the directory created by "
-            "`seriatim cluster init` or `add` to that path. If the member has run before and lost its journal, it has "
-            "forgotten its votes: keep it stopped, and run `seriatim cluster replace`"
+            f"member {member_id} has no journal in {journal}. Mount its disk; or before its first start, move the "
+            "directory from `seriatim cluster init` or `add` there. If the journal is lost, the member has forgotten "
+            "its votes: replace it, with `seriatim cluster join` and a new token, or with `seriatim cluster replace`"
         ) from None
     if cluster_id != cluster.cluster_id:
         problem = f"belongs to cluster {cluster_id.hex()}, not {cluster.cluster_id.hex()}"
     elif is_standby:
         problem = "is a standby's, which only `seriatim cluster recover` turns into a member's"
     elif not is_member:
-        problem = f"is a backup or a single node's journal, and cannot take the place of member {member_id}"
+        problem = (
+            f"is a backup or a single node's journal, and cannot take the place of member {member_id}. Only if all "
+            "other members are lost for good, continue it with `seriatim cluster create`"
+        )
     elif node_id != member_id:
         problem = f"belongs to member {node_id}, not {member_id}"
     elif unfit_reason is not None:

@@ -1,5 +1,7 @@
 """Turns a native member's progress into log lines, Aeron counters and the status that `cluster status` shows."""
 
+import math
+import time
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
@@ -39,6 +41,8 @@ CLUSTER_FIELDS = (
     "problem", "lost_index", "settings_revision",
 )  # fmt: skip
 PEER_FIELDS = ("id", "connected", "healthy", "checkpointed", "logic_version_max")
+UNLISTED_S = 5.0
+"""Time for a new member to fetch the addresses of those that have joined after it."""
 
 
 class MemberReports:
@@ -51,6 +55,7 @@ class MemberReports:
         self._peer_counters: dict[int, list[Counter]] = {}
         self._membership: tuple[list[int], list[int]] = ([], [])
         self._unlisted: list[int] = []
+        self._warn_at = math.inf
         self._leader_commit: int | None = None
         self.enforced_revision = 0
         """The revision of the settings whose users the member accepted at the last `publish`."""
@@ -90,9 +95,11 @@ class MemberReports:
             log.info("membership", voters=progress["voters"], learners=progress["learners"])
             if role == "removed":
                 log.warning("this member has been removed from the cluster; stop it")
-        if unlisted and unlisted != self._unlisted and not progress["settings_revision"]:
+        if unlisted != self._unlisted:
+            self._unlisted, self._warn_at = unlisted, time.monotonic() + UNLISTED_S
+        if unlisted and time.monotonic() >= self._warn_at and not progress["settings_revision"]:
+            self._warn_at = math.inf
             log.warning(FILE_LACKS_MEMBERS, members=unlisted)
-        self._unlisted = unlisted
 
     def _set_counters(self, progress: dict[str, Any], peers: list[dict[str, Any]]) -> None:
         own, voters = progress["own"], progress["voters"]

@@ -11,7 +11,7 @@ import click
 
 from seriatim.cluster.access import open_cluster
 from seriatim.cluster.admin.init import CLUSTER_FILE
-from seriatim.cluster.config import MemberConfig, load_cluster
+from seriatim.cluster.config import load_cluster
 from seriatim.cluster.doctor.finding import Finding, Result
 from seriatim.cluster.doctor.nodes import (
     THIS_MACHINE,
@@ -22,6 +22,7 @@ from seriatim.cluster.doctor.nodes import (
     is_listening,
     local_nodes,
 )
+from seriatim.cluster.hosts.directory import find_host
 from seriatim.cluster.peer_addresses import current_cluster
 from seriatim.config import driver_folder
 from seriatim.errors import ConfigError
@@ -77,7 +78,10 @@ def check(venue: str, key_file: Path | None, aeron_dir: str) -> Report:
             )
         if not file.exists():
             return {THIS_MACHINE: list(check_single_node(path, read_venue_file(path, command_named), aeron_dir))}
-        if local := local_nodes(cluster := load_cluster(file)):
+        local = local_nodes(cluster := load_cluster(file))
+        if not local and path.is_dir() and (host := find_host(path)):
+            local = [host.node]
+        if local:
             cluster = current_cluster(cluster, local[0].id)
             local = [cluster.node(node.id) for node in local]
             beside = list(check_services(path, local)) if path.is_dir() else []
@@ -90,11 +94,10 @@ def check(venue: str, key_file: Path | None, aeron_dir: str) -> Report:
 
 def check_services(directory: Path, local: list[NodeTable]) -> Iterator[Finding]:
     """Check the services that `seriatim up` runs beside a cluster's local nodes."""
-    is_running = any(map(is_listening, local))
-    if isinstance(local[0], MemberConfig):
-        yield from check_gateways(directory, read_venue_file(directory, command_named), is_running=is_running)
+    is_running, venue = any(map(is_listening, local)), read_venue_file(directory, command_named)
+    yield from check_gateways(directory, venue, is_running=is_running)
     if len(local) == 1:
-        yield check_listener("metrics", METRICS_ADDRESS, is_running=is_running)
+        yield check_listener("metrics", venue.top_level.get("metrics") or METRICS_ADDRESS, is_running=is_running)
 
 
 def print_report(report: Report) -> None:

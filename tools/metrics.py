@@ -111,8 +111,10 @@ def readiness(aeron_dir: str) -> tuple[bool, str]:
     """Return True if the venue accepts orders, and a message with the reason."""
     node = node_counts(aeron_dir)
     if not node.keys() >= {"intake stopped", "time ns", "wall clock ahead ns"}:  # counters appear and vanish one by one
+        is_standby = any(count.who == "standby" for count in counts(aeron_dir))
+        absent = "this is a standby, which sequences no orders" if is_standby else "no node is running"
         copying = "this member is copying or repairing blocks; see `seriatim cluster status`"
-        return False, copying if "needed index" in node else "no node is running"
+        return False, copying if "needed index" in node else absent
     if node.get("leader id") == 0:
         return False, "this member knows no leader; see `seriatim cluster status`"
     if node.get("member healthy") == 0:

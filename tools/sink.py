@@ -11,14 +11,16 @@ import click
 from seriatim.auth._tls import resolve_ca
 from seriatim.auth.keys import read_key
 from seriatim.auth.users import check_user_name
+from seriatim.cluster.access import cluster_file_of, open_cluster
 from seriatim.cluster.clients import recorders_of
 from seriatim.cluster.config import load_cluster
 from seriatim.config import driver_folder
 from seriatim.errors import ConfigError
 from seriatim.sinks.passwords import redact
+from seriatim.tools.options.cluster_access import CLUSTER_HELP
 from seriatim.tools.options.param_types import Integer, NonEmptyPath
 from seriatim.tools.options.service import service
-from seriatim.tools.options.shared import FILE, driver_option, key_file_option, option, stacked, tls_ca_option
+from seriatim.tools.options.shared import driver_option, key_file_option, option, stacked, tls_ca_option
 from seriatim.venue.runtime.readiness import notify_ready, notify_serving
 from seriatim.venue.runtime.signals import stop_signals
 
@@ -54,7 +56,9 @@ def command() -> None:
 
 _sink_options = stacked(
     click.argument("log", type=_LogPath(file_okay=False), required=False),
-    option("--cluster", type=FILE, help="In place of LOG: a cluster file, to read from any of its recorders."),
+    option(
+        "--cluster", metavar="CLUSTER", help=f"In place of LOG, read from any recorder of a cluster: {CLUSTER_HELP}."
+    ),
     key_file_option("With --cluster: the key of --user, or the operator's key."),
     option(
         "--user",
@@ -177,7 +181,7 @@ def _optional_dependency(package: str) -> Iterator[None]:
 
 
 def _source(
-    log: Path | None, cluster: Path | None, key_file: Path | None, user: str, options: dict[str, Any]
+    log: Path | None, cluster: str | None, key_file: Path | None, user: str, options: dict[str, Any]
 ) -> "Path | ClusterRecorders":
     from seriatim.sinks.cluster_source import ClusterRecorders  # noqa: PLC0415
 
@@ -198,14 +202,19 @@ def _source(
             "Then start this sink without --rollback."
         )
     check_user_name(user)
-    config, aeron_dir = load_cluster(cluster), driver_folder(options["aeron_dir"])
+    if file := cluster_file_of(cluster):
+        config = load_cluster(file)
+        tls_ca = tls_ca or resolve_ca(None, config.ca if config.require_tls else None)
+    else:
+        config = (access := open_cluster(cluster, key_file, user)).cluster
+        tls_ca = tls_ca or (access.authority().encode() if config.require_tls else None)
     return ClusterRecorders(
         journal=config.cluster_id.hex(),
         channels=recorders_of(config),
-        aeron_dir=aeron_dir,
+        aeron_dir=driver_folder(options["aeron_dir"]),
         key=read_key(key_file),
         user=user,
-        tls_ca=tls_ca or resolve_ca(None, config.ca if config.require_tls else None),
+        tls_ca=tls_ca,
     )
 
 

@@ -11,6 +11,7 @@ import click
 from seriatim._transport.drivers import is_driver_running
 from seriatim.cluster.admin.init import CLUSTER_FILE
 from seriatim.cluster.hosts.directory import Host, find_host
+from seriatim.cluster.hosts.setup import check_not_reserved
 from seriatim.config import RetentionPolicy, driver_folder
 from seriatim.errors import ConfigError
 from seriatim.gateways.fix.settings import LISTEN as FIX
@@ -94,6 +95,7 @@ def command(
       seriatim up my-venue --keep 20 --keep-days 30
       seriatim up my-venue --http 127.0.0.1:9000
     """
+    check_not_reserved(directory)
     if (host := find_host(directory)) and not is_given("aeron_dir"):
         aeron_dir = host.aeron_dir or aeron_dir
     if is_driver_running(driver_folder(aeron_dir)):

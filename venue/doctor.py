@@ -41,6 +41,8 @@ def check_single_node(directory: Path, venue: VenueFile, aeron_dir: str) -> Iter
     else:
         yield from map(check_free, udp_ports(channels))
     yield from check_gateways(directory, venue, is_running=is_running)
+    if metrics := venue.top_level.get("metrics"):
+        yield check_listener("metrics", metrics, is_running=is_running)
     if channels:
         yield Finding("packet size", "unchecked", "the paths to clients are unknown", "they must carry 1,280 bytes")
 

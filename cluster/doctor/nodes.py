@@ -7,6 +7,7 @@ import threading
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import Future
+from contextlib import suppress
 from functools import partial
 from typing import TypeVar
 
@@ -17,6 +18,7 @@ from seriatim.cluster.doctor.finding import Finding
 from seriatim.cluster.doctor.machine import MEMBER_MEMORY_BYTES, NODE_MEMORY_BYTES, check_expiry, check_machine
 from seriatim.cluster.doctor.paths import REPEAT_WHEN_RUNNING, TIMEOUT_S, Connect, check_path
 from seriatim.cluster.doctor.ports import RAFT, Port, channels_of, check_free, peer_port, udp_ports
+from seriatim.cluster.hosts.directory import JOURNAL
 from seriatim.cluster.listening import local_address
 from seriatim.cluster.peer_service.calls import HANDLER_TIMEOUT_S, Call, Handler, is_administrator, is_node
 from seriatim.cluster.peer_service.protocol import Fields, NotSupplied, PeerError
@@ -24,6 +26,7 @@ from seriatim.cluster.peer_service.service import PeerService
 from seriatim.cluster.peer_service.source import Source
 from seriatim.cluster.status import local_tls
 from seriatim.errors import ConfigError, SeriatimError
+from seriatim.journal.format.layout import is_vacant
 
 THIS_MACHINE = "this machine"
 
@@ -103,6 +106,10 @@ def check_from_outside(cluster: ClusterConfig, connect: Connect) -> Report:
 
 def _check_host(cluster: ClusterConfig, node: NodeTable, aeron_dir: str, local_count: int) -> Iterator[Finding]:
     memory_bytes = MEMBER_MEMORY_BYTES if isinstance(node, MemberConfig) else NODE_MEMORY_BYTES
+    with suppress(OSError):
+        if is_vacant(node.journal):
+            remedy = f"mount its disk; if that is lost, replace {_name(node)} with `seriatim cluster join`"
+            yield Finding("journal", "fault", f"there is no journal in {node.journal}", remedy)
     yield from check_machine(node.journal, aeron_dir, channels_of(node), local_count * memory_bytes)
     try:
         ca, chain, key = (read_pem(file).decode() for file in (cluster.ca, node.certificate, node.key))
@@ -115,9 +122,14 @@ def _check_host(cluster: ClusterConfig, node: NodeTable, aeron_dir: str, local_c
 
 
 def _check_paths(cluster: ClusterConfig, own: NodeTable, peers: Sequence[NodeTable]) -> list[Finding]:
+    is_host = cluster.file is not None and own.journal == cluster.file.with_name(JOURNAL)
+    is_sending = is_listening(own)
+
     def check(peer: NodeTable) -> list[Finding]:
-        channels = channels_of(peer) if isinstance(own, MemberConfig) else []  # a standby needs only TCP
-        findings = check_path(peer, channels, partial(_connect, cluster, own))
+        channels = channels_of(peer)
+        if isinstance(own, StandbyConfig):  # it needs only TCP, but a host's gateways are clients
+            channels = [(use, channel) for use, channel in channels if is_host and use != RAFT]
+        findings = check_path(peer, channels, partial(_connect, cluster, own), is_sending=is_sending)
         return [finding for finding in findings if peer != own or finding.check == "port"]
 
     return [finding for findings in _in_parallel(check, peers) for finding in findings]

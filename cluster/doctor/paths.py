@@ -26,8 +26,12 @@ Connect = Callable[[int, float], Source]
 """Connects to the node with an id, with a timeout."""
 
 
-def check_path(node: MemberConfig | StandbyConfig, channels: Channels, connect: Connect) -> list[Finding]:
-    """Check a node's peer service, and these of its channels."""
+def check_path(
+    node: MemberConfig | StandbyConfig, channels: Channels, connect: Connect, *, is_sending: bool = False
+) -> list[Finding]:
+    """Check a node's peer service, and these of its channels. If this machine `is_sending` to a stopped node anyway,
+    that uses up the few reports of closed ports which a host sends, and a probe's loss means nothing.
+    """
     tcp, is_running = peer_port(node), False
     findings = [Finding("clock", "unchecked", f"no connection to {node.peer}", "repeat this when its port responds")]
     try:
@@ -42,7 +46,7 @@ def check_path(node: MemberConfig | StandbyConfig, channels: Channels, connect: 
         except (PeerError, SeriatimError) as error:
             remedy = "check the certificates, keys and clocks at both ends; after a timeout, the path's MTU"
             findings.insert(0, Finding("certificate", "fault", f"no TLS session with {node.peer}: {error}", remedy))
-    findings[:0] = check_channels(channels, tcp.host, {tcp: response}, is_running=is_running)
+    findings[:0] = check_channels(channels, tcp.host, {tcp: response}, is_running=is_running, is_sending=is_sending)
     return [finding._replace(peer=node.id) for finding in findings]
 
 
@@ -56,7 +60,7 @@ def dial_port(port: Port) -> Response:
 
 
 def check_channels(
-    channels: Channels, host: str, known: dict[Port, Response], *, is_running: bool
+    channels: Channels, host: str, known: dict[Port, Response], *, is_running: bool, is_sending: bool = False
 ) -> Iterator[Finding]:
     """Probe the channels of the node on `host`, and report their ports together with the `known` ones."""
     responses, probes = dict(known), list[tuple[int, Probe]]()
@@ -70,6 +74,11 @@ def check_channels(
             probes.append((configured_size(channel, "mtu", "AERON_MTU_LENGTH", UDP_MTU_BYTES), probe))
     if Response.REFUSED in known.values():  # if the node itself serves, a firewall has refused
         is_running = any(port.use in (RAFT, INGRESS) and each == Response.SERVED for port, each in responses.items())
+        if is_sending and not is_running:
+            yield from (_judge(port, response, is_running=False) for port, response in known.items())
+            if channels:
+                yield Finding("port", "unchecked", f"no node responds to UDP on {host}", REPEAT_WHEN_RUNNING)
+            return
     yield from (_judge(port, response, is_running=is_running) for port, response in responses.items())
     if probes:
         yield _check_packet_size(*max(probes, key=lambda pair: pair[0]), host)

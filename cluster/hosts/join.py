@@ -20,7 +20,7 @@ from seriatim.cluster.hosts.create import TIMEOUTS_MS
 from seriatim.cluster.hosts.directory import EVENT_LOG, JOURNAL, Host
 from seriatim.cluster.hosts.setup import SECRET, HostOptions, contents, setting_up, write_certificate, write_file
 from seriatim.cluster.hosts.tokens import GET_ANOTHER, Token
-from seriatim.cluster.listening import check_listen, local_address
+from seriatim.cluster.listening import check_listen
 from seriatim.cluster.peer_service.protocol import AuthenticationFailed, Fields, PeerError
 from seriatim.cluster.peer_service.source import Source
 from seriatim.cluster.peer_service.tls import PinnedAuthority
@@ -116,13 +116,7 @@ def _addresses(options: HostOptions, host: str, *, is_standby: bool) -> Settings
             check_text(Path(CLUSTER_FILE), text)
         except ConfigError as error:
             raise ConfigError(str(error).replace("[member.1]", "this host")) from None
-    local = local_address(options.listen, peer).rpartition(":")[0].strip("[]")
-    family, kind, *_, address = socket.getaddrinfo(local, 0, type=socket.SOCK_DGRAM)[0]
-    with socket.socket(family, kind) as probe:
-        try:
-            probe.bind(address)
-        except OSError:
-            raise ConfigError(f"{local} is not an address of this machine; correct --host, or add --listen") from None
+    options.check_own(host)
     return {"peer": peer} if is_standby else addresses
 
 

@@ -6,9 +6,11 @@ The cluster file comes last. Until it exists no member can have run, so a repeti
 import json
 import os
 import shutil
+import socket
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
+from ipaddress import ip_address
 from pathlib import Path
 from typing import Any
 
@@ -18,6 +20,7 @@ from seriatim.cluster.admin.init import CLUSTER_FILE, create_journal, make_folde
 from seriatim.cluster.certificates import Identity, check_certificate
 from seriatim.cluster.config import ClusterConfig, StandbyConfig
 from seriatim.cluster.hosts.directory import JOURNAL, Host, find_host
+from seriatim.cluster.listening import local_address
 from seriatim.errors import ConfigError
 from seriatim.journal import Meta
 from seriatim.journal.format.layout import is_vacant, sync_parent
@@ -48,6 +51,21 @@ class HostOptions:
         names = "peer_port", "ingress_port", "recorder_port", "publisher_port"
         ports = {f"{name}s": [port] for name in names if (port := getattr(self, name))}
         return AddressPlan(nodes=1, hosts=[host], with_recorders=True, with_publishers=True, **ports)
+
+    def check_own(self, host: str) -> None:
+        """Raise ConfigError unless this machine could listen as `host`."""
+        name = local_address(self.listen, str(self.addresses(host)["peer"])).rpartition(":")[0].strip("[]")
+        try:
+            family, kind, *_, address = socket.getaddrinfo(name, 0, type=socket.SOCK_DGRAM)[0]
+            with socket.socket(family, kind) as probe:
+                probe.bind(address)
+        except (OSError, UnicodeError):
+            raise ConfigError(f"{name} is not an address of this machine; correct --host, or add --listen") from None
+        if ip_address(address[0]).is_loopback and name != address[0] and "localhost" not in name.lower():
+            raise ConfigError(
+                f"{name} is {address[0]} on this machine, where no other host reaches it; correct /etc/hosts, or give "
+                "--host an address"
+            )
 
     @property
     def local(self) -> Settings:
@@ -100,6 +118,21 @@ def setting_up(folder: Path) -> Iterator[Setup]:
         make_folders(folder, undo)
         with locked_folder(folder):
             yield Setup(folder)
+
+
+def reserve(folder: Path) -> None:
+    """Mark a directory as a future host's, before anything can fail. Raises ConfigError."""
+    with setting_up(folder) as setup:
+        setup.save()
+
+
+def check_not_reserved(folder: Path) -> None:
+    """Raise ConfigError if a directory was to become a host's. A venue of its own there would trade apart."""
+    if (folder / STATE_FILE).exists() and not (folder / CLUSTER_FILE).exists():
+        raise ConfigError(
+            f"`seriatim cluster join` or `create` has not finished in {folder}; repeat it. For a separate venue, "
+            f"delete {folder / STATE_FILE}"
+        )
 
 
 def existing_host(folder: Path) -> Host | None:

@@ -215,8 +215,8 @@ def _check_journal(journal: Path, cluster: ClusterConfig, standby_id: int) -> No
             is_own = meta.is_standby and (meta.cluster_id, meta.node_id) == (cluster.cluster_id, standby_id)
     except NotAJournal:
         raise ConfigError(
-            f"standby {standby_id} has no journal in {journal}. Move the directory created by "
-            "`seriatim cluster standby add` to that path; if it is lost, add another standby"
+            f"standby {standby_id} has no journal in {journal}. Mount its disk, or move the directory created by "
+            "`seriatim cluster standby add` to that path; if it is lost, run `seriatim cluster join --standby`"
         ) from None
     if not is_own:
         raise ConfigError(

@@ -17,7 +17,7 @@ from seriatim.errors import ConfigError
 from seriatim.tools.network.namespaces import CLIENTS, Network
 from seriatim.venue.supervisor.process import SupervisedProcess, start_together
 from tests.clock_that_steps import needs_libfaketime
-from tests.cluster.hosts import Hosts
+from tests.cluster.hosts import Hosts, request
 from tests.command_line import output_of, run_process
 from tests.doctor_runs import Findings, doctor, problems, select
 from tests.waiting import TIMEOUT_S, wait_for
@@ -117,7 +117,8 @@ def test_before_the_start_a_dropped_port_a_small_mtu_and_a_wrong_key_are_found(s
 @needs_libfaketime
 @pytest.mark.parametrize(("days", "result"), [(-3, "warning"), (3, "fault")])
 def test_the_expiry_of_a_certificate_is_found(stopped: Site, days: int, result: str):
-    output_of("cluster", "create", folder := stopped.folder / "host", "--host", Network.address(1))
+    with stopped.network.inside(1):
+        output_of("cluster", "create", folder := stopped.folder / "host", "--host", Network.address(1))
     expiry = first_expiry(folder / "member-1/certificate.pem")
     assert expiry is not None
     ahead_s = round(expiry.not_after.timestamp() - time.time()) + days * 86_400
@@ -133,6 +134,20 @@ def test_a_joined_standby_and_its_member_check_each_other(stopped: Site):
             assert problems(findings) == []
             assert {each["peer"] for each in select(findings, check="clock")} == {member.id, standby.id}
             assert host.aeron_dir in select(findings, check="shared memory")[0]["detail"]
+            assert "(ingress)" in str(select(findings, on=f"standby {standby.id}"))
+        assert "a standby" in request(standby.ports["metrics"], "/ready")[1]["message"]
+
+
+def test_hosts_that_have_joined_but_not_started_cause_no_false_warnings(stopped: Site):
+    with stopped.network.inside(1), Hosts(stopped.folder) as hosts:
+        hosts.create(f"--host={Network.address(1)}")
+        second = hosts.join(start=False)
+        with stopped.network.inside(3):
+            third = hosts.join(start=False)
+        second.start()
+        assert "lacks members" not in second.log.read_text()
+        findings = doctor(stopped.network.launcher(3), third.folder)
+        assert {each["result"] for each in select(findings, peer=third.id)} == {"unchecked"}
 
 
 def test_a_laptop_checks_every_host_and_path_without_disturbing_them(running: Site):

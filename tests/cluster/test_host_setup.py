@@ -1,9 +1,12 @@
 """A host's directory and tokens, without a running cluster."""
 
 import json
+import shutil
+import socket
 import subprocess
 import sys
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
@@ -11,7 +14,8 @@ from seriatim._common.ports import free_ports
 from seriatim.cluster.hosts.tokens import RESUME_NS, Token, check_token, entry_name, prune, spend
 from seriatim.cluster.settings.table import Settings
 from seriatim.errors import ConfigError, OperationRefused
-from tests.command_line import error_of, output_of
+from tests.command_line import error_of, output_of, run_process
+from tests.doctor_runs import doctor, select
 from tests.private_network import in_private_network
 
 SECRET = bytes(range(16))
@@ -73,3 +77,37 @@ def test_create_can_be_repeated_and_overwrites_nothing(tmp_path: Path):
 @in_private_network
 def test_a_container_s_first_process_reaps_only_orphans():
     subprocess.run(["unshare", "--pid", "--fork", sys.executable, "-c", ORPHAN], check=True)
+
+
+@pytest.mark.parametrize(
+    ("command", "cause"),
+    [(["join", "srt1.cut"], "mistyped"), (["create", "--host=192.0.2.1"], "not an address of this machine")],
+)
+def test_up_starts_no_separate_venue_after_a_failed_setup(tmp_path: Path, command: list[str], cause: str):
+    assert cause in error_of("cluster", command[0], folder := tmp_path / "venue", command[1])
+    assert "has not finished" in error_of("up", folder, "--aeron-dir", tmp_path / "driver", "--http=invalid")
+
+
+def test_a_host_name_that_is_loopback_here_is_refused(tmp_path: Path):
+    debian = socket.getaddrinfo("127.0.1.1", 0, type=socket.SOCK_DGRAM)
+    with patch("socket.getaddrinfo", return_value=debian):
+        assert "correct /etc/hosts" in error_of("cluster", "create", tmp_path, "--host=first")
+
+
+@pytest.mark.system
+@in_private_network
+def test_each_command_names_the_remedy_for_a_lost_journal(tmp_path: Path):
+    folder, driver = tmp_path / "venue", ("--aeron-dir", tmp_path / "driver")
+    journal, copy = folder / "journal", tmp_path / "copy"
+    token = json.loads(output_of("cluster", "create", folder, "--host=localhost", "--json"))["tokens"][0]
+    assert "the token was not presented" in output_of("cluster", "join", folder, token)
+    (folder / "venue.toml").write_text('metrics = "127.0.0.1:9999"')
+    output_of("journal", "backup", journal, copy)
+    assert "cluster join" in error_of("journal", "restore", copy, journal)
+    shutil.rmtree(journal)
+    findings = doctor((), folder)
+    assert select(findings, check="journal", result="fault")
+    assert "127.0.0.1:9999 (metrics)" in str(findings)
+    assert "cluster join" in run_process("up", folder, *driver).stderr
+    copy.rename(journal)
+    assert "cluster create" in run_process("up", folder, *driver).stderr

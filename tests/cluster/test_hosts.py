@@ -98,6 +98,14 @@ def test_a_token_admits_one_host_once_and_only_to_its_cluster(hosts: Hosts):
     wait_for(lambda: request(first.ports["http"], "/orders", hosts.api_key)[0] == 401)
 
 
+def test_a_sink_needs_one_address_and_a_key(hosts: Hosts):
+    host, tables = hosts.create(), hosts.folder / "tables"
+    trade(host.ports["http"], hosts.api_key)
+    source = f"--cluster=127.0.0.1:{host.ports['peer']}", "--key-file", host.folder / "operator.key"
+    output_of("sink", "parquet", *source, "--to", tables, "--once", "--aeron-dir", host.aeron_dir)
+    assert any(tables.rglob("*.parquet"))
+
+
 def test_a_standby_joins_and_a_member_that_lost_its_disk_is_replaced(hosts: Hosts):
     first, second, third = hosts.create(), hosts.join(), hosts.join()
     hosts.await_voters(3)

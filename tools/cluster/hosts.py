@@ -19,7 +19,7 @@ from seriatim.cluster.config import MemberConfig
 from seriatim.cluster.hosts.create import FirstHost, create_host, unused_tokens
 from seriatim.cluster.hosts.directory import API_KEY_FILE, Host
 from seriatim.cluster.hosts.join import RETRY_S, join_host
-from seriatim.cluster.hosts.setup import SECRET, HostOptions, existing_host, write_file
+from seriatim.cluster.hosts.setup import SECRET, HostOptions, existing_host, reserve, write_file
 from seriatim.cluster.hosts.tokens import HOUR_NS, VALID_HOURS, Token
 from seriatim.config import PORT_MAX
 from seriatim.errors import ConfigError
@@ -96,6 +96,7 @@ def create_command(
         raise click.UsageError("--ca goes with either --ca-key or --certificate.")
     first = FirstHost(options=options, tokens=tokens, valid_ns=round(valid_hours * HOUR_NS), ca=ca, ca_key=ca_key)
     if has_journal_to_continue(folder):
+        options.check_own(settings["host"])
         set_up_logs(as_json)
         create_from_journal(folder, first)
         connect_gateways(folder)
@@ -107,6 +108,8 @@ def create_command(
             "join`; for a new cluster, delete them"
         )
     else:
+        reserve(folder)
+        options.check_own(settings["host"])
         host = create_host(folder, first, new_secret())
     unused = unused_tokens(host)
     if token_dir:
@@ -168,11 +171,13 @@ def join_command(
     if (host := existing_host(folder)) and not is_vacant(host.node.journal):
         _check_same_address(host, options)
         is_other_cluster = token and _is_of_other_cluster(Token.decode(token), host)
+        anew = f"To join anew, stop it, and move all files out of {host.node.journal}"
         if is_other_cluster or replaces == host.node.id or is_standby == isinstance(host.node, MemberConfig):
-            raise ConfigError(
-                f"{_describe(host)}. To join anew, stop it, and move all files out of {host.node.journal}"
-            )
+            raise ConfigError(f"{_describe(host)}. {anew}")
+        if not as_json:  # a host cannot know that it was removed while it was down
+            print(f"This host has joined before, so the token was not presented. {anew}.")
     else:
+        reserve(folder)
         decoded = Token.decode(_await_text(token_file, deadline) if token_file else token or "")
         host, replaced = join_host(
             folder, decoded, options, is_standby=is_standby, replaces=replaces, deadline=deadline

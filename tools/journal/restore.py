@@ -18,7 +18,6 @@ from seriatim.journal.format.layout import LOG_META_NAME, META_NAME, REPLACED_NA
 from seriatim.journal.maintenance.backup import NO_END, backup
 from seriatim.journal.maintenance.comparison import compare
 from seriatim.journal.maintenance.staging import Staging
-from seriatim.journal.member import check_not_member
 from seriatim.journal.storage.bounds import journal_end, journal_start, last_stamp
 from seriatim.journal.storage.claims import readers
 from seriatim.journal.storage.lock import check_unlocked
@@ -235,7 +234,11 @@ def _check_replaceable(source: Path, staging: Staging) -> None:
     except JournalError:
         return  # a lost or damaged `meta` is a reason to restore
     with meta:
-        check_not_member(meta)
+        if meta.is_member or meta.is_standby:
+            raise ConfigError(
+                f"{folder} is the journal of a cluster member or standby, which no backup can replace. Use `seriatim "
+                "cluster join`, or `recover` without a majority; only if both fail, move its files away, and repeat"
+            )
         if meta.cluster_id != journal_id:
             raise ConfigError(f"{source} is a backup of another journal, not of {folder}; move {folder} away first")
 

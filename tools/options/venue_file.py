@@ -6,11 +6,12 @@ from typing import Any
 import click
 
 from seriatim.tools.options.retention import retention_options
-from seriatim.tools.options.shared import nodes_option
+from seriatim.tools.options.shared import nodes_option, option
 
 
 @click.command()
 @nodes_option("", default=None)
+@option("--metrics")
 @retention_options("")
 def _top_level(**_: Any) -> None:
     """Declares the options of `seriatim up` that are also settings."""
