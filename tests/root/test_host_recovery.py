@@ -20,7 +20,7 @@ from seriatim.venue.supervisor.cluster import SupervisedCluster
 from tests.bus.bus_help import SMALL_SEGMENTS
 from tests.cluster.hosts import Host, Hosts, request, trade
 from tests.cluster.test_from_journal import crash_at_each_step, run_node
-from tests.command_line import error_of, output_of
+from tests.command_line import error_of, output_of, run_process
 from tests.waiting import TIMEOUT_S, wait_for
 
 pytestmark = [pytest.mark.system, pytest.mark.timeout(600)]
@@ -85,6 +85,8 @@ def test_a_node_grows_its_standby_is_promoted_and_a_backup_outlives_them(tmp_pat
 
         standby.stop()
         assert "name only this host" in error_of("cluster", "recover", standby.folder, "--nodes=3", code=2)
+        mistyped = run_process("cluster", "recover", standby.folder, "--hosts=192.0.2.1", "--dry-run")
+        assert "cannot serve at 192.0.2.1" in mistyped.stderr
         assert "revocations after seq" in follow(standby, DRY_RUN)
         hosts.tokens = re.findall(r"cluster join \S+ (\S+)", follow(standby, RECOVER))
         assert load_cluster(standby.file).require_tls

@@ -11,6 +11,7 @@ from seriatim.cluster.admin.recovery import TIMEOUT_S, recover_cluster
 from seriatim.cluster.config import load_cluster
 from seriatim.cluster.hosts.create import FirstHost, unused_tokens
 from seriatim.cluster.hosts.directory import Host, find_host
+from seriatim.cluster.hosts.setup import HostOptions
 from seriatim.errors import ConfigError
 from seriatim.tools.cluster import hosts
 from seriatim.tools.cluster.addresses import address_options, address_plan, cluster_fields, print_start_commands
@@ -82,6 +83,8 @@ def recover_command(
         if addresses["nodes"] or len(plan.hosts) > 1:
             raise click.UsageError("With DIR the other hosts join later; omit --nodes, and name only this host.")
         old = _host_in(target)
+        if plan.hosts and plan.hosts[0] != old.node.address[0]:
+            _warn_unless_own(plan.hosts[0], old.file)
         first_host = FirstHost(tokens=max(len(old.cluster.members) - 1, FirstHost().tokens))
         file, survivor_id = old.file, survivor_id or old.node.id
     elif not plan.hosts and not all(node.address[0].startswith("127.") for node in load_cluster(file).nodes):
@@ -140,6 +143,14 @@ def print_next_steps(result: dict[str, Any], file: Path) -> None:
     else:
         print(f"Give the new {file.name} and ca.pem to all members, gateways and clients.")
         print_start_commands(file)
+
+
+def _warn_unless_own(host: str, file: Path) -> None:
+    """Only a warning, because behind NAT `listen` is set after the recovery."""
+    try:
+        HostOptions().check_own(host)
+    except ConfigError:
+        click.echo(f"Warning: this machine cannot serve at {host}; correct --hosts, or set listen in {file}.", err=True)
 
 
 def _host_in(folder: Path) -> Host:
