@@ -5,6 +5,7 @@ import time
 from dataclasses import dataclass, field
 from pathlib import Path
 
+from seriatim._common.atomic_files import SECRET, write_file
 from seriatim.auth.certificates import read_certificates
 from seriatim.auth.keys import read_key
 from seriatim.cluster.admin.file_edit import check_text
@@ -22,7 +23,7 @@ from seriatim.cluster.authority.state import new_authority
 from seriatim.cluster.certificates import SERVER_NAME, Identity, new_request
 from seriatim.cluster.config import CLUSTER_ID_BYTES, ClusterConfig
 from seriatim.cluster.hosts.directory import API_KEY_FILE, JOURNAL, NEW_VENUE_NOTE, Host
-from seriatim.cluster.hosts.setup import SECRET, HostOptions, setting_up, write_certificate, write_file
+from seriatim.cluster.hosts.setup import HostOptions, setting_up, write_certificate
 from seriatim.cluster.hosts.tokens import HOUR_NS, VALID_HOURS, Token, entry_name, new_tokens
 from seriatim.cluster.settings.gateway_credentials import first_api_key
 from seriatim.cluster.settings.store import SettingsStore

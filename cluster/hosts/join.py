@@ -8,6 +8,7 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
+from seriatim._common.atomic_files import SECRET, write_file
 from seriatim._common.throttled_log import ThrottledLog
 from seriatim.auth.keys import retiring_file
 from seriatim.cluster.admin.addresses import Settings
@@ -18,7 +19,7 @@ from seriatim.cluster.certificates import SERVER_NAME, Identity, new_request
 from seriatim.cluster.config import CLUSTER_ID_BYTES, split_address
 from seriatim.cluster.hosts.create import TIMEOUTS_MS
 from seriatim.cluster.hosts.directory import EVENT_LOG, JOURNAL, Host
-from seriatim.cluster.hosts.setup import SECRET, HostOptions, contents, setting_up, write_certificate, write_file
+from seriatim.cluster.hosts.setup import HostOptions, contents, setting_up, write_certificate
 from seriatim.cluster.hosts.tokens import GET_ANOTHER, Token
 from seriatim.cluster.listening import check_listen
 from seriatim.cluster.peer_service.protocol import AuthenticationFailed, Fields, PeerError

@@ -4,7 +4,6 @@ The cluster file comes last. Until it exists no member can have run, so a repeti
 """
 
 import json
-import os
 import shutil
 import socket
 from collections.abc import Collection, Iterator, Sequence
@@ -14,19 +13,19 @@ from ipaddress import ip_address
 from pathlib import Path
 from typing import Any
 
+from seriatim._common.atomic_files import SECRET, write_file
 from seriatim.cluster.admin.addresses import AddressPlan, Settings
 from seriatim.cluster.admin.file_edit import locked_folder
-from seriatim.cluster.admin.init import CLUSTER_FILE, create_journal, make_folders, write_new_file
+from seriatim.cluster.admin.init import CLUSTER_FILE, create_journal, make_folders
 from seriatim.cluster.certificates import Identity, check_certificate
 from seriatim.cluster.config import ClusterConfig, StandbyConfig
 from seriatim.cluster.hosts.directory import JOURNAL, Host, find_host
 from seriatim.cluster.listening import local_address
 from seriatim.errors import ConfigError
 from seriatim.journal import Meta
-from seriatim.journal.format.layout import is_vacant, sync_parent
+from seriatim.journal.format.layout import is_vacant, own_paths, sync_parent
 
 STATE_FILE = ".setup.json"
-SECRET = 0o600
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -144,7 +143,7 @@ def existing_host(folder: Path) -> Host | None:
 
 def contents(folder: Path) -> list[Path]:
     """The entries of a directory that may be missing, or a mount point."""
-    return [path for path in folder.glob("*") if path.name != "lost+found"]
+    return own_paths(folder) if folder.is_dir() else []
 
 
 def write_certificate(cluster: ClusterConfig, node_id: int, ca: str, own: Identity) -> None:
@@ -155,13 +154,3 @@ def write_certificate(cluster: ClusterConfig, node_id: int, ca: str, own: Identi
     write_file(node.certificate, own.certificate)
     write_file(node.key, own.key, SECRET)
     write_file(cluster.ca, ca)
-
-
-def write_file(path: Path, content: str | bytes, mode: int = 0o644) -> None:
-    """Create or replace a file atomically and durably."""
-    draft = path.with_name(f"{path.name}.new")
-    draft.unlink(missing_ok=True)
-    with ExitStack() as undo:
-        write_new_file(draft, content, undo, mode)
-        os.replace(draft, path)
-    sync_parent(path)

@@ -2,12 +2,12 @@
 
 import json
 import os
-import tempfile
 from collections.abc import Collection
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+from seriatim._common.atomic_files import SECRET, write_file
 from seriatim.cluster.settings.sealing import key_id, keys_of
 from seriatim.cluster.settings.table import Changes, Settings
 from seriatim.errors import ConfigError
@@ -77,16 +77,7 @@ class SettingsStore:
         if not self.folder.exists():
             self.folder.mkdir(0o700, exist_ok=True)
             sync_parent(self.folder)
-        descriptor, draft = tempfile.mkstemp(dir=self.folder, prefix=".")
-        try:
-            with open(descriptor, "w", encoding="ascii") as file:
-                file.write(json.dumps({"format": FORMAT_VERSION, "value": value}))
-                file.flush()
-                os.fsync(descriptor)
-            os.replace(draft, self._path(name))
-        finally:
-            Path(draft).unlink(missing_ok=True)
-        sync_parent(self._path(name))
+        write_file(self._path(name), json.dumps({"format": FORMAT_VERSION, "value": value}), SECRET)
 
     def _path(self, name: str) -> Path:
         return self.folder / f"{name}.json"

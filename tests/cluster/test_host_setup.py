@@ -11,6 +11,7 @@ from unittest.mock import patch
 import pytest
 
 from seriatim._common.ports import free_ports
+from seriatim.cluster.hosts.setup import Setup
 from seriatim.cluster.hosts.tokens import RESUME_NS, Token, check_token, entry_name, prune, spend
 from seriatim.cluster.settings.table import Settings
 from seriatim.errors import ConfigError, OperationRefused
@@ -56,9 +57,8 @@ def test_create_can_be_repeated_and_overwrites_nothing(tmp_path: Path):
     folder, other, tokens = tmp_path / "venue", tmp_path / "other", tmp_path / "tokens"
     options = "--host=127.0.0.1", "--peer-port", *free_ports(1), "--token-dir", tokens, "--json"
     (folder / "journal/lost+found").mkdir(parents=True)
-    (obstacle := folder / "cluster.toml.new").mkdir()
-    assert obstacle.name in error_of("cluster", "create", folder, *options)
-    obstacle.rmdir()
+    with patch.object(Setup, "finish", side_effect=ConfigError("interrupted")):
+        assert "interrupted" in error_of("cluster", "create", folder, *options)
     created = output_of("cluster", "create", folder, *options)
     assert output_of("cluster", "create", folder, *options) == created
     assert [(tokens / f"{number}.token").read_text().strip() for number in (1, 2)] == json.loads(created)["tokens"]

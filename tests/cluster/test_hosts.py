@@ -12,15 +12,17 @@ from dataclasses import replace
 from decimal import Decimal
 from functools import partial
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 
 from seriatim import Client
 from seriatim.client import fetch_instruments
 from seriatim.cluster.admin.init import init_cluster
+from seriatim.cluster.hosts.setup import Setup
 from seriatim.cluster.hosts.tokens import Token
 from seriatim.cluster.settings.store import SettingsStore
-from seriatim.errors import SeriatimError
+from seriatim.errors import ConfigError, SeriatimError
 from seriatim.gateways.fix.client import FixClient
 from tests.cluster.hosts import Host, Hosts, request, trade
 from tests.command_line import error_of, output_of, run_process
@@ -77,9 +79,8 @@ def test_a_token_admits_one_host_once_and_only_to_its_cluster(hosts: Hosts):
     assert "another cluster or authority" in refusal(late, replace(token, pin=bytes(32)).encode())
     assert "has been used" in refusal(late, replace(token, secret=bytes(16)).encode())
     assert "member 1 is running" in refusal(late, text, "--peer-port", first.ports["peer"])
-    (obstacle := late.folder / "cluster.toml.new").mkdir(parents=True)
-    assert obstacle.name in refusal(late, text)
-    obstacle.rmdir()
+    with patch.object(Setup, "finish", side_effect=ConfigError("interrupted")):
+        assert "interrupted" in refusal(late, text)
     assert "repeat those options" in refusal(late, text, "--ingress-port", late.ports["fix"])
     assert late.join(text)["id"] == 4
     late.start()

@@ -9,7 +9,8 @@ from typing import Any
 
 import click
 
-from seriatim._common.text_files import open_text
+from seriatim._common.atomic_files import SECRET, write_file
+from seriatim._common.text_files import read_text
 from seriatim.cluster.access import ClusterAccess
 from seriatim.cluster.admin.addresses import INGRESS_PORT, PEER_PORT, PUBLISHER_PORT, RECORDER_PORT
 from seriatim.cluster.admin.from_journal import create_from_journal, has_journal_to_continue
@@ -19,7 +20,7 @@ from seriatim.cluster.config import MemberConfig
 from seriatim.cluster.hosts.create import FirstHost, create_host, unused_tokens
 from seriatim.cluster.hosts.directory import API_KEY_FILE, Host
 from seriatim.cluster.hosts.join import RETRY_S, join_host
-from seriatim.cluster.hosts.setup import SECRET, HostOptions, existing_host, reserve, write_file
+from seriatim.cluster.hosts.setup import HostOptions, existing_host, reserve
 from seriatim.cluster.hosts.tokens import HOUR_NS, VALID_HOURS, Token
 from seriatim.config import PORT_MAX
 from seriatim.errors import ConfigError
@@ -244,5 +245,4 @@ def _await_text(file: Path, deadline: float) -> str:
         if time.monotonic() > deadline:
             raise ConfigError(f"{file} does not exist; write the output of `seriatim cluster token` to it")
         time.sleep(RETRY_S)
-    with open_text(file) as stream:
-        return stream.read()
+    return read_text(file)

@@ -10,10 +10,9 @@ SECRET = 0o600
 
 
 def write_file(path: Path, content: str | bytes, mode: int | None = None) -> None:
-    """Create or replace a file, or a link's target, atomically and durably. Without a `mode`, an existing file keeps
+    """Create or replace a file atomically and durably. Without a `mode`, an existing file keeps
     its owner and permissions. Raises OSError.
     """
-    path = path.resolve()
     draft = path.with_name(f".{path.name}.{secrets.token_hex(4)}")
     old = path.stat() if mode is None and path.exists() else None
     try:
