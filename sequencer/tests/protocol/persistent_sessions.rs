@@ -62,7 +62,7 @@ fn since_version_7_a_name_position_or_kill_switch_prevents_session_expiry() {
 
 #[test]
 fn a_session_expires_once_its_position_is_flat_and_its_kill_switch_is_released() {
-    let mut node = TestSequencer::new(Fsync);
+    let mut node = TestSequencer::with_logic_version(PERSISTENT_SESSIONS, Fsync, Replica::default(), Vec::new());
     let [operator, first_trader, second_trader, buyer, seller] = [(); 5].map(|()| node.log_on());
     let released = [
         instrument(),

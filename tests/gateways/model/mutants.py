@@ -243,7 +243,7 @@ OWNERS = (
     _mutant(
         "http-disabled-key-escapes-in-one-reload",
         "gateways/http/venue_link.py",
-        "await self._check_predecessor(owner)\n            session = None",
+        "await self._check_predecessor(owner)\n            session =",
         "PLANTED or @",
     ),
     Mutant(
