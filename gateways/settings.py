@@ -9,7 +9,6 @@ from pathlib import Path
 from typing import Annotated, Any
 
 from seriatim._common.validation import Range, check_keys, check_reloadable, check_types, from_table, path_in
-from seriatim._reload.apply import FOLLOWED_CLUSTER
 from seriatim._transport.discovery import addresses_of
 from seriatim.auth.keys import check_channel
 from seriatim.cluster.clients import venue_config, watch_of
@@ -166,11 +165,6 @@ def cluster_file_of(venue: ClientConfig) -> Path | None:
     """Return the cluster file that `venue` follows, if any."""
     watch = watch_of(venue)
     return None if watch is None else watch.cluster.file
-
-
-def gateway_files(kind: str, file: Path | None, venue: ClientConfig) -> dict[str, Path | None]:
-    """Return a gateway's files by purpose, for `seriatim admin`."""
-    return {kind: file} | dict.fromkeys(("cluster", FOLLOWED_CLUSTER), cluster_file_of(venue))
 
 
 def check_gateway_reload(old: Any, new: Any, reloadable: Collection[str]) -> None:

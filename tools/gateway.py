@@ -22,7 +22,7 @@ from seriatim.gateways.http.keys import ApiKey, Scope, hash_of, new_secret, toml
 from seriatim.gateways.http.settings import LISTEN as HTTP_LISTEN
 from seriatim.gateways.http.settings import MARKET_LISTEN, HttpConfig
 from seriatim.gateways.http.settings import read_config as read_http_config
-from seriatim.gateways.settings import certificate_files, gateway_files
+from seriatim.gateways.settings import certificate_files, cluster_file_of
 from seriatim.marketdata import publishers_of
 from seriatim.tools.options.service import service
 from seriatim.tools.options.shared import FILE, client_options, driver_option, is_given, option, tls_ca_option
@@ -131,7 +131,7 @@ def run_fix(
             "fix",
             config.venue.aeron_dir,
             reload,
-            files=gateway_files("fix", file, config.venue),
+            files={"fix": file, "cluster": cluster_file_of(config.venue)},
             certificates=lambda: certificate_files(gateway.config.tls),
             commands=gateway.operations.commands,
         )

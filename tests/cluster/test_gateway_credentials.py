@@ -192,6 +192,19 @@ def test_commands_reach_a_fix_gateway_which_stays_closed_without_clients(venue: 
     assert [file for file in files if secret("ACME").encode() in file.read_bytes()] == []
 
 
+def test_an_added_key_is_in_the_file_of_a_members_gateway_and_ends_with_an_edit(venue: Venue):
+    beside = Gateway(venue, "http")
+    beside.file.write_text(text := '[venue]\ncluster = "cluster.toml"\nkey-file = "operator.key"\n')
+    with beside, Gateway(venue, "http") as remote:
+        venue.admin("api-key add filed", "filed")
+        venue.admin("api-key rotate filed", "refiled")
+        assert hash_of(secret("refiled")) in beside.file.read_text()
+        assert beside.orders("filed", "refiled") == remote.orders("filed", "refiled") == [401, 201]
+        beside.file.write_text(text)
+        venue.reload()
+        assert beside.orders("refiled") == remote.orders("refiled") == [401]
+
+
 def test_a_cut_off_http_gateway_serves_its_file_but_no_revoked_key(venue: Venue):
     tables = key("one", 'user = "firm"') + key("two", 'user = "firm"') + key("boss", 'scopes = ["administer"]')
     with Gateway(venue, "http", tables, is_cut_off=True) as gateway:

@@ -105,19 +105,19 @@ def test_an_edit_of_one_file_applies_everywhere_but_an_old_copy_or_a_missing_opt
         assert [admitted(cluster, member) for member in cluster.members] == [{"bob", "cy", "dan"}] * 3
 
 
-def test_neither_an_older_users_file_nor_a_new_venue_file_removes_a_user():
+def test_an_added_user_is_in_the_files_and_ends_with_an_edit_but_not_with_a_new_venue_file():
     with running("ann") as cluster:
         first, second, _ = cluster.members
-        admin(cluster, "user add bob bob.key")
-        list_users(1, "ann")
+        for name in ("bob", "cy"):
+            admin(cluster, f"user add {name} {name}.key")
+        assert read_key("machine-3/keys/cy.key") == read_key("cy.key")
+        list_users(1, "ann", "bob")
         output_of("admin", "reload", "--aeron-dir", first.aeron_dir)
         second.stop()
         Path("machine-2/venue.toml").write_text("keep-days = 30")
-        (
-            files := settings_files(
-                Path("machine-2"), read_venue_file(Path("machine-2"), command_named), None, second.aeron_dir
-            )
-        ).write()
+        venue_file = read_venue_file(Path("machine-2"), command_named)
+        files = settings_files(Path("machine-2"), venue_file, None, second.aeron_dir)
+        files.write()
         second.command[-1] = str(files.paths["users"])
         second.start()
         assert admitted(cluster, second) == {"ann", "bob"}

@@ -2,7 +2,6 @@
 
 import json
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -73,9 +72,7 @@ def _report_commit(changes: Sequence[Change], delivery: Delivery, result: dict[s
         click.echo(
             f"No gateway has reported {changes[0].name!r}; check the name. It applies to any that has it.", err=True
         )
-    edits = changes
-    if changes[0].action in ("add", "change"):  # if a file had it, an old copy of that file would seem to undo it
-        edits = [replace(changes[0], action="mirror")] if changes[0].target in READERS else []
+    edits = [change for change in changes if change.action != "change"]
     outcomes = (row for row in delivery.change_files(edits) if row[1].result in ("changed", "reloaded"))
     lacking = delivery.standbys_lacking(result["revision"], result["standbys"])
     _print(outcomes, as_json=as_json, seq=result["revision"], standbys_lacking=lacking)

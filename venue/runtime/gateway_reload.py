@@ -6,7 +6,7 @@ from typing import TypeVar
 
 from seriatim.gateways.grpc.settings import GrpcConfig
 from seriatim.gateways.http.settings import HttpConfig
-from seriatim.gateways.settings import certificate_files, gateway_files
+from seriatim.gateways.settings import certificate_files, cluster_file_of
 from seriatim.venue.runtime.readiness import notify_serving
 from seriatim.venue.runtime.reload import Reloader
 from seriatim.venue.runtime.signals import stop_signals
@@ -37,7 +37,7 @@ def serve_reloading(
             reloader.poll()
         return stopped.is_set() or parent_exited()
 
-    files = gateway_files(kind, file, config.venue)
+    files = {kind: file, "cluster": cluster_file_of(config.venue)}
     reloader = Reloader(
         kind, config.venue.aeron_dir, reload, files=files, certificates=lambda: certificate_files(config.tls)
     )

@@ -6,7 +6,6 @@ import stat
 import tempfile
 from collections.abc import Container, Iterator, Sequence
 from contextlib import contextmanager, suppress
-from dataclasses import replace
 from pathlib import Path
 from typing import Any, Literal, NamedTuple
 
@@ -18,8 +17,6 @@ from seriatim.errors import ConfigError, NoAnswer
 SERVERS, GATEWAYS = ("up", "node", "standby", "recorder"), ("http", "fix", "grpc")
 """Kinds of processes, in the order of a reload: a key must be accepted before a gateway uses it."""
 TIMEOUT_S = 20.0
-FOLLOWED_CLUSTER = "followed cluster"
-"""Among a gateway's files, that of the cluster from which it learns credentials."""
 
 
 class Outcome(NamedTuple):
@@ -57,8 +54,6 @@ def apply(change: Change, processes: Sequence[LocalProcess]) -> list[Outcome]:
     if change.action == "reload":
         kinds = SERVERS if change.target == "servers" else GATEWAYS
         return [_reload(process) for process in processes if process.kind in kinds]
-    if change.action == "mirror":
-        return apply(replace(change, action="add"), [each for each in processes if FOLLOWED_CLUSTER not in each.files])
     outcomes: list[Outcome] = []
     readers: dict[str, list[LocalProcess]] = {}
     for process in processes:

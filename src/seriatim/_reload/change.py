@@ -12,10 +12,8 @@ from seriatim._reload.toml_edit import with_string, with_table, without_table
 from seriatim.auth.keys import read_key, retiring_file
 from seriatim.errors import ConfigError
 
-Action = Literal["reload", "add", "change", "rotate", "revoke-old", "remove", "mirror"]
-"""`mirror` is an `add` that the log has, for the files of those gateways that do not follow the log. Only a log
-can take a `change`.
-"""
+Action = Literal["reload", "add", "change", "rotate", "revoke-old", "remove"]
+"""Only a cluster's log can take a `change`."""
 Writes = dict[Path, bytes | None]
 """The new content of files, in the order in which they must be written. None removes a file."""
 
