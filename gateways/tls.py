@@ -1,5 +1,5 @@
 """Replaceable TLS settings for the ports that are not native: HTTP's and gRPC's. Their TLS libraries check a client's
-chain first, but none is served unless the verifier of the native ports accepts it.
+chain first, and then the verifier of the native ports does. Where that lacks a feature, their result stands.
 """
 
 import ssl
@@ -19,10 +19,14 @@ class LoadedTls:
         if previous is not None and (previous.authorities is None) != (self.authorities is None):
             raise ConfigError("adding or removing the setting authorities in [tls] needs a restart")
         self.context = _server_context(tls, self.authorities)
+        trusted = {each.der for each in certificates.parse(self.authorities or b"")}
+        self._ever_trusted: set[bytes] = trusted | (previous._ever_trusted if previous else set())
+        self._has_revocations = trusted != self._ever_trusted
 
-    def refuses(self, chain: bytes) -> bool:
-        """True if a client with this PEM chain is not trusted now."""
-        return self.authorities is not None and not certificates.trusts(self.authorities, chain)
+    def refuses(self, chain: bytes, *, is_own: bool = False) -> bool:
+        """True if a client with this PEM chain is not trusted now. `is_own` if its handshake used these contents."""
+        is_trusted = self.authorities is None or certificates.trusts(self.authorities, chain)
+        return self._has_revocations and not is_own if is_trusted is None else not is_trusted
 
 
 def _server_context(tls: Tls, authorities: bytes | None) -> ssl.SSLContext:
@@ -68,4 +72,5 @@ class SwitchingContext(ssl.SSLContext):
         if self.current.authorities is None:
             return False
         chain = connection._sslobj.get_unverified_chain() or ()  # public only from Python 3.13
-        return self.current.refuses("".join(certificate.public_bytes() for certificate in chain).encode())
+        pem = "".join(certificate.public_bytes() for certificate in chain).encode()
+        return self.current.refuses(pem, is_own=connection.context is self.current.context)

@@ -41,7 +41,7 @@ NEW_KEY = "-newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes"
 LEAF = "-addext basicConstraints=critical,CA:FALSE"
 AUTHORITIES = "authority", "self_signed", "self_signed_leaf"
 ACCEPTED = "self_signed", "self_signed_leaf", "version_1", "marked_as_ca", "chained"
-REFUSED = "stranger", "same_issuer_name", "expired", "for_servers", "issued_by_leaf", ""
+REFUSED = "stranger", "same_issuer_name", "expired", "for_servers", "issued_by_leaf", "wrong_key_usage", ""
 
 
 def openssl(folder: Path, line: str) -> None:
@@ -70,7 +70,8 @@ def create_certificates(folder: Path) -> None:
     create_certificate(folder, "marked_as_ca", issuer="authority")
     create_certificate(folder, "for_servers", "-addext extendedKeyUsage=serverAuth", "authority")
     create_certificate(folder, "leaf", LEAF, "authority")
-    for name, issuer in (("chained", "marked_as_ca"), ("issued_by_leaf", "leaf")):
+    create_certificate(folder, "crl_signer", "-addext keyUsage=cRLSign", "authority")
+    for name, issuer in (("chained", "marked_as_ca"), ("issued_by_leaf", "leaf"), ("wrong_key_usage", "crl_signer")):
         create_certificate(folder, name, LEAF, issuer)
         join(folder, name, name, issuer)
     for name, ca, days in (
@@ -190,15 +191,15 @@ def test_a_certificate_is_accepted_on_all_ports_or_on_none(venue: Venue, firm: s
 
 
 @pytest.mark.system
-def test_the_http_port_refuses_a_certificate_that_only_openssl_accepts(venue: Venue):
-    create_certificate(venue.folder, "sha224", f"{LEAF} -sha224", "authority")
-    for port in ("http", "http market"):
-        for firm in ("chained", "sha224"):
-            plain, response = socket.create_connection(("127.0.0.1", venue.ports[port]), TIMEOUT_S), b""
-            with suppress(OSError), venue.context(firm).wrap_socket(plain, server_hostname="127.0.0.1") as tls:
-                tls.sendall(b"GET / HTTP/1.1\r\nHost: venue\r\n\r\n")
-                response = tls.recv(4)
-            assert (response == b"HTTP") == (firm == "chained")
+def test_http_and_grpc_accept_a_signature_that_webpki_lacks_until_its_authority_is_removed(venue: Venue):
+    create_certificate(venue.folder, "sha512", f"{LEAF} -sha512", "authority")
+    with closing(HTTPSConnection("127.0.0.1", venue.ports["http"], context=venue.context("sha512"))) as connection:
+        connection.request("GET", "/orders")
+        assert connection.getresponse().status == 401
+    certificate, key, chain = (venue.folder / name for name in ("server.pem", "server.key", "sha512.pem"))
+    before = LoadedTls(Tls(certificate=certificate, key=key, authorities=venue.folder / "firms.pem"))
+    after = LoadedTls(Tls(certificate=certificate, key=key, authorities=venue.folder / "self_signed.pem"), before)
+    assert [tls.refuses(chain.read_bytes()) for tls in (before, after)] == [False, True]
 
 
 @pytest.mark.system

@@ -11,11 +11,13 @@ const EXTENSIONS_TAG: u8 = 0xA3;
 const BASIC_CONSTRAINTS: [u8; 5] = [6, 3, 85, 29, 19];
 const COMMON_NAME: [u8; 5] = [6, 3, 85, 4, 3];
 const ORGANIZATIONAL_UNIT: [u8; 5] = [6, 3, 85, 4, 11];
+const KEY_USAGE: [u8; 5] = [6, 3, 85, 29, 15];
 const SUBJECT_KEY_ID: [u8; 5] = [6, 3, 85, 29, 14];
 const AUTHORITY_KEY_ID: [u8; 5] = [6, 3, 85, 29, 35];
 const SUBJECT_ALT_NAME: [u8; 5] = [6, 3, 85, 29, 17];
 const KEY_ID_TAG: u8 = 0x80;
 const DNS_NAME_TAG: u8 = 0x82;
+const KEY_CERT_SIGN: u8 = 0x04;
 const TRUE: [u8; 3] = [1, 1, 0xFF];
 /// Indexes of the fields after the version.
 pub(crate) const ALGORITHM: usize = 1;
@@ -45,6 +47,8 @@ pub struct Certificate {
     /// True if it names itself as its issuer. An intermediate may share the name, but not the key id (RFC 5280, 6.1).
     pub is_root: bool,
     pub(crate) is_ca: bool,
+    /// False if its key usage excludes signing certificates.
+    pub(crate) may_sign: bool,
     pub(crate) key_id: Option<Vec<u8>>,
 }
 
@@ -73,9 +77,15 @@ impl Certificate {
             }),
             is_root: *subject == fields[ISSUER] && issuer_key_id.is_none_or(|id| content(&id) == key_id),
             is_ca: list(&BASIC_CONSTRAINTS).first().is_some_and(|flag| *flag == TRUE),
+            may_sign: extension(&fields, &KEY_USAGE).is_none_or(|usage| allows_signing(&usage)),
             key_id,
         })
     }
+}
+
+/// A bit string begins with the number of its unused bits.
+fn allows_signing(key_usage: &[u8]) -> bool {
+    matches!(content(key_usage).as_deref(), Some([_, bits, ..]) if bits & KEY_CERT_SIGN != 0)
 }
 
 fn extension(fields: &[Vec<u8>], id: &[u8]) -> Option<Vec<u8>> {

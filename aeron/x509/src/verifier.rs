@@ -17,7 +17,7 @@ use rustls::server::ParsedCertificate;
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, OtherError, RootCertStore, SignatureScheme};
 use std::sync::Arc;
-use webpki::{EndEntityCert, KeyUsage};
+use webpki::{EndEntityCert, KeyUsage, VerifiedPath};
 
 /// A leaf and three intermediates. Each costs another search for a path.
 const IGNORED_EXPIRIES_MAX: usize = 4;
@@ -56,7 +56,25 @@ impl Verifier {
 
     /// Returns true if a client's chain, leaf first, is valid now.
     pub fn trusts(&self, chain: &[CertificateDer]) -> bool {
-        chain.split_first().is_some_and(|(leaf, rest)| self.verify_client_cert(leaf, rest, UnixTime::now()).is_ok())
+        self.verdict(chain) == Some(true)
+    }
+
+    /// Like [`Self::trusts`], but returns `None` if the chain uses a feature that webpki lacks. It reports every
+    /// `dirName` constraint as violated.
+    pub fn verdict(&self, chain: &[CertificateDer]) -> Option<bool> {
+        let Some((leaf, rest)) = chain.split_first() else { return Some(false) };
+        match self.verify(leaf, rest, UnixTime::now(), KeyUsage::client_auth()) {
+            Err(CertificateError::Other(OtherError(other))) => match other.downcast_ref() {
+                Some(
+                    webpki::Error::NameConstraintViolation
+                    | webpki::Error::UnsupportedCriticalExtension
+                    | webpki::Error::UnsupportedSignatureAlgorithmContext(_)
+                    | webpki::Error::UnsupportedSignatureAlgorithmForPublicKeyContext(_),
+                ) => None,
+                _ => Some(false),
+            },
+            verified => Some(verified.is_ok()),
+        }
     }
 
     /// Checks that a chain is valid now for both ends of a connection between peers.
@@ -85,8 +103,9 @@ impl Verifier {
         let algorithms: Vec<_> = wrapped.iter().map(|each| each as &dyn SignatureVerificationAlgorithm).collect();
         let parsed = EndEntityCert::try_from(&leaf.certificate).map_err(certificate_error)?;
         let is_ignored = |expiry: UnixTime| self.expiry_cutoff_s.is_some_and(|cutoff_s| expiry.as_secs() >= cutoff_s);
+        let roots = &self.roots.roots;
         for _ in 0..=IGNORED_EXPIRIES_MAX {
-            match parsed.verify_for_usage(&algorithms, &self.roots.roots, intermediates, now, usage, None, None) {
+            match parsed.verify_for_usage(&algorithms, roots, intermediates, now, usage, None, Some(&check_issuers)) {
                 Err(webpki::Error::CertExpired { not_after, .. }) if is_ignored(not_after) => now = not_after,
                 verified => return verified.map(drop).map_err(certificate_error),
             }
@@ -123,7 +142,9 @@ pub fn explain(error: &rustls::Error) -> String {
                 "its chain has an unsupported critical extension, such as a policy; if that is an issuer's, list the \
                  issuer in the CA file"
             }
-            Some(webpki::Error::EndEntityUsedAsCa) => "an issuer lacks basicConstraints=CA:TRUE",
+            Some(webpki::Error::EndEntityUsedAsCa) => {
+                "an issuer lacks basicConstraints=CA:TRUE or keyUsage=keyCertSign"
+            }
             Some(webpki::Error::PathLenConstraintViolated) => "its chain is longer than an issuer's pathlen allows",
             _ => return other.to_string(),
         },
@@ -210,6 +231,12 @@ impl ClientCertVerifier for Verifier {
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
         self.algorithms.supported_schemes()
     }
+}
+
+/// webpki omits this step of RFC 5280, 6.1.4.
+fn check_issuers(path: &VerifiedPath<'_>) -> Result<(), webpki::Error> {
+    let mut issuers = path.intermediate_certificates().map(|issuer| Certificate::parse(&issuer.der()));
+    issuers.all(|issuer| issuer.is_some_and(|it| it.may_sign)).then_some(()).ok_or(webpki::Error::EndEntityUsedAsCa)
 }
 
 fn rewrite(leaf: &[u8]) -> Result<RewrittenCertificate, CertificateError> {

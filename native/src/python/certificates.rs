@@ -73,9 +73,9 @@ pub mod certificates {
     }
 
     #[pyfunction]
-    fn trusts(py: Python<'_>, authorities_pem: &[u8], chain_pem: &[u8]) -> bool {
+    fn trusts(py: Python<'_>, authorities_pem: &[u8], chain_pem: &[u8]) -> Option<bool> {
         let chain = settings::certificates(chain_pem).unwrap_or_default();
-        py.detach(|| Verifier::new(authorities_pem).is_ok_and(|verifier| verifier.trusts(&chain)))
+        py.detach(|| Verifier::new(authorities_pem).map_or(Some(false), |verifier| verifier.verdict(&chain)))
     }
 
     #[pyfunction]

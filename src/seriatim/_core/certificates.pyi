@@ -42,8 +42,8 @@ def generate(cluster_id: bytes, member_ids: Sequence[int]) -> list[tuple[str, st
 def parse(pem: bytes) -> list[Certificate]:
     """The well-formed certificates."""
 
-def trusts(authorities_pem: bytes, chain_pem: bytes) -> bool:
-    """True if a gateway would now accept a client with this chain, leaf first."""
+def trusts(authorities_pem: bytes, chain_pem: bytes) -> bool | None:
+    """True if a client's chain, leaf first, is valid now; None if it uses a feature that the verifier lacks."""
 
 def refusal(ca_pem: bytes, chain_pem: bytes, name: str, expiry_cutoff_s: int | None) -> str | None:
     """The reason for which a peer would now refuse this chain. Expiries from the cutoff on are ignored."""
