@@ -18,7 +18,7 @@ from typing import Any
 from seriatim._common.limits import CLIENT_BYTES, FOLLOWER_TERM_BYTES
 from seriatim._transport.drivers import available_bytes, is_driver_running
 from seriatim.aeron import Channel
-from seriatim.auth.certificates import first_expiry
+from seriatim.auth.certificates import EXPIRY_WARNING, first_expiry
 from seriatim.cluster.doctor.finding import Finding
 from seriatim.cluster.doctor.ports import Channels
 from seriatim.errors import ConfigError, SeriatimError
@@ -26,7 +26,6 @@ from seriatim.errors import ConfigError, SeriatimError
 # The limits of the alerts DiskSlow, DiskFullSoon and CertificateExpiring.
 FLUSH_S_MAX = 0.02
 FREE_DISK_BYTES_MIN = 2 * 10**9
-EXPIRY_WARNING = timedelta(days=14)
 
 FLUSHES, FLUSH_BYTES, FLUSH_PAUSE_S = 15, 4_096, 0.01
 """Few small flushes, with pauses, so that a running node's commits hardly wait for them."""

@@ -12,7 +12,7 @@ from typing import Any, Self
 from seriatim._common.closeable import Closeable
 from seriatim._core import certificates
 from seriatim.auth.certificates import as_pem
-from seriatim.cluster.certificates import IGNORE_EXPIRY, TlsContext, pin_of
+from seriatim.cluster.certificates import TlsContext, pin_of
 from seriatim.cluster.config import ClusterConfig, certificate_name, split_address
 from seriatim.cluster.peer_service.calls import ERRORS
 from seriatim.cluster.peer_service.dial import dial
@@ -99,12 +99,10 @@ class Source(Closeable):
             raise AuthenticationFailed("its certificate is not that member's; check the address")
         self.member_id, self.cluster_id = int(match[1]), bytes.fromhex(match[2])
         if isinstance(tls, KeyLogon):
-            ca, cutoff_s = tls.ca, IGNORE_EXPIRY  # the proof of the key is current, whatever the clocks are
-        else:
-            ca, cutoff_s = as_pem(*(der for der in chain if pin_of(self.cluster_id, der) == tls.pin)).encode(), None
-            if not ca:
-                raise AuthenticationFailed("it lacks the token's authority; check the address, or use a new token")
-        if ca is not None and (reason := certificates.refusal(ca, as_pem(*chain).encode(), match[0], cutoff_s)):
+            return  # the server proves the key instead
+        if not (ca := as_pem(*(der for der in chain if pin_of(self.cluster_id, der) == tls.pin))):
+            raise AuthenticationFailed("it lacks the token's authority; check the address, or use a new token")
+        if reason := certificates.refusal(ca.encode(), as_pem(*chain).encode(), match[0], None):
             raise AuthenticationFailed(f"its certificate is not that member's: {reason}")
 
     def _log_on(self, logon: KeyLogon) -> None:

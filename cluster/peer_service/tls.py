@@ -19,11 +19,10 @@ T = TypeVar("T")
 
 @dataclass(frozen=True, slots=True)
 class KeyLogon:
-    """Both ends prove a user's logon key; the operator has no name. With `ca`, the server is verified first."""
+    """Both ends prove a user's logon key; the operator has no name."""
 
     key: bytes = field(repr=False)
     user: str = ""
-    ca: bytes | None = None
 
 
 @dataclass(frozen=True, slots=True)

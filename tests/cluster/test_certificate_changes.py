@@ -115,11 +115,14 @@ def test_a_reload_is_refused_while_it_would_cut_a_node_off():
         for node_id, process in nodes.items():
             shutil.copy(anchor, cas[node_id])
             assert "reloaded" in reload(process)
-        await_standby(cluster, trade(cluster, 1, 10), anchor.read_bytes())
+        await_standby(cluster, trade(cluster, 1, 10), anchor)
 
 
-def await_standby(cluster: SupervisedCluster, seq: int, ca: bytes | None = None) -> None:
-    with Source.at(load_cluster(cluster.file).node(101).peer, KeyLogon(cluster.key, ca=ca), TIMEOUT_S) as source:
+def await_standby(cluster: SupervisedCluster, seq: int, ca: Path | None = None) -> None:
+    """With `ca`, also verify its certificate."""
+    config = load_cluster(cluster.file)
+    tls = TlsContext(config.member(1).certificate, config.member(1).key, ca) if ca else KeyLogon(cluster.key)
+    with Source(config, 101, tls, TIMEOUT_S, threading.Event()) as source:
         wait_queried(lambda: source.status().get("seq", 0) >= seq)
 
 

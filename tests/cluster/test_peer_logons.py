@@ -8,7 +8,6 @@ from contextlib import ExitStack
 
 import pytest
 
-from seriatim.cluster.authority.state import new_authority
 from seriatim.cluster.certificates import authority_pin, tls_context
 from seriatim.cluster.peer_service import server
 from seriatim.cluster.peer_service.calls import Handler
@@ -79,11 +78,9 @@ def test_a_revocation_ends_an_open_connection(node: SettingsKeeper):
             source.call("echo")
 
 
-def test_a_client_checks_the_authority_and_the_member(node: SettingsKeeper):
-    connect(node, KeyLogon(OPERATOR.key, ca=node.cluster.ca.read_bytes())).close()
-    for tls in (PinnedAuthority(bytes(32)), KeyLogon(OPERATOR.key, ca=new_authority().ca.encode())):
-        with pytest.raises(AuthenticationFailed, match="authority"):
-            connect(node, tls)
+def test_a_joiner_checks_the_authority(node: SettingsKeeper):
+    with pytest.raises(AuthenticationFailed, match="authority"):
+        connect(node, PinnedAuthority(bytes(32)))
 
 
 def test_a_proof_is_valid_for_one_connection_and_direction(node: SettingsKeeper):

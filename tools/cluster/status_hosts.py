@@ -1,11 +1,11 @@
 """The part of `seriatim cluster status` about each machine's processes, versions and certificates."""
 
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime
 
+from seriatim.auth.certificates import EXPIRY_WARNING
 from seriatim.cluster.status import Status
 from seriatim.tools.output.tables import console, plain_table, print_line
 
-EXPIRY_WARNING = timedelta(days=30)
 NEVER_YEAR = 4_000
 """A certificate that is meant never to expire has a date after this."""
 

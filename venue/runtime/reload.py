@@ -5,13 +5,13 @@ import re
 import time
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import ExitStack, closing, suppress
-from datetime import UTC, datetime, timedelta
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Self
 
 from seriatim._common.log import Log
 from seriatim._transport.control import Commands, ControlServer
-from seriatim.auth.certificates import RENEWED, Expiry, first_expiry
+from seriatim.auth.certificates import EXPIRY_WARNING, RENEWED, Expiry, first_expiry
 from seriatim.errors import ConfigError, SeriatimError
 from seriatim.metrics.counters import Counts
 from seriatim.venue.runtime.signals import on_hangup
@@ -21,8 +21,6 @@ log = Log("seriatim.reload")
 
 RETRY_INTERVAL_S = 5.0
 """Interval at which the control socket is polled without a wake-up, in case an `accept` has lacked a descriptor."""
-EXPIRY_WARNING = timedelta(days=14)
-"""Warning period before a certificate expires. ACME clients renew 30 days ahead, so they cause no warning."""
 WARNING_INTERVAL_S = 24 * 3_600
 
 

@@ -3,12 +3,12 @@
 import fcntl
 import os
 import stat
-import tempfile
 from collections.abc import Container, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any, Literal, NamedTuple
 
+from seriatim._common.atomic_files import SECRET, sync_folder, write_file
 from seriatim._reload.change import Change, UnknownName, Writes
 from seriatim._transport.control import LocalProcess, local_processes
 from seriatim.config import driver_folder
@@ -146,30 +146,10 @@ def _write(path: Path, content: bytes | None) -> None:
     """Replace or remove a file atomically and durably. Only its owner and group keep their permissions."""
     if content is None:
         path.unlink()
-    else:
-        path = path.resolve()
-        if not path.parent.exists():
-            path.parent.mkdir(0o700)
-            _sync(path.parent.parent)
-        descriptor, draft = tempfile.mkstemp(dir=path.parent, prefix=f".{path.name}.")
-        try:
-            with open(descriptor, "wb") as stream:
-                with suppress(FileNotFoundError, PermissionError):
-                    status = path.stat()
-                    os.fchown(descriptor, status.st_uid, status.st_gid)
-                    os.fchmod(descriptor, status.st_mode & (stat.S_IRWXU | stat.S_IRWXG))
-                stream.write(content)
-                stream.flush()
-                os.fsync(descriptor)
-            os.replace(draft, path)
-        finally:
-            Path(draft).unlink(missing_ok=True)
-    _sync(path.parent)
-
-
-def _sync(folder: Path) -> None:
-    descriptor = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
-    try:
-        os.fsync(descriptor)
-    finally:
-        os.close(descriptor)
+        sync_folder(path.parent)
+        return
+    path = path.resolve()
+    if not path.parent.exists():
+        path.parent.mkdir(0o700)
+        sync_folder(path.parent.parent)
+    write_file(path, content, None if path.exists() else SECRET, mask=stat.S_IRWXU | stat.S_IRWXG)

@@ -3,7 +3,7 @@
 import base64
 import re
 import threading
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import NamedTuple
 
@@ -11,6 +11,8 @@ from seriatim._common.text_files import encoding_of
 from seriatim._core import certificates
 from seriatim.errors import ConfigError
 
+EXPIRY_WARNING = timedelta(days=14)
+"""Warning period before a certificate expires. ACME clients renew 30 days ahead, so they cause no warning."""
 RENEWED = threading.Event()
 """Set when this process has replaced its own certificate files, so that it reports their new expiry."""
 PRIVATE_KEY = re.compile(rb"-----BEGIN [A-Z ]*PRIVATE KEY-----.*?PRIVATE KEY-----\n?", re.DOTALL)
