@@ -105,7 +105,7 @@ class Sources(Closeable):
                     raise MemberUnfit(
                         f"the journal in {self._own.journal} has another history than the cluster: it has forked, and "
                         f"the others' block {index} does not fit its hash chain. Keep it stopped, and run "
-                        "`seriatim cluster replace`, or add another standby"
+                        "`seriatim cluster replace` or `standby add`, or `seriatim cluster join` in a new directory"
                     )
                 case _:
                     return step == "done"

@@ -57,7 +57,9 @@ impl fmt::Display for Problem {
                 format!("it may have acknowledged block {index}, cannot read it, and waits for a copy; {remedy}")
             }
             Self::NoSettings => {
-                "it waits for the key of the cluster's settings; let it reach the others over TCP".into()
+                "it waits for the key of the cluster's settings; let it reach the others over TCP, or restore \
+                 JOURNAL-settings from a backup"
+                    .into()
             }
             Self::Clocks => "no majority's clocks agree, so the log's time may be behind; correct them".into(),
             Self::Forked(peers) => {

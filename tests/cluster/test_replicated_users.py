@@ -1,6 +1,7 @@
 """Members with their own users files agree on who may log on."""
 
 import json
+import re
 import shutil
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
@@ -152,6 +153,22 @@ def test_a_member_that_cannot_write_is_named_and_catches_up_once_it_can():
         store.folder.unlink()
         lock.rmdir()
         wait_for(lambda: store.read().revision and read_key("machine-3/operator.key") == read_key("new.secret"))
+
+
+def test_members_that_have_all_lost_their_key_wait_for_one_backup_of_it():
+    with running("ann", "bob") as cluster:
+        first, _, third = cluster.members
+        shutil.copytree(SettingsStore(first.journal).folder, "backup")
+        third.stop()
+        admin(cluster, "user remove ann")
+        cluster.stop()
+        cluster.file.write_text(re.sub("(stall-timeout-ms =).*", r"\1 2000", cluster.file.read_text()))
+        for member in cluster.members:
+            shutil.rmtree(SettingsStore(member.journal).folder)
+            member.start()
+        wait_shown(cluster, "restore JOURNAL-settings")
+        shutil.copytree("backup", SettingsStore(first.journal).folder, dirs_exist_ok=True)
+        assert admitted(cluster, third) == {"bob"}
 
 
 def test_a_change_without_a_majority_is_not_acknowledged():

@@ -6,7 +6,7 @@ use sequencer::replica::Replica;
 use sequencer_io::error::{Code, Error};
 
 const KEEP_STOPPED: &str = "This member's vote could lose committed commands, so keep it stopped, and run \
-    `seriatim cluster replace`";
+    `seriatim cluster replace`, or `seriatim cluster join` in a new directory";
 
 /// Describes the failure of a duty cycle.
 pub fn member_error(error: MemberError, replica: Option<&Replica>) -> Error {

@@ -179,7 +179,7 @@ impl Mesh {
             return self.report(Topic::WrongAddress, || {
                 format!(
                     "refused frames from {address}: they are from member {from} to member {to}, and this is member \
-                     {own_id}. Use the same cluster file on all members"
+                     {own_id}. Stop that member if it was removed, or else use the same cluster file on all members"
                 )
             });
         };
