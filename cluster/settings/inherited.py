@@ -9,7 +9,7 @@ from seriatim._common.log import Log
 from seriatim.cluster.settings.sealing import Cipher, SealedSettings
 from seriatim.cluster.settings.store import SettingsStore
 from seriatim.cluster.settings.table import Changes, Settings
-from seriatim.cluster.settings.users import OPERATOR, C, entries_of, revocation, with_users
+from seriatim.cluster.settings.users import OPERATOR, C, entries_of, replace_user, revocation, with_users
 from seriatim.config import NodeConfig, RecorderConfig
 from seriatim.errors import ConfigError
 from seriatim.journal import Meta
@@ -46,14 +46,20 @@ def inherit(journal: Path, sealed: SealedSettings, *, is_survivor: bool = False)
         return Inheritance()
     store, warning = SettingsStore(journal), ""
     key, fetched, seed = store.key(sealed.key_id) or "", store.read(), store.load("seed")
+    removals = {_text(name): True for name in sealed.entries if name.startswith(b"removed/")}
     if (key or is_survivor) and fetched.revision > sealed.revision:
         entries = fetched.entries
     elif (key or is_survivor) and seed and seed["replaces_revision"] >= sealed.revision:
         entries = seed["entries"]  # the last conversion's cluster has never run
     elif key:
         entries = Cipher(key).open(sealed).entries
+    elif is_survivor and fetched.revision:  # it has copied a rotation, but not fetched the new key
+        entries = fetched.entries
+        for name in Settings(0, removals).section("removed").keys() & fetched.section("user"):
+            entries = Settings(0, entries).changed(replace_user(fetched, name, None, "command")).entries
+        warning = f"changes of credentials after seq {fetched.revision} cannot be decrypted here; repeat them"
     else:
-        entries = {_text(name): True for name in sealed.entries if name.startswith(b"removed/")}
+        entries = removals
         warning = missing_key_warning(journal, sealed)
     with Meta(journal) as meta:
         is_superseded = meta.has_superseded_settings

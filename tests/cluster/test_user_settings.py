@@ -8,6 +8,8 @@ import pytest
 
 from seriatim._reload.change import Change
 from seriatim.auth.users import User
+from seriatim.cluster.admin.init import init_cluster
+from seriatim.cluster.settings.inherited import inherit
 from seriatim.cluster.settings.sealing import Cipher, SealedSettings, key_id
 from seriatim.cluster.settings.store import SettingsStore
 from seriatim.cluster.settings.table import Settings
@@ -149,6 +151,17 @@ def test_a_recorder_follows_the_cluster_and_keeps_its_own_users(held: Cluster):
         journal=NODE.journal, log=Path("log"), key=NODE.key, users=users_of(ann="a1", bob="b1", cy="c")
     )
     assert {user.name: user.key for user in recorder_users(own, held.settings).users} == {"bob": b"b2", "cy": b"c"}
+
+
+def test_a_survivor_without_the_newest_key_keeps_the_users_that_it_has_fetched(held: Cluster, tmp_path: Path):
+    journal = init_cluster(tmp_path).member(1).journal
+    held.command("add", "bob", "b1")
+    SettingsStore(journal).write(Settings(5, held.settings.entries, KEY))
+    held.command("remove", "ann")
+    rotated = Cipher("cd" * 32).seal_all(held.settings.entries, SealedSettings(5, {}, []))
+    inherited = inherit(journal, SealedSettings(9, rotated, []), is_survivor=True)
+    assert inherited.entries == held.settings.entries
+    assert "after seq 5" in inherited.warning
 
 
 def test_sealed_entries_show_neither_a_secret_nor_its_hash_nor_its_length():
