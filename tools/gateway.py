@@ -24,6 +24,7 @@ from seriatim.gateways.http.settings import MARKET_LISTEN, HttpConfig
 from seriatim.gateways.http.settings import read_config as read_http_config
 from seriatim.gateways.settings import certificate_files, cluster_file_of
 from seriatim.marketdata import publishers_of
+from seriatim.tools.options.param_types import ClusterFile
 from seriatim.tools.options.service import service
 from seriatim.tools.options.shared import FILE, client_options, driver_option, is_given, option, tls_ca_option
 from seriatim.venue.gateway_settings import SettingsFile
@@ -209,7 +210,9 @@ def http(
 @command.command("grpc")
 @option("--config", "config_file", type=FILE, help="TOML file with TLS and other settings.")
 @option("--listen", metavar="HOST:PORT", help=f"gRPC address. [default: {GRPC_LISTEN}]")
-@option("--cluster", "cluster_file", type=FILE, help="Cluster file: relay to its leader instead of a single node.")
+@option(
+    "--cluster", "cluster_file", type=ClusterFile(), help="Cluster file: relay to its leader instead of a single node."
+)
 @tls_ca_option
 @node_driver_option
 @service()

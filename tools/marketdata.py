@@ -19,10 +19,10 @@ from seriatim.journal.storage.bounds import journal_end
 from seriatim.marketdata import Publisher, PublisherConfig
 from seriatim.marketdata.settings import NO_PUBLISHER
 from seriatim.recorder.builder.damage_watch import rebuilding
-from seriatim.tools.options.param_types import Integer, NonEmptyPath, Number
+from seriatim.tools.options.param_types import ClusterFile, Integer, NonEmptyPath, Number
 from seriatim.tools.options.retention import retention_options
 from seriatim.tools.options.service import service
-from seriatim.tools.options.shared import FILE, channels_option, driver_option, is_given, key_file_option, option
+from seriatim.tools.options.shared import channels_option, driver_option, is_given, key_file_option, option
 from seriatim.tools.output import progress
 from seriatim.venue.runtime.readiness import notify_ready, notifying_when
 from seriatim.venue.runtime.signals import on_stop, stop_signals
@@ -40,7 +40,7 @@ PROCESS_OPTIONS = "key_file", "once", "with_parent", "parent_pid", "log_file", "
 )
 @option(
     "--cluster",
-    type=FILE,
+    type=ClusterFile(),
     help="Cluster file, if JOURNAL is a member's: also use the channels that it names for this member, and number "
     "messages as the other members' publishers do.",
 )

@@ -16,7 +16,7 @@ from seriatim.journal import JournalError
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.sequencer.node.retention import WORKER_MODULE, WORKER_OPTIONS
 from seriatim.tools.options.cluster_tls import required_tls
-from seriatim.tools.options.param_types import Integer, NonEmptyPath, Number
+from seriatim.tools.options.param_types import ClusterFile, Integer, NonEmptyPath, Number
 from seriatim.tools.options.placement import place_node
 from seriatim.tools.options.retention import retention_options
 from seriatim.tools.options.service import service
@@ -44,7 +44,7 @@ POLL_S = 0.25
 @option(
     "--cluster",
     "cluster_file",
-    type=NonEmptyPath(dir_okay=False),
+    type=ClusterFile(exists=False),
     metavar="FILE",
     help="Run a member of the cluster in this file (`seriatim cluster init`), which names its journal and channels.",
 )

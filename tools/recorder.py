@@ -24,11 +24,10 @@ from seriatim.recorder import Recorder
 from seriatim.recorder.builder.damage_watch import rebuilding
 from seriatim.tools.marketdata import companion_config
 from seriatim.tools.options.cluster_tls import check_shared_certificate, required_tls
-from seriatim.tools.options.param_types import Integer, NonEmptyPath
+from seriatim.tools.options.param_types import ClusterFile, Integer, NonEmptyPath
 from seriatim.tools.options.retention import fix_hold_option, retention_options
 from seriatim.tools.options.service import service
 from seriatim.tools.options.shared import (
-    FILE,
     beyond_loopback_option,
     channels_option,
     driver_option,
@@ -49,7 +48,7 @@ from seriatim.venue.runtime.signals import stop_signals
 @option(
     "--cluster",
     "cluster_file",
-    type=FILE,
+    type=ClusterFile(),
     help="Cluster file, if JOURNAL is a member's or a standby's. "
     "A member's recorder also serves on the channel that the file names for it.",
 )

@@ -18,14 +18,14 @@ from seriatim.cluster.settings.table import SETTINGS_LOGIC_VERSION
 from seriatim.config import PORT_MAX
 from seriatim.tools.cluster.addresses import start_command
 from seriatim.tools.options.cluster_access import cluster_access
-from seriatim.tools.options.param_types import Integer, NonEmptyPath, Number
+from seriatim.tools.options.param_types import ClusterFile, Integer, NonEmptyPath, Number
 from seriatim.tools.options.shared import json_option, option, stacked
 from seriatim.tools.output import emit
 
 MEMBER_ID = Integer(1, MEMBER_ID_MAX)
 PORTS = {"peer": PEER_PORT, "ingress": INGRESS_PORT, "recorder": RECORDER_PORT, "publisher": PUBLISHER_PORT}
 
-file_argument = click.argument("file", type=NonEmptyPath(dir_okay=False))
+file_argument = click.argument("file", type=ClusterFile(exists=False))
 member_argument = click.argument("member_id", metavar="ID", type=MEMBER_ID)
 request_options = stacked(
     option(

@@ -13,7 +13,7 @@ from seriatim.cluster.peer_addresses import current_cluster
 from seriatim.cluster.standby.run import Standby
 from seriatim.config import NodeConfig
 from seriatim.tools.cluster.operations import signing_options
-from seriatim.tools.options.param_types import Integer, NonEmptyPath
+from seriatim.tools.options.param_types import ClusterFile, Integer
 from seriatim.tools.options.retention import retention_options
 from seriatim.tools.options.service import service
 from seriatim.tools.options.shared import driver_option, json_option, key_file_option, option, segment_option
@@ -22,7 +22,7 @@ from seriatim.venue.runtime.readiness import notify_serving
 from seriatim.venue.runtime.reload import Reloader
 from seriatim.venue.runtime.signals import stop_signals
 
-FILE = click.argument("file", type=NonEmptyPath(dir_okay=False))
+FILE = click.argument("file", type=ClusterFile(exists=False))
 
 
 @click.group("standby", short_help="Keep a copy of the log in another site.")

@@ -19,8 +19,8 @@ from seriatim.marketdata.journal_books import FEED, books_of, take
 from seriatim.marketdata.replica import MarketReplica
 from seriatim.schemas import TradingPhase
 from seriatim.tools.admin.instrument_names import BySymbol, InstrumentName, resolve_instrument
-from seriatim.tools.options.param_types import NonEmptyPath
-from seriatim.tools.options.shared import FILE, driver_option, key_file_option, option, stacked
+from seriatim.tools.options.param_types import ClusterFile, NonEmptyPath
+from seriatim.tools.options.shared import driver_option, key_file_option, option, stacked
 from seriatim.tools.output import progress
 
 WAIT_S = 0.25
@@ -38,7 +38,9 @@ market_source_options = stacked(
         help="Show only this instrument (ID or symbol). Repeatable.",
     ),
     option("--channel", metavar="CHANNEL", default=IPC, help="Without JOURNAL: the Aeron channel to subscribe to."),
-    option("--cluster", type=FILE, help="Without JOURNAL: a cluster file, to subscribe to all of its publishers."),
+    option(
+        "--cluster", type=ClusterFile(), help="Without JOURNAL: a cluster file, to subscribe to all of its publishers."
+    ),
     driver_option("Without JOURNAL: the media driver directory"),
     key_file_option("With JOURNAL: the operator's key, to authenticate `journal skip` overrides."),
 )

@@ -60,3 +60,14 @@ class NonEmptyPath(click.Path):
         if value == "":
             self.fail("the path is empty.", param, ctx)
         return super().convert(os.path.expanduser(value), param, ctx)
+
+
+class ClusterFile(NonEmptyPath):
+    """A cluster file, or the directory that has it."""
+
+    def __init__(self, *, exists: bool = True) -> None:
+        super().__init__(exists=exists, dir_okay=False)
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
+        is_folder = os.path.isdir(os.path.expanduser(value))
+        return super().convert(os.path.join(value, "cluster.toml") if is_folder else value, param, ctx)

@@ -9,7 +9,7 @@ from click.core import ParameterSource
 
 from seriatim.cluster.config import CLUSTER_SIZES
 from seriatim.config import DURABILITIES, IPC, default_aeron_dir
-from seriatim.tools.options.param_types import Integer, NonEmptyPath
+from seriatim.tools.options.param_types import ClusterFile, Integer, NonEmptyPath
 
 F = TypeVar("F", bound=Callable[..., Any])
 FILE = NonEmptyPath(exists=True, dir_okay=False)
@@ -114,7 +114,10 @@ user_option = option("--user", metavar="NAME", default="", help="User to log on 
 
 client_options = stacked(
     option(
-        "--cluster", "cluster_file", type=FILE, help="Cluster file: connect to its leader instead of a single node."
+        "--cluster",
+        "cluster_file",
+        type=ClusterFile(),
+        help="Cluster file: connect to its leader instead of a single node.",
     ),
     key_file_option("Key of --user, or the operator's key. [default: the empty key]"),
     user_option,
