@@ -9,8 +9,8 @@ from seriatim.auth.certificates import first_expiry, read_certificates
 from seriatim.cluster.config import MemberConfig
 from seriatim.cluster.peer_service.calls import Call, Handler, is_administrator, is_node
 from seriatim.cluster.peer_service.protocol import Fields
-from seriatim.cluster.settings.addresses import listed_nodes, nodes_of
-from seriatim.cluster.settings.addresses_text import render
+from seriatim.cluster.settings.addresses.entries import listed_nodes, nodes_of
+from seriatim.cluster.settings.addresses.text import render
 from seriatim.cluster.settings.keeper import SettingsKeeper
 from seriatim.errors import ConfigError
 from seriatim.metrics.counters import counts, process_names

@@ -41,15 +41,15 @@ from seriatim.cluster.member_run import MemberRun
 from seriatim.cluster.peer_service.calls import Handler, is_administrator
 from seriatim.cluster.peer_service.logons import USER_CALL, user_handler
 from seriatim.cluster.peer_service.service import PeerService
-from seriatim.cluster.settings.addresses_file import AddressFile
+from seriatim.cluster.settings.addresses.file import AddressFile
 from seriatim.cluster.settings.commands import commit_change
-from seriatim.cluster.settings.gateway_service import GatewayService
+from seriatim.cluster.settings.gateways.service import GatewayService
 from seriatim.cluster.settings.keeper import SettingsKeeper
 from seriatim.cluster.settings.listing import record_listing
 from seriatim.cluster.settings.logged import LoggedSettings
-from seriatim.cluster.settings.operator_key import follow_operator_key
-from seriatim.cluster.settings.user_files import UserFiles
-from seriatim.cluster.settings.users import entries_of
+from seriatim.cluster.settings.users.entries import entries_of
+from seriatim.cluster.settings.users.files import UserFiles
+from seriatim.cluster.settings.users.operator_key import follow_operator_key
 from seriatim.cluster.skips import SkipSearch
 from seriatim.config import NodeConfig, check_settings
 from seriatim.errors import ConfigError, NodeFailed, PoisonMessage

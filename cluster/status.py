@@ -13,7 +13,7 @@ from seriatim.cluster.config import ClusterConfig, MemberConfig, StandbyConfig
 from seriatim.cluster.peer_service.protocol import AuthenticationFailed, PeerError
 from seriatim.cluster.peer_service.source import Source
 from seriatim.cluster.peer_service.tls import PeerTls
-from seriatim.cluster.settings.addresses import REMOVED, nodes_of
+from seriatim.cluster.settings.addresses.entries import REMOVED, nodes_of
 from seriatim.cluster.settings.store import SettingsStore
 from seriatim.errors import ConfigError, SeriatimError
 

@@ -17,7 +17,7 @@ from seriatim.auth._tls import read_server_certificate, reload_server_certificat
 from seriatim.cluster.settings.inherited import check_operator_key, seeded_users, without_revoked
 from seriatim.cluster.settings.store import SettingsStore
 from seriatim.cluster.settings.table import Settings
-from seriatim.cluster.settings.users import recorder_users
+from seriatim.cluster.settings.users.entries import recorder_users
 from seriatim.config import RecorderConfig, check_settings
 from seriatim.errors import PositionGone, ReplicaDiffers
 from seriatim.journal import HistoryTruncated

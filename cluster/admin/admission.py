@@ -9,7 +9,7 @@ from seriatim.cluster.admin.operations import LeaderClient, check_replaceable, l
 from seriatim.cluster.config import FIRST_STANDBY_ID
 from seriatim.cluster.peer_service.calls import Call, Handler, is_administrator
 from seriatim.cluster.peer_service.protocol import Fields
-from seriatim.cluster.settings.addresses import (
+from seriatim.cluster.settings.addresses.entries import (
     REMOVED,
     Kind,
     Nodes,

@@ -19,7 +19,7 @@ from seriatim.cluster.peer_service.protocol import REQUEST_BYTES_MAX, Authentica
 from seriatim.cluster.peer_service.source import Source
 from seriatim.cluster.settings.commands import PLANS
 from seriatim.cluster.settings.table import SETTINGS_LOGIC_VERSION
-from seriatim.cluster.settings.users import OPERATOR, revocation
+from seriatim.cluster.settings.users.entries import OPERATOR, revocation
 from seriatim.errors import ConfigError, NoAnswer
 
 CONNECT_TIMEOUT_S = 10.0

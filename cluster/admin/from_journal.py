@@ -36,7 +36,7 @@ from seriatim.cluster.peer_service.peer_claims import claim_for
 from seriatim.cluster.settings.inherited import check_operator_key, inherit
 from seriatim.cluster.settings.store import SettingsStore
 from seriatim.cluster.settings.table import SETTINGS_LOGIC_VERSION, Changes
-from seriatim.cluster.settings.users import OPERATOR
+from seriatim.cluster.settings.users.entries import OPERATOR
 from seriatim.errors import ConfigError
 from seriatim.journal import JournalDamaged, Meta, NotAJournal
 from seriatim.journal.conversion import convert_to_member, whole_log_end

@@ -13,7 +13,7 @@ from seriatim.cluster.admin.file_edit import load_draft, table_text
 from seriatim.cluster.certificates import Identity, generate, new_request, sign
 from seriatim.cluster.config import CLUSTER_ID_BYTES, ClusterConfig, MemberConfig, StandbyConfig, check_size
 from seriatim.cluster.peer_service.peer_claims import claim_for
-from seriatim.cluster.settings.addresses import default_paths
+from seriatim.cluster.settings.addresses.entries import default_paths
 from seriatim.errors import ConfigError
 from seriatim.journal.format.layout import sync_parent
 from seriatim.journal.member import MEMBER_WAL_BYTES, check_wal_bytes, create_member_journal

@@ -31,8 +31,8 @@ from seriatim.cluster.admin.operations import (
 from seriatim.cluster.authority.new_nodes import new_identity
 from seriatim.cluster.certificates import Identity
 from seriatim.cluster.config import ClusterConfig, MemberConfig, StandbyConfig
-from seriatim.cluster.settings.addresses import Nodes, last_revision, listed_nodes
-from seriatim.cluster.settings.addresses_text import file_revision, updated
+from seriatim.cluster.settings.addresses.entries import Nodes, last_revision, listed_nodes
+from seriatim.cluster.settings.addresses.text import file_revision, updated
 from seriatim.cluster.settings.table import SETTINGS_LOGIC_VERSION, SettingsNotHeld
 from seriatim.cluster.status import Status
 from seriatim.errors import ConfigError, NoAnswer, OperationIncomplete, OperationRefused

@@ -12,7 +12,7 @@ from seriatim.cluster.admin.membership import Added, current_text, record
 from seriatim.cluster.admin.operations import LeaderClient
 from seriatim.cluster.authority.new_nodes import new_identity
 from seriatim.cluster.config import FIRST_STANDBY_ID, StandbyConfig, load_cluster, split_address
-from seriatim.cluster.settings.addresses import default_paths, listed_nodes, nodes_of
+from seriatim.cluster.settings.addresses.entries import default_paths, listed_nodes, nodes_of
 from seriatim.cluster.settings.store import SettingsStore
 from seriatim.errors import ConfigError
 from seriatim.journal import SEGMENT_BYTES, Meta

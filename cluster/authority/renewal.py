@@ -22,7 +22,7 @@ from seriatim.cluster.peer_service.tls import KeyLogon
 from seriatim.cluster.settings.keeper import CALL_TIMEOUT_S, SettingsKeeper
 from seriatim.cluster.settings.store import SettingsStore
 from seriatim.cluster.settings.table import Settings
-from seriatim.cluster.settings.users import OPERATOR, revocation
+from seriatim.cluster.settings.users.entries import OPERATOR, revocation
 from seriatim.config import NodeConfig
 from seriatim.errors import ConfigError, SeriatimError
 

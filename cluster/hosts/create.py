@@ -25,7 +25,7 @@ from seriatim.cluster.config import CLUSTER_ID_BYTES, ClusterConfig
 from seriatim.cluster.hosts.directory import API_KEY_FILE, JOURNAL, NEW_VENUE_NOTE, Host
 from seriatim.cluster.hosts.setup import HostOptions, setting_up, write_certificate
 from seriatim.cluster.hosts.tokens import HOUR_NS, VALID_HOURS, Token, entry_name, new_tokens
-from seriatim.cluster.settings.gateway_credentials import first_api_key
+from seriatim.cluster.settings.gateways.entries import first_api_key
 from seriatim.cluster.settings.store import SettingsStore
 from seriatim.cluster.settings.table import Changes
 from seriatim.journal import SEGMENT_BYTES

@@ -13,11 +13,11 @@ from seriatim.cluster.config import split_address
 from seriatim.cluster.hosts.tokens import GET_ANOTHER, check_token, new_tokens, prune, spend
 from seriatim.cluster.peer_service.calls import Call, Handler, is_administrator, is_member
 from seriatim.cluster.peer_service.protocol import Fields, PeerError
-from seriatim.cluster.settings.addresses import nodes_of
-from seriatim.cluster.settings.addresses_text import render
+from seriatim.cluster.settings.addresses.entries import nodes_of
+from seriatim.cluster.settings.addresses.text import render
 from seriatim.cluster.settings.keeper import SettingsKeeper
 from seriatim.cluster.settings.table import Changes, Settings
-from seriatim.cluster.settings.users import OPERATOR
+from seriatim.cluster.settings.users.entries import OPERATOR
 from seriatim.errors import OperationRefused
 from seriatim.journal import Meta
 from seriatim.metrics.counters import node_counts

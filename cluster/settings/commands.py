@@ -5,17 +5,18 @@ from collections.abc import Callable
 from seriatim._reload.change import Change
 from seriatim.cluster.peer_service.calls import Call
 from seriatim.cluster.peer_service.protocol import Fields
-from seriatim.cluster.settings import gateway_credentials, users
+from seriatim.cluster.settings.gateways import entries as gateways
 from seriatim.cluster.settings.keeper import SettingsKeeper
 from seriatim.cluster.settings.table import Changes, Settings
+from seriatim.cluster.settings.users import entries as users
 from seriatim.errors import ConfigError
 from seriatim.sequencer.service.reload import check_no_skips
 
 PLANS: dict[str, Callable[[Change, Settings], Changes]] = {
     "users": users.plan_command,
     "key": users.plan_command,
-    "http": gateway_credentials.plan_command,
-    "fix": gateway_credentials.plan_command,
+    "http": gateways.plan_command,
+    "fix": gateways.plan_command,
 }
 """The plan for each target of a `Change`."""
 

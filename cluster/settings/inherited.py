@@ -9,7 +9,7 @@ from seriatim._common.log import Log
 from seriatim.cluster.settings.sealing import Cipher, SealedSettings
 from seriatim.cluster.settings.store import SettingsStore
 from seriatim.cluster.settings.table import Changes, Settings
-from seriatim.cluster.settings.users import OPERATOR, C, entries_of, replace_user, revocation, with_users
+from seriatim.cluster.settings.users.entries import OPERATOR, C, entries_of, replace_user, revocation, with_users
 from seriatim.config import NodeConfig, RecorderConfig
 from seriatim.errors import ConfigError
 from seriatim.journal import Meta

@@ -12,12 +12,12 @@ from seriatim.cluster.authority.state import authority_of
 from seriatim.cluster.member_run import MemberRun
 from seriatim.cluster.peer_service.calls import Call, Handler, is_member
 from seriatim.cluster.peer_service.protocol import RESPONSE_BYTES_MAX, Fields, PeerError
-from seriatim.cluster.settings.addresses_file import AddressFile
-from seriatim.cluster.settings.gateway_credentials import node_rules
+from seriatim.cluster.settings.addresses.file import AddressFile
+from seriatim.cluster.settings.gateways.entries import node_rules
 from seriatim.cluster.settings.keeper import SettingsKeeper
 from seriatim.cluster.settings.sealing import FORMER_KEYS, Cipher, SealedSettings, key_id, keys_of
 from seriatim.cluster.settings.table import SETTINGS_LOGIC_VERSION, Changes, Settings
-from seriatim.cluster.settings.user_files import UserFiles
+from seriatim.cluster.settings.users.files import UserFiles
 from seriatim.errors import ConfigError
 
 COMMIT_TIMEOUT_S = 3.0

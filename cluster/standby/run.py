@@ -30,10 +30,10 @@ from seriatim.cluster.host_report import serve_host_reports
 from seriatim.cluster.peer_service.logons import USER_CALL, user_handler
 from seriatim.cluster.peer_service.service import PeerService
 from seriatim.cluster.peer_service.source import Stopped
-from seriatim.cluster.settings.addresses_file import AddressFile
+from seriatim.cluster.settings.addresses.file import AddressFile
 from seriatim.cluster.settings.keeper import SettingsKeeper
-from seriatim.cluster.settings.operator_key import follow_operator_key
-from seriatim.cluster.settings.users import entries_of
+from seriatim.cluster.settings.users.entries import entries_of
+from seriatim.cluster.settings.users.operator_key import follow_operator_key
 from seriatim.cluster.standby.monitor import FRESH_S, Monitor, Progress
 from seriatim.config import NodeConfig
 from seriatim.errors import ConfigError

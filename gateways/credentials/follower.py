@@ -20,7 +20,7 @@ from seriatim.cluster.clients import watch_of
 from seriatim.cluster.peer_service.protocol import Fields, PeerError
 from seriatim.cluster.peer_service.source import Source, Stopped
 from seriatim.cluster.peer_service.tls import KeyLogon
-from seriatim.cluster.settings.gateway_view import POLL_S, GatewayView
+from seriatim.cluster.settings.gateways.view import POLL_S, GatewayView
 from seriatim.config import IPC, ClientConfig
 from seriatim.errors import ConfigError, NoAnswer, SeriatimError
 from seriatim.gateways.credentials.node_check import revoked_among

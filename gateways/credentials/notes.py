@@ -5,7 +5,7 @@ from dataclasses import asdict
 from pathlib import Path
 
 from seriatim._common.log import Log
-from seriatim.cluster.settings.gateway_view import GatewayView
+from seriatim.cluster.settings.gateways.view import GatewayView
 from seriatim.cluster.settings.store import SettingsStore
 
 log = Log("seriatim.gateway")

@@ -3,7 +3,7 @@
 from dataclasses import asdict, dataclass, replace
 
 from seriatim.auth._credentials import client_fingerprint, credential
-from seriatim.cluster.settings.gateway_view import GatewayView
+from seriatim.cluster.settings.gateways.view import GatewayView
 from seriatim.gateways.fix.settings import Counterparty, FixConfig
 
 NOBODY = Counterparty(comp_id="NOBODY", disabled=True)

@@ -30,7 +30,7 @@ from seriatim._transport.recorder_connection import RecorderConnectionPool, reco
 from seriatim._transport.session_claim import Claim
 from seriatim.client._instruments import instruments
 from seriatim.client._named_sessions import GATEWAYS_TRAILER
-from seriatim.cluster.settings.gateway_view import GatewayView
+from seriatim.cluster.settings.gateways.view import GatewayView
 from seriatim.config import IPC, ClientConfig, check_settings
 from seriatim.errors import ConfigError, LogonRefused, SeriatimError
 from seriatim.gateways.credentials.follower import CredentialFollower

@@ -3,7 +3,7 @@
 from dataclasses import asdict, dataclass, field
 
 from seriatim.auth._credentials import credential, key_fingerprint
-from seriatim.cluster.settings.gateway_view import GatewayView
+from seriatim.cluster.settings.gateways.view import GatewayView
 from seriatim.gateways.http.keys import ApiKey
 from seriatim.gateways.http.settings import HttpConfig
 

@@ -7,7 +7,7 @@ from functools import partial
 
 import uvicorn
 
-from seriatim.cluster.settings.gateway_view import GatewayView
+from seriatim.cluster.settings.gateways.view import GatewayView
 from seriatim.gateways.credentials.follower import CredentialFollower
 from seriatim.gateways.http.auth import Authenticator
 from seriatim.gateways.http.cluster_keys import effective_keys, listed_keys

@@ -6,9 +6,9 @@ import pytest
 
 from seriatim.cluster.access import cluster_file_of, peer_address
 from seriatim.cluster.admin.file_edit import check_text
-from seriatim.cluster.settings.addresses import Nodes, listed_nodes, new_entry, removal
-from seriatim.cluster.settings.addresses_edits import FileEdits, Membership
-from seriatim.cluster.settings.addresses_text import file_revision, render, updated
+from seriatim.cluster.settings.addresses.edits import FileEdits, Membership
+from seriatim.cluster.settings.addresses.entries import Nodes, listed_nodes, new_entry, removal
+from seriatim.cluster.settings.addresses.text import file_revision, render, updated
 from seriatim.errors import ConfigError
 
 FILE = Path("/venue/cluster.toml")

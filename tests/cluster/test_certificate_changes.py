@@ -21,7 +21,7 @@ from seriatim.cluster.config import load_cluster
 from seriatim.cluster.peer_service.protocol import AuthenticationFailed
 from seriatim.cluster.peer_service.source import Source
 from seriatim.cluster.peer_service.tls import KeyLogon
-from seriatim.cluster.settings.gateway_view import view_of
+from seriatim.cluster.settings.gateways.view import view_of
 from seriatim.cluster.settings.store import SettingsStore
 from seriatim.venue.supervisor.cluster import SupervisedCluster
 from seriatim.venue.supervisor.process import SupervisedProcess

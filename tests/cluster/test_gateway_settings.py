@@ -8,9 +8,9 @@ import pytest
 from seriatim._reload.change import Change
 from seriatim.auth._credentials import client_fingerprint, key_fingerprint
 from seriatim.client._named_sessions import GatewaySession, NamedSession
-from seriatim.cluster.settings.gateway_credentials import plan_command
-from seriatim.cluster.settings.gateway_edits import FileEdit
-from seriatim.cluster.settings.gateway_view import view_of
+from seriatim.cluster.settings.gateways.edits import FileEdit
+from seriatim.cluster.settings.gateways.entries import plan_command
+from seriatim.cluster.settings.gateways.view import view_of
 from seriatim.cluster.settings.table import Changes, Settings
 from seriatim.errors import ConfigError
 from seriatim.gateways.fix.admission import Logon, NotAdmitted, admission

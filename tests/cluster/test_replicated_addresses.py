@@ -11,7 +11,7 @@ import pytest
 from seriatim.cluster.admin.admission import admit
 from seriatim.cluster.config import load_cluster
 from seriatim.cluster.member import ClusterMember
-from seriatim.cluster.settings.addresses import REMOVED, nodes_of
+from seriatim.cluster.settings.addresses.entries import REMOVED, nodes_of
 from seriatim.cluster.settings.store import SettingsStore
 from seriatim.cluster.status import cluster_status, local_tls, query_members
 from seriatim.config import NodeConfig

@@ -13,8 +13,8 @@ from seriatim.cluster.settings.inherited import inherit
 from seriatim.cluster.settings.sealing import Cipher, SealedSettings, key_id
 from seriatim.cluster.settings.store import SettingsStore
 from seriatim.cluster.settings.table import Settings
-from seriatim.cluster.settings.user_edits import Baseline, plan_edits
-from seriatim.cluster.settings.users import KEYS_UNKNOWN, entries_of, plan_command, recorder_users, with_users
+from seriatim.cluster.settings.users.edits import Baseline, plan_edits
+from seriatim.cluster.settings.users.entries import KEYS_UNKNOWN, entries_of, plan_command, recorder_users, with_users
 from seriatim.config import NodeConfig, RecorderConfig
 from seriatim.errors import ConfigError
 from seriatim.schemas import Roles

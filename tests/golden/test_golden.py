@@ -12,7 +12,7 @@ import seriatim
 from seriatim.client import Client
 from seriatim.cluster.settings.sealing import Cipher, SealedSettings
 from seriatim.cluster.settings.store import SettingsStore
-from seriatim.cluster.settings.users import with_users
+from seriatim.cluster.settings.users.entries import with_users
 from seriatim.config import NodeConfig
 from seriatim.engine import EventKind, NewOrder, PhaseChanged, Rejected, RejectReason, Side, TradingPhase
 from seriatim.engine.reference import ReferenceEngine

@@ -13,7 +13,7 @@ from seriatim.cluster.admin import membership, operations
 from seriatim.cluster.admin.addresses import INGRESS_PORT, PEER_PORT, PUBLISHER_PORT, RECORDER_PORT, AddressPlan
 from seriatim.cluster.admin.init import CA_KEY_FILE
 from seriatim.cluster.config import MEMBER_ID_MAX, MemberConfig
-from seriatim.cluster.settings.addresses import listed_nodes
+from seriatim.cluster.settings.addresses.entries import listed_nodes
 from seriatim.cluster.settings.table import SETTINGS_LOGIC_VERSION
 from seriatim.config import PORT_MAX
 from seriatim.tools.cluster.addresses import start_command

@@ -10,8 +10,8 @@ from pathlib import Path
 from seriatim._common.log import Log
 from seriatim.cluster.settings.keeper import SettingsKeeper
 from seriatim.cluster.settings.table import Changes, Settings
-from seriatim.cluster.settings.user_edits import Baseline, overruled, plan_edits
-from seriatim.cluster.settings.users import KEYS_UNKNOWN, entries_of, with_users
+from seriatim.cluster.settings.users.edits import Baseline, overruled, plan_edits
+from seriatim.cluster.settings.users.entries import KEYS_UNKNOWN, entries_of, with_users
 from seriatim.config import NodeConfig
 from seriatim.errors import ConfigError
 

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 from typing import Self
 
 from seriatim.cluster.settings.table import Changes, Settings
-from seriatim.cluster.settings.users import KEYS_UNKNOWN, OPERATOR, Entry, replace_user, revocation
+from seriatim.cluster.settings.users.entries import KEYS_UNKNOWN, OPERATOR, Entry, replace_user, revocation
 from seriatim.errors import ConfigError
 
 

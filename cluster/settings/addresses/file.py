@@ -11,7 +11,8 @@ from seriatim._common.text_files import read_text
 from seriatim.cluster.admin.file_edit import FolderBusy, is_writable, locked_folder, replace_file
 from seriatim.cluster.peer_service.calls import Call, Handler, is_node
 from seriatim.cluster.peer_service.protocol import Fields, PeerError
-from seriatim.cluster.settings.addresses import (
+from seriatim.cluster.settings.addresses.edits import FileEdits, Membership
+from seriatim.cluster.settings.addresses.entries import (
     Nodes,
     as_changes,
     last_revision,
@@ -20,8 +21,7 @@ from seriatim.cluster.settings.addresses import (
     removal,
     with_nodes,
 )
-from seriatim.cluster.settings.addresses_edits import FileEdits, Membership
-from seriatim.cluster.settings.addresses_text import updated
+from seriatim.cluster.settings.addresses.text import updated
 from seriatim.cluster.settings.keeper import SettingsKeeper
 from seriatim.cluster.settings.table import Changes, Settings
 from seriatim.errors import ConfigError

@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from seriatim.auth._credentials import credential, issued_fingerprint
-from seriatim.cluster.settings.gateway_credentials import entries_of, is_refused
+from seriatim.cluster.settings.gateways.entries import entries_of, is_refused
 from seriatim.cluster.settings.sealing import keys_of
 from seriatim.cluster.settings.table import Settings
 

@@ -1,4 +1,4 @@
-"""Turns the edits of a gateway's file into changes of the cluster's credentials, as `user_edits` does for a member's.
+"""Turns the edits of a gateway's file into changes of the cluster's credentials, as `users.edits` does for a member's.
 
 A file revokes only secrets that its gateway knows, and never gives a secret to another gateway.
 """
@@ -6,9 +6,9 @@ A file revokes only secrets that its gateway knows, and never gives a secret to 
 from dataclasses import dataclass
 
 from seriatim.auth._credentials import client_fingerprint, issued_fingerprint
-from seriatim.cluster.settings.gateway_credentials import Entry, entries_of, is_refused, revoke
+from seriatim.cluster.settings.gateways.entries import Entry, entries_of, is_refused, revoke
 from seriatim.cluster.settings.table import Changes, Settings
-from seriatim.cluster.settings.users import OPERATOR
+from seriatim.cluster.settings.users.entries import OPERATOR
 from seriatim.errors import ConfigError
 
 

@@ -8,7 +8,7 @@ from typing import Any
 
 from seriatim.cluster.admin.file_edit import check_text, table_text, with_key, without_node
 from seriatim.cluster.config import ClusterConfig
-from seriatim.cluster.settings.addresses import (
+from seriatim.cluster.settings.addresses.entries import (
     ADVERTISED,
     REMOVED,
     Entry,

@@ -18,7 +18,7 @@ from seriatim.auth._credentials import (
 )
 from seriatim.auth.users import check_user_name
 from seriatim.cluster.settings.table import Changes, Settings
-from seriatim.cluster.settings.users import OPERATOR
+from seriatim.cluster.settings.users.entries import OPERATOR
 from seriatim.errors import ConfigError
 
 

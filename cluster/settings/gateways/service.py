@@ -16,9 +16,9 @@ from seriatim._reload.change import Change
 from seriatim.auth._credentials import FINGERPRINT_BYTES, KINDS
 from seriatim.cluster.peer_service.calls import Call, Caller, Handler, is_administrator, is_member
 from seriatim.cluster.peer_service.protocol import Fields, PeerError
-from seriatim.cluster.settings.gateway_credentials import plan_command
-from seriatim.cluster.settings.gateway_edits import FileEdit
-from seriatim.cluster.settings.gateway_view import POLL_S, view_of
+from seriatim.cluster.settings.gateways.edits import FileEdit
+from seriatim.cluster.settings.gateways.entries import plan_command
+from seriatim.cluster.settings.gateways.view import POLL_S, view_of
 from seriatim.cluster.settings.keeper import SettingsKeeper
 from seriatim.cluster.settings.table import SETTINGS_LOGIC_VERSION, Changes, Settings
 from seriatim.errors import ConfigError

@@ -8,7 +8,15 @@ from collections.abc import Collection
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from seriatim.cluster.settings.addresses import ADVERTISED, REMOVED, Entry, Nodes, last_revision, new_entry, removal
+from seriatim.cluster.settings.addresses.entries import (
+    ADVERTISED,
+    REMOVED,
+    Entry,
+    Nodes,
+    last_revision,
+    new_entry,
+    removal,
+)
 
 
 class Membership(NamedTuple):

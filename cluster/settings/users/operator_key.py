@@ -7,7 +7,7 @@ from seriatim._reload.apply import reload_processes, write_files
 from seriatim.auth.keys import read_key, retiring_file
 from seriatim.cluster.settings.keeper import SettingsKeeper
 from seriatim.cluster.settings.table import Settings
-from seriatim.cluster.settings.users import OPERATOR, revocation
+from seriatim.cluster.settings.users.entries import OPERATOR, revocation
 
 log = Log("seriatim.cluster")
 

@@ -1,0 +1,1 @@
+"""The users and the operator's key."""
