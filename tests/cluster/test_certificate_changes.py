@@ -150,7 +150,7 @@ def test_rotations_keep_the_leader_and_nodes_that_were_down_rejoin():
         absent.start()
         wait_executed(absent, trade(cluster, 100, 10))
         transfer(cluster.config, absent.id, timeout_s=TIMEOUT_S)
-        await_standby(cluster, trade(cluster, 200, 10), root.read_bytes())
+        await_standby(cluster, trade(cluster, 200, 10), root)
         wait_for(lambda: not authority_of(SettingsStore(absent.journal).read()).missed)
         with Source.at(peer, KeyLogon(cluster.key), TIMEOUT_S) as source:
             assert not source.call("reissue certificate", node=source.member_id, epoch=0, request=new_request().pem)

@@ -17,6 +17,7 @@ from seriatim.cluster.settings.users.edits import Baseline, plan_edits
 from seriatim.cluster.settings.users.entries import KEYS_UNKNOWN, entries_of, plan_command, recorder_users, with_users
 from seriatim.config import NodeConfig, RecorderConfig
 from seriatim.errors import ConfigError
+from seriatim.journal.member import MEMBER_WAL_BYTES_MIN
 from seriatim.schemas import Roles
 
 KEY = "ab" * 32
@@ -154,7 +155,7 @@ def test_a_recorder_follows_the_cluster_and_keeps_its_own_users(held: Cluster):
 
 
 def test_a_survivor_without_the_newest_key_keeps_the_users_that_it_has_fetched(held: Cluster, tmp_path: Path):
-    journal = init_cluster(tmp_path).member(1).journal
+    journal = init_cluster(tmp_path, wal_bytes=MEMBER_WAL_BYTES_MIN).member(1).journal
     held.command("add", "bob", "b1")
     SettingsStore(journal).write(Settings(5, held.settings.entries, KEY))
     held.command("remove", "ann")
