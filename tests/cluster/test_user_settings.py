@@ -155,7 +155,7 @@ def test_a_recorder_follows_the_cluster_and_keeps_its_own_users(held: Cluster):
 
 
 def test_a_survivor_without_the_newest_key_keeps_the_users_that_it_has_fetched(held: Cluster, tmp_path: Path):
-    journal = init_cluster(tmp_path, wal_bytes=MEMBER_WAL_BYTES_MIN).member(1).journal
+    journal = init_cluster(tmp_path, wal_bytes=MEMBER_WAL_BYTES_MIN).parent / "member-1/journal"
     held.command("add", "bob", "b1")
     SettingsStore(journal).write(Settings(5, held.settings.entries, KEY))
     held.command("remove", "ann")
