@@ -106,7 +106,9 @@ impl AeronClient {
                 client.images = Some(Images::new(client.raw).into());
                 client.is_woken_by_driver = conductor::is_woken_by_driver(client.raw);
             }
-            Ok(client)
+            // A starting driver may have replaced the file meanwhile. A later check would then end a working logon.
+            client.check_driver();
+            if client.is_closed() { Err(absent()) } else { Ok(client) }
         } else {
             Err(format!("cannot use the media driver in {}: {}", dir.display(), last_error()))
         }

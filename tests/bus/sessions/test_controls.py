@@ -1,6 +1,7 @@
 """Order attributes and administrative commands over the bus: their responses and unsolicited events."""
 
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import numpy as np
@@ -159,3 +160,21 @@ def test_cancel_on_disconnect_is_reported_to_drop_copy_subscribers(journal: Path
             assert (report["kind"], report["quantity"]) == (EventKind.MASS_CANCELLED, 0), "the restart cancelled it"
         state = venue.stop()
     assert state["state_hash"] == replayed(journal).as_dict()["state_hash"]
+
+
+@pytest.mark.soak
+def test_a_client_that_attaches_while_a_driver_starts_keeps_its_next_logon(tmp_path: Path):
+    """The client must try just while the dead driver's files are being deleted, which takes many restarts."""
+
+    def restart_often(index: int) -> None:
+        with small_node(tmp_path / str(index)) as venue, Client(venue.client_config()) as trader:
+            trader.call(instrument())
+            trader.call(ConfigureSession(CancelOn.DISCONNECT))
+            for number in range(1, 41):
+                trader.call(order(number))
+                venue.kill()
+                venue.start()
+                assert trader.call(MassCancel())["kind"].tolist() == [EventKind.MASS_CANCELLED]
+
+    with ThreadPoolExecutor(16) as pool:
+        list(pool.map(restart_often, range(16)))
