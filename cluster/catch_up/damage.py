@@ -50,6 +50,12 @@ class SegmentDamage:
         """The stretch that holds this block."""
         return next((stretch for stretch in self.stretches if index in stretch.blocks), None)
 
+    def count_unreadable(self, blocks: range) -> int:
+        """The number of these blocks that a segment's tree lacks. A raw scan may still find a copy in a free page."""
+        readable = (stretch.blocks for report in self._reports.values() for stretch in report.stretches)
+        overlaps = (range(max(blocks.start, each.start), min(blocks.stop, each.stop)) for each in readable)
+        return max(0, len(blocks) - sum(map(len, overlaps)))
+
     def stretch_after(self, index: int) -> Stretch | None:
         """The first stretch that begins after this block."""
         return next((stretch for stretch in self.stretches if stretch.blocks.start > index), None)

@@ -33,7 +33,7 @@ class Rebuild(Closeable):
 
     def _begin(self) -> None:
         self.next_index = first_index = self._span.first_index
-        self.repaired_blocks = 0
+        self.repaired_blocks, self._has_new_blocks = 0, False
         self._segments = NewSegments(self._meta, first_index)
         self._position = START if first_index == 1 else None
         with suppress(JournalDamaged, HistoryTruncated):
@@ -76,7 +76,7 @@ class Rebuild(Closeable):
         try:
             values = self._linked(source.blocks(self.next_index, unchecked=True))
         except ChainConflict:
-            if self.repaired_blocks:  # they may be from the other history too
+            if self._has_new_blocks:  # they may be from the other history too
                 self._segments.close()
                 self._requested_index = 0
                 self._begin()
@@ -100,7 +100,10 @@ class Rebuild(Closeable):
     def _append(self, values: list[bytes]) -> None:
         if values:
             self._segments.append(values)
-            self.repaired_blocks += 0 if self._damage.stretch_at(self.next_index) else len(values)
+            blocks = range(self.next_index, self.next_index + len(values))
+            is_new = self._damage.stretch_at(blocks.start) is None
+            self._has_new_blocks |= is_new
+            self.repaired_blocks += len(blocks) if is_new else self._damage.count_unreadable(blocks)
             self._position = Position.after_stored(values[-1])
             self.next_index += len(values)
 
