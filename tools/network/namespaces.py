@@ -37,6 +37,8 @@ class Network:
     ) -> None:
         self._pids = {host: _hold_namespace(stack) for host in (CLIENTS, *member_ids)}
         self._switch = None if fault is None else self._start_switch(stack, seed)
+        if fault is not None:  # first, because a link sends packets as soon as it is up
+            self.inject(ALL_PACKETS, fault)
         for host, pid in self._pids.items():
             device = f"name eth0 address {_mac(host)}"
             if self._switch:
@@ -49,8 +51,6 @@ class Network:
                 self.ip(CLIENTS, [pair, f"link set port{host} master eth0 up"])
             setup = ["link set lo up", f"address add {self.address(host)}/24 dev eth0", "link set eth0 up"]
             self.ip(host, setup + [self._neighbour(other, _mac(other)) for other in self._pids if other != host])
-        if fault is not None:
-            self.inject(ALL_PACKETS, fault)
 
     @staticmethod
     def address(host: int) -> str:
