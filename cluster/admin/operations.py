@@ -53,9 +53,9 @@ class LeaderClient:
             ids = self._leader_ids or [member.id for member in self.access.cluster.members]
             leader = serving_leader(statuses := self.access.query(ids, QUERY_TIMEOUT_S))
             was_search, self._leader_ids = not self._leader_ids, [leader["id"]] if leader else []
-            if leader:
-                return leader
             is_late = time.monotonic() > deadline
+            if leader and (leader["logic_version"] or is_late):  # 0 until a new cluster's first commit
+                return leader
             if was_search and (is_late or 2 * sum(status.get("refused", 0) for status in statuses) > len(ids)):
                 check_reached(statuses)
             if was_search and is_late:

@@ -229,7 +229,7 @@ def test_pem_files_may_come_from_a_windows_editor_and_an_error_names_the_faulty_
     with cluster.members[0]:
         pass
     cluster.config.ca.unlink()
-    assert f"{cluster.config.ca}: No such file" in error_of("cluster", "status", cluster.file)
+    assert f"{cluster.config.ca} cannot be read: No such file" in error_of("cluster", "status", cluster.file)
 
 
 def replace_journal(member: SupervisedMember, source: Path) -> None:
