@@ -262,6 +262,11 @@ class VenueLink:
         caller.check_not_revoked()
         return trader
 
+    async def check_key(self, caller: KeyHolder) -> None:
+        """Raise HttpError if the leader has revoked a key before this gateway has learned of it."""
+        if not self.is_unreachable:
+            await self._logon_keys.check(caller.credential)
+
     async def log_on(self, owner: Owner, credential: bytes = b"", *, yields: bool) -> TradingSession | None:
         """Log on, or join the owner's logon. Return None if it has yielded to another client. Raises HttpError."""
         logon = self._logons.get(owner)

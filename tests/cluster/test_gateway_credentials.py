@@ -211,8 +211,12 @@ def test_a_cut_off_http_gateway_serves_its_file_but_no_revoked_key(venue: Venue)
         assert gateway.orders("one", "two") == [201, 201]
         venue.fail_over()
         assert gateway.orders("one", "two") == [201, 201]
-        venue.admin("api-key remove two")
-        assert gateway.orders("two") != [201]
+        with open_socket(gateway.port, "/trade", secret("two")) as two:
+            two.recv(TIMEOUT_S)
+            venue.admin("api-key remove two")
+            assert gateway.orders("two") != [201]
+            with pytest.raises(ConnectionClosed, match="1008"):
+                two.recv(TIMEOUT_S)
         venue.admin("api-key remove boss")
         assert gateway.request("boss", "POST", "/admin/halt", {"instrument": "OAK"}) == 401
         wait_for(lambda: gateway.orders("one", "two") == [201, 401])

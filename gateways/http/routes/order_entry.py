@@ -40,7 +40,7 @@ class OrderEntryRoutes:
             caller = await authorize(socket, self._auth, Scope.TRADE)
             trader = await self._venue.trader(caller, socket)
             client = _OrderEntry(socket, caller, trader, self._venue)
-            await serve(socket, caller, trader, client.read(), client.write(), client.wait_for_logoff())
+            await serve(socket, self._venue, caller, trader, client.read(), client.write(), client.wait_for_logoff())
 
 
 class _OrderEntry:

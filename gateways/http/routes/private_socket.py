@@ -15,6 +15,7 @@ from seriatim.gateways.http.cancel_on_disconnect import GRACE_MAX_S
 from seriatim.gateways.http.errors import HttpError
 from seriatim.gateways.http.keys import Scope
 from seriatim.gateways.http.trading_session import TradingSession
+from seriatim.gateways.http.venue_link import VenueLink
 
 KEY_TIMEOUT_S = 10.0
 PING_S = 5.0
@@ -81,7 +82,11 @@ def _query_problem(socket: WebSocket, parameters: set[str]) -> str | None:
 
 
 async def serve(
-    socket: WebSocket, caller: KeyHolder, trader: TradingSession | None, *jobs: Coroutine[Any, Any, object]
+    socket: WebSocket,
+    venue: VenueLink,
+    caller: KeyHolder,
+    trader: TradingSession | None,
+    *jobs: Coroutine[Any, Any, object],
 ) -> None:
     """Run the jobs until one ends or the key is revoked, with cancel-on-disconnect if requested. Raises HttpError."""
     async with AsyncExitStack() as stack:
@@ -99,6 +104,7 @@ async def serve(
             await asyncio.gather(*tasks, return_exceptions=True)
     caller.check_not_revoked()
     if not socket.state.has_hung_up():  # a send fails in several ways once the client has gone
+        await venue.check_key(caller)
         ended.pop().result()
 
 

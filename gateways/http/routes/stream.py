@@ -33,7 +33,7 @@ class StreamRoutes:
             view = await resume.session_at(self._venue, self._reader, caller.owner, start)
             point = None if after is None and cursor is None else start
             updates = self._send_updates(socket, caller.owner, trader or view, point)
-            await serve(socket, caller, trader, updates, _ignore_messages(socket))
+            await serve(socket, self._venue, caller, trader, updates, _ignore_messages(socket))
 
     async def _send_updates(
         self, socket: WebSocket, owner: Owner, view: SessionView, start: resume.Point | None
