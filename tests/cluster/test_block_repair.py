@@ -59,6 +59,14 @@ def test_a_catch_up_takes_each_block_from_whoever_has_it(members: Members):
     members.assert_recovers()
 
 
+def test_blocks_that_only_a_raw_scan_finds_count_as_repaired(members: Members):
+    members.store(1, BLOCKS)
+    with segment_path(members.own, 11).open("r+b") as file:
+        file.write(bytes(2 * mmap.PAGESIZE))
+    assert repair(lambda: members.cluster, 1, members.config(1), members.stop) == 10
+    members.assert_recovers()
+
+
 def test_blocks_behind_damaged_pages_and_in_the_write_ahead_log_are_served(members: Members):
     members.store(1, 30)
     MemberWal(members.own, is_new=False).write([Block(block) for block in members.log[30:]], commit=BLOCKS)
