@@ -41,6 +41,7 @@ class AddressFile:
         self._keeper, self._addresses = keeper, keeper.service.addresses
         self._is_member = any(member.id == keeper.node_id for member in keeper.cluster.members)
         self._written: object = None
+        self._held = 0, Nodes()
         self._no_removals_at = time.monotonic()
         self._addresses.settings = lambda: keeper.current
         with suppress(OSError):  # a member also starts on a full disk
@@ -59,7 +60,7 @@ class AddressFile:
     def _synchronize(self, settings: Settings) -> None:
         if not (settings.revision and self._keeper.service.status):
             return
-        held = nodes_of(settings)
+        held = self._nodes_of(settings)
         if not self._plan_removals(settings):
             self._no_removals_at = time.monotonic()
         elif time.monotonic() - self._no_removals_at > REMOVAL_DELAY_S:
@@ -75,12 +76,18 @@ class AddressFile:
                 self._write(file, text, edits, held)
                 self._written = text, edits, held
 
+    def _nodes_of(self, settings: Settings) -> Nodes:
+        """Cached, so that an idle node does not scan all credentials every second."""
+        if settings.revision != self._held[0]:
+            self._held = settings.revision, nodes_of(settings)
+        return self._held[1]
+
     def _plan_removals(self, settings: Settings) -> Changes:
         """As the leader, mark the entries of former members, whichever command has removed them."""
         status, removed = self._keeper.service.status, Nodes()
         if status.get("serving") and status["membership_committed"]:
             membership = Membership({*status["voters"], *status["learners"]}, status["last_id"])
-            for node_id, entry in (held := nodes_of(settings)).items():
+            for node_id, entry in (held := self._nodes_of(settings)).items():
                 if membership.has_removed(node_id, entry):
                     removed |= removal(held, node_id)
         return as_changes(removed)
