@@ -6,7 +6,7 @@ from enum import IntEnum, IntFlag
 
 from seriatim.schemas.fields import Field
 from seriatim.schemas.flyweight import Buffer, Composite
-from seriatim.schemas.parts import VarText
+from seriatim.schemas.parts import VarBytes, VarText
 from seriatim.schemas.schema import Message, Schema
 from seriatim.schemas.wire import (
     INT8,
@@ -122,6 +122,7 @@ __all__ = [
     "Outcome",
     "OutcomeKind",
     "PhaseChanged",
+    "Publish",
     "QueryOutcome",
     "RaftKind",
     "RaftMessage",
@@ -327,6 +328,7 @@ class Roles(IntFlag):
     ADMINISTER = 1 << 1  # manage instruments, phases and limits
     OBSERVE = 1 << 2  # follow the events of all sessions
     GATEWAY = 1 << 3  # log on on behalf of others
+    PUBLISH = 1 << 4  # publish messages
 
 
 class SessionEnd(IntEnum):
@@ -1553,7 +1555,7 @@ class Uncrossed(Message, schema=SCHEMA, template_id=54, block_length=20):
 
 
 class Administered(Message, schema=SCHEMA, template_id=55, block_length=6):
-    """Acknowledges a command that changes a setting."""
+    """Acknowledges a message, or a command that changes a setting."""
 
     __slots__ = ()
 
@@ -2859,6 +2861,21 @@ class AssignCalendar(Message, schema=SCHEMA, template_id=133, block_length=20):
         self._build(instrument, calendar)
 
 
+class Publish(Message, schema=SCHEMA, template_id=140, block_length=12):
+    """A user's message. An Origin goes between its fixed part and the topic."""
+
+    __slots__ = ()
+
+    reply_to = Field(UINT64, at=0, id=10470)  # of the request; 0 unless this is a reply
+    recipient = Field(UINT32, at=8, id=10471)  # the sender of that request; 0 unless this is a reply
+    # at most 64 bytes, without control characters; empty in a probe, which nobody receives
+    topic = VarText(UINT16, "utf-8", id=10472)
+    payload = VarBytes(UINT16, id=10473)  # at most 16,000 bytes; empty in a probe
+
+    def __init__(self, *, reply_to: int, recipient: int, topic: str, payload: bytes) -> None:
+        self._build(reply_to, recipient, topic, payload)
+
+
 class FixSessionsRequest(Message, schema=SCHEMA, template_id=150, block_length=56):
     """Requests the FIX sessions that the user may log on to. Sent in response to the replay service's Challenge."""
 
@@ -3033,6 +3050,7 @@ TEMPLATES: Mapping[int, type[Message]] = {
     DraftCalendarPhase.TEMPLATE_ID: DraftCalendarPhase,
     SetCalendar.TEMPLATE_ID: SetCalendar,
     AssignCalendar.TEMPLATE_ID: AssignCalendar,
+    Publish.TEMPLATE_ID: Publish,
     FixSessionsRequest.TEMPLATE_ID: FixSessionsRequest,
     StateQuery.TEMPLATE_ID: StateQuery,
     StateReport.TEMPLATE_ID: StateReport,

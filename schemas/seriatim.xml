@@ -119,6 +119,12 @@
         <field name="nextIn" id="10104" type="OptionalNumber" description="as in Origin"/>
         <field name="restarts" id="10107" type="Boolean" description="the response is the first event of a new outbound sequence"/>
     </sbe:message>
+    <sbe:message name="Publish" id="140" sinceVersion="7" description="A user's message. An Origin goes between its fixed part and the topic.">
+        <field name="replyTo" id="10470" type="SequenceNumber" description="of the request; 0 unless this is a reply"/>
+        <field name="recipient" id="10471" type="SessionId" description="the sender of that request; 0 unless this is a reply"/>
+        <data name="topic" id="10472" type="varStringEncoding" description="at most 64 bytes, without control characters; empty in a probe, which nobody receives"/>
+        <data name="payload" id="10473" type="varDataEncoding" description="at most 16,000 bytes; empty in a probe"/>
+    </sbe:message>
 
     <sbe:message name="CancelOrderExtended" id="110" semanticType="F" sinceVersion="6"
                  description="A cancel that identifies its order by either id. The order must match every field that is set.">
@@ -408,7 +414,7 @@
         <field name="price" id="31" type="PriceTicks" description="of all fills"/>
         <field name="volume" id="32" type="QuantityLots"/>
     </sbe:message>
-    <sbe:message name="Administered" id="55" description="Acknowledges a command that changes a setting.">
+    <sbe:message name="Administered" id="55" description="Acknowledges a message, or a command that changes a setting.">
         <field name="refTemplate" id="372" type="uint16" description="of the command"/>
         <field name="id" id="10046" type="uint32" description="the instrument, session or account of the command"/>
     </sbe:message>

@@ -14,6 +14,10 @@
         <type name="length" primitiveType="uint16"/>
         <type name="varData" primitiveType="uint8" length="0" characterEncoding="UTF-8"/>
     </composite>
+    <composite name="varDataEncoding" description="Variable-length bytes.">
+        <type name="length" primitiveType="uint16"/>
+        <type name="varData" primitiveType="uint8" length="0"/>
+    </composite>
     <composite name="Decimal" description="mantissa × 10^exponent">
         <type name="mantissa" primitiveType="int64"/>
         <type name="exponent" primitiveType="int8"/>
@@ -299,6 +303,7 @@
         <choice name="Administer" description="manage instruments, phases and limits">1</choice>
         <choice name="Observe" description="follow the events of all sessions">2</choice>
         <choice name="Gateway" description="log on on behalf of others">3</choice>
+        <choice name="Publish" description="publish messages">4</choice>
     </set>
 
     <enum name="FollowContent" encodingType="uint8" description="Stream that a follower subscribes to.">

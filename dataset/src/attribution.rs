@@ -76,12 +76,8 @@ impl Attributor {
     fn add_session(&mut self, session: u32) {
         if self.named_in.get(session) != self.record {
             self.named_in.replace(session, self.record);
-            if let Some(Identity { user, session_name }) = self.identities.get(session) {
-                let out = &mut Encoder(&mut self.entries);
-                out.unsigned(SESSION);
-                out.unsigned(session);
-                out.bytes(user.as_str().as_bytes());
-                out.bytes(session_name.as_ref().map_or("", Label::as_str).as_bytes());
+            if let Some(identity) = self.identities.get(session) {
+                append_session(session, identity, &mut self.entries);
             }
         }
     }
@@ -117,6 +113,70 @@ impl Attributor {
     }
 }
 
+fn append_session(session: u32, Identity { user, session_name }: &Identity, entries: &mut Vec<u8>) {
+    let out = &mut Encoder(entries);
+    out.unsigned(SESSION);
+    out.unsigned(session);
+    out.bytes(user.as_str().as_bytes());
+    out.bytes(session_name.as_ref().map_or("", Label::as_str).as_bytes());
+}
+
+/// Encodes the attribution of bus commands. Unlike an [`Attributor`], it needs no ledger.
+#[derive(Default)]
+pub struct Senders {
+    last: u32,
+    entries: Vec<u8>,
+}
+
+impl Senders {
+    /// Adds the sender of the command that the replica has just executed.
+    #[inline]
+    pub fn add(&mut self, id: u32, replica: &Replica) {
+        if std::mem::replace(&mut self.last, id) != id
+            && let Some(session) = replica.sessions().get(id)
+        {
+            append_session(id, &Identity::of(session), &mut self.entries);
+        }
+    }
+
+    /// Ends the record, and moves its entries to the end of `attribution`.
+    pub fn drain_into(&mut self, attribution: &mut Vec<u8>) {
+        self.last = 0;
+        attribution.append(&mut self.entries);
+    }
+}
+
+/// Returns the user and the name of each session in the attribution of some records; `None` if that is malformed.
+pub fn session_owners(bytes: &[u8]) -> Option<BTreeMap<u32, (&str, &str)>> {
+    let (input, mut owners) = (&mut Decoder(bytes), BTreeMap::new());
+    while !input.0.is_empty() {
+        if let Entry::Session(session, user, name) = Entry::decode(input)? {
+            owners.insert(session, (user, name.unwrap_or_default()));
+        }
+    }
+    Some(owners)
+}
+
+enum Entry<'a> {
+    Seqs(u64, u64),
+    Session(u32, &'a str, Option<&'a str>),
+    ClientId((u64, u32), Option<&'a str>),
+}
+
+impl<'a> Entry<'a> {
+    fn decode(input: &mut Decoder<'a>) -> Option<Self> {
+        fn text<'a>(input: &mut Decoder<'a>) -> Option<Option<&'a str>> {
+            Some(Some(str::from_utf8(input.bytes()?).ok()?).filter(|text| !text.is_empty()))
+        }
+        match input.unsigned()? {
+            SEQS => Some(Self::Seqs(input.unsigned()?, input.unsigned()?)),
+            SESSION => Some(Self::Session(input.unsigned()?, text(input)??, text(input)?)),
+            CLIENT_ID => Some(Self::ClientId((input.unsigned()?, input.unsigned()?), text(input)?)),
+            _ => None,
+        }
+    }
+}
+
 /// One side of an event about an order.
 pub struct OrderEvent {
     /// The seq of its command.
@@ -142,25 +202,19 @@ struct Attribution {
 impl Attribution {
     fn decode(bytes: &[u8]) -> Option<Self> {
         let (input, mut decoded) = (&mut Decoder(bytes), Self::default());
-        fn text<'a>(input: &mut Decoder<'a>) -> Option<Option<&'a str>> {
-            Some(Some(str::from_utf8(input.bytes()?).ok()?).filter(|text| !text.is_empty()))
-        }
         while !input.0.is_empty() {
-            match input.unsigned()? {
-                SEQS => {
-                    let last_seq = decoded.records.entry(input.unsigned()?).or_default();
-                    *last_seq = u64::max(*last_seq, input.unsigned()?);
+            match Entry::decode(input)? {
+                Entry::Seqs(first_seq, last_seq) => {
+                    let covered = decoded.records.entry(first_seq).or_default();
+                    *covered = u64::max(*covered, last_seq);
                 }
-                SESSION => {
-                    let (session, user, name) = (input.unsigned()?, text(input)??, text(input)?);
+                Entry::Session(session, user, name) => {
                     let identity = Identity { user: Label::new(user), session_name: name.map(Label::new) };
                     decoded.identities.insert(session, identity);
                 }
-                CLIENT_ID => {
-                    let key = (input.unsigned()?, input.unsigned()?);
-                    decoded.ids.insert(key, ClientId::of_text(text(input)?.map(Into::into)));
+                Entry::ClientId(key, text) => {
+                    decoded.ids.insert(key, ClientId::of_text(text.map(Into::into)));
                 }
-                _ => return None,
             }
         }
         let mut covered = 0;

@@ -18,6 +18,14 @@ pub struct Identity {
     pub session_name: Option<Label>,
 }
 
+impl Identity {
+    /// Returns a session's owner.
+    pub fn of(session: &Session) -> Self {
+        let user = Label::from_padded(&session.owner).unwrap_or_else(|| Label::new("operator"));
+        Self { user, session_name: session.name.as_deref().and_then(|name| Label::from_padded(name)) }
+    }
+}
+
 /// The identity of every session that has been seen. A user's unnamed sessions share one identity.
 #[derive(Default)]
 pub struct Identities {
@@ -47,9 +55,7 @@ impl Identities {
     }
 
     fn add(&mut self, id: u32, session: &Session) {
-        let user = Label::from_padded(&session.owner).unwrap_or_else(|| Label::new("operator"));
-        let session_name = session.name.as_deref().and_then(|name| Label::from_padded(name));
-        self.insert(id, Identity { user, session_name });
+        self.insert(id, Identity::of(session));
     }
 
     /// Sets a session's identity.

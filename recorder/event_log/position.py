@@ -172,5 +172,5 @@ def events_from(record: Record, seq: int, index: int) -> Events:
     """The events of a record at or after this position."""
     events = record.events
     if seq <= record.first_seq and not index:
-        return Events(events.rows.view(EventArray), events.listings, events.attribution)
+        return Events(events.rows.view(EventArray), events.listings, events.attribution, events.commands)
     return events.where(at_or_after(events.rows, seq, index))

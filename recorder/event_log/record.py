@@ -49,9 +49,11 @@ class Events:
     terms: np.ndarray
     """TERMS of the instruments that are defined in `rows`. The constructor also takes a LISTING array."""
     attribution: bytes = b""
-    """The encoded users, session names and client order ids of these events' records. Only sinks request it."""
+    """The encoded users, session names and client order ids of these events' records, if they were requested."""
     listings: np.ndarray = field(init=False, compare=False)
     """`terms` as a LISTING array, which also marks retired ids. `dataclasses.replace` drops these marks."""
+    commands: bytes = b""
+    """The encoded messages and service outputs of these events' records. Only subscribers and services request them."""
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "listings", as_listings(self.terms))
@@ -62,11 +64,11 @@ class Events:
 
     def where(self, mask: np.ndarray) -> "Events":
         """The events whose rows `mask` selects."""
-        return Events(self.rows[mask].view(EventArray), self.listings, self.attribution)
+        return Events(self.rows[mask].view(EventArray), self.listings, self.attribution, self.commands)
 
     def with_attribution(self, attribution: bytes) -> "Events":
         """The same events with another `attribution`."""
-        return Events(self.rows, self.listings, attribution)
+        return Events(self.rows, self.listings, attribution, self.commands)
 
     def __repr__(self) -> str:
         return repr(self.rows)

@@ -3,8 +3,14 @@
 use crate::quota::Quota;
 use engine::limits::{FRAME_STEPS_MAX, ORDERS_MAX};
 
-/// Maximum body of a command. The schema's commands are under 100 bytes, so a larger body is a bug or an attack.
+/// Maximum body of a command. Only a `Publish` comes near it.
 pub const COMMAND_BODY_BYTES_MAX: usize = 16 * 1024;
+
+/// Maximum topic of a message: as long as a session's name.
+pub const TOPIC_BYTES_MAX: usize = 64;
+
+/// Maximum payload of a message. It fits a command with any topic and an `Origin`, and leaves space for new fields.
+pub const PAYLOAD_BYTES_MAX: usize = 16_000;
 
 /// Maximum ingress message: the size of one Aeron claim over IPC at the largest MTU.
 pub const INGRESS_MESSAGE_BYTES_MAX: usize = 64 * 1024;
@@ -95,6 +101,7 @@ pub const RELAXED_COMMIT_DELAY_NS: i64 = 3_000_000;
 /// Frames start at multiples of this.
 pub const FRAME_ALIGNMENT: usize = 8;
 
+const _: () = assert!(PAYLOAD_BYTES_MAX + TOPIC_BYTES_MAX + 256 < COMMAND_BODY_BYTES_MAX);
 const _: () = assert!(COMMAND_BODY_BYTES_MAX < INGRESS_MESSAGE_BYTES_MAX);
 // Stamping adds 32 bytes to the shortest frames of 48, and a block must hold one complete message.
 const _: () = assert!(2 * INGRESS_MESSAGE_BYTES_MAX < BLOCK_BODY_BYTES_MAX);

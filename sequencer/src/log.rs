@@ -5,4 +5,5 @@ pub mod end;
 pub mod frame;
 pub mod origin;
 pub mod packing;
+pub mod publish;
 pub mod stored;

@@ -6,6 +6,7 @@ mod epoch_settings;
 mod gateway;
 pub mod generation;
 pub(crate) mod prefetcher;
+mod publish;
 pub mod recipients;
 pub mod settings;
 pub mod snapshot;
@@ -30,14 +31,14 @@ use engine::Engine;
 use engine::event::Event;
 use engine::hash;
 use engine::logic::{
-    EVENT_NUMBERS, GATEWAYS, OWNERSHIP, PERSISTENT_SESSIONS, QUOTAS, SETTINGS, TENANTS, VENUE_CONTROLS,
+    EVENT_NUMBERS, GATEWAYS, MESSAGES, OWNERSHIP, PERSISTENT_SESSIONS, QUOTAS, SETTINGS, TENANTS, VENUE_CONTROLS,
 };
 use messages::boolean::Boolean;
 use messages::durability::Durability;
 use messages::session_end::SessionEnd;
 use messages::{
     ReadBuf, assign_to_user_codec, change_setting_codec, close_session_codec, drop_copy_codec, grant_sessions_codec,
-    list_user_codec, logoff_codec, open_epoch_codec, open_session_codec, set_numbers_codec, tick_codec,
+    list_user_codec, logoff_codec, open_epoch_codec, open_session_codec, publish_codec, set_numbers_codec, tick_codec,
 };
 use std::collections::{BTreeMap, TryReserveError};
 
@@ -368,6 +369,8 @@ impl Replica {
         let logs_off = template == logoff_codec::SBE_TEMPLATE_ID;
         if skipped {
             self.engine.skip(command.session, command.body, &mut self.events);
+        } else if template == publish_codec::SBE_TEMPLATE_ID && self.logic_version >= MESSAGES {
+            self.engine.emit(publish::execute(command, session.roles), &mut self.events);
         } else if template == drop_copy_codec::SBE_TEMPLATE_ID && self.logic_version >= VENUE_CONTROLS {
             return self.apply_drop_copy(frame);
         } else if template == set_numbers_codec::SBE_TEMPLATE_ID && self.logic_version >= GATEWAYS {

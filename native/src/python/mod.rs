@@ -5,6 +5,7 @@ mod blocks;
 mod book_history;
 mod broadcast;
 pub mod buffer;
+mod bus;
 pub mod call;
 mod callback;
 mod catch_up;
@@ -50,6 +51,8 @@ mod seriatim_core {
     use super::book_history::book_history;
     #[pymodule_export]
     use super::broadcast::broadcast;
+    #[pymodule_export]
+    use super::bus::bus;
     #[pymodule_export]
     use super::catch_up::catch_up;
     #[pymodule_export]

@@ -3,13 +3,13 @@
 
 use super::replica::apply_block;
 use crate::engine::instruments::InstrumentRow;
-use dataset::attribution::Attributor;
+use dataset::attribution::{Attributor, Senders};
 use engine::event::Event;
 use engine::logic::EVENT_NUMBERS;
 use engine::rows::EventRow;
 use recorder::frame_rows::{append_rows, eventless_command};
 use sequencer::collections::by_session::BySession;
-use sequencer::event_log::session_commands::append_gateway_command;
+use sequencer::event_log::session_commands::{append_bus_command, append_gateway_command};
 use sequencer::log::block::split;
 use sequencer::log::frame::SequencedFrame;
 use sequencer::replica::Replica;
@@ -43,7 +43,7 @@ pub struct Recorded {
     pub first_events: Vec<(u32, u64)>,
     /// Seq, session and number of the commands that caused no event for their sender.
     pub eventless: Vec<(u64, u32, u64)>,
-    /// The commands with gateway fields; see `sequencer/src/event_log/session_commands.rs`.
+    /// The bus commands, and those with gateway fields; see `sequencer/src/event_log/session_commands.rs`.
     pub gateway_commands: Vec<u8>,
     /// The events' users, session names and client order ids; see `dataset/src/attribution.rs`.
     pub attribution: Vec<u8>,
@@ -55,6 +55,7 @@ pub struct Recording {
     /// The record that is being filled.
     pub output: Recorded,
     pub attributor: Option<Attributor>,
+    senders: Senders,
     seen: SeenSessions,
     records: u64,
     /// The sessions with events in the current frame.
@@ -95,7 +96,9 @@ impl Recording {
 
     /// Returns the attribution of the events since the last call.
     pub fn attribution(&mut self, replica: &Replica) -> Vec<u8> {
-        self.attributor.as_mut().map(|it| it.take(replica)).unwrap_or_default()
+        let mut attribution = self.attributor.as_mut().map(|it| it.take(replica)).unwrap_or_default();
+        self.senders.drain_into(&mut attribution);
+        attribution
     }
 
     /// Adds the frame that the replica has just executed.
@@ -116,7 +119,11 @@ impl Recording {
         if replica.logic_version() >= EVENT_NUMBERS {
             self.note_recipients(frame, replica);
             if !replica.events().is_empty() {
-                append_gateway_command(frame, &mut self.output.gateway_commands);
+                let stored = &mut self.output.gateway_commands;
+                match append_bus_command(frame, replica.sessions(), stored) {
+                    true => self.senders.add(session, replica),
+                    false => append_gateway_command(frame, stored),
+                }
             }
         }
         append_rows(frame, replica.events(), &mut self.output.events);

@@ -100,6 +100,7 @@ pub mod origin_codec;
 pub mod outcome_codec;
 pub mod outcome_kind;
 pub mod phase_changed_codec;
+pub mod publish_codec;
 pub mod query_outcome_codec;
 pub mod raft_kind;
 pub mod raft_message_codec;
@@ -148,6 +149,7 @@ pub mod trading_phase;
 pub mod triggered_codec;
 pub mod uncrossed_codec;
 pub mod user_action;
+pub mod var_data_encoding_codec;
 pub mod var_string_encoding_codec;
 
 pub const SBE_SCHEMA_ID: u16 = 5301;

@@ -71,17 +71,33 @@ impl Roles {
         };
         self
     }
+
+    #[inline]
+    pub fn get_publish(&self) -> bool {
+        0 != self.0 & (1 << 4)
+    }
+
+    #[inline]
+    pub fn set_publish(&mut self, value: bool) -> &mut Self {
+        self.0 = if value {
+            self.0 | (1 << 4)
+        } else {
+            self.0 & !(1 << 4)
+        };
+        self
+    }
 }
 impl core::fmt::Debug for Roles {
     #[inline]
     fn fmt(&self, fmt: &mut core::fmt::Formatter<'_>) -> core::fmt::Result {
         write!(
             fmt,
-            "Roles[trade(0)={},administer(1)={},observe(2)={},gateway(3)={}]",
+            "Roles[trade(0)={},administer(1)={},observe(2)={},gateway(3)={},publish(4)={}]",
             self.get_trade(),
             self.get_administer(),
             self.get_observe(),
             self.get_gateway(),
+            self.get_publish(),
         )
     }
 }

@@ -1,10 +1,18 @@
-//! Commands that carry a gateway's own fields, as the event log stores them. Each record is the seq (u64), the body
-//! length (u32), four zero bytes, the body, and zero padding to a multiple of 8 bytes.
+//! The commands that the event log stores: those with a gateway's own fields, and *bus commands*, which are messages
+//! and the outputs of services. Each record is the seq (u64), the body length (u32), the sender of a bus command or
+//! else 0 (u32), the body, and zero padding to a multiple of 8 bytes.
 
 use crate::log::frame::SequencedFrame;
+use crate::session::table::Sessions;
 use engine::rows::EventRow;
+use messages::publish_codec;
+
+/// Start of the name of a service's session.
+pub const SERVICE_PREFIX: &str = "service:";
 
 const HEADER_BYTES: usize = 16;
+const LENGTH_OFFSET: usize = 8;
+const SENDER_OFFSET: usize = 12;
 const ALIGNMENT: usize = 8;
 
 /// Appends the frame's command to `records` if it carries gateway fields, which the gateway must echo to its client and
@@ -15,8 +23,28 @@ pub fn append_gateway_command(frame: &SequencedFrame, records: &mut Vec<u8>) {
     if frame.command.number == 0 || engine::trailer(body).is_empty() {
         return;
     }
+    append(frame, 0, records);
+}
+
+/// Appends the frame's command to `records` if it is a bus command. Returns true if it is.
+#[inline]
+pub fn append_bus_command(frame: &SequencedFrame, sessions: &Sessions, records: &mut Vec<u8>) -> bool {
+    let command = &frame.command;
+    let name = || sessions.get(command.session)?.name.as_deref();
+    let is_bus_command = command.has_trailer()
+        && (command.template() == publish_codec::SBE_TEMPLATE_ID
+            || name().is_some_and(|name| name.starts_with(SERVICE_PREFIX.as_bytes())));
+    if is_bus_command {
+        append(frame, command.session, records);
+    }
+    is_bus_command
+}
+
+fn append(frame: &SequencedFrame, sender: u32, records: &mut Vec<u8>) {
+    let body = frame.command.body;
     records.extend_from_slice(&frame.seq.to_le_bytes());
-    records.extend_from_slice(&(body.len() as u64).to_le_bytes());
+    records.extend_from_slice(&(body.len() as u32).to_le_bytes());
+    records.extend_from_slice(&sender.to_le_bytes());
     records.extend_from_slice(body);
     records.resize(records.len().next_multiple_of(ALIGNMENT), 0);
 }
@@ -39,10 +67,35 @@ pub fn commands_of_events(records: &[u8], rows: &[EventRow], out: &mut [u8]) -> 
 
 /// Iterates over the seq and body of each command in `records`.
 pub fn bodies(records: &[u8]) -> impl Iterator<Item = (u64, &[u8])> {
-    Commands(records).filter_map(|(seq, command)| {
-        let length = u32::from_le_bytes(*command.get(size_of::<u64>()..)?.first_chunk()?) as usize;
-        Some((seq, command.get(HEADER_BYTES..HEADER_BYTES + length)?))
+    Commands(records).map(|(seq, record)| (seq, body_of(record)))
+}
+
+/// A stored bus command.
+pub struct BusCommand<'a> {
+    /// Its first event.
+    pub row: &'a EventRow,
+    /// The session that sent it.
+    pub sender: u32,
+    /// The command, with any `Origin`.
+    pub body: &'a [u8],
+}
+
+/// Iterates over the bus commands in `records` whose first event is among `rows`.
+pub fn bus_commands<'a>(records: &'a [u8], rows: &'a [EventRow]) -> impl Iterator<Item = BusCommand<'a>> {
+    let mut rows = rows.iter().peekable();
+    Commands(records).filter_map(move |(seq, record)| {
+        while rows.next_if(|row| row.seq < seq).is_some() {}
+        let (row, sender) = (rows.next_if(|row| row.seq == seq && row.index == 0)?, field(record, SENDER_OFFSET));
+        (sender != 0).then(|| BusCommand { row, sender, body: body_of(record) })
     })
+}
+
+fn body_of(record: &[u8]) -> &[u8] {
+    &record[HEADER_BYTES..][..field(record, LENGTH_OFFSET) as usize]
+}
+
+fn field(record: &[u8], offset: usize) -> u32 {
+    u32::from_le_bytes(*record[offset..].first_chunk().expect("a record has a whole header"))
 }
 
 /// Iterator over the records, each with its seq.

@@ -1,0 +1,130 @@
+//! `seriatim._core.bus`: encodes users' messages, and extracts them and the outputs of services from recorded events.
+
+use super::buffer::Buffer;
+use super::error::exception;
+use dataset::attribution::session_owners;
+use engine::logic::LOGIC_VERSION;
+use engine::rows::EventRow;
+use messages::origin_codec;
+use pyo3::exceptions::PyValueError;
+use pyo3::prelude::*;
+use pyo3::types::{PyBytes, PyList, PyString, PyTuple, PyType};
+use sequencer::event_log::selection::Selection;
+use sequencer::event_log::session_commands::{BusCommand, bus_commands};
+use sequencer::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader};
+use sequencer::log::origin::Origin;
+use sequencer::log::publish::{InvalidMessage, Publish, check_topic};
+use std::collections::BTreeMap;
+
+pub fn invalid_message(error: InvalidMessage) -> PyErr {
+    PyValueError::new_err(error.to_string())
+}
+
+fn missing_sender() -> PyErr {
+    exception("SeriatimError", ("the event log lacks the sender of a message; record it again, in a new directory",))
+}
+
+/// Returns a command with `origin`, which may be empty, in the place of its own `Origin`.
+fn with_origin<'py>(py: Python<'py>, body: &[u8], origin: &[u8]) -> PyResult<Bound<'py, PyBytes>> {
+    let root = MessageHeader::read(body).and_then(|it| body.get(..MESSAGE_HEADER_BYTES + usize::from(it.block_length)));
+    let parts =
+        [root.ok_or_else(|| PyValueError::new_err("the command is incomplete"))?, origin, engine::trailer(body)];
+    PyBytes::new_with(py, parts.iter().map(|part| part.len()).sum(), |mut out| {
+        parts.iter().try_for_each(|part| Ok(std::io::Write::write_all(&mut out, part)?))
+    })
+}
+
+#[pyclass(frozen, name = "Selection", module = "seriatim._core.bus")]
+pub struct SelectionHandle(pub Selection);
+
+#[pymethods]
+impl SelectionHandle {
+    #[new]
+    fn new(topics: Option<Vec<String>>, recipient: u32) -> PyResult<Self> {
+        topics.iter().flatten().try_for_each(|topic| check_topic(topic)).map_err(invalid_message)?;
+        Ok(Self(Selection { topics: topics.map(FromIterator::from_iter), recipient }))
+    }
+
+    fn messages<'py>(
+        &self,
+        rows: Buffer<'_, EventRow>,
+        commands: &[u8],
+        attribution: &[u8],
+        message_type: &Bound<'py, PyType>,
+    ) -> PyResult<Bound<'py, PyList>> {
+        let py = message_type.py();
+        let owners = session_owners(attribution).ok_or_else(missing_sender)?;
+        let (new, selected) = (py.get_type::<PyTuple>().getattr("__new__")?, PyList::empty(py));
+        let mut texts = BTreeMap::new();
+        for command @ BusCommand { row, sender, .. } in bus_commands(commands, &rows) {
+            let Some(Publish { topic, payload, reply_to, .. }) = self.0.select(&command) else { continue };
+            let (user, _) = *owners.get(&sender).ok_or_else(missing_sender)?;
+            let [topic, user] =
+                [topic, user].map(|it| texts.entry(it).or_insert_with(|| PyString::new(py, it)).clone());
+            let fields = (row.seq, row.time_ns, topic, PyBytes::new(py, payload), sender, user, reply_to);
+            selected.append(new.call1((message_type, fields))?)?;
+        }
+        Ok(selected)
+    }
+}
+
+#[pymodule(submodule)]
+pub mod bus {
+    use super::*;
+
+    #[pymodule_export]
+    use super::SelectionHandle;
+    #[pymodule_export]
+    const PAYLOAD_BYTES_MAX: usize = sequencer::limits::PAYLOAD_BYTES_MAX;
+    #[pymodule_export]
+    const SERVICE_PREFIX: &str = sequencer::event_log::session_commands::SERVICE_PREFIX;
+
+    #[pyfunction]
+    fn encode<'py>(
+        py: Python<'py>,
+        topic: &str,
+        payload: &[u8],
+        reply_to: u64,
+        recipient: u32,
+    ) -> PyResult<Bound<'py, PyBytes>> {
+        let message = Publish { topic, payload, reply_to, recipient };
+        message.check().map_err(invalid_message)?;
+        PyBytes::new_with(py, message.encoded_bytes(), |body| {
+            message.write(body);
+            Ok(())
+        })
+    }
+
+    #[pyfunction]
+    fn find_session(attribution: &[u8], user: &str, name: &str) -> PyResult<u32> {
+        let owners = session_owners(attribution).ok_or_else(missing_sender)?;
+        Ok(owners.into_iter().find_map(|(session, owner)| (owner == (user, name)).then_some(session)).unwrap_or(0))
+    }
+
+    #[pyfunction]
+    fn number_outputs<'py>(outputs: Vec<Bound<'py, PyBytes>>, first_number: u64) -> PyResult<Vec<Bound<'py, PyBytes>>> {
+        let mut origin = [0; MESSAGE_HEADER_BYTES + origin_codec::SBE_BLOCK_LENGTH as usize];
+        let numbered = outputs.iter().zip(first_number..).map(|(output, number)| {
+            engine::message!(origin_codec::OriginEncoder, &mut origin, |fields| fields.next_in(number + 1));
+            with_origin(output.py(), output.as_bytes(), &origin)
+        });
+        numbered.collect()
+    }
+
+    type LoggedOutputs<'py> = (Vec<u64>, Vec<u64>, Vec<Bound<'py, PyBytes>>);
+
+    #[pyfunction]
+    fn logged_outputs<'py>(
+        py: Python<'py>,
+        rows: Buffer<'_, EventRow>,
+        commands: &[u8],
+        session: u32,
+    ) -> PyResult<LoggedOutputs<'py>> {
+        let own = bus_commands(commands, &rows).filter(|command| command.sender == session);
+        let outputs = own.filter_map(|BusCommand { row, body, .. }| {
+            let number = Origin::of(body, LOGIC_VERSION).ok()??.next_in? - 1;
+            Some(with_origin(py, body, &[]).map(|output| (row.seq, number, output)))
+        });
+        outputs.collect()
+    }
+}

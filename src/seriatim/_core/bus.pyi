@@ -1,0 +1,40 @@
+"""Encodes users' messages, and extracts them and the outputs of services from the fields of an `Events`."""
+
+from typing import Any, Final, Self, TypeVar, final
+
+from numpy.typing import NDArray
+
+__all__ = [
+    "PAYLOAD_BYTES_MAX",
+    "SERVICE_PREFIX",
+    "Selection",
+    "encode",
+    "find_session",
+    "logged_outputs",
+    "number_outputs",
+]
+
+_T = TypeVar("_T")
+
+PAYLOAD_BYTES_MAX: Final[int]
+SERVICE_PREFIX: Final[str]
+
+@final
+class Selection:
+    """Selects these topics, and the replies to the session `recipient`. None selects all. Raises ValueError."""
+
+    def __new__(cls, topics: list[str] | None, recipient: int) -> Self: ...
+    def messages(self, rows: NDArray[Any], commands: bytes, attribution: bytes, message_type: type[_T]) -> list[_T]:
+        """The selected messages whose ack is among the rows. `message_type` is `SequencedMessage`."""
+
+def encode(topic: str, payload: bytes, reply_to: int, recipient: int) -> bytes:
+    """Encode a `Publish`. Raises ValueError, with the limit."""
+
+def find_session(attribution: bytes, user: str, name: str) -> int:
+    """The id of the user's session of this name; 0 if the attribution lacks it."""
+
+def number_outputs(outputs: list[bytes], first_number: int) -> list[bytes]:
+    """Give each command an `Origin` whose `next_in` is its output number plus 1."""
+
+def logged_outputs(rows: NDArray[Any], commands: bytes, session: int) -> tuple[list[int], list[int], list[bytes]]:
+    """The seqs, numbers and commands, without `Origin`, of a service's outputs whose first event is among the rows."""
