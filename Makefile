@@ -7,7 +7,7 @@ NODES ?= 3
 PROFILE := $(or $(SERIATIM_PROFILE),$(if $(filter soak,$(MAKECMDGOALS)),release,quick))
 export SERIATIM_PROFILE := $(PROFILE)
 BIN := .venv/bin
-PARTS := aeron cluster dataset engine gateways journal marketdata recorder schemas sequencer simulator sinks tools venue
+PARTS := aeron cluster dataset engine gateways journal marketdata recorder schemas sequencer services simulator sinks tools venue
 SOURCES := pyproject.toml constraints.txt CMakeLists.txt Cargo.toml Cargo.lock \
            $(shell find aeron client cluster dataset engine gateways journal marketdata native recorder schemas sequencer simulator tools/load -name '*.rs' -o -name '*.c' -o -name '*.h' -o -name 'Cargo.*' -o -name 'build_cffi.py')
 # An editable install records the path of each module, so it is repeated when one is added, moved or removed.

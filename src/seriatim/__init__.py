@@ -17,6 +17,7 @@ from seriatim._aliases import AliasImporter, former_submodule
 
 if TYPE_CHECKING:
     from seriatim.client import AsyncClient, Client, Link, administer, administer_async
+    from seriatim.client._messages import SequencedMessage
     from seriatim.config import ClientConfig, NodeConfig, RecorderConfig
     from seriatim.dataset.journal import open_journal
     from seriatim.errors import SeriatimError
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
     from seriatim.recorder.follow import follow, follow_async
     from seriatim.sequencer.node import Node
     from seriatim.sequencer.replica import Replica
+    from seriatim.services import Service
 
 __all__ = [
     "AsyncClient",
@@ -37,7 +39,9 @@ __all__ = [
     "Recorder",
     "RecorderConfig",
     "Replica",
+    "SequencedMessage",
     "SeriatimError",
+    "Service",
     "administer",
     "administer_async",
     "follow",
@@ -56,7 +60,9 @@ _MODULES = {
     "Recorder": "seriatim.recorder",
     "RecorderConfig": "seriatim.config",
     "Replica": "seriatim.sequencer.replica",
+    "SequencedMessage": "seriatim.client._messages",
     "SeriatimError": "seriatim.errors",
+    "Service": "seriatim.services",
     "administer": "seriatim.client",
     "administer_async": "seriatim.client",
     "follow": "seriatim.recorder.follow",

@@ -241,6 +241,18 @@ class FeedChanged(SeriatimError):
     """A receiver's channel now carries another feed: that of a restored venue, or of a different one."""
 
 
+class ServiceFailed(SeriatimError):
+    """A copy of a service has stopped at the input `seq`, because its code raised the exception in `__cause__`."""
+
+    def __init__(self, message: str, seq: int) -> None:
+        super().__init__(message)
+        self.seq = seq
+
+
+class ServiceDiverged(ServiceFailed):
+    """A copy of a service has stopped, because its outputs differ from those in the log."""
+
+
 BY_CODE: dict[int, type[SeriatimError]] = {
     lib.SERIATIM_INVALID_ARGUMENT: ConfigError,
     lib.SERIATIM_AERON: NodeFailed,

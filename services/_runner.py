@@ -1,0 +1,164 @@
+"""Decides when a copy of a service sends its outputs. A process and the simulator drive the same code.
+
+Only the holder of the service's session can send, and a logon fences the previous holder. A new holder first reads the
+log up to its own probe. It has then verified every earlier output, and continues with the next one.
+"""
+
+import enum
+import math
+from collections.abc import Callable
+
+from seriatim._common.log import Log
+from seriatim.client import Client
+from seriatim.errors import CommandRefused, Disconnected, LogLost, LogonRefused, NoAnswer, SessionEnded
+from seriatim.recorder.event_log.position import LogPosition
+from seriatim.recorder.event_log.record import Events
+from seriatim.schemas import RefusalReason
+from seriatim.services._machine import ServiceMachine
+from seriatim.services._sender import Sender
+
+log = Log("seriatim.service")
+
+SEND_BATCH = 1024
+"""Outputs per call of the client. It bounds the work that a full window wastes."""
+POLL_NS = 1_000_000
+"""Interval of the turns while a response or send capacity is awaited."""
+TURNS_PER_TAKEOVER = 4
+"""A takeover needs this many turns, so that a copy that was suspended reads the log first."""
+FINAL_REFUSALS = (
+    RefusalReason.LOGON_DENIED,
+    RefusalReason.USER_DISABLED,
+    RefusalReason.USER_NOT_LISTED,
+    RefusalReason.UNSUPPORTED_VERSION,
+)
+
+
+class Phase(enum.Enum):
+    """The state of a copy."""
+
+    SYNCING = enum.auto()
+    """It reads up to a probe from a session of its own. A copy that cannot read the log thus displaces nobody."""
+    STANDBY = enum.auto()
+    CLAIMING = enum.auto()
+    """It logs on to the service's session, and reads up to a probe from there."""
+    ACTIVE = enum.auto()
+
+
+class Runner:
+    """One copy. Its driver passes each batch to `apply`, and calls `turn` afterwards and whenever that asks for it.
+
+    `new_client(name, yields)` returns a client that is not connected. `clock_ns` is monotonic. A standby takes over when
+    an output or a timer is overdue by `takeover_ns`, which should differ between copies.
+    """
+
+    def __init__(
+        self,
+        machine: ServiceMachine,
+        new_client: Callable[[str, bool], Client],
+        clock_ns: Callable[[], int],
+        takeover_ns: int,
+    ) -> None:
+        self.machine, self.phase = machine, Phase.SYNCING
+        self._new_client, self._clock_ns, self._takeover_ns = new_client, clock_ns, takeover_ns
+        self._sender: Sender | None = None
+        self._turned_ns = self._retry_ns = clock_ns()
+        self._overdue_ns: int | None = None
+        """How long a standby has waited for the active copy; None if it waits for nothing."""
+        self._offset_ns = 0
+        """Log time minus `clock_ns`. The host's wall clock may be far from the log's."""
+
+    def apply(self, batch: Events, position: LogPosition) -> None:
+        """Execute the next batch. Raises ServiceFailed."""
+        machine = self.machine
+        self._offset_ns = (position.time_ns or 0) - self._clock_ns()
+        logged, had_outputs = machine.outputs.logged, len(machine.outputs) > 0
+        machine.apply(batch, position)
+        if machine.outputs.logged > logged or not had_outputs:
+            self._overdue_ns = None
+
+    def turn(self) -> float:
+        """Do what is due, and return the nanoseconds until the next turn, unless a batch arrives before.
+
+        It outlasts any outage. Raises LogonRefused or CommandRejected if the user may not send, and ServiceDiverged.
+        """
+        now_ns = self._clock_ns()
+        elapsed_ns, self._turned_ns = now_ns - self._turned_ns, now_ns
+        try:
+            if self._sender is not None:
+                return self._use_session(self._sender, now_ns)
+            if self.phase is Phase.STANDBY:
+                return self._stand_by(now_ns, elapsed_ns)
+            if now_ns < self._retry_ns:
+                return self._retry_ns - now_ns
+            self._sender = Sender(self._new_client("", False))
+        except (CommandRefused, Disconnected, LogLost, LogonRefused, NoAnswer, SessionEnded) as error:
+            self.close()
+            reason = error.reason if isinstance(error, LogonRefused) else None
+            if reason in FINAL_REFUSALS:
+                raise
+            if reason == RefusalReason.SESSION_IN_USE:
+                self.phase, self._overdue_ns = Phase.STANDBY, None
+                log.info("service stands by", service=self.machine.name, seq=self.machine.seq)
+            else:
+                if self.phase is not Phase.SYNCING:
+                    log.warning("service has lost its session", service=self.machine.name, reason=str(error))
+                self._retry_ns = now_ns + (self._takeover_ns if self.phase is Phase.SYNCING else 0)
+                self.phase = Phase.SYNCING
+        return 0
+
+    def _stand_by(self, now_ns: int, elapsed_ns: int) -> float:
+        if not self.machine.outputs and (wait_ns := self._until_timer_ns(now_ns)) > 0:
+            self._overdue_ns = None
+            return wait_ns
+        interval_ns = self._takeover_ns // TURNS_PER_TAKEOVER
+        self._overdue_ns = 0 if self._overdue_ns is None else self._overdue_ns + min(elapsed_ns, interval_ns)
+        if self._overdue_ns < self._takeover_ns:
+            return min(interval_ns, self._takeover_ns - self._overdue_ns)
+        self._claim(yields=False)  # a hung copy's background thread keeps its logon alive
+        return 0
+
+    def _claim(self, *, yields: bool) -> None:
+        self.close()
+        self.phase = Phase.CLAIMING
+        self._sender = Sender(self._new_client(self.machine.session_name, yields))
+
+    def _use_session(self, sender: Sender, now_ns: int) -> float:
+        if (ack := sender.poll()) is not None:
+            self._offset_ns = ack.time_ns - now_ns
+        machine = self.machine
+        has_read_probe = sender.ack is not None and machine.seq >= sender.ack.seq
+        if has_read_probe and self.phase is Phase.SYNCING:
+            self._claim(yields=True)
+            return 0
+        if has_read_probe and self.phase is Phase.CLAIMING:
+            self.phase = Phase.ACTIVE
+            if sender.next_output > machine.outputs.logged:  # otherwise another copy has taken over since
+                machine.outputs.check_number(sender.next_output, machine.seq)
+            log.info("service is active", service=machine.name, seq=machine.seq, next_output=sender.next_output)
+        if self.phase is Phase.ACTIVE and not self._send_outputs(sender):
+            return POLL_NS
+        if not has_read_probe:
+            return POLL_NS if sender.ack is None else self._takeover_ns
+        if (wait_ns := self._until_timer_ns(now_ns)) <= 0:
+            sender.probe()  # an idle log has no time of its own
+            return 0
+        return min(wait_ns, self._takeover_ns // TURNS_PER_TAKEOVER if machine.outputs else math.inf)
+
+    def _send_outputs(self, sender: Sender) -> bool:
+        """Send the outputs that are new. Return False if some must wait."""
+        outputs = self.machine.outputs
+        if sender.next_output <= outputs.logged:
+            raise Disconnected("another copy has taken over")
+        while batch := outputs.commands_from(sender.next_output, SEND_BATCH):
+            if sender.send(batch) < len(batch):
+                return False
+        return True
+
+    def _until_timer_ns(self, now_ns: int) -> float:
+        return self.machine.next_timer_ns - (now_ns + self._offset_ns)
+
+    def close(self) -> None:
+        """Give up the session, without waiting."""
+        sender, self._sender = self._sender, None
+        if sender is not None:
+            sender.close()

@@ -1,0 +1,86 @@
+"""A service's connection to the venue. No method waits for the node."""
+
+from typing import NamedTuple
+
+import numpy as np
+
+from seriatim._common.throttled_log import ThrottledLog
+from seriatim._core.bus import number_outputs
+from seriatim.client import Client
+from seriatim.client._messages import PROBE
+from seriatim.engine import EventKind, RejectReason
+from seriatim.engine.reasons import reject_text
+from seriatim.errors import CommandRejected
+from seriatim.schemas import OutcomeKind
+
+log = ThrottledLog("seriatim.service")
+
+PROBE_ADVICE: dict[int, str] = {
+    RejectReason.NOT_ALLOWED: "give its user the role `publish`",
+    RejectReason.UNKNOWN_COMMAND: "upgrade the venue to logic version 8",
+}
+
+
+class ProbeAck(NamedTuple):
+    """A probe's position in the log."""
+
+    seq: int
+    time_ns: int
+
+
+class Sender:
+    """Logs a new client on, and begins with a probe. Its methods raise the client's errors."""
+
+    def __init__(self, client: Client) -> None:
+        self._client = client
+        self._logon = client._log_on()
+        self.next_output = 0
+        """The number of the next output to send; 0 until the logon has reported it."""
+        self.ack: ProbeAck | None = None
+        """The ack of the last probe; None until it arrives."""
+        self._probe_number = 0
+
+    def probe(self) -> None:
+        """Send another probe with the next poll."""
+        self.ack, self._probe_number = None, 0
+
+    def poll(self) -> ProbeAck | None:
+        """Read the responses, and return the probe's ack if it is among them. Raises CommandRejected for a probe."""
+        if not self.next_output:
+            if not self._logon.step():
+                return None
+            self.next_output = self._client.next_in
+        acked = None
+        while len(rows := np.asarray(self._client.poll())):
+            acked = self._read(rows[rows["number"] != 0]) or acked
+        if not self._probe_number and self._is_logged_on():
+            number, count = self._client._session.send_encoded([PROBE])
+            self._probe_number = number if count else 0
+        return acked
+
+    def _read(self, rows: np.ndarray) -> ProbeAck | None:
+        is_rejected = (rows["kind"] == EventKind.REJECTED.value) | (rows["outcome"] == OutcomeKind.REJECTED.value)
+        for seq, number, reason in rows[is_rejected][["seq", "number", "reason"]].tolist():
+            if number == self._probe_number:
+                advice = PROBE_ADVICE.get(reason) or reject_text(reason)
+                raise CommandRejected(f"the venue takes no message from this service: {advice}", reason)
+            log.warning("an output was rejected", seq=seq, reason=reject_text(reason))
+        for row in rows[rows["number"] == self._probe_number] if self.ack is None else ():
+            self.ack = ProbeAck(int(row["seq"]), int(row["time_ns"]))
+            return self.ack
+        return None
+
+    def send(self, outputs: list[bytes]) -> int:
+        """Send as many outputs as fit, from `next_output` on, and return their count."""
+        if not outputs or not self._is_logged_on():
+            return 0
+        _, count = self._client._session.send_encoded(number_outputs(outputs, self.next_output))
+        self.next_output += count
+        return count
+
+    def _is_logged_on(self) -> bool:
+        return self._client._session.logged_on().step()
+
+    def close(self) -> None:
+        """Disconnect at once. The next logon reports which outputs have entered the log."""
+        self._client._link.close()
