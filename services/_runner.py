@@ -47,8 +47,8 @@ class Phase(enum.Enum):
 class Runner:
     """One copy. Its driver passes each batch to `apply`, and calls `turn` afterwards and whenever that asks for it.
 
-    `new_client(name, yields)` returns a client that is not connected. `clock_ns` is monotonic. A standby takes over when
-    an output or a timer is overdue by `takeover_ns`, which should differ between copies.
+    `new_client(name, yields)` returns a client that is not connected. `clock_ns` is monotonic. A standby takes over
+    when an output or a timer is overdue by `takeover_ns`, which should differ between copies.
     """
 
     def __init__(

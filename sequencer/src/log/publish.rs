@@ -101,9 +101,14 @@ impl<'a> Publish<'a> {
     #[inline]
     pub fn write(&self, body: &mut [u8]) -> usize {
         message!(publish_codec::PublishEncoder, body, |fields| {
-            fields.reply_to(self.reply_to).recipient(self.recipient).topic(self.topic).payload(self.payload)
+            fields.reply_to(self.reply_to).recipient(self.recipient)
         });
-        self.encoded_bytes()
+        [self.topic.as_bytes(), self.payload].iter().fold(ROOT_BYTES, |start, data| {
+            let (length, rest) = body[start..].split_at_mut(LENGTH_BYTES);
+            length.copy_from_slice(&(data.len() as u16).to_le_bytes());
+            rest[..data.len()].copy_from_slice(data);
+            start + LENGTH_BYTES + data.len()
+        })
     }
 }
 
