@@ -2,7 +2,7 @@
 
 import asyncio
 import math
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Callable, Iterable
 from functools import cached_property
 from typing import Self
 
@@ -10,8 +10,10 @@ import numpy as np
 
 from seriatim._core import client as core
 from seriatim.client._commands import AnyCommand, check_rows
+from seriatim.client._messages import Payload
 from seriatim.client._origin import KEY_LIFE_S
 from seriatim.client._outcome import Outcome
+from seriatim.client._publishing import acknowledged_seq, encode_message
 from seriatim.client._session import (
     EVENTS_MAX,
     NO_EVENTS,
@@ -148,6 +150,19 @@ class AsyncClient(BaseClient):
         request = self._session.command(message, key, key_life_s, next_in, True)
         await self._waiters.wait(request, SEND)
         return events_of(request)
+
+    async def publish(
+        self, topic: str, payload: Payload, *, key: str | bytes | None = None, key_life_s: float = KEY_LIFE_S
+    ) -> int:
+        """Publish a message, wait for its ack, and return its seq."""
+        return acknowledged_seq(await self.call(encode_message(topic, payload), key=key, key_life_s=key_life_s))
+
+    async def publish_many(self, topic: str, payloads: Iterable[Payload]) -> int:
+        """Publish messages in order, wait for their acks, and return the last seq."""
+        seq = 0
+        for payload in payloads:
+            seq = await self.publish(topic, payload)
+        return seq
 
     async def wait(self, timeout_s: float) -> bool:
         """See `Client.wait`."""

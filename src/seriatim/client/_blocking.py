@@ -1,13 +1,15 @@
 """The blocking client."""
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Self
 
 import numpy as np
 
 from seriatim.client._commands import AnyCommand, check_rows
+from seriatim.client._messages import Payload
 from seriatim.client._origin import KEY_LIFE_S
 from seriatim.client._outcome import Outcome
+from seriatim.client._publishing import acknowledged_seq, encode_message
 from seriatim.client._session import (
     EVENTS_MAX,
     NO_EVENTS,
@@ -134,6 +136,19 @@ class Client(BaseClient):
         Other events are kept for `poll`, as are the command's own events if the call is interrupted.
         """
         return events_of(self._session.command(message, key, key_life_s, next_in, True))
+
+    def publish(
+        self, topic: str, payload: Payload, *, key: str | bytes | None = None, key_life_s: float = KEY_LIFE_S
+    ) -> int:
+        """Publish a message, wait for its ack, and return its seq."""
+        return acknowledged_seq(self.call(encode_message(topic, payload), key=key, key_life_s=key_life_s))
+
+    def publish_many(self, topic: str, payloads: Iterable[Payload]) -> int:
+        """Publish messages in order, wait for their acks, and return the last seq."""
+        seq = 0
+        for payload in payloads:
+            seq = self.publish(topic, payload)
+        return seq
 
     def wait(self, timeout_s: float) -> bool:
         """Wait up to `timeout_s` for events, and return True if `poll` has some. Raises the same errors as `poll`."""
