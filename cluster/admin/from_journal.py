@@ -21,6 +21,7 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
+from seriatim._common.atomic_files import sync_folder
 from seriatim._common.log import Log, only_problems
 from seriatim.auth.keys import read_key, retiring_file
 from seriatim.cluster.admin import init
@@ -40,7 +41,6 @@ from seriatim.cluster.settings.users.entries import OPERATOR
 from seriatim.errors import ConfigError
 from seriatim.journal import JournalDamaged, Meta, NotAJournal
 from seriatim.journal.conversion import convert_to_member, whole_log_end
-from seriatim.journal.format.layout import sync_folder
 from seriatim.journal.maintenance.inventory import check_complete
 from seriatim.journal.member import MEMBER_WAL_BYTES
 from seriatim.journal.storage.claims import readers

@@ -12,6 +12,7 @@ from pathlib import Path
 
 import lmdb
 
+from seriatim._common.atomic_files import sync_folder
 from seriatim._common.closeable import Closeable
 from seriatim._common.log import Log
 from seriatim.cluster.peer_service.intact_blocks import valid_blocks
@@ -19,7 +20,7 @@ from seriatim.cluster.peer_service.protocol import ChainConflict, NotSupplied, P
 from seriatim.cluster.peer_service.source import Source
 from seriatim.errors import SnapshotRefused
 from seriatim.journal import Block, JournalFailed, JournalFull, Meta, OutOfOrder
-from seriatim.journal.format.layout import KEY, scan, segment_path, snapshot_path, sync_folder, unfinished_path
+from seriatim.journal.format.layout import KEY, scan, segment_path, snapshot_path, unfinished_path
 from seriatim.journal.format.packing import restored
 from seriatim.journal.format.position import Position
 from seriatim.journal.maintenance.recovery import PAGE_OVERHEAD_FACTOR, trim_and_sync

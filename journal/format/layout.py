@@ -26,6 +26,7 @@ from dataclasses import dataclass
 from itertools import zip_longest
 from pathlib import Path
 
+from seriatim._common.atomic_files import sync_folder
 from seriatim.journal.errors import NotAJournal, NotReadable
 
 FORMAT_VERSION = 1
@@ -176,15 +177,6 @@ def _index(name: str, suffix: str) -> int | None:
     if len(digits) != _INDEX_DIGITS or len(name) != _INDEX_DIGITS + len(suffix) or not digits.isascii():
         return None
     return int(digits) if digits.isdigit() and int(digits) > 0 else None
-
-
-def sync_folder(folder: Path) -> None:
-    """Make file creations, renames and deletions in a directory durable."""
-    fd = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
-    try:
-        os.fsync(fd)
-    finally:
-        os.close(fd)
 
 
 def sync_parent(path: Path) -> None:

@@ -18,17 +18,10 @@ from typing import Any, BinaryIO
 
 import lmdb
 
+from seriatim._common.atomic_files import sync_folder
 from seriatim.journal.errors import HistoryTruncated, JournalDamaged, JournalFailed, JournalFull, NotAJournal
 from seriatim.journal.format.block import Block
-from seriatim.journal.format.layout import (
-    KEY,
-    scan,
-    segment_path,
-    snapshot_path,
-    sync_folder,
-    sync_parent,
-    unfinished_path,
-)
+from seriatim.journal.format.layout import KEY, scan, segment_path, snapshot_path, sync_parent, unfinished_path
 from seriatim.journal.format.packing import stored_value
 from seriatim.journal.format.position import Position
 from seriatim.journal.maintenance.inventory import check_complete

@@ -13,6 +13,7 @@ import re
 import struct
 from pathlib import Path
 
+from seriatim._common.atomic_files import sync_folder
 from seriatim.journal.errors import JournalDamaged, OutOfOrder
 from seriatim.journal.format.block import (
     BLOCK_TEMPLATE,
@@ -23,7 +24,7 @@ from seriatim.journal.format.block import (
     Block,
     block_bytes,
 )
-from seriatim.journal.format.layout import ORPHAN_NAME, segment_path, sync_folder, unfinished_path
+from seriatim.journal.format.layout import ORPHAN_NAME, segment_path, unfinished_path
 from seriatim.journal.format.packing import unpacked
 from seriatim.journal.format.position import Position
 from seriatim.journal.storage.meta_pages import surviving_layout

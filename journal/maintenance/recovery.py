@@ -7,16 +7,9 @@ from pathlib import Path
 
 import lmdb
 
+from seriatim._common.atomic_files import sync_folder
 from seriatim.journal.errors import JournalDamaged, JournalError, TooManyReaders
-from seriatim.journal.format.layout import (
-    WAL_INDEX_NAME,
-    WAL_NAME,
-    Contents,
-    lock_path,
-    scan,
-    segment_path,
-    sync_folder,
-)
+from seriatim.journal.format.layout import WAL_INDEX_NAME, WAL_NAME, Contents, lock_path, scan, segment_path
 from seriatim.journal.format.packing import StoredBlocks
 from seriatim.journal.format.position import START, Position
 from seriatim.journal.maintenance.inventory import missing_end, missing_files, raise_first_gap

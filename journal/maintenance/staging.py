@@ -18,6 +18,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
+from seriatim._common.atomic_files import sync_folder
 from seriatim.journal.errors import JournalLocked
 from seriatim.journal.format.layout import (
     LOST_AND_FOUND,
@@ -28,7 +29,6 @@ from seriatim.journal.format.layout import (
     is_vacant,
     own_paths,
     scan,
-    sync_folder,
     sync_parent,
 )
 from seriatim.journal.system.permissions import PRIVATE, make_folder

@@ -7,9 +7,10 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from pathlib import Path
 
+from seriatim._common.atomic_files import sync_folder
 from seriatim._common.closeable import Closeable, close_in_forked_child
 from seriatim.journal.errors import JournalLocked, JournalReadOnly
-from seriatim.journal.format.layout import RUNNING_NAME, WRITER_LOCK_NAME, not_readable, sync_folder
+from seriatim.journal.format.layout import RUNNING_NAME, WRITER_LOCK_NAME, not_readable
 from seriatim.journal.system.permissions import file_mode, open_new
 
 WRITER_TIMEOUT_S, LOCK_PAUSE_S = 0.1, 0.005

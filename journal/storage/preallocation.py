@@ -17,7 +17,8 @@ from pathlib import Path
 
 import lmdb
 
-from seriatim.journal.format.layout import lock_path, spare_path, sync_folder, unfinished_path
+from seriatim._common.atomic_files import sync_folder
+from seriatim.journal.format.layout import lock_path, spare_path, unfinished_path
 from seriatim.journal.storage.environment import create_environment
 from seriatim.journal.storage.lock import pairing_with_lock_file
 from seriatim.journal.storage.meta_pages import used_bytes

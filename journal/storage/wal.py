@@ -11,9 +11,10 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+from seriatim._common.atomic_files import sync_folder
 from seriatim._core import journal as native
 from seriatim.journal.errors import JournalDamaged
-from seriatim.journal.format.layout import WAL_INDEX_NAME, WAL_NAME, not_readable, sync_folder, unfinished_path
+from seriatim.journal.format.layout import WAL_INDEX_NAME, WAL_NAME, not_readable, unfinished_path
 from seriatim.journal.format.packing import StoredBlocks
 from seriatim.journal.format.position import Position
 from seriatim.journal.storage.environment import file_key

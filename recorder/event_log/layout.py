@@ -33,6 +33,7 @@ from pathlib import Path
 
 import numpy as np
 
+from seriatim._common.atomic_files import sync_folder
 from seriatim.engine import EVENT
 from seriatim.journal.errors import EventLogMismatch
 from seriatim.journal.format.layout import LOG_META_NAME as META_NAME
@@ -41,7 +42,6 @@ from seriatim.journal.format.layout import (
     WRITER_LOCK_NAME,
     not_readable,
     scan,
-    sync_folder,
     sync_parent,
     unfinished_path,
 )

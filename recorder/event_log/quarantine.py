@@ -7,7 +7,8 @@ import os
 import shutil
 from pathlib import Path
 
-from seriatim.journal.format.layout import lock_path, segment_path, sync_folder
+from seriatim._common.atomic_files import sync_folder
+from seriatim.journal.format.layout import lock_path, segment_path
 from seriatim.journal.storage.claims import lower_claims
 from seriatim.journal.system.permissions import FOLDER_MODE
 from seriatim.recorder.event_log.layout import META_NAME, segments

@@ -14,6 +14,7 @@ import lmdb
 import numpy as np
 
 from seriatim._aliases import with_member_aliases
+from seriatim._common.atomic_files import sync_folder
 from seriatim._common.closeable import Closeable
 from seriatim.engine import EVENT
 from seriatim.journal.errors import (
@@ -24,7 +25,7 @@ from seriatim.journal.errors import (
     JournalFull,
     JournalReadOnly,
 )
-from seriatim.journal.format.layout import check_utf8_path, segment_path, sync_folder
+from seriatim.journal.format.layout import check_utf8_path, segment_path
 from seriatim.journal.storage.environment import is_in_place
 from seriatim.journal.storage.lock import WriterLock
 from seriatim.journal.storage.preallocation import discard, make_segment_file

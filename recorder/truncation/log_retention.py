@@ -12,12 +12,13 @@ from typing import NamedTuple, Protocol
 
 import numpy as np
 
+from seriatim._common.atomic_files import sync_folder
 from seriatim._common.closeable import Closeable
 from seriatim._common.log import Log
 from seriatim.config import RetentionPolicy
 from seriatim.errors import SeriatimError
 from seriatim.journal import EventLogDamaged, JournalDamaged, JournalLocked
-from seriatim.journal.format.layout import segment_path, sync_folder
+from seriatim.journal.format.layout import segment_path
 from seriatim.journal.storage.lock import truncating
 from seriatim.journal.storage.meta_pages import used_bytes
 from seriatim.journal.storage.preallocation import discard

@@ -10,10 +10,11 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
+from seriatim._common.atomic_files import sync_folder
 from seriatim.config import RetentionPolicy
 from seriatim.errors import SnapshotRefused
 from seriatim.journal import HistoryTruncated, JournalReader
-from seriatim.journal.format.layout import scan, segment_path, snapshot_path, sync_folder
+from seriatim.journal.format.layout import scan, segment_path, snapshot_path
 from seriatim.journal.maintenance.backup import backup
 from seriatim.journal.maintenance.inventory import check_complete
 from seriatim.journal.maintenance.verification import disk_mismatch

@@ -9,9 +9,9 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TypeVar
 
+from seriatim._common.atomic_files import sync_folder
 from seriatim.errors import SnapshotRefused
 from seriatim.journal import JournalReader
-from seriatim.journal.format.layout import sync_folder
 from seriatim.journal.system.permissions import open_new
 from seriatim.sequencer.recovery.overrides import OverrideWatcher
 from seriatim.sequencer.replica import Replica

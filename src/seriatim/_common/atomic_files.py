@@ -32,10 +32,10 @@ def write_file(path: Path, content: str | bytes, mode: int | None = None, *, mas
     sync_folder(path.parent)
 
 
-def sync_folder(path: Path) -> None:
+def sync_folder(folder: Path) -> None:
     """Make the entries of a directory durable. Raises OSError."""
-    folder = os.open(path, os.O_RDONLY | os.O_DIRECTORY)
+    fd = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
     try:
-        os.fsync(folder)
+        os.fsync(fd)
     finally:
-        os.close(folder)
+        os.close(fd)
