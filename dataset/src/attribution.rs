@@ -157,6 +157,17 @@ pub fn session_owners(bytes: &[u8]) -> Option<BTreeMap<u32, (&str, &str)>> {
     Some(owners)
 }
 
+/// Appends to `out` the entries of an attribution that name one of the sorted `sessions`.
+pub fn copy_sessions(mut bytes: &[u8], sessions: &[u32], out: &mut Vec<u8>) {
+    let input = &mut Decoder(bytes);
+    while let Some(entry) = Entry::decode(input) {
+        if matches!(entry, Entry::Session(session, ..) if sessions.binary_search(&session).is_ok()) {
+            out.extend_from_slice(&bytes[..bytes.len() - input.0.len()]);
+        }
+        bytes = input.0;
+    }
+}
+
 enum Entry<'a> {
     Seqs(u64, u64),
     Session(u32, &'a str, Option<&'a str>),

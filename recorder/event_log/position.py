@@ -158,6 +158,24 @@ def _check_time(history: History, seqs: range, position: LogPosition, time_ns: i
     raise LogRewound(seq)
 
 
+def seq_near(history: History, time_ns: int) -> int:
+    """A seq shortly before the first command at or after a time, or near the end of the log if there is none yet.
+    Raises PositionGone if such commands may have been truncated.
+    """
+
+    def is_reached(seq: int) -> bool:
+        try:
+            return (span := history.span(seq)) is None or span.time_ns >= time_ns
+        except HistoryTruncated:
+            return False
+
+    seqs = history.seqs()
+    seq = seqs.start + bisect.bisect_left(seqs[:-1], True, key=is_reached)
+    if seq == seqs.start > 1 and is_reached(seq):
+        raise PositionGone(f"the start time was truncated; the log begins with seq {seq}: start there", seq)
+    return seq
+
+
 def truncated_error(seq: int, first_seq: int) -> PositionGone:
     """The error for a seq that was truncated."""
     return PositionGone(f"seq {seq} was truncated; the log begins with seq {first_seq}: follow from there", first_seq)

@@ -45,6 +45,8 @@ OPEN_SEGMENTS_MAX = 8
 LAST_READS_MAX = 1_024
 READ_BATCH_BYTES = 256 << 10
 """Consecutive small records are merged into one read of up to this size."""
+COMMANDS_BATCH_BYTES = 2 << 20
+"""A read with messages merges fewer records if their commands exceed this size."""
 INDEX_STEP_BYTES = 32 * SEQ.size
 """Index entries are read in steps of this size, because their records may soon fill a batch."""
 SEQ_MAX = 2**64 - 1
@@ -235,13 +237,14 @@ class EventLog(Closeable):
 
     def with_attribution(self, seq: int) -> Record | None:
         """Like `at`, with the `attribution` of the events. Records of earlier releases have none."""
+        return self._completed_at(seq, _with_attribution)
+
+    def _completed_at(self, seq: int, complete: Callable[[Entries, Record], Record]) -> Record | None:
         while (record := self._awaited_at(seq)) is not None:
             segment = self._first_seqs[bisect.bisect_right(self._first_seqs, seq) - 1]
             # If the segment was removed meanwhile, `at` reports it.
             with contextlib.suppress(FileNotFoundError), self._reading(segment) as stored:
-                sealed = _of_record(stored, attribution_key, record)
-                attribution = b"".join(unseal(value, "the attribution of a record") for _, value in sealed)
-                return record.with_events(record.events.with_attribution(attribution))
+                return complete(stored, record)
         return None
 
     def first_entry(self, first_key: bytes, last_key: bytes) -> IndexEntry | None:
@@ -465,6 +468,26 @@ class CommittedLog(EventLog):
     """Reads only the files, and so never waits: for the recorder itself, and for readers with a tail of their own."""
 
     _reads_tail = False
+
+
+def read_with_messages(log: EventLog, seq: int) -> Record | None:
+    """Like `EventLog.with_attribution`, with the `commands` of the events too."""
+    return log._completed_at(seq, _with_messages)
+
+
+def _with_attribution(stored: Entries, record: Record, commands: bytes = b"") -> Record:
+    sealed = _of_record(stored, attribution_key, record)
+    attribution = b"".join(unseal(value, "the attribution of a record") for _, value in sealed)
+    return record.with_events(Events(record.events.rows, record.events.listings, attribution, commands))
+
+
+def _with_messages(stored: Entries, record: Record) -> Record:
+    last_key = commands_key(record.next_seq - 1)
+    sealed = stored.entries(commands_key(record.first_seq), last_key, COMMANDS_BATCH_BYTES)
+    if sealed and sealed[-1][0] < last_key and stored.entries(sealed[-1][0] + b"\0", last_key, 0):
+        covered = stored.entries(record_key(record.first_seq), record_key(seq_of(sealed[-1][0])), sys.maxsize)
+        record = Record.decode(*(memoryview(value) for _, value in covered))
+    return _with_attribution(stored, record, b"".join(unseal(value) for _, value in sealed))
 
 
 def _between(record: Record, from_seq: int, to_seq: int) -> Events:

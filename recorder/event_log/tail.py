@@ -7,20 +7,24 @@ from pathlib import Path
 
 from seriatim._core.broadcast import Receiver
 from seriatim.recorder.event_log.commit_request import CommitRequest
-from seriatim.recorder.event_log.record import Record
+from seriatim.recorder.event_log.record import Events, Record
 
-PREFIX = struct.Struct("<I4x")
-"""A message of the tail has the length of a record, the record, and its attribution. Its key is its last seq."""
+PREFIX = struct.Struct("<II")
+"""A message of the tail has the lengths of a record and its attribution, these two, and the record's commands. Its key
+is its last seq.
+"""
 COMMIT_TIMEOUT_S, CHECK_INTERVAL_S = 3.0, 0.01
 
 
-def decode_tail(messages: list[bytes], *, attributed: bool) -> Record:
+def decode_tail(messages: list[bytes], *, attributed: bool, with_messages: bool = False) -> Record:
     """Merge consecutive messages of the tail."""
-    parts = [(message, PREFIX.size + PREFIX.unpack_from(message)[0]) for message in messages]
-    record = Record.decode(*[message[PREFIX.size : end] for message, end in parts])
-    if not attributed:
+    parts = [(memoryview(message)[PREFIX.size :], *PREFIX.unpack_from(message)) for message in messages]
+    record = Record.decode(*[data[:end] for data, end, _ in parts])
+    if not (attributed or with_messages):
         return record
-    return record.with_events(record.events.with_attribution(b"".join(message[end:] for message, end in parts)))
+    attribution = b"".join(data[end : end + length] for data, end, length in parts)
+    commands = b"".join(data[end + length :] for data, end, length in parts) if with_messages else b""
+    return record.with_events(Events(record.events.rows, record.events.listings, attribution, commands))
 
 
 class Tail:

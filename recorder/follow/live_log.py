@@ -10,7 +10,7 @@ import time
 from seriatim.recorder.event_log import EventLog, Record
 from seriatim.recorder.event_log.commit_request import CommitRequest
 from seriatim.recorder.event_log.position import LogHistory, Span, span_of
-from seriatim.recorder.event_log.reader import READ_BATCH_BYTES
+from seriatim.recorder.event_log.reader import READ_BATCH_BYTES, read_with_messages
 from seriatim.recorder.event_log.tail import decode_tail
 from seriatim.recorder.follow.ring import Ring
 
@@ -21,10 +21,10 @@ SCAN_INTERVAL_S = 1.0
 class LiveLog:
     """The records and the `History` of an event log and its tail, for one reader."""
 
-    def __init__(self, files: EventLog, *, attributed: bool) -> None:
+    def __init__(self, files: EventLog, *, attributed: bool, with_messages: bool = False) -> None:
         self.files, self.ring = files, Ring(files.folder)
         self._stored = LogHistory(files)
-        self._attributed = attributed
+        self._attributed, self._with_messages = attributed, with_messages
         self._scan_at = 0.0
         self._commit_request = CommitRequest(files.folder)
 
@@ -48,7 +48,7 @@ class LiveLog:
         """Like `EventLog.at`. A reader that is behind gets the stored records, which are larger."""
         messages = None if self.ring.next_key is None else self.ring.receive(seq, READ_BATCH_BYTES)
         if messages is None:
-            record = self.files.with_attribution(seq) if self._attributed else self.files.at(seq)
+            record = self._read_files(seq)
             if record is not None or (messages := self.ring.receive(seq, READ_BATCH_BYTES)) is None:
                 self.ring.expect_files(has_read=record is not None)
                 if record is None and self.ring.receiver is None:
@@ -62,8 +62,13 @@ class LiveLog:
         self.ring.expect(seq if record is None else record.next_seq)
         return record
 
+    def _read_files(self, seq: int) -> Record | None:
+        if self._with_messages:
+            return read_with_messages(self.files, seq)
+        return self.files.with_attribution(seq) if self._attributed else self.files.at(seq)
+
     def _decode(self, messages: list[bytes]) -> Record:
-        return decode_tail(messages, attributed=self._attributed)
+        return decode_tail(messages, attributed=self._attributed, with_messages=self._with_messages)
 
     def journal_id(self) -> str:
         return self._stored.journal_id()

@@ -6,8 +6,10 @@ import time
 from collections.abc import Sequence
 from typing import Any, Protocol, runtime_checkable
 
-from seriatim._transport.discovery import Discovery
+from seriatim._transport.discovery import Discovery, addresses_of, await_addresses
+from seriatim._transport.recorder_choice import RecorderChoice
 from seriatim.config import ClientConfig
+from seriatim.errors import NoRecorder
 
 DISCOVERY_S = 3.0
 """Time for which a follower stays connected to the members. Each connection costs them shared memory."""
@@ -61,3 +63,23 @@ class RecorderList:
         if self._discovery is not None and self._timer is not None:
             self._timer.cancel()
             self._discovery.stop()
+
+
+class ClientRecorders(RecorderList):
+    """The recorders of a client, beginning with the leader's if that is known. Raises NoRecorder."""
+
+    def __init__(self, config: ClientConfig) -> None:
+        discovery, channels = Discovery(config), addresses_of(config).recorders
+        if not channels and discovery.learns_recorders:
+            channels = await_addresses(config).recorders
+        if not channels:
+            raise NoRecorder(
+                "messages are received from a recorder, but none is configured (ClientConfig.recorder, or `recorder` "
+                "of each member in the cluster file), and no node names one to this user and key"
+            )
+        super().__init__(channels)
+        self._discovery = discovery if discovery.learns_recorders else None
+        self._preferred = RecorderChoice(discovery).channel
+
+    def current(self) -> list[str]:
+        return sorted(super().current(), key=lambda channel: channel != self._preferred)

@@ -15,13 +15,13 @@ from seriatim._common.log import Log
 from seriatim._core.waiter import Waiter
 from seriatim._transport.driver_warnings import with_mtu_warning
 from seriatim._transport.lookup import LOOKUP_CHECK_S, Lookup, first_usable
-from seriatim._transport.recorder_connection import RecorderConnection
+from seriatim._transport.recorder_connection import RecorderConnection, signed_request
 from seriatim.aeron import AeronError
 from seriatim.auth._follow_proof import NO_CLUSTER
 from seriatim.errors import Disconnected, FollowRefused, LogRewound, NoAnswer, PositionGone, SeriatimError
 from seriatim.journal import Block, JournalError
 from seriatim.recorder.event_log import Record
-from seriatim.recorder.event_log.attribution import MARK, attribution_of
+from seriatim.recorder.event_log.attribution import MARK, join_marked
 from seriatim.recorder.event_log.position import LogPosition, events_from, truncated_error
 from seriatim.recorder.event_log.record import RecordHeader, check_record
 from seriatim.recorder.follow.commands import Commands
@@ -224,7 +224,8 @@ class RemoteSource:
             return
         try:
             if data[TEMPLATE_ID] == RECORD_TEMPLATE:
-                self._on_record(bytes(data))
+                record = bytes(data)
+                self._on_record(check_record(record), record)
             else:
                 self._end_batch()  # first, because this message may end the stream
                 self._dispatch(decode(data))
@@ -283,12 +284,11 @@ class RemoteSource:
             self._seq, self._epoch, self._time_ns = next_seq, int(last["epoch"]), int(last["time_ns"])
             self._append(commands, self._epoch)
 
-    def _on_record(self, data: bytes) -> None:
-        header = check_record(data)
+    def _on_record(self, header: RecordHeader, data: bytes) -> None:
         last = self._records[-1][0] if self._records else None
         if last is not None and (last.next_seq, last.epoch) != (header.first_seq, header.epoch):
             self._batch_records()
-        if attribution := self._attribution or (self._trailer and attribution_of(self._attribution_messages)):
+        if attribution := self._attribution or (self._trailer and join_marked(self._attribution_messages)):
             self._attribution_messages, self._attribution = [], attribution if header.rows_left else b""
         if self._lost_reason is None:  # otherwise an earlier piece may be missing
             self._records.append((header, data, attribution))
@@ -356,7 +356,7 @@ class RemoteSource:
         self._connection = RecorderConnection(
             self._aeron_dir, self._channel, self._response_channel, self._on_message, self._tls_ca, waiter=self._waiter
         )
-        for timeout_message in self._connection.connecting(self._key, self._request, self._trailer):
+        for timeout_message in self._connection.sending(self._encode_request):
             if self._lost_reason is not None:
                 raise Disconnected(self._lost_reason)
             yield timeout_message
@@ -373,6 +373,9 @@ class RemoteSource:
         self._poll()
         if self._lost_reason is not None:
             raise Disconnected(self._lost_reason)
+
+    def _encode_request(self, correlation_id: int, nonce: bytes) -> bytes:
+        return signed_request(self._key, self._request, correlation_id, nonce) + self._trailer
 
     def _request(self, correlation_id: int, proof: bytes) -> FollowRequest:
         return FollowRequest(

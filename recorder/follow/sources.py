@@ -22,7 +22,7 @@ from seriatim.journal.storage.bounds import journal_end, journal_start
 from seriatim.journal.storage.environment import file_key, is_in_place
 from seriatim.journal.storage.lock import is_locked
 from seriatim.recorder.event_log import NO_EVENTS, EventLog, Events, Record
-from seriatim.recorder.event_log.attribution import attribution_messages
+from seriatim.recorder.event_log.attribution import MARK, split_marked
 from seriatim.recorder.event_log.position import LogPosition, at_or_after, check_history, events_from, truncated_error
 from seriatim.recorder.follow.commands import Commands
 from seriatim.recorder.follow.journal_history import JournalHistory
@@ -313,9 +313,11 @@ class LogSource:
         *,
         owned: bool = False,
         attributed: bool = False,
+        with_messages: bool = False,
     ) -> None:
         self.next_seq, self.next_index = from_seq, from_index
-        self._log, self._live = log, LiveLog(log, attributed=attributed)
+        self._log, self._live = log, LiveLog(log, attributed=attributed, with_messages=with_messages)
+        self.read_position: LogPosition | None = None
         self._owns_log = owned
         self._position = after or ANY_POSITION
         """The position after the last record."""
@@ -363,6 +365,7 @@ class LogSource:
         remaining = events_from(record, self.next_seq, self.next_index)
         self.next_seq, self.next_index = record.next_seq, 0
         self._position = LogPosition(self._position.journal_id, record.next_seq - 1, record.epoch, record.time_ns)
+        self.read_position = self._position
         if len(remaining):
             self._last_event = position_after(remaining, *self.origin)
         return record, remaining
@@ -376,7 +379,7 @@ class LogSource:
         if (found := self._next_record()) is None:
             return []
         record, events = found[0].with_events(found[1]), found[1]
-        return attribution_messages(events.attribution, rows_max * events.rows.itemsize) + record.pieces(rows_max)
+        return split_marked(MARK, events.attribution, rows_max * events.rows.itemsize) + record.pieces(rows_max)
 
     def pause(self) -> None:
         """Do nothing: all results are copies."""
@@ -409,7 +412,10 @@ class ReplicaSource:
         *,
         key: bytes = b"",
         reconnect_s: float = 0.0,
+        with_messages: bool = False,
     ) -> None:
+        self._with_messages = with_messages
+        self.read_position: LogPosition | None = None
         self.next_seq, self.next_index = from_seq, from_index
         self._commands = JournalSource(journal, journal_start(journal), after, reconnect_s=reconnect_s)
         try:
@@ -432,10 +438,15 @@ class ReplicaSource:
         if run.end.next_seq <= self.next_seq:
             self._replica.apply(run.data)
             return NO_EVENTS
-        recorded = self._replica.record(run.data).events
-        rows = recorded.rows[at_or_after(recorded.rows, self.next_seq, self.next_index)]  # a copy
+        recorded = self._replica.record(run.data)
+        events = recorded.events
+        rows = events.rows[at_or_after(events.rows, self.next_seq, self.next_index)].view(EventArray)  # a copy
         self.next_seq, self.next_index = run.end.next_seq, 0
-        return Events(rows.view(EventArray), recorded.listings.copy())
+        if not self._with_messages:
+            return Events(rows, events.listings.copy())
+        journal_id, epoch = self.origin
+        self.read_position = LogPosition(journal_id, self.next_seq - 1, epoch, run.end.time_ns)
+        return Events(rows, events.listings.copy(), recorded.attribution, recorded.gateway_commands)
 
     def pause(self) -> None:
         self._commands.pause()

@@ -36,6 +36,8 @@ from seriatim.journal import JournalError
 from seriatim.journal.storage.bounds import journal_end
 from seriatim.recorder.event_log.attribution import MARK
 from seriatim.recorder.event_log.uncommitted import LogWithUncommitted
+from seriatim.recorder.follow.bus_request import BusRequest
+from seriatim.recorder.replay.bus_source import Subscriber
 from seriatim.recorder.replay.checkpoint_source import CheckpointSource
 from seriatim.recorder.replay.context import RecorderContext
 from seriatim.recorder.replay.orders_source import OrdersSource
@@ -137,7 +139,7 @@ class ReplayService(Closeable):
             if follower.key is None or not follower.is_following or follower.is_ending:
                 continue  # each further request is authenticated
             roles = self._roles_by_key.get(follower.user, {}).get(follower.key)
-            if roles is None or not (follower.is_responding or roles & Roles.OBSERVE):
+            if roles is None or not (follower.is_responding or _may_follow(follower, roles)):
                 log.warning("follower disconnected: its key or role was revoked", user=follower.user)
                 follower.end(FollowEnd.DENIED if roles is None else FollowEnd.NOT_ALLOWED)
 
@@ -256,13 +258,28 @@ class ReplayService(Closeable):
             self._on_connect(session_id, message)
         elif follower is None or follower.is_following or not follower.nonce:
             return
-        elif isinstance(message, FollowRequest) and self._admit(follower, message):
-            self._start_stream(follower, message, attributed=data[len(message.encode()) :] == MARK)
+        elif isinstance(message, FollowRequest):
+            self._on_follow(follower, message, data[len(message.encode()) :])
         elif isinstance(message, Query) and self._admit(follower, message):
             response = self._response(message, *split_seq(data[len(message.encode()) :]))
             follower.respond(response, message.user or "", self._cluster_id)
         if follower is not None and follower.key is not None:
             trust(self._subscriptions, session_id)
+
+    def _on_follow(self, follower: ReplaySession, request: FollowRequest, trailer: bytes) -> None:
+        try:
+            wanted, user = BusRequest.decode(trailer), request.user or ""
+        except ValueError:
+            follower.end(FollowEnd.UNSUPPORTED_VERSION)
+            return
+        may_log_on = partial(self._replica.may_log_on, user, is_gateway=self._is_gateway(user))
+        follower.subscriber = None if wanted is None else Subscriber(wanted, may_log_on)
+        if self._admit(follower, request):
+            self._start_stream(follower, request, attributed=trailer == MARK)
+
+    def _is_gateway(self, user: str) -> bool:
+        credentials = key_of(self._config.users, self._config.key, user)
+        return credentials is not None and Roles.GATEWAY in credentials[1]
 
     def _response(self, request: Query, seq: int, trailer: bytes) -> Response:
         replica = self._replica
@@ -272,8 +289,7 @@ class ReplayService(Closeable):
         name = request.user or ""
         if isinstance(request, NamedSessionsRequest):
             return table(partial(replica.named_sessions, name), NamedSessions)
-        credentials = key_of(self._config.users, self._config.key, name)
-        is_gateway = credentials is not None and Roles.GATEWAY in credentials[1]
+        is_gateway = self._is_gateway(name)
         if isinstance(request, FixSessionsRequest):
             sessions = replica.gateway_sessions if trailer.startswith(GATEWAYS_TRAILER) else replica.fix_sessions
             read = partial(sessions, name, is_gateway=is_gateway)
@@ -342,7 +358,7 @@ class ReplayService(Closeable):
         elif self._replica.is_disabled(request.user or ""):
             self._throttled_log.warning("a follower was refused: its user is disabled", user=request.user)
             follower.end(FollowEnd.NOT_ALLOWED)
-        elif isinstance(request, FollowRequest) and not roles_by_key[follower.key] & Roles.OBSERVE:
+        elif isinstance(request, FollowRequest) and not _may_follow(follower, roles_by_key[follower.key]):
             self._throttled_log.warning("a follower was refused: it lacks the role `observe`", user=request.user)
             follower.end(FollowEnd.NOT_ALLOWED)
         elif not self._has_slot_for(request.user or ""):
@@ -382,3 +398,9 @@ class ReplayService(Closeable):
             follower.close()
         self._followers.clear()
         self._event_log.close()
+
+
+def _may_follow(follower: ReplaySession, roles: Roles) -> bool:
+    """A user who can send requests may follow the replies. `BusSource` checks whose session they are for."""
+    is_requester = follower.subscriber is not None and follower.subscriber.wanted.is_for_replies
+    return bool(roles & (Roles.OBSERVE | Roles.PUBLISH | Roles.GATEWAY if is_requester else Roles.OBSERVE))

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from seriatim._common.log import Log
+from seriatim._core.bus import Selection
 from seriatim._core.follower import LiveStream
 from seriatim._transport.tunnel import TunnelEnd
 from seriatim.aeron import AeronError, ExclusivePublication, OfferResult
@@ -15,9 +16,10 @@ from seriatim.engine import EVENT
 from seriatim.errors import FollowRefused, LogRewound, PositionGone, SeriatimError
 from seriatim.journal import JournalError, JournalReader
 from seriatim.recorder.event_log import EventLog
-from seriatim.recorder.event_log.position import LogPosition, check_history
+from seriatim.recorder.event_log.position import LogHistory, LogPosition, check_history, seq_near
 from seriatim.recorder.follow.journal_history import JournalHistory
 from seriatim.recorder.follow.sources import JournalSource, LogSource, ServedSource
+from seriatim.recorder.replay.bus_source import BusSource, Subscriber
 from seriatim.recorder.replay.context import RecorderContext
 from seriatim.recorder.replay.response import Response
 from seriatim.schemas import FollowContent, FollowEnd, FollowEnded, FollowPosition, FollowRequest
@@ -53,6 +55,8 @@ class Subscription(NamedTuple):
     has_key: bool
     wants_events: bool
     wants_attribution: bool
+    wants_commands: bool
+    selection: Selection | None
 
 
 class ReplaySession:
@@ -76,6 +80,8 @@ class ReplaySession:
         """The authenticated user; empty for the operator."""
         self.key: bytes | None = None
         """The key that authenticated the follower's last request."""
+        self.subscriber: Subscriber | None = None
+        """Set before `begin` if the follower has asked for messages."""
         self.ended = False
         self.is_evicted = False
         self._quota = SendQuota(bytes_per_s, STALLED_S)
@@ -149,11 +155,16 @@ class ReplaySession:
         after = LogPosition("", last_seq, request.epoch, request.time) if request.epoch else None
         self._journal, self._event_log, self._is_attributed = journal, event_log, attributed
         self._wants_events = request.content is FollowContent.EVENTS
-        self._open_source(request.from_seq, request.from_index, after)
+        time_ns = 0 if self.subscriber is None else self.subscriber.wanted.from_time_ns
+        self._open_source(request.from_seq, request.from_index, after, time_ns)
 
-    def _open_source(self, seq: int, index: int = 0, after: LogPosition | None = None) -> None:
+    def _open_source(self, seq: int, index: int = 0, after: LogPosition | None = None, time_ns: int = 0) -> None:
         try:
-            if self._wants_events:
+            if self.subscriber is not None:
+                _check_in_journal(self._journal, after)
+                seq = seq_near(LogHistory(self._event_log), time_ns) if time_ns else seq
+                self._source = BusSource(self._event_log, seq, index, after, self.subscriber)
+            elif self._wants_events:
                 _check_in_journal(self._journal, after)
                 self._source = LogSource(self._event_log, seq, index, after, attributed=self._is_attributed)
             else:
@@ -171,7 +182,10 @@ class ReplaySession:
         if time.monotonic() < self._live_retry_at:
             return
         self._live_retry_at = time.monotonic() + LIVE_RETRY_S
-        subscription = Subscription(native_name(self.user), has_key, self._wants_events, self._is_attributed)
+        if self.subscriber is None:
+            wanted = Subscription(native_name(self.user), has_key, self._wants_events, self._is_attributed, False, None)
+        else:
+            wanted = Subscription(native_name(self.user), has_key, True, True, True, self.subscriber.selection())
         with context.follower.paused():
             state, deadline = context.replica.release().state(), time.monotonic() + TIME_SLICE_S
             context.committer.collect()
@@ -181,7 +195,7 @@ class ReplaySession:
             if source.next_seq <= state.seq or self._ending:
                 return
             tunnel = None if self.tunnel is None else self.tunnel.native
-            live = LiveStream(self.publication._gate.address, tunnel, subscription, source.next_seq)
+            live = LiveStream(self.publication._gate.address, tunnel, wanted, source.next_seq)
             live.set_quota(self._quota.available_bytes)
             while self._queue:
                 live.send(self._queue.popleft())

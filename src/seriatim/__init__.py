@@ -24,6 +24,8 @@ if TYPE_CHECKING:
     from seriatim.recorder import Recorder
     from seriatim.recorder.event_log import EventLog
     from seriatim.recorder.follow import follow, follow_async
+    from seriatim.recorder.follow.async_subscription import subscribe_async
+    from seriatim.recorder.follow.subscription import subscribe
     from seriatim.sequencer.node import Node
     from seriatim.sequencer.replica import Replica
     from seriatim.services import Service
@@ -47,6 +49,8 @@ __all__ = [
     "follow",
     "follow_async",
     "open_journal",
+    "subscribe",
+    "subscribe_async",
 ]
 
 _MODULES = {
@@ -68,6 +72,8 @@ _MODULES = {
     "follow": "seriatim.recorder.follow",
     "follow_async": "seriatim.recorder.follow",
     "open_journal": "seriatim.dataset.journal",
+    "subscribe": "seriatim.recorder.follow.subscription",
+    "subscribe_async": "seriatim.recorder.follow.async_subscription",
 }
 
 sys.meta_path.insert(0, AliasImporter())

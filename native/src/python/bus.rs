@@ -1,7 +1,8 @@
 //! `seriatim._core.bus`: encodes users' messages, and extracts them and the outputs of services from recorded events.
 
-use super::buffer::Buffer;
+use super::buffer::{Buffer, slice_bytes};
 use super::error::exception;
+use super::follower::excerpt::Excerpt;
 use dataset::attribution::session_owners;
 use engine::logic::LOGIC_VERSION;
 use engine::rows::EventRow;
@@ -93,6 +94,19 @@ pub mod bus {
             message.write(body);
             Ok(())
         })
+    }
+
+    #[pyfunction]
+    fn excerpt<'py>(
+        py: Python<'py>,
+        selection: Option<&SelectionHandle>,
+        rows: Buffer<'_, EventRow>,
+        commands: &[u8],
+        attribution: &[u8],
+    ) -> [Bound<'py, PyBytes>; 3] {
+        let mut excerpt = Excerpt::default();
+        excerpt.fill(selection.map(|handle| &handle.0), &rows, commands, attribution);
+        [slice_bytes(&excerpt.rows), &excerpt.commands, &excerpt.attribution].map(|part| PyBytes::new(py, part))
     }
 
     #[pyfunction]

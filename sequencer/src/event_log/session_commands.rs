@@ -78,6 +78,8 @@ pub struct BusCommand<'a> {
     pub sender: u32,
     /// The command, with any `Origin`.
     pub body: &'a [u8],
+    /// The command as it is stored.
+    pub record: &'a [u8],
 }
 
 /// Iterates over the bus commands in `records` whose first event is among `rows`.
@@ -86,7 +88,7 @@ pub fn bus_commands<'a>(records: &'a [u8], rows: &'a [EventRow]) -> impl Iterato
     Commands(records).filter_map(move |(seq, record)| {
         while rows.next_if(|row| row.seq < seq).is_some() {}
         let (row, sender) = (rows.next_if(|row| row.seq == seq && row.index == 0)?, field(record, SENDER_OFFSET));
-        (sender != 0).then(|| BusCommand { row, sender, body: body_of(record) })
+        (sender != 0).then(|| BusCommand { row, sender, body: body_of(record), record })
     })
 }
 

@@ -9,6 +9,7 @@ __all__ = [
     "SERVICE_PREFIX",
     "Selection",
     "encode",
+    "excerpt",
     "find_session",
     "logged_outputs",
     "number_outputs",
@@ -29,6 +30,9 @@ class Selection:
 
 def encode(topic: str, payload: bytes, reply_to: int, recipient: int) -> bytes:
     """Encode a `Publish`. Raises ValueError, with the limit."""
+
+def excerpt(selection: Selection | None, rows: NDArray[Any], commands: bytes, attribution: bytes) -> list[bytes]:
+    """The rows, commands and attribution of the selected messages. Without a selection, only the bus commands."""
 
 def find_session(attribution: bytes, user: str, name: str) -> int:
     """The id of the user's session of this name; 0 if the attribution lacks it."""

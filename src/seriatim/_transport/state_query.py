@@ -215,10 +215,15 @@ class NodeQuery:
 
 def look_up_symbol(config: ClientConfig, symbol: str) -> NodeState:
     """Ask the node for a symbol, and block until it responds. Raises NoAnswer and LogonRefused."""
+    return query_node(config, f"the symbol {symbol}", symbol)
+
+
+def query_node(config: ClientConfig, what: str, symbol: str = "") -> NodeState:
+    """Run a query, and block until the node responds. `what` names the requested data in errors."""
     deadline = time.monotonic() + config.timeout_s
     with closing(NodeQuery(config, Discovery(config), symbol=symbol)) as query:
         while (state := query.poll()) is None:
             if time.monotonic() > deadline:
-                raise query.timeout_error(f"the symbol {symbol}")
+                raise query.timeout_error(what)
             query.wait()
     return state

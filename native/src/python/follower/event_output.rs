@@ -82,19 +82,20 @@ impl EventRun<'_> {
         let (attribution, [events, terms, eventless, commands]) = (self.recording.attribution(replica), self.starts);
         let (open, state) = (&mut self.recording.output, &mut *self.state);
         let (rows, terms) = (&open.events[events..], &open.terms[terms..]);
+        let (eventless, commands) = (&open.eventless[eventless..], &open.gateway_commands[commands..]);
         span.encode(slice_bytes(rows), size_of::<EventRow>(), 0, terms, &mut state.message);
         if let Some(ring) = &mut state.ring {
-            let length = (state.message.len() as u64).to_le_bytes();
-            ring.transmit(span.next_seq - 1, &[&length, &state.message, &attribution]);
+            let lengths = [state.message.len(), attribution.len()].map(|length| (length as u32).to_le_bytes());
+            ring.transmit(span.next_seq - 1, &[lengths.as_flattened(), &state.message, &attribution, commands]);
             ring.wake();
         }
-        let run = ExecutedRun { span, blocks, rows, terms, record: &state.message, attribution: &attribution };
+        let run =
+            ExecutedRun { span, blocks, rows, terms, record: &state.message, attribution: &attribution, commands };
         let stream_count = state.streams.len();
         state.streams.retain(|stream| stream.get().deliver(&run, replica));
         if state.streams.len() < stream_count {
             self.backlog.wakeup.wake();
         }
-        let (eventless, commands) = (&open.eventless[eventless..], &open.gateway_commands[commands..]);
         self.ledger.apply(Record { rows, eventless, commands, epoch: span.epoch }, Some(replica));
         open.attribution.extend_from_slice(&attribution);
         state.events += rows.len();

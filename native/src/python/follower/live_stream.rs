@@ -1,10 +1,12 @@
 //! The stream of a remote follower that has caught up. It gets each run of blocks, or its events, as soon as that is
 //! executed. Back pressure, a spent quota or a loss of access detach it, and Python continues from its position.
 
+use super::excerpt::Excerpt;
 use super::outbox::Outbox;
 use super::records::Span;
 use crate::engine::instruments::InstrumentRow;
 use crate::python::buffer::slice_bytes;
+use crate::python::bus::SelectionHandle;
 use crate::python::call::lock;
 use crate::python::replica::has_users;
 use crate::python::tls::tls::Tunnel;
@@ -15,11 +17,12 @@ use sequencer::replica::Replica;
 use sequencer::session::users::{OPERATOR, UserName};
 use std::sync::Mutex;
 
-/// The most rows or attribution in one message, and the largest encrypted packet.
+/// The most rows, attribution or commands in one message, and the largest encrypted packet.
 const PIECE_BYTES: usize = 256 << 10;
 const PIECE_ROWS: usize = PIECE_BYTES / size_of::<EventRow>();
-/// The prefix of an attribution message; see `recorder/event_log/attribution.py`.
+/// The prefixes of the messages that precede a record; see `recorder/event_log/attribution.py`.
 const ATTRIBUTION_MARK: &[u8] = b"attribut";
+const COMMANDS_MARK: &[u8] = b"commands";
 
 /// Blocks that have just been executed, and their events.
 pub struct ExecutedRun<'a> {
@@ -30,6 +33,7 @@ pub struct ExecutedRun<'a> {
     /// All rows and terms, as one record.
     pub record: &'a [u8],
     pub attribution: &'a [u8],
+    pub commands: &'a [u8],
 }
 
 /// A follower's request; `Subscription` in `recorder/replay/session.py`.
@@ -39,6 +43,8 @@ struct Subscription {
     has_key: bool,
     wants_events: bool,
     wants_attribution: bool,
+    wants_commands: bool,
+    selection: Option<Py<SelectionHandle>>,
 }
 
 struct Stream {
@@ -53,6 +59,9 @@ struct Stream {
     /// The number of sessions when the venue was last seen to have no users. Each new user has a new session.
     checked_sessions: u32,
     message: Vec<u8>,
+    excerpt: Excerpt,
+    /// The runs since the last record, none of which had a selected message. The next record covers them.
+    skipped: Option<Span>,
 }
 
 impl Stream {
@@ -71,25 +80,67 @@ impl Stream {
             let blocks = split(run.blocks).skip_while(|block| !SealedBlock::read(block).is_ok_and(is_new));
             return blocks.for_each(|block| self.write(block));
         }
-        let mut message = std::mem::take(&mut self.message);
-        if self.subscription.wants_attribution && !run.attribution.is_empty() {
-            let crc = crc32c::crc32c(run.attribution).to_le_bytes();
-            for (index, piece) in run.attribution.chunks(PIECE_BYTES).enumerate() {
-                ATTRIBUTION_MARK.clone_into(&mut message);
-                message.extend_from_slice(if index == 0 { &crc } else { &[] });
-                message.extend_from_slice(piece);
-                self.write(&message);
-            }
+        let mut excerpt = std::mem::take(&mut self.excerpt);
+        let selection = self.subscription.selection.as_ref().map(|handle| &handle.get().0);
+        if self.subscription.wants_commands {
+            excerpt.fill(selection, run.rows, run.commands, run.attribution);
         }
+        match selection {
+            Some(_) => self.write_excerpt(run.span, &excerpt),
+            None => self.write_events(run, &excerpt.commands),
+        }
+        self.excerpt = excerpt;
+    }
+
+    fn write_events(&mut self, run: &ExecutedRun, commands: &[u8]) {
+        if self.subscription.wants_attribution {
+            self.write_marked(ATTRIBUTION_MARK, run.attribution);
+        }
+        self.write_marked(COMMANDS_MARK, commands);
         if run.rows.len() <= PIECE_ROWS {
             self.write(run.record);
         } else {
-            let mut rows_left = run.rows.len();
-            for rows in run.rows.chunks(PIECE_ROWS) {
-                rows_left -= rows.len();
-                run.span.encode(slice_bytes(rows), size_of::<EventRow>(), rows_left, run.terms, &mut message);
-                self.write(&message);
+            self.write_pieces(run.span, run.rows, run.terms);
+        }
+    }
+
+    fn write_excerpt(&mut self, span: Span, excerpt: &Excerpt) {
+        let span = span.excerpt_from(self.skipped.take().unwrap_or(span).first_seq);
+        if excerpt.rows.is_empty() {
+            self.skipped = Some(span);
+            return;
+        }
+        self.write_marked(ATTRIBUTION_MARK, &excerpt.attribution);
+        self.write_marked(COMMANDS_MARK, &excerpt.commands);
+        self.write_pieces(span, &excerpt.rows, &[]);
+    }
+
+    /// Advances the subscriber to `next_seq`, with an empty record.
+    fn write_skipped(&mut self) {
+        if let Some(span) = self.skipped.take() {
+            self.write_pieces(span, &[], &[]);
+        }
+    }
+
+    fn write_marked(&mut self, mark: &[u8], data: &[u8]) {
+        let mut message = std::mem::take(&mut self.message);
+        for (index, piece) in data.chunks(PIECE_BYTES).enumerate() {
+            mark.clone_into(&mut message);
+            if index == 0 {
+                message.extend_from_slice(&crc32c::crc32c(data).to_le_bytes());
             }
+            message.extend_from_slice(piece);
+            self.write(&message);
+        }
+        self.message = message;
+    }
+
+    fn write_pieces(&mut self, span: Span, rows: &[EventRow], terms: &[InstrumentRow]) {
+        let mut message = std::mem::take(&mut self.message);
+        for start in (0..rows.len().max(1)).step_by(PIECE_ROWS) {
+            let end = rows.len().min(start + PIECE_ROWS);
+            span.encode(slice_bytes(&rows[start..end]), size_of::<EventRow>(), rows.len() - end, terms, &mut message);
+            self.write(&message);
         }
         self.message = message;
     }
@@ -149,6 +200,8 @@ impl LiveStream {
             quota_bytes: 0,
             checked_sessions: 0,
             message: Vec::new(),
+            excerpt: Excerpt::default(),
+            skipped: None,
         })))
     }
 
@@ -164,6 +217,7 @@ impl LiveStream {
 
     fn send(&self, message: &[u8]) {
         let mut stream = lock(&self.0);
+        stream.write_skipped();
         stream.write(message);
         stream.flush();
     }
@@ -178,6 +232,8 @@ impl LiveStream {
 
     fn detach(&self) -> Option<Vec<Vec<u8>>> {
         let mut stream = lock(&self.0);
+        stream.write_skipped();
+        stream.flush();
         stream.is_attached = false;
         (stream.outbox.refusal == 0).then(|| stream.outbox.take_queue())
     }

@@ -5,6 +5,7 @@
 
 mod agent;
 mod event_output;
+pub mod excerpt;
 mod live_stream;
 mod market_output;
 mod outbox;

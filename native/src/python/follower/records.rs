@@ -38,6 +38,11 @@ impl Span {
         (next_seq > first_seq).then_some(Self { index, first_seq, next_seq, epoch, time_ns, state_hash, block_bytes })
     }
 
+    /// Returns the span of an excerpt that begins at `first_seq`. It does not disclose the state hash.
+    pub fn excerpt_from(self, first_seq: u64) -> Self {
+        Self { first_seq, state_hash: 0, ..self }
+    }
+
     /// Writes a record, or a piece of one that `rows_left` rows follow, to `out`.
     pub fn encode(&self, rows: &[u8], row_bytes: usize, rows_left: usize, terms: &[InstrumentRow], out: &mut Vec<u8>) {
         out.clear();

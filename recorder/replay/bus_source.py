@@ -1,0 +1,56 @@
+"""Serves a subscriber from the event log, until it has caught up."""
+
+from collections.abc import Callable
+from dataclasses import replace
+from typing import NamedTuple
+
+import numpy as np
+
+from seriatim._core.bus import Selection, excerpt
+from seriatim.engine import EVENT
+from seriatim.errors import FollowRefused
+from seriatim.recorder.event_log import NO_EVENTS, EventLog, Events
+from seriatim.recorder.event_log.attribution import COMMANDS_MARK, MARK, split_marked
+from seriatim.recorder.event_log.position import LogPosition
+from seriatim.recorder.follow.bus_request import BusRequest
+from seriatim.recorder.follow.sources import LogSource
+from seriatim.schemas import FollowEnd
+
+
+class Subscriber(NamedTuple):
+    """A follower that has asked for messages."""
+
+    wanted: BusRequest
+    may_log_on: Callable[[int], bool | None]
+    """True if its user may log on to a session; None while the session is unknown."""
+
+    def selection(self) -> Selection | None:
+        """None if it gets all events."""
+        return self.wanted.selection() if self.wanted.is_selective else None
+
+
+class BusSource(LogSource):
+    """Records with their bus commands. Raises FollowRefused for the replies to another user's session."""
+
+    def __init__(self, log: EventLog, seq: int, index: int, after: LogPosition | None, subscriber: Subscriber) -> None:
+        super().__init__(log, seq, index, after, with_messages=True)
+        self._subscriber, self._selection = subscriber, subscriber.selection()
+
+    def messages(self, rows_max: int, last_index: int | None = None) -> list[bytes]:
+        del last_index  # everything in the event log has been executed
+        wanted, may_log_on = self._subscriber
+        if (is_allowed := not wanted.is_for_replies or may_log_on(wanted.recipient)) is False:
+            raise FollowRefused("the session belongs to another user", FollowEnd.NOT_ALLOWED)
+        if not is_allowed or (found := self._next_record()) is None:
+            return []
+        record, events = found
+        rows, commands, senders = excerpt(self._selection, events.rows, events.commands, events.attribution)
+        if self._selection is not None:
+            record = replace(record, state_hash=0)
+            events = Events(np.frombuffer(rows, EVENT), NO_EVENTS.listings, senders)
+        bytes_max = rows_max * EVENT.itemsize
+        return [
+            *split_marked(MARK, events.attribution, bytes_max),
+            *split_marked(COMMANDS_MARK, commands, bytes_max),
+            *record.with_events(events).pieces(rows_max),
+        ]
