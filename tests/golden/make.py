@@ -16,6 +16,7 @@ key is `KEY`.
 - `wal`: version 7; journal format 4, as a killed node leaves it: with blocks only in its write-ahead log.
 - `addressed`: version 6, then 7, see `addressed.py`; with a snapshot of tenants and statuses.
 - `settings`: version 8, a backup of a cluster whose users have changed; with a snapshot and its settings directory.
+- `messages`: version 7, then 8. Messages, with keys, replies, a probe and rejects, among orders.
 """
 
 import io
@@ -46,7 +47,17 @@ from seriatim.engine import (
     SetUserStatus,
     UserAction,
 )
-from seriatim.schemas import Decimal, DefineInstrument, Logoff, NewOrder, OptionalSide, OrdType, Side, TimeInForce
+from seriatim.schemas import (
+    Decimal,
+    DefineInstrument,
+    Logoff,
+    NewOrder,
+    OptionalSide,
+    OrdType,
+    Publish,
+    Side,
+    TimeInForce,
+)
 from seriatim.tools.journal.snapshot import write_snapshot
 from seriatim.tools.journal.state import journal_state
 from seriatim.venue.supervisor.node import SupervisedNode
@@ -370,6 +381,35 @@ def write_settings(venue: SupervisedNode) -> int:
     return snapshot_seq
 
 
+def write_messages(venue: SupervisedNode) -> None:
+    def message(topic: str, payload: bytes = b"", reply_to: int = 0, recipient: int = 0) -> Publish:
+        return Publish(reply_to=reply_to, recipient=recipient, topic=topic, payload=payload)
+
+    with Client(config(venue)) as client:
+        client.call(message("too early"))
+    venue.stop()
+    restart_with_newest_logic(venue)
+    with Client(config(venue)) as client, Client(config(venue), name="service:echo") as service:
+        client.call(instrument(1, "OAK"))
+        for payload in (b"first", b"first", b"other"):
+            client.call(message("keyed", payload), key="once")
+        trade(client, seed=1)
+        seq = int(client.call(message("Zürich", bytes(range(256))))[0]["seq"])
+        service.call(message(""))
+        service.call(message("Zürich", b"reply", seq, client.session), next_in=2)
+        service.call(new_order(1), next_in=3)
+        for fields in [
+            ("t" * 64, bytes(16_000)),
+            ("t" * 65,),
+            ("t", bytes(16_001)),
+            ("\n",),
+            ("", b"x"),
+            ("t", b"", 1),
+        ]:
+            client.call(message(*fields))
+    venue.stop()
+
+
 WRITERS = {
     "fsync": (write_fsync, "fsync", 1),
     "relaxed": (write_relaxed, "relaxed", 2),
@@ -383,6 +423,7 @@ WRITERS = {
     "schema7": (write_wal, "fsync", 7),
     "addressed": (write_addressed, "fsync", 6),
     "settings": (write_settings, "fsync", 8),
+    "messages": (write_messages, "fsync", 7),
 }
 """By name: the function that writes the journal, its durability, and its initial logic version."""
 

@@ -2,6 +2,7 @@
 
 import hashlib
 import string
+import unicodedata
 from collections import Counter
 from collections.abc import Iterator
 
@@ -31,6 +32,7 @@ from seriatim.schemas import (
     OpenEpoch,
     OpenSession,
     Origin,
+    Publish,
     SessionEnd,
     SetNumbers,
     Tick,
@@ -93,24 +95,26 @@ class ReferenceReplica:
             return self.engine.emit(self._drop_copy_response(session, DropCopyBody.wrap(body).session))
         if template == SetNumbers.TEMPLATE_ID and self._logic_version >= 6:
             return self.engine.emit(Administered(template, session, session))
+        if template == Publish.TEMPLATE_ID and self._logic_version >= 8:
+            rejected = Rejected(0, session, template, RejectReason.MALFORMED)
+            return self.engine.emit(Administered(template, session, session) if is_valid_message(body) else rejected)
         return self.engine.execute_bytes(session, body)
 
     def _repeat_events(self, now_ns: int, session: int, body: bytes) -> list[Event] | None:
-        """Return the events of an order whose key the session has used before; None if the key is new or expired."""
-        end = MessageHeader.BLOCK_LENGTH + int.from_bytes(body[:2], "little")
-        if len(body) < end + MessageHeader.BLOCK_LENGTH or int.from_bytes(body[end + 2 : end + 4], "little") != ORIGIN:
+        """Return the events of a command whose key the session has used before; None if the key is new or expired."""
+        command, origin = split_origin(body)
+        if origin is None:
             return None
-        origin = Origin.wrap(body[end:])
         key = session, bytes(origin.key)
         expiry_ns, original_command = self._keys.get(key, (0, b""))
         if expiry_ns <= now_ns:
-            self._keys[key] = now_ns + origin.key_life, body[:end]
+            self._keys[key] = now_ns + origin.key_life, command
             return None
-        if body[:end] == original_command:
+        if command == original_command:
             return []
-        order = NewOrder.wrap(body)
-        rejected = Rejected(order.cl_ord_id, session, NewOrder.TEMPLATE_ID, RejectReason.KEY_REUSED)
-        return self.engine.emit(rejected)
+        template = int.from_bytes(body[2:4], "little")
+        cl_ord_id = NewOrder.wrap(body).cl_ord_id if template == NewOrder.TEMPLATE_ID else 0
+        return self.engine.emit(Rejected(cl_ord_id, session, template, RejectReason.KEY_REUSED))
 
     def _drop_copy_response(self, session: int, source: int) -> Event:
         """Return the response to a drop copy request."""
@@ -168,6 +172,24 @@ class ReferenceReplica:
     def _closed(self, session: int, end: SessionEnd) -> list[Event]:
         self._logons.pop(session, None)
         return self.engine.session_closed(session, end)
+
+
+def split_origin(body: bytes) -> tuple[bytes, Origin | None]:
+    """Return a command without its Origin, and that Origin."""
+    end = MessageHeader.BLOCK_LENGTH + int.from_bytes(body[:2], "little")
+    if len(body) < end + MessageHeader.BLOCK_LENGTH or int.from_bytes(body[end + 2 : end + 4], "little") != ORIGIN:
+        return body, None
+    origin = Origin.wrap(body[end:])
+    return body[:end] + body[end + origin.encoded_length :], origin
+
+
+def is_valid_message(body: bytes) -> bool:
+    """True for a Publish that docs/reference/protocol.md allows."""
+    message = Publish.wrap(split_origin(body)[0])
+    if not message.topic:
+        return not (message.payload or message.reply_to or message.recipient)
+    is_text = len(message.topic.encode()) <= 64 and "Cc" not in map(unicodedata.category, message.topic)
+    return is_text and len(message.payload) <= 16_000 and bool(message.reply_to) == bool(message.recipient)
 
 
 def tenant_name(user: str, label: str) -> str:

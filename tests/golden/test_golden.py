@@ -3,12 +3,14 @@
 import lzma
 import tarfile
 import time
+from itertools import islice
 from pathlib import Path
 
 import numpy as np
 import pytest
 
 import seriatim
+from seriatim import subscribe
 from seriatim.client import Client
 from seriatim.cluster.settings.sealing import Cipher, SealedSettings
 from seriatim.cluster.settings.store import SettingsStore
@@ -46,6 +48,7 @@ SCHEMA_VERSIONS = {
     "wal": 6,
     "schema7": 7,
     "settings": 7,
+    "messages": 7,
 }
 """Schema version with which each journal was written, if not 0."""
 BYTES_MAX = 1 << 20
@@ -90,7 +93,7 @@ def test_a_replay_reproduces_the_recorded_results(name: str, journal: Path):
 
 def test_only_journals_of_format_2_or_later_hold_packed_blocks(name: str, journal: Path):
     actual = journal_info(journal).format_version, packed_blocks(journal) > 0
-    version = {"packed": 2, "tight": 3, "wal": 4, "schema7": 4, "settings": 4}.get(name, 1)
+    version = {"packed": 2, "tight": 3, "wal": 4, "schema7": 4, "settings": 4, "messages": 4}.get(name, 1)
     assert actual == (version, version > 1)
 
 
@@ -114,7 +117,7 @@ def test_meta_has_a_checksum_only_in_format_4(name: str, journal: Path):
     """Older releases would not update the checksum."""
     with Meta(journal) as meta:
         meta.set_vote(meta.vote)
-        assert (b"checksum" in meta.entries()) == (name in ("wal", "schema7", "settings"))
+        assert (b"checksum" in meta.entries()) == (name in ("wal", "schema7", "settings", "messages"))
 
 
 def frames(journal: Path):
@@ -307,3 +310,12 @@ def test_there_is_a_golden_journal_of_each_durability_and_they_are_small():
         NAMES
     )
     assert sum(path.stat().st_size for path in HERE.iterdir() if path.is_file()) < BYTES_MAX
+
+
+def test_a_subscriber_gets_the_acknowledged_messages(tmp_path: Path):
+    with subscribe(start=1, journal=unpacked("messages", tmp_path)) as messages:
+        keyed, request, reply, largest = islice(messages, 4)
+    assert (keyed.topic, keyed.payload, keyed.user) == ("keyed", b"first", "operator")
+    assert (request.topic, request.payload) == ("Zürich", bytes(range(256)))
+    assert (reply.reply_to, reply.payload) == (request.seq, b"reply")
+    assert (len(largest.topic), largest.payload) == (64, bytes(16_000))

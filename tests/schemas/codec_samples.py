@@ -155,6 +155,7 @@ SAMPLES: list[Message] = [
     bus.AssignToUser(first=100, last=199, user="desk", kind=bus.AssignedKind.SELF_TRADE_GROUP),
     bus.GrantSessions(end=32_769),
     bus.ListUser(user="desk", listed=bus.Boolean.TRUE),
+    bus.Publish(reply_to=4711, recipient=3, topic="Zürich", payload=b"\x00\xff"),
     bus.ChangeSetting(name="k" * 64, part=bytes([7] * 112), part_bytes=90, completes=bus.Boolean.TRUE),
     bus.Accepted(
         order_id=3,

@@ -72,6 +72,8 @@ macro_rules! vector {
 mod cluster;
 #[path = "parts/market.rs"]
 mod market;
+#[path = "parts/publish.rs"]
+mod publish;
 
 /// Builds the vector of `DefineInstrument` or `InstrumentDefined`, which have the same fields.
 macro_rules! instrument_vector {
@@ -245,6 +247,7 @@ fn sessions() -> Vec<Vector> {
         vector!(list_user_codec::ListUser, ListUserEncoder, ListUserDecoder, {
             user: b"desk\0\0\0\0\0\0\0\0\0\0\0\0", listed: Boolean::True,
         }),
+        publish::PUBLISH,
         vector!(change_setting_codec::ChangeSetting, ChangeSettingEncoder, ChangeSettingDecoder, {
             name: &[b'k'; 64], part: &[7; 112], part_bytes: 90, completes: Boolean::True,
         }),
