@@ -1,0 +1,182 @@
+"""A service's callbacks, timers and outputs, on a scripted log."""
+
+import math
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from seriatim import Service
+from seriatim._core import bus
+from seriatim.engine import NewOrder, Side, command_body
+from seriatim.errors import ConfigError, ServiceDiverged, ServiceFailed
+from seriatim.services._comparison import compare_outputs
+from seriatim.services._machine import ServiceMachine
+from seriatim.services._timers import STALE_ENTRIES_MIN, Timers
+from tests.dataset.scripted_day import OPEN_NS
+from tests.services.scripted_log import ScriptedLog, pending_payloads
+
+
+class Echo(Service):
+    topics = ("in",)
+
+    def __init__(self, changes=None):
+        self.changes = changes or {}
+
+    def on_message(self, message):
+        for payload in self.changes.get(message.payload, [message.payload]):
+            self.publish("out", payload)
+
+
+class Alarm(Service):
+    topics = ("set", "cancel")
+
+    def on_message(self, message):
+        name, *at_ns = message.payload.decode().split()
+        self.publish("out", f"{message.topic} {name}".encode())
+        self.set_timer(name, OPEN_NS + int(*at_ns)) if at_ns else self.cancel_timer(name)
+
+    def on_timer(self, name):
+        self.publish("out", f"{name} at {self.now_ns - OPEN_NS}".encode())
+
+    def snapshot(self):
+        return b""
+
+
+def run(service, log, folder):
+    machine = ServiceMachine(service, "s")
+    for batch in log.batches(folder):
+        machine.apply(*batch)
+    return machine
+
+
+@pytest.mark.parametrize("size", [1, 2, 3, 1000])
+def test_timers_fire_in_log_time_wherever_batches_and_snapshots_fall(size, tmp_path):
+    log = ScriptedLog()
+    for at_ns, text in enumerate([b"z 20", b"a 20", b"moved 10", b"moved 30", b"past 0", b"gone 25", b"never 41"]):
+        log.publish("set", text, at_ns=at_ns)
+    log.publish("cancel", b"gone", at_ns=19)
+    log.publish("cancel", b"a", at_ns=20)
+    log.publish("unrelated", at_ns=40)
+    machine = ServiceMachine(Alarm(), "s")
+    for batch in log.batches(tmp_path, size):
+        machine.apply(*batch)
+        snapshot, machine = machine.snapshot(), ServiceMachine(Alarm(), "s")
+        machine.restore(snapshot)
+    assert b", ".join(pending_payloads(machine)[4:]) == (
+        b"set past, past at 4, set gone, set never, cancel gone, z at 20, a at 20, cancel a, moved at 30"
+    )
+
+
+@given(st.lists(st.tuples(st.sampled_from("abcd"), st.integers(-2, 9))))
+def test_timers_match_a_dictionary(steps):
+    timers, model = Timers(), {}
+    for seq, (name, time_ns) in enumerate(steps):
+        if time_ns >= 0:
+            timers.set(name, time_ns, seq)
+            model[name] = time_ns, seq, name
+        elif time_ns == -1:
+            timers.cancel(name)
+            model.pop(name, None)
+        elif model:
+            assert timers.pop() == model.pop(min(model, key=model.get))
+        assert timers.next_ns == min(model.values(), default=[math.inf])[0]
+
+
+def test_a_timer_that_is_moved_forever_takes_bounded_memory():
+    timers = Timers()
+    for time_ns in range(10_000):
+        timers.set("idle" if time_ns else "first", time_ns, 1)
+    assert len(timers._heap) < 2 * STALE_ENTRIES_MIN
+
+
+def test_a_service_gets_its_topics_its_replies_and_all_events_in_log_order(tmp_path):
+    log, seen, order = ScriptedLog(), [], NewOrder(1, 1, Side.BUY, 1, 100)
+
+    class Watcher(Service):
+        topics = ("in",)
+
+        def on_message(self, message):
+            seen.append(message.payload)
+            if message.payload == b"buy":
+                self.submit(order)
+
+        def on_event(self, item):
+            seen.append((type(item.event).__name__, self.is_own(item.event.session)))
+
+    log.publish("in", b"buy")
+    log.output(b"", command=command_body(order))
+    log.publish("other", b"another topic")
+    log.publish("in", b"another's reply", reply=(1, 1))
+    log.publish("other", b"own reply", reply=(1, log.service))
+    log.publish("in", b"without the role", session=log.log_on("desk", "service:s"))
+    assert run(Watcher(), log, tmp_path).outputs.logged == 1
+    assert seen == [("InstrumentDefined", False), b"buy", ("Accepted", True), b"own reply", ("Rejected", False)]
+
+
+def test_a_different_output_names_its_input(tmp_path):
+    log = ScriptedLog()
+    _, seq, _ = (log.publish("in", payload) for payload in (b"a", b"b", b"c"))
+    log.output(b"a")
+    log.output(b"x")
+    with pytest.raises(ServiceDiverged, match=f"output 2, .*b'x'.*b'b' for the input at seq {seq}") as raised:
+        run(Echo(), log, tmp_path)
+    assert raised.value.seq == seq
+
+
+@pytest.mark.parametrize(("skipped", "text"), [(0, "no such output"), (5, "from_seq")])
+def test_an_output_that_the_copy_lacks_stops_it(skipped, text, tmp_path):
+    log = ScriptedLog()
+    log.outputs = skipped
+    log.output(b"a")
+    with pytest.raises(ServiceDiverged, match=text):
+        run(Echo(), log, tmp_path)
+
+
+def test_an_output_of_another_schema_version_is_the_same(tmp_path):
+    log, command = ScriptedLog(), bus.encode("out", b"a", 0, 0)
+    log.publish("in", b"a")
+    log.output(b"", command=command[:6] + b"\x63\0" + command[8:])
+    assert run(Echo(), log, tmp_path).outputs.logged == 1
+
+
+@pytest.mark.parametrize(
+    ("payload", "text"), [("text", "encode the text"), (7, "not int"), (bytes(16_001), "limit")], ids=type
+)
+def test_a_callback_that_raises_names_its_input(payload, text, tmp_path):
+    log = ScriptedLog()
+    _, seq, _ = (log.publish("in", payload) for payload in (b"a", b"b", b"c"))
+    with pytest.raises(ServiceFailed, match=f"{text}.* on_message, for the message on 'in' at seq {seq}"):
+        run(Echo({b"b": [payload]}), log, tmp_path)
+    with pytest.raises(ConfigError, match="only in on_message"):
+        Echo().publish("out", b"")
+
+
+async def coroutine(*_):
+    pass
+
+
+@pytest.mark.parametrize(
+    ("name", "value"), [("topics", "in"), ("topics", [""]), ("topics", [1]), ("from_seq", 0), ("on_timer", coroutine)]
+)
+def test_an_invalid_service_is_refused(name, value):
+    with pytest.raises(ConfigError, match=name):
+        ServiceMachine(type("Invalid", (Echo,), {name: value})(), "s")
+
+
+@pytest.mark.parametrize("lag", [1, 10, 200])
+def test_each_changed_added_or_dropped_output_of_a_new_version_is_one_difference(lag, tmp_path):
+    log, inputs, outputs = ScriptedLog(), [], []
+    for start in range(0, 200, lag):
+        inputs += [log.publish("in", b"%d" % number) for number in range(start, start + lag)]
+        outputs += [log.output(b"%d" % number) for number in range(start, start + lag)]
+    journal = log.write(tmp_path / "journal")
+    assert list(compare_outputs(ServiceMachine(Echo(), "s"), journal, b"")) == []
+    changed = Echo({b"5": [b"five"], b"50": [b"50", b"more"], b"190": []})
+    message = "a message on 'out':"
+    assert list(compare_outputs(ServiceMachine(changed, "s"), journal, b"")) == [
+        f"input at seq {inputs[5]}: sends {message} b'five' instead of {message} b'5' (seq {outputs[5]})",
+        f"input at seq {inputs[50]}: adds {message} b'more'",
+        f"output at seq {outputs[190]}: drops {message} b'190'",
+    ]
+    assert "check its name" in next(compare_outputs(ServiceMachine(Echo(), "typo"), journal, b""))
