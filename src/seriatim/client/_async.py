@@ -10,7 +10,7 @@ import numpy as np
 
 from seriatim._core import client as core
 from seriatim.client._commands import AnyCommand, check_rows
-from seriatim.client._messages import Payload
+from seriatim.client._messages import Payload, SequencedMessage
 from seriatim.client._origin import KEY_LIFE_S
 from seriatim.client._outcome import Outcome
 from seriatim.client._publishing import acknowledged_seq, encode_message
@@ -26,6 +26,7 @@ from seriatim.client._session import (
 )
 from seriatim.client._session_orders import live_orders
 from seriatim.client._waiters import SEND, Lane, Waiters
+from seriatim.config import check_time
 from seriatim.engine import ClientEvent, EventArray
 from seriatim.errors import Disconnected, OutcomeUnknown, SessionEnded
 
@@ -163,6 +164,19 @@ class AsyncClient(BaseClient):
         for payload in payloads:
             seq = await self.publish(topic, payload)
         return seq
+
+    async def request(
+        self, topic: str, payload: Payload, *, timeout_s: float | None = None, key: str | bytes | None = None
+    ) -> SequencedMessage:
+        """See `Client.request`."""
+        check_time("timeout_s", timeout_s := self._timeout(timeout_s))
+        seq = await self.publish(topic, payload, key=key)
+        with self._replies.expecting(seq, self.session, self.epoch) as reply:
+            try:
+                async with asyncio.timeout(timeout_s):
+                    return await asyncio.wrap_future(reply)
+            except TimeoutError:
+                raise self._replies.timeout_error(topic, seq, timeout_s) from None
 
     async def wait(self, timeout_s: float) -> bool:
         """See `Client.wait`."""

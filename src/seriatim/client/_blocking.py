@@ -1,12 +1,13 @@
 """The blocking client."""
 
+import threading
 from collections.abc import Callable, Iterable, Iterator
 from typing import Self
 
 import numpy as np
 
 from seriatim.client._commands import AnyCommand, check_rows
-from seriatim.client._messages import Payload
+from seriatim.client._messages import Payload, SequencedMessage
 from seriatim.client._origin import KEY_LIFE_S
 from seriatim.client._outcome import Outcome
 from seriatim.client._publishing import acknowledged_seq, encode_message
@@ -20,6 +21,7 @@ from seriatim.client._session import (
     raise_or_attach,
 )
 from seriatim.client._session_orders import live_orders
+from seriatim.config import check_time
 from seriatim.engine import EventArray
 from seriatim.errors import OutcomeUnknown
 
@@ -149,6 +151,22 @@ class Client(BaseClient):
         for payload in payloads:
             seq = self.publish(topic, payload)
         return seq
+
+    def request(
+        self, topic: str, payload: Payload, *, timeout_s: float | None = None, key: str | bytes | None = None
+    ) -> SequencedMessage:
+        """Publish a message like `publish`, and return the first reply to it, which comes through a recorder.
+
+        Raises NoAnswer if there is none `timeout_s` after the ack; by default `config.timeout_s`. Repeated with the
+        same `key` in the same session, it publishes nothing and returns the reply to the first request.
+        """
+        check_time("timeout_s", timeout_s := self._timeout(timeout_s))
+        seq = self.publish(topic, payload, key=key)
+        with self._replies.expecting(seq, self.session, self.epoch) as reply:
+            try:
+                return reply.result(min(timeout_s, threading.TIMEOUT_MAX))
+            except TimeoutError:
+                raise self._replies.timeout_error(topic, seq, timeout_s) from None
 
     def wait(self, timeout_s: float) -> bool:
         """Wait up to `timeout_s` for events, and return True if `poll` has some. Raises the same errors as `poll`."""

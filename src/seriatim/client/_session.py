@@ -17,6 +17,7 @@ from seriatim.aeron._gate import release_at_exit
 from seriatim.client._commands import command_number, poll_limit
 from seriatim.client._native_link import NativeLink
 from seriatim.client._outcome import Outcome, read_outcome
+from seriatim.client._replies import Replies
 from seriatim.config import IPC, ClientConfig
 from seriatim.engine import EVENT, EventArray
 from seriatim.errors import ConfigError, OutcomeForgotten, OutcomeUnknown, UsedAfterFork
@@ -90,6 +91,7 @@ class BaseClient:
     ) -> None:
         self._link = self._link_for(config)
         self.config = self._link.config
+        self._replies = Replies(self._link)
         instance_id = self._new_instance() if instance is None else instance
         self._claim = Claim(
             instance=whole_number(instance_id, "the client instance ID", 0, U64_MAX),
@@ -264,6 +266,8 @@ def finish_closing(clients: Sequence[BaseClient], disconnect: Callable[[], None]
         raise
     finally:
         disconnect()
+        for client in clients:
+            client._replies.close()
     for client in clients:
         earlier, client._close_error = client._close_error, None
         if earlier is not None:
