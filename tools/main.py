@@ -25,6 +25,7 @@ COMMANDS = {
     "metrics": "Serve Prometheus metrics.",
     "top": "Show live rates, latencies and process lag.",
     "sink": "Export orders and trades to PostgreSQL, Redis or Parquet.",
+    "service": "Run your own logic on the log, with failover.",
     "fix": "Send a message to a FIX venue and print the responses.",
     "demo": "Run a node with simulated traders, then verify the replay.",
     "flow": "Send recorded or synthetic order flow through a new node.",

@@ -233,7 +233,7 @@ def start(running: RunningVenue, stopped: Event, *, is_new: bool, as_json: bool)
     if start_through(Stage.FOLLOWERS):
         running.send(running.plan(running.venue.listing, None, stopped))
     if start_through(Stage.GATEWAYS):
-        running.update_sinks()
+        running.update_consumers()
 
 
 def announce(running: RunningVenue, secret: str | None, *, as_json: bool) -> None:

@@ -34,6 +34,7 @@ class Component:
     """Reason for its last exit."""
     public_log: str = ""
     """The publisher's directory, for a recorder that also runs the publisher."""
+    restart_delay_s: float = RESTART_DELAY_S
 
     def __post_init__(self) -> None:
         self.supervised.on_log = self._show_warning
@@ -48,7 +49,7 @@ class Component:
             emit, event = getattr(log, details.pop("level")), details.pop("event")
             del details["timestamp"]
         except (ValueError, TypeError, AttributeError, KeyError):
-            emit, event, details = log.error, line, {}
+            emit, event, details = log.info if self.supervised.subcommand == "service" else log.error, line, {}
         emit(event, **details | {"component": self.name})
 
     def _show_warning(self, line: str) -> None:
@@ -92,10 +93,14 @@ class Component:
         if not self.exited_at:
             previous_reason, self.exited_at, self.exit_reason = self.exit_reason, now, self.supervised.exit_reason()
             return self.exit_reason != previous_reason
-        if now - self.exited_at > RESTART_DELAY_S:
+        if now - self.exited_at > self.restart_delay_s:
             self.exited_at, self.restarts = 0.0, self.restarts + 1
             self.supervised.spawn()
         return False
+
+    def close(self) -> None:
+        """Kill the process if it is running, and release its resources."""
+        self.supervised.close()
 
 
 def warn(*lines: str) -> None:
@@ -107,4 +112,4 @@ def warn(*lines: str) -> None:
 def stop_component(component: Component) -> None:
     """Stop a component gracefully; kill it after the timeout."""
     component.supervised.terminate(STOP_TIMEOUT_S)
-    component.supervised.close()
+    component.close()

@@ -11,6 +11,7 @@ from seriatim._common.validation import check_keys, named_tables, read_toml
 from seriatim.errors import ConfigError
 from seriatim.venue.listing import Listing, read_listing
 from seriatim.venue.options import arguments_of
+from seriatim.venue.service_tables import ServiceEntry, read_service
 
 VENUE_FILE = "venue.toml"
 TOP_LEVEL = "nodes", "keep", "keep-days", "archive", "metrics"
@@ -38,6 +39,7 @@ class VenueFile:
     sinks: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     """The subcommand and options of each sink, by name."""
     listing: Listing = field(default_factory=Listing)
+    services: Mapping[str, ServiceEntry] = field(default_factory=dict)
 
 
 def read_venue_file(directory: Path, command_named: CommandLookup) -> VenueFile:
@@ -54,7 +56,7 @@ def read_venue_file(directory: Path, command_named: CommandLookup) -> VenueFile:
 def _read(document: dict[str, Any], folder: Path, command_named: CommandLookup) -> VenueFile:
     if not document:
         raise ConfigError("it has no settings; complete it, or remove it")
-    check_keys(document, (*TOP_LEVEL, *PROCESSES, *EMBEDDED, "sink", "instrument", "calendar"), "the file")
+    check_keys(document, (*TOP_LEVEL, *PROCESSES, *EMBEDDED, "sink", "services", "instrument", "calendar"), "the file")
     embedded = {name: document[name] for name in EMBEDDED if name in document}
     for name, table in embedded.items():
         if not isinstance(table, dict):
@@ -70,7 +72,11 @@ def _read(document: dict[str, Any], folder: Path, command_named: CommandLookup) 
     sinks = {
         name: _read_sink(name, table, folder, command_named("sink")) for name, table in named_tables(document, "sink")
     }
-    return VenueFile(True, context.params, options, embedded, sinks, read_listing(document))
+    services = {
+        name: read_service(name, table, embedded.get("user", {}), folder, command_named("service"))
+        for name, table in named_tables(document, "services")
+    }
+    return VenueFile(True, context.params, options, embedded, sinks, read_listing(document), services)
 
 
 def _read_sink(name: str, table: dict[str, Any], folder: Path, sink: click.Command) -> tuple[str, ...]:

@@ -15,10 +15,11 @@ from seriatim.config import ClientConfig
 from seriatim.errors import ConfigError, NoAnswer, NodeFailed
 from seriatim.gateways.settings import check_gateway_reload
 from seriatim.metrics.counters import counts, node_counts
-from seriatim.venue.components import STOP_TIMEOUT_S, Component, stop_component
+from seriatim.venue.components import RESTART_DELAY_S, STOP_TIMEOUT_S, Component, stop_component
 from seriatim.venue.file import PROCESSES, TOP_LEVEL, VENUE_FILE, CommandLookup, VenueFile, read_venue_file
 from seriatim.venue.listing import Listing, Step, plan_steps, send_steps
 from seriatim.venue.runtime.parent import reap_orphans
+from seriatim.venue.service_copies import ServiceComponent, plan_copies
 from seriatim.venue.settings_files import GATEWAYS, SettingsFiles, settings_files
 from seriatim.venue.supervisor.venue import SupervisedVenue
 
@@ -40,7 +41,8 @@ class RunningVenue:
     files: SettingsFiles
     components: list[Component]
     command_named: CommandLookup
-    _sinks: dict[tuple[str, tuple[str, ...]], Component] = field(default_factory=dict)
+    _consumers: dict[tuple[str, tuple[str, ...]], Component] = field(default_factory=dict)
+    """The sinks and the copies of services, by name and command."""
     _pending_reload: list[Component] = field(default_factory=list)
     """Components that were starting during a reload, and may have read the previous files."""
 
@@ -71,27 +73,36 @@ class RunningVenue:
         aeron_dir = cluster.leader().aeron_dir if cluster else self.supervised.aeron_dir
         return ClientConfig(aeron_dir=aeron_dir, key_file=self.files.paths.get("key"), timeout_s=TIMEOUT_S)
 
-    def update_sinks(self) -> None:
-        """Stop and start sinks to match the venue file, without waiting for their stores."""
-        for sink in self._sinks.keys() - self.venue.sinks.items():
-            self.components.remove(component := self._sinks.pop(sink))
+    def update_consumers(self) -> None:
+        """Stop and start sinks and services to match the venue file, without waiting until they serve."""
+        wanted = [(f"sink {name}", ("sink", *arguments)) for name, arguments in self.venue.sinks.items()]
+        wanted += plan_copies(self.venue, self.supervised, self.files.paths.get("key"))
+        for consumer in self._consumers.keys() - wanted:
+            self.components.remove(component := self._consumers.pop(consumer))
             stop_component(component)
             del self.supervised.processes[component.name]
-        for sink in self.venue.sinks.items():
-            if sink not in self._sinks:
-                name, (kind, *options) = f"sink {sink[0]}", sink[1]
-                process = self.supervised.add_sink(name, kind, *options)
-                self._sinks[sink] = Component(name, process, kind)  # not its address, which may hold a password
-                self.components.append(self._sinks[sink])
-                self._spawn_sink(self._sinks[sink])
+        for consumer in wanted:
+            if consumer not in self._consumers:
+                self._consumers[consumer] = self._add_consumer(*consumer)
+                self.components.append(self._consumers[consumer])
+                self._spawn_consumer(self._consumers[consumer])
+            self._consumers[consumer].restart_delay_s = RESTART_DELAY_S  # a failed service may have been fixed
 
-    def _spawn_sink(self, component: Component) -> None:
+    def _add_consumer(self, name: str, arguments: tuple[str, ...]) -> Component:
+        if arguments[0] == "service":
+            return ServiceComponent.add_to(self.supervised, name, arguments)
+        process = self.supervised.add_sink(name, *arguments[1:])
+        return Component(name, process, arguments[1])  # its kind, because its address may hold a password
+
+    def _spawn_consumer(self, component: Component) -> None:
         component.supervised.spawn()
 
     def stop(self) -> None:
         """Stop all components, in reverse start order. One that does not exit in time is killed."""
         with closing(self.supervised), suppress(NodeFailed):
             self.supervised.stop(STOP_TIMEOUT_S)
+        for consumer in self._consumers.values():
+            consumer.close()
 
     def reload(self, stopped: Event) -> None:
         """Check the whole venue file, and then apply it. If a process refuses, all revert to the old settings."""
@@ -111,7 +122,7 @@ class RunningVenue:
             self._reload_or_log(self.components)  # even if nothing was applied, so that they reopen their logs
             raise
         self.venue, self.files = venue, files
-        self.update_sinks()
+        self.update_consumers()
 
     def poll(self) -> None:
         """Retry the reload for components that were still starting, and reap orphans."""

@@ -140,6 +140,17 @@ groups:
           summary: A sink lags the recorder by more than 100,000 commands
           action: Check that the database is up and has free space. The sink catches up automatically.
 
+      - alert: ServiceDown
+        expr: >-
+          seriatim_supervisor_service_failed == 1 or seriatim_service_stalled == 1
+          or (max_over_time(seriatim_service_stalled[1d]) unless seriatim_service_stalled)
+          and on (job, instance) up == 1
+        for: 1m
+        labels: {severity: page}
+        annotations:
+          summary: A copy of a service has failed, stopped or stalled
+          action: Read the cause in its log, or silence this alert for a day if it was retired.
+
       - alert: RepeatedLogonFailures
         # increase() misses a burst in the first sample of a series, so the second clause covers new series.
         expr: >-

@@ -46,6 +46,8 @@ SINGLE: Series = {
     'a sink_connected name="db"': lambda t: int(not 120 <= t < 240),
     'a grpc_connections name="grpc"': 0,
     'a sink_seq name="db"': 110_000,
+    'a service_stalled name="risk"': 0,
+    'a supervisor_service_failed name="copy"': 0,
     "a config_last_reload_refused": lambda t: int(120 <= t < 240),
     "a config_certificate_expiry_seconds": 15 * DAY_S,
 }
@@ -91,6 +93,8 @@ FAULTS: list[tuple[str, Series, Series]] = [
     *(("GatewayDisconnected", SINGLE, {f'a {kind}_connected name="{kind}"': 0}) for kind in ("fix", "http")),
     *(("GatewayOrSinkDown", SINGLE, absent_series(SINGLE, f"a {kind}")) for kind in ("fix", "http", "grpc", "sink")),
     ("SinkDisconnected", SINGLE, {'a sink_connected name="db"': 0}),
+    ("ServiceDown", SINGLE, {'a supervisor_service_failed name="copy"': 1}),
+    *(("ServiceDown", SINGLE, {'a service_stalled name="risk"': value}) for value in (1, None)),
     ("SinkBehind", SINGLE, {"a recorder_seq": 220_000}),
     ("RepeatedLogonFailures", SINGLE, {DENIED: lambda t: t}),
     ("RepeatedLogonFailures", {**SINGLE, DENIED: None}, {DENIED: 500}),

@@ -108,6 +108,18 @@ HELP = {
         "messages out": "Messages relayed to clients.",
     },
     "fix": {"connected": CONNECTED, "clients": "FIX clients, by state.", "stage ns": "Order latency, by stage."},
+    "service": {
+        "active": "1 if this copy sends the service's outputs, otherwise 0.",
+        "stalled": "1 while this copy waits for the venue, or hangs in a callback, otherwise 0.",
+        "seq": "Last sequence number read.",
+        "outputs": "Outputs that the log has confirmed.",
+        "snapshot seq": "Sequence number of this copy's last snapshot.",
+        "snapshot failed": "1 if the last snapshot could not be written, otherwise 0.",
+    },
+    "supervisor": {
+        "service failed": "1 from the exit of a service's copy until it has caught up again, otherwise 0.",
+        "service restarts": "Restarts of a service's copy.",
+    },
     "sink": {
         "connected": "1 if the store is connected and accepts writes, otherwise 0.",
         "standby": "1 while another sink writes to the store, otherwise 0.",

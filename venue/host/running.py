@@ -31,8 +31,8 @@ class RunningHost(RunningVenue):
 
     @property
     def is_up(self) -> bool:
-        """True once the venue file is applied, and all processes but the sinks are serving."""
-        processes = (each.supervised for each in self.components if each.supervised.subcommand != "sink")
+        """True once the venue file is applied, and all processes but sinks and services are serving."""
+        processes = (each.supervised for each in self.components if each not in self._consumers.values())
         return not self._lister.is_alive() and all(process.is_ready for process in processes)
 
     def start(self, stopped: threading.Event, on_spawn: Callable[[str], None]) -> None:
@@ -44,16 +44,16 @@ class RunningHost(RunningVenue):
             return
         self.supervised.spawn(Stage.FOLLOWERS, on_spawn=on_spawn)
         self.supervised.spawn(Stage.GATEWAYS, on_spawn=on_spawn)
-        self.update_sinks()
+        self.update_consumers()
         if isinstance(self.host.node, MemberConfig):
             self._listing = HostListing(self.host.cluster, self.host.node, self._operator)
             self._lister = threading.Thread(target=self._listing.start, args=(self.venue, stopped), daemon=True)
             self._lister.start()
 
     def poll(self) -> None:
-        """Also restart the sinks after a rotation of the operator's key or the authority, as they cannot reload."""
+        """Also restart sinks and services, which cannot reload, when the operator's key or the authority changes."""
         super().poll()
-        if not self._sinks:
+        if not self._consumers:
             return
         with suppress(OSError):
             before, self._credentials = (
@@ -61,13 +61,13 @@ class RunningHost(RunningVenue):
                 (self.host.key_file.read_bytes(), self.host.cluster.ca.read_bytes()),
             )
             if before not in (None, self._credentials):
-                for sink in self._sinks.values():
-                    sink.supervised.terminate(STOP_TIMEOUT_S)
-                    sink.supervised.spawn()
+                for consumer in self._consumers.values():
+                    consumer.supervised.terminate(STOP_TIMEOUT_S)
+                    consumer.supervised.spawn()
 
-    def _spawn_sink(self, component: Component) -> None:
+    def _spawn_consumer(self, component: Component) -> None:
         component.forward_log()
-        super()._spawn_sink(component)
+        super()._spawn_consumer(component)
 
     def stop(self) -> None:
         """Stop all components. A leader hands over."""

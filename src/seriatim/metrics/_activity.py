@@ -25,6 +25,7 @@ POSITIONS = {
     ("recorder", "seq"): "recorder",
     ("publisher", "public seq"): "market data",
     ("sink", "seq"): "sink",
+    ("service", "seq"): "service",
 }
 """Log positions, in the order in which a command passes them."""
 GAUGES = ("sessions", "connections", "live orders", "blocks waiting", "connections cut")

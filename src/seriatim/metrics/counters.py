@@ -33,7 +33,7 @@ class Count(NamedTuple):
     """The value of one counter."""
 
     who: str
-    """Kind of process: `node`, `recorder`, `publisher`, `http`, `grpc`, `fix`, `sink` or `standby`."""
+    """Kind of process, such as `node`, `recorder`, `publisher`, `http`, `fix`, `sink`, `service` or `standby`."""
     name: str
     """Name of the counter. One that ends in `ns` holds nanoseconds."""
     value: int

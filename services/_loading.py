@@ -1,0 +1,59 @@
+"""Imports a user's service class."""
+
+import importlib
+import importlib.util
+import os
+import sys
+from pathlib import Path
+from types import ModuleType
+
+from seriatim.errors import ConfigError, ServiceFailed
+from seriatim.services._machine import ServiceMachine
+from seriatim.services._service import Service
+from seriatim.services._snapshot_format import ServiceId
+
+
+def load_class(target: str) -> type[Service]:
+    """Import `module:Class` or `file.py:Class`. Raises ConfigError, and ServiceFailed if the module's code raises."""
+    source, _, name = target.rpartition(":")
+    if not source or not name.isidentifier():
+        raise ConfigError(f"{target!r} names no class; write module:Class or file.py:Class")
+    if source.endswith(".py") and not Path(source).is_file():
+        raise ConfigError(f"there is no file {source}")
+    try:
+        module = _import_file(Path(source).resolve()) if source.endswith(".py") else _import_module(source)
+    except (Exception, SystemExit) as error:
+        if isinstance(error, ModuleNotFoundError) and f"{source}.".startswith(f"{error.name}."):
+            raise ConfigError(f"there is no module {source}; install it, or name its file: file.py:{name}") from None
+        raise ServiceFailed(f"importing {source} raised {error!r}", 0) from error
+    classes = {key: each for key, each in vars(module).items() if isinstance(each, type) and each is not Service}
+    services = {key: each for key, each in classes.items() if issubclass(each, Service)}
+    if name not in services:
+        raise ConfigError(f"{source} has no seriatim.Service named {name}; it has {', '.join(services) or 'none'}")
+    return services[name]
+
+
+def new_machine(service_class: type[Service], service: ServiceId) -> ServiceMachine:
+    """Return a machine with a new instance. Raises ConfigError, and ServiceFailed if the constructor raises."""
+    try:
+        instance = service_class()
+    except (Exception, SystemExit) as error:
+        raise ServiceFailed(f"{service_class.__name__}() raised {error!r}", 0) from error
+    return ServiceMachine(instance, service.name, service.user)
+
+
+def _import_module(name: str) -> ModuleType:
+    sys.path.append(os.getcwd())
+    return importlib.import_module(name)
+
+
+def _import_file(path: Path) -> ModuleType:
+    """Import a file under its own name if that is free, because a pickled state names its classes' module."""
+    is_taken = path.stem in sys.modules or path.stem in sys.stdlib_module_names
+    spec = importlib.util.spec_from_file_location(f"_service_{path.stem}" if is_taken else path.stem, path)
+    assert spec is not None
+    assert spec.loader is not None
+    sys.path.append(str(path.parent))
+    module = sys.modules[spec.name] = importlib.util.module_from_spec(spec)
+    spec.loader.exec_module(module)
+    return module

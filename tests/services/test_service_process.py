@@ -1,0 +1,197 @@
+"""`seriatim service` beside a real node and recorder."""
+
+import os
+import resource
+import shutil
+import time
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from seriatim import Client, ClientConfig, subscribe
+from seriatim.errors import NodeFailed
+from seriatim.journal.storage.bounds import journal_start
+from seriatim.metrics.counters import counts
+from seriatim.recorder.event_log.layout import segments
+from seriatim.venue.supervisor.services import SMALL_LOG
+from seriatim.venue.supervisor.venue import Stage, SupervisedVenue
+from tests.command_line import output_of, run_process
+from tests.idling import idling
+from tests.services.copies import HOSTED, Copy, counters
+from tests.waiting import TIMEOUT_S, wait_for
+
+pytestmark = pytest.mark.system
+both_sources = pytest.mark.parametrize("is_local", [False, True], ids=["recorder", "log"])
+
+
+@pytest.fixture
+def venue(tmp_path: Path) -> Iterator[SupervisedVenue]:
+    with SupervisedVenue(tmp_path) as venue:
+        venue.add_driver()
+        venue.add_node("--segment-mib=2", "--keep=0.001")
+        venue.add_recorders(*SMALL_LOG, "--segment-mib=1", "--keep=0.001")
+        venue.start()
+        yield venue
+        print(venue.log_tails())
+
+
+def started(venue: SupervisedVenue, *options: str, is_local: bool = False) -> Copy:
+    copy = Copy(venue, "Tally", *options, *[f"--log={venue.log}"] * is_local)
+    copy.start()
+    return copy
+
+
+def publish(venue: SupervisedVenue, topic: str = "in", payload: bytes = b"", count: int = 1) -> int:
+    with Client(ClientConfig(aeron_dir=venue.aeron_dir, timeout_s=TIMEOUT_S)) as client:
+        return client.publish_many(topic, [payload or os.urandom(8_000) for _ in range(count)])
+
+
+def tally(venue: SupervisedVenue) -> int:
+    """Publish an input, and return the next output."""
+    with subscribe("out", start=publish(venue), log=venue.log) as outputs:
+        return int(outputs.receive(TIMEOUT_S).payload)
+
+
+def snapshots(venue: SupervisedVenue) -> list[Path]:
+    return sorted(venue.folder.glob("snapshots/Tally/*"))
+
+
+def compare(venue: SupervisedVenue, service_class: str):
+    options = "--name=Tally", "--against", venue.journal, "--snapshots", venue.folder / "snapshots"
+    return run_process("service", f"{HOSTED}:{service_class}", *options)
+
+
+def test_a_copy_idles_stops_with_a_snapshot_and_continues_from_it(venue: SupervisedVenue):
+    copy = started(venue)
+    assert tally(venue) == 1
+    [usage] = idling([copy.process.pid], lambda: time.sleep(3))
+    assert usage.wake_ups_per_s < 100, usage
+    assert copy.exit_code() == 0
+    [file] = snapshots(venue)
+    copy.start()
+    assert str(file) in copy.text
+    assert tally(venue) == 2
+
+
+@both_sources
+def test_a_copy_outlasts_and_reports_outages(venue: SupervisedVenue, is_local: bool):
+    copy = started(venue, is_local=is_local)
+    for count, names in enumerate((["recorder"], ["node"], ["driver", "node", "recorder"]), 1):
+        copy.log.clear()
+        for name in names:
+            venue.processes[name].kill()
+        copy.await_log('"warning"')
+        venue.start(Stage.FOLLOWERS)
+        assert tally(venue) == count
+
+
+@both_sources
+def test_a_copy_waits_for_its_venue_and_can_be_stopped_meanwhile(tmp_path: Path, is_local: bool):
+    with SupervisedVenue(tmp_path) as venue:
+        venue.add_node()
+        venue.add_recorders()
+        copies = [Copy(venue, "Tally", *[f"--log={venue.log}"] * is_local) for _ in range(2)]
+        for copy in copies:
+            copy.spawn()
+            copy.await_log("service is stalled")
+        assert copies[0].exit_code() == 0
+        venue.start(Stage.FOLLOWERS)
+        assert tally(venue) == 1
+        copies[1].await_log("service continues")
+
+
+def test_a_hung_callback_is_reported_and_can_be_stopped(venue: SupervisedVenue):
+    copy = started(venue)
+    copy.hang_file.touch()
+    publish(venue)
+    copy.await_log("its code")
+    assert copy.exit_code() == 1
+    assert "hangs in" in copy.exit_reason()
+    assert not snapshots(venue)
+
+
+def test_a_failure_shows_the_users_traceback_and_names_the_input(venue: SupervisedVenue):
+    seq, copy = publish(venue, payload=b"seven"), Copy(venue, "Fragile")
+    with pytest.raises(NodeFailed, match=f"ValueError.* on 'in' at seq {seq}"):
+        copy.start()
+    assert "int(message.payload)" in copy.text
+    assert "_machine.py" not in copy.text
+
+
+def test_a_wrong_version_is_found_and_leaves_the_snapshots_alone(venue: SupervisedVenue):
+    copy = started(venue)
+    assert (tally(venue), copy.exit_code()) == (1, 0)
+    copy.start()
+    publish(venue, payload=b"x", count=100)
+    wait_for(lambda: counters(venue.aeron_dir, "outputs") == {"Tally 1": 101})
+    files, same, other = snapshots(venue), compare(venue, "Tally"), compare(venue, "Doubled")
+    assert (same.returncode, other.returncode) == (0, 1), same.stderr
+    assert 1 < len(other.stdout.splitlines()) < 30, other.stderr
+    with pytest.raises(NodeFailed, match="differs from the log"):
+        Copy(venue, "Doubled", "--name=Tally", "--snapshot-interval=0.1").start()
+    assert snapshots(venue) == files
+    assert tally(venue) == 102
+
+
+def test_a_failing_disk_does_not_stop_the_service(venue: SupervisedVenue):
+    copy = started(venue, "--snapshot-interval=0.1")
+    limits = resource.prlimit(copy.process.pid, resource.RLIMIT_FSIZE, (100, resource.RLIM_INFINITY))
+    assert tally(venue) == 1
+    copy.await_log("cannot write a snapshot")
+    assert tally(venue) == 2
+    resource.prlimit(copy.process.pid, resource.RLIMIT_FSIZE, limits)
+    seq = publish(venue)
+    wait_for(lambda: counters(venue.aeron_dir, "snapshot seq").get("Tally 1", 0) >= seq)
+
+
+@both_sources
+def test_after_a_restore_a_running_copy_returns_to_an_older_snapshot(venue: SupervisedVenue, is_local: bool):
+    copy = started(venue, is_local=is_local)
+    assert (tally(venue), copy.exit_code()) == (1, 0)
+    output_of("journal", "backup", venue.journal, venue.folder / "backup")
+    copy.start()
+    assert (tally(venue), tally(venue), copy.exit_code()) == (2, 3, 0)
+    copy.start()
+    copy.log.clear()
+    for name in ("recorder", "node"):
+        venue.processes[name].stop()
+    output_of("journal", "restore", venue.folder / "backup", venue.journal)
+    venue.start(Stage.FOLLOWERS)
+    copy.await_log(str(snapshots(venue)[0]))
+    assert tally(venue) == 2
+
+
+def test_the_snapshot_of_another_venue_is_skipped(venue: SupervisedVenue):
+    copy = started(venue)
+    assert (tally(venue), copy.exit_code()) == (1, 0)
+    venue.stop()
+    shutil.rmtree(venue.journal)
+    shutil.rmtree(venue.log)
+    venue.start()
+    assert "it is from another venue" in copy.text
+    assert tally(venue) == 1
+
+
+def test_a_claim_holds_history_and_a_copied_snapshot_replaces_it(venue: SupervisedVenue):
+    def fill() -> list[str]:
+        publish(venue, "filler", count=100)
+        time.sleep(0.3)
+        return [each.labels.get("holder", "") for each in counts(venue.aeron_dir) if each.value]
+
+    copy = started(venue, "--snapshot-interval=0.1", is_local=True)
+    assert (tally(venue), copy.exit_code()) == (1, 0)
+    wait_for(lambda: any(holder.startswith("service-Tally") for holder in fill()))
+    assert segments(venue.log)[0] == 1
+    copy.start()
+    wait_for(lambda: fill() and segments(venue.log)[0] > 1 and journal_start(venue.journal) > 1)
+    assert copy.exit_code() == 0
+    newcomer = Copy(venue, "Tally", f"--snapshots={venue.folder / 'elsewhere'}")
+    with pytest.raises(NodeFailed, match=r"truncated .* snapshot of another copy.*elsewhere/Tally"):
+        newcomer.start()
+    (folder := venue.folder / "elsewhere/Tally").mkdir(parents=True)
+    shutil.copy(snapshots(venue)[-1], folder)
+    newcomer.start()
+    assert tally(venue) == 2
+    assert (same := compare(venue, "Tally")).returncode == 0, same.stderr
+    assert "b'3'" in compare(venue, "Doubled").stdout

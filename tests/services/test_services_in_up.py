@@ -1,0 +1,108 @@
+"""`[services.NAME]` in a venue file."""
+
+import re
+import shutil
+import signal
+import time
+from pathlib import Path
+
+import pytest
+
+from seriatim import Client, ClientConfig, subscribe
+from seriatim.auth.keys import write_key
+from seriatim.client import fetch_instruments
+from seriatim.cluster.clients import venue_config
+from seriatim.errors import ConfigError
+from seriatim.tools.metrics import CounterCollector
+from seriatim.tools.options.venue_file import command_named
+from seriatim.venue.file import read_venue_file
+from seriatim.venue.supervisor.driver import fresh_aeron_dir
+from tests.cluster.hosts import Hosts
+from tests.deploy.test_alert_rules import ALERTS
+from tests.services.copies import HOSTED, counters
+from tests.tools.test_up import free_ports, up
+from tests.waiting import TIMEOUT_S, wait_for
+
+TALLY = '[services.tally]\nclass = "hosted.py:Tally"\n'
+AS_ALICE = 'user = "alice"\n[user.alice]\nkey-file = "alice.key"\nroles = ["publish"]\n'
+
+
+def write_venue(folder: Path, text: str) -> None:
+    shutil.copy(HOSTED, folder)
+    write_key(folder / "alice.key")
+    (folder / "venue.toml").write_text(text)
+
+
+def tally(config: ClientConfig) -> tuple[str, int]:
+    with Client(config) as client, subscribe("out", start=client.publish("in", b"x"), config=config) as outputs:
+        output = outputs.receive(TIMEOUT_S)
+    return output.user, int(output.payload)
+
+
+@pytest.mark.parametrize(
+    ("text", "cause"),
+    [
+        ("[services.tally]", "needs class ="),
+        (TALLY.replace(":Tally", ""), "needs class ="),
+        (TALLY.replace(".tally", ""), "[services.NAME]"),
+        (TALLY.replace("tally", "x" * 200), "not a valid service name"),
+        (TALLY + "replicas = 0", "replicas must be"),
+        (TALLY + "replicas = true", "replicas must be"),
+        (TALLY + 'user = "bob"', "[user.bob]"),
+        (TALLY + 'against = "journal"', "has 'against'"),
+        (TALLY + "snapshot-interval = 0", "snapshot-interval"),
+    ],
+)
+def test_a_mistake_in_a_table_is_refused(tmp_path: Path, text: str, cause: str):
+    (tmp_path / "venue.toml").write_text(text)
+    with pytest.raises(ConfigError, match=re.escape(cause)):
+        read_venue_file(tmp_path, command_named)
+
+
+@pytest.mark.system
+def test_a_plain_bus_runs_services_and_restarts_a_failing_one_ever_more_slowly(tmp_path: Path):
+    fragile, aeron_dir = '[services.fragile]\nclass = "hosted:Fragile"\n', fresh_aeron_dir()
+    write_venue(tmp_path, f"{fragile}{TALLY}replicas = 2\n{AS_ALICE}")
+
+    def supervisor(name: str) -> int | None:
+        return counters(aeron_dir, f"service {name}", "supervisor").get("service fragile 1")
+
+    with up(tmp_path, Path(aeron_dir), free_ports(4)) as (process, _):
+        config = ClientConfig(aeron_dir=aeron_dir, key_file=tmp_path / "operator.key", timeout_s=TIMEOUT_S)
+        assert not list(fetch_instruments(config))
+        assert tally(config) == ("alice", 1)
+        wait_for(lambda: supervisor("restarts") == 2)
+        time.sleep(6)
+        assert (supervisor("failed"), supervisor("restarts")) == (1, 2)
+        assert {"alice/tally 1", "alice/tally 2"} <= counters(aeron_dir, "seq").keys()
+        exported = {metric.name for metric in CounterCollector(aeron_dir).collect()}
+        assert set(re.findall(r"seriatim\w*_service_\w+", ALERTS.read_text())) <= exported
+        (tmp_path / "hosted.py").write_text(HOSTED.read_text().replace("% int(", "% len(b'' + "))
+        (tmp_path / "venue.toml").write_text(fragile + TALLY + AS_ALICE)
+        process.send_signal(signal.SIGHUP)
+        wait_for(lambda: supervisor("failed") == 0 and len(counters(aeron_dir, "seq")) == 2)
+        assert tally(config) == ("alice", 2)
+    assert list(tmp_path.glob("service-snapshots/tally/*.snapshot"))
+
+
+@pytest.mark.system
+def test_a_local_cluster_runs_a_copy_beside_each_member(tmp_path: Path):
+    write_venue(tmp_path, TALLY + AS_ALICE)
+    with up(tmp_path, Path(aeron_dir := fresh_aeron_dir()), free_ports(4), flags=("--nodes=3",)):
+        settings = {"aeron_dir": aeron_dir, "key_file": tmp_path / "operator.key", "timeout_s": TIMEOUT_S}
+        assert tally(venue_config(tmp_path / "cluster.toml", **settings)) == ("alice", 1)
+        wait_for(lambda: list(counters(aeron_dir, "outputs").values()) == [1, 1, 1])
+        assert len(list(tmp_path.rglob("service-tally-*.claim"))) == 3
+
+
+@pytest.mark.system
+def test_a_service_survives_the_loss_of_its_active_host(tmp_path: Path):
+    with Hosts(tmp_path) as hosts:
+        for add in (hosts.create, hosts.join, hosts.join):
+            write_venue((host := add(start=False)).folder, TALLY)
+            host.start()
+        hosts.await_voters(3)
+        assert tally(hosts.all[0].client_config()) == ("operator", 1)
+        active = wait_for(lambda: [host for host in hosts.all if any(counters(host.aeron_dir, "active").values())])[0]
+        active.kill()
+        assert tally(next(host for host in hosts.all if host.is_running).client_config()) == ("operator", 2)
