@@ -1,7 +1,7 @@
 """Drives a `Runner` with a real follower, real clients and snapshot files."""
 
 import time
-from contextlib import closing, suppress
+from contextlib import closing
 from dataclasses import dataclass, replace
 from pathlib import Path
 from threading import Event
@@ -12,11 +12,11 @@ from seriatim.client import Client
 from seriatim.config import ClientConfig
 from seriatim.errors import Disconnected, FollowRefused, LogRewound, NoAnswer, PositionGone
 from seriatim.journal.errors import EventLogDamaged, EventLogMismatch
-from seriatim.recorder.follow.follower import Follower
-from seriatim.recorder.follow.subscription import follow_bus
-from seriatim.recorder.follow.sources import Batch
-from seriatim.recorder.event_log.record import NO_EVENTS, Events
 from seriatim.recorder.event_log.position import LogPosition
+from seriatim.recorder.event_log.record import NO_EVENTS, Events
+from seriatim.recorder.follow.bus import BusFollower
+from seriatim.recorder.follow.sources import Batch
+from seriatim.recorder.follow.subscription import follow_bus
 from seriatim.schemas import FollowEnd
 from seriatim.services._loading import new_machine
 from seriatim.services._machine import ServiceMachine
@@ -67,7 +67,7 @@ class ServiceCopy:
         """The last seq that was read, which may be a tick after the machine's."""
         self.outage = ""
         """The reason why the log cannot be followed."""
-        self._follower: Follower | None = None
+        self._follower: BusFollower | None = None
         self._stopped = Event()
 
     def run(self) -> None:
@@ -130,7 +130,7 @@ class ServiceCopy:
             if self.has_synced:
                 snapshotter.take()
 
-    def _serve(self, runner: Runner, follower: Follower, snapshotter: Snapshotter) -> None:
+    def _serve(self, runner: Runner, follower: BusFollower, snapshotter: Snapshotter) -> None:
         while not self._stopped.is_set():
             wait_s = min(runner.turn() / 1e9, IDLE_S)
             self.has_synced = self.has_synced or runner.phase in (Phase.ACTIVE, Phase.STANDBY)
@@ -151,7 +151,7 @@ class ServiceCopy:
                 self._apply(runner, batch, follower)
                 snapshotter.poll()
 
-    def _apply(self, runner: Runner, batch: Batch, follower: Follower) -> None:
+    def _apply(self, runner: Runner, batch: Batch, follower: BusFollower) -> None:
         position = follower.position
         assert isinstance(batch, Events)
         assert position is not None
@@ -164,7 +164,7 @@ class ServiceCopy:
         if machine.position and (machine.position.time_ns or 0) + IDLE_ADVANCE_NS < time_ns < machine.next_timer_ns:
             machine.apply(NO_EVENTS, position)
 
-    def _follow(self, machine: ServiceMachine) -> Follower:
+    def _follow(self, machine: ServiceMachine) -> BusFollower:
         config = self.settings.config.current()
         config = replace(config, timeout_s=RECORDER_TIMEOUT_S * max(len(config.recorders), 1))
         return follow_bus(machine.service.from_seq, after=machine.position, log=self.settings.event_log, config=config)

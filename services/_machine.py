@@ -158,11 +158,16 @@ def _describe_input(cause: Item | Timer) -> str:
     return f"on_event, for the {type(cause.event).__name__} at seq {cause.seq}"
 
 
+def check_name(name: str) -> None:
+    """Raise ConfigError for an invalid service name."""
+    if not (isinstance(name, str) and name.isprintable() and 0 < len(name.encode()) <= NAME_BYTES_MAX):
+        raise ConfigError(f"{name!r} is not a valid service name: it must be one line of 1 to {NAME_BYTES_MAX} bytes")
+
+
 def _check_service(service: Service, name: str) -> None:
     if not isinstance(service, Service):
         raise ConfigError(f"{type(service).__name__} is not a subclass of seriatim.Service")
-    if not (isinstance(name, str) and name.isprintable() and 0 < len(name.encode()) <= NAME_BYTES_MAX):
-        raise ConfigError(f"{name!r} is not a valid service name: it must be one line of 1 to {NAME_BYTES_MAX} bytes")
+    check_name(name)
     if isinstance(service.topics, str) or not isinstance(service.topics, Collection):
         raise ConfigError(f"the topics of service {name} are {service.topics!r}; they must be a list of texts")
     for setting in ("from_seq", "snapshot_version"):

@@ -12,6 +12,7 @@ from seriatim.engine import LOGIC_VERSION
 from seriatim.journal.format import layout as journal
 from seriatim.recorder.event_log import layout as event_log
 from seriatim.schemas.messages import SCHEMA
+from seriatim.services import _snapshot_format as service_snapshot
 from seriatim.sinks.formats import PARQUET_FORMAT, REDIS_FORMAT
 from seriatim.sinks.postgres_schema import MIGRATIONS
 
@@ -46,6 +47,7 @@ def _format_versions() -> dict[str, int]:
         "event log": event_log.FORMAT,
         "snapshots": formats.SNAPSHOT,
         "publisher snapshots": formats.PUBLISHER_SNAPSHOT,
+        "service snapshots": service_snapshot.FORMAT,
         "checkpoints": formats.CHECKPOINT,
         "seal": seal.VERSION,
         "schema": SCHEMA.version,

@@ -95,6 +95,7 @@ def test_a_running_venue_exports_every_metric_of_the_dashboard_and_the_alerts(
     members: list[str], trading: tuple[str, Callable[[], None]]
 ):
     required = metric_names(ALERTS.read_text()) | metric_names(DASHBOARD.read_text())
+    required = {name for name in required if "_service_" not in name}  # see tests/services/test_services_in_up.py
     assert len(required) > 20
     wait_for(lambda: not required - metric_names(get(trading[0], "/metrics") + get(members[0], "/metrics")))
 

@@ -2,29 +2,17 @@
 
 import json
 from collections.abc import Callable, Iterator
-from contextlib import ExitStack, contextmanager
-from dataclasses import asdict, replace
+from contextlib import contextmanager
+from dataclasses import asdict
 from enum import Enum
 from functools import wraps
 from pathlib import Path
 from typing import Any
 
-import click
 import numpy as np
 
-from seriatim._common.limits import CLIENT_TIMEOUT_S
-from seriatim._transport.drivers import is_driver_running
-from seriatim.auth.keys import read_key
 from seriatim.client._admin import administer, command_name
-from seriatim.cluster.access import (
-    ClusterAccess,
-    cluster_file_of,
-    open_cluster,
-    operator_key_beside,
-)
-from seriatim.cluster.clients import client_config
-from seriatim.cluster.config import load_cluster
-from seriatim.config import IPC, ClientConfig
+from seriatim.config import ClientConfig
 from seriatim.engine import AmendInstrument, Command, DelistInstrument, EventKind, Instrument, events_of
 from seriatim.engine.reasons import REJECT_TEXTS
 from seriatim.errors import CommandRejected, NoAnswer, OutcomeUnknown
@@ -32,20 +20,12 @@ from seriatim.schemas import RejectReason
 from seriatim.tools.admin.instrument_names import resolve_symbol
 from seriatim.tools.admin.result_text import describe_result, session_warning
 from seriatim.tools.admin.session_status import SessionStatus, session_status
-from seriatim.tools.options.cluster_access import cluster_option
-from seriatim.tools.options.param_types import Number
+from seriatim.tools.options.connection import connection_config, connection_options
 from seriatim.tools.options.shared import (
-    driver_option,
-    is_given,
     json_option,
-    key_file_option,
-    option,
-    stacked,
-    tls_ca_option,
-    user_option,
 )
 from seriatim.tools.output.tables import print_line, stderr_console
-from seriatim.venue.operator_session import operator_client, temporary_driver
+from seriatim.venue.operator_session import operator_client
 from seriatim.venue.runtime.signals import Terminated
 
 OUTCOME_UNKNOWN = (
@@ -56,24 +36,6 @@ OUTCOME_UNKNOWN = (
 Action = Callable[[ClientConfig, bool], None]
 """Work that needs more than one request. It receives the connection's settings and the value of `--json`."""
 
-connection_options = stacked(
-    driver_option("Directory of the node's media driver"),
-    option("--ingress", metavar="CHANNEL", default=IPC, help="The node's Aeron ingress channel."),
-    cluster_option,
-    key_file_option("Key of --user, or the operator's key. [default: operator.key beside the cluster file, or none]"),
-    user_option,
-    tls_ca_option,
-    option(
-        "--timeout",
-        "timeout_s",
-        type=Number(0.1, 3_600),
-        default=CLIENT_TIMEOUT_S,
-        metavar="SECONDS",
-        help="Timeout for the node's response.",
-    ),
-    json_option,
-)
-
 
 def sends_command(build_command: Callable[..., Command | Action]) -> Callable[..., None]:
     """Turn a function that builds an engine command into a click callback that sends it and prints the result.
@@ -82,39 +44,19 @@ def sends_command(build_command: Callable[..., Command | Action]) -> Callable[..
     """
 
     @connection_options
+    @json_option
     @wraps(build_command)
     def run(*, cluster: str | None, key_file: Path | None, as_json: bool, **options: Any) -> None:
         settings = {name: options.pop(name) for name in ("aeron_dir", "ingress", "user", "tls_ca_file", "timeout_s")}
         settings["reconnect_s"] = settings["timeout_s"]
         command = build_command(**options)
-        with ExitStack() as stack:
-            if cluster is None:
-                config = ClientConfig(key=read_key(key_file), **settings)
-            else:
-                config = _cluster_config(cluster, key_file, settings)
-                if not (is_given("aeron_dir") or is_driver_running(config.aeron_dir)):
-                    config = replace(config, aeron_dir=stack.enter_context(temporary_driver()))
+        with connection_config(cluster=cluster, key_file=key_file, **settings) as config:
             if callable(command):
                 command(config, as_json)
             else:
                 execute(config, command, as_json)
 
     return run
-
-
-def _cluster_config(target: str, key_file: Path | None, settings: dict[str, Any]) -> ClientConfig:
-    """A client's settings. The addresses or the authority that this machine lacks come from a peer service."""
-    if settings["ingress"] != IPC:
-        raise click.UsageError("--cluster names the members; omit --ingress")
-    file, user = cluster_file_of(target), settings["user"]
-    key_file = key_file or (None if user else operator_key_beside(file))
-    if file:
-        access = ClusterAccess(load_cluster(file), read_key(key_file), user)
-    else:
-        access = open_cluster(target, key_file, user, timeout_s=settings["timeout_s"])
-    if access.cluster.require_tls and not settings["tls_ca_file"] and not (file and access.cluster.ca.exists()):
-        settings = settings | {"tls_ca": access.authority().encode()}
-    return client_config(access.cluster, key=access.key, **settings)
 
 
 def execute(config: ClientConfig, command: Command, as_json: bool) -> None:

@@ -1,0 +1,166 @@
+"""`seriatim service`: run a copy of a user's service, or compare a version of it with a journal."""
+
+import json
+import os
+import sys
+import traceback
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, redirect_stdout
+from itertools import chain, islice
+from pathlib import Path
+from typing import Any
+
+import click
+
+from seriatim.auth.keys import read_key
+from seriatim.errors import ConfigError, FollowRefused, LogRewound, PositionGone, ServiceFailed
+from seriatim.journal.storage.bounds import journal_end
+from seriatim.services._comparison import compare_outputs
+from seriatim.services._copy import CopySettings, missing_history, position_problem
+from seriatim.services._loading import load_class, new_machine
+from seriatim.services._machine import check_name
+from seriatim.services._process import run_copy
+from seriatim.services._service import Service
+from seriatim.services._snapshot_format import ServiceId
+from seriatim.services._snapshot_store import SnapshotStore
+from seriatim.tools.options.connection import connection_config, connection_options
+from seriatim.tools.options.param_types import NonEmptyPath, Number
+from seriatim.tools.options.service import service
+from seriatim.tools.options.shared import is_given, option
+from seriatim.venue.runtime.readiness import notify_ready, notify_serving
+from seriatim.venue.runtime.signals import stop_signals
+from seriatim.venue.service_tables import SNAPSHOTS
+
+DIFFERENCES_SHOWN = 20
+LIVE_OPTIONS = "aeron_dir", "ingress", "cluster", "tls_ca_file", "timeout_s", "log", "interval_s"
+"""The parameters that have no meaning with --against."""
+
+
+class _ServiceName(click.ParamType):
+    name = "name"
+
+    def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> str:
+        try:
+            check_name(value)
+        except ConfigError as error:
+            self.fail(str(error), param, ctx)
+        return value
+
+
+@click.command("service")
+@click.argument("target", metavar="MODULE:CLASS")
+@option("--name", type=_ServiceName(), help="Name that the service's copies share. [default: the class's name]")
+@option(
+    "--snapshots",
+    type=NonEmptyPath(file_okay=False),
+    default=SNAPSHOTS,
+    help="Directory for snapshots, which copies and services may share.",
+)
+@option(
+    "--snapshot-interval",
+    "interval_s",
+    type=Number(0.1, 86_400),
+    default=60.0,
+    metavar="SECONDS",
+    help="Time between snapshots.",
+)
+@option(
+    "--log",
+    type=NonEmptyPath(file_okay=False),
+    help="Read this local event log, and keep the history that the service needs. [default: follow a recorder]",
+)
+@option(
+    "--against",
+    type=NonEmptyPath(exists=True, file_okay=False),
+    metavar="JOURNAL",
+    help="Only list where the outputs differ from those in this journal, and exit with 1 if any does.",
+)
+@connection_options
+@service()
+def command(
+    *,
+    target: str,
+    name: str | None,
+    snapshots: Path,
+    interval_s: float,
+    log: Path | None,
+    against: Path | None,
+    parent_exited: Callable[[], bool],
+    **connection: Any,
+) -> None:
+    """Run a copy of a subclass of seriatim.Service until Ctrl-C. MODULE may also be a .py file.
+
+    Copies with the same name and user are one service: one sends its outputs, and the others stand by. A --user needs
+    the role publish, without --log also observe, and the roles for the commands that the service submits.
+
+    \b
+    Examples:
+      seriatim service risk.py:LossLimit
+      seriatim service risk:LossLimit --cluster cluster.toml \\
+          --user risk --key-file risk.key
+      seriatim service risk.py:LossLimit --against my-venue/journal
+    """
+    given = click.get_current_context().params
+    if against and (unused := [each for each in command.params if each.name in LIVE_OPTIONS and is_given(each.name)]):
+        raise click.UsageError(f"--against reads only the journal; omit {unused[0].opts[0]}.")
+    if given["with_parent"] and not against:  # a supervisor reads only the log, so the service's prints would block
+        os.dup2(sys.stderr.fileno(), sys.stdout.fileno())
+        sys.stdout = sys.stderr
+    with _user_traceback():
+        service_class = load_class(target)
+        store = SnapshotStore(snapshots, ServiceId(name or service_class.__name__, connection["user"]))
+        if against is not None:
+            with redirect_stdout(sys.stderr):
+                differences = _compare(service_class, store, against, read_key(connection["key_file"]))
+            _print_differences(*differences, as_json=given["as_json"])
+            return
+        with connection_config(**connection) as config, stop_signals() as stopped:
+            notify_ready()
+            settings = CopySettings(service_class, store, config, log, interval_s)
+            run_copy(settings, lambda seconds: stopped.wait(seconds) or parent_exited(), notify_serving)
+
+
+@contextmanager
+def _user_traceback() -> Iterator[None]:
+    """Print the cause of a failure, from the user's first frame on."""
+    try:
+        yield
+    except ServiceFailed as failure:
+        if (cause := failure.__cause__) is not None:
+            frames = cause.__traceback__
+            while frames and frames.tb_frame.f_globals.get("__name__", "").startswith(("seriatim.", "importlib")):
+                frames = frames.tb_next
+            traceback.print_exception(type(cause), cause, frames)
+        raise
+
+
+def _compare(service_class: type[Service], store: SnapshotStore, journal: Path, key: bytes) -> tuple[int, list[str]]:
+    """Return the first seq that could be compared, and the first differences."""
+    machine, first_seq = new_machine(service_class, store.service), 0
+    for path, snapshot in chain([(None, None)], store.load(machine.service.snapshot_version, newest_first=False)):
+        if snapshot is not None:
+            if snapshot.position.seq > journal_end(journal):
+                continue  # nothing would be compared
+            machine = new_machine(service_class, store.service)
+            machine.restore(snapshot)
+        try:
+            return machine.seq + 1, list(islice(compare_outputs(machine, journal, key), DIFFERENCES_SHOWN + 1))
+        except (FollowRefused, LogRewound, PositionGone) as error:
+            if path is not None:
+                store.skip(path, position_problem(error))
+            elif isinstance(error, PositionGone):
+                first_seq = error.seq
+            else:
+                raise
+    raise missing_history(machine, store, first_seq)
+
+
+def _print_differences(from_seq: int, differences: list[str], *, as_json: bool) -> None:
+    shown, has_more = differences[:DIFFERENCES_SHOWN], len(differences) > DIFFERENCES_SHOWN
+    if as_json:
+        click.echo(json.dumps({"from_seq": from_seq, "differences": shown, "has_more": has_more}))
+    else:
+        count = f"more than {len(shown)}" if has_more else len(shown) or "none"
+        click.echo("\n".join((*shown, f"Differences from seq {from_seq} on: {count}")))
+    if differences:
+        sys.exit(1)
