@@ -12,8 +12,8 @@ use engine::event::{Event, RejectReason};
 use messages::durability::Durability;
 use messages::outcome_kind::OutcomeKind;
 use messages::{
-    ReadBuf, define_instrument_codec, drop_copy_codec, event_codec, open_session_codec, outcome_codec, set_halt_codec,
-    set_user_status_codec,
+    ReadBuf, define_instrument_codec, drop_copy_codec, event_codec, open_session_codec, outcome_codec, publish_codec,
+    set_halt_codec, set_user_status_codec,
 };
 use sequencer::log::block::{HeaderHash, SealedBlock};
 use sequencer::log::frame::{MESSAGE_HEADER_BYTES, MessageHeader, SequencedFrame};
@@ -324,7 +324,8 @@ impl Checker {
         all.any(|(id, other)| id != session && other.owner == owner && other.name.as_deref() == Some(name))
     }
 
-    /// Checks that administration needs the role and nothing else is denied. The delivery checker covers drop copies.
+    /// Checks that administration and publishing need their roles, and that nothing else is denied. The delivery
+    /// checker covers drop copies.
     fn check_roles(&mut self, frame: &SequencedFrame) {
         let (session, template) = (frame.command.session, frame.command.template());
         let Some((_, user)) = self.users.get(&session) else { return };
@@ -333,7 +334,8 @@ impl Checker {
         let admin_templates = define_instrument_codec::SBE_TEMPLATE_ID..=set_halt_codec::SBE_TEMPLATE_ID;
         let is_admin_command =
             admin_templates.contains(&template) || template == set_user_status_codec::SBE_TEMPLATE_ID;
-        let lacks_role = is_admin_command && !user.roles.get_administer();
+        let lacks_role = is_admin_command && !user.roles.get_administer()
+            || template == publish_codec::SBE_TEMPLATE_ID && !user.roles.get_publish();
         let is_executed = frame.command.number != 0 && !matches!(events, [Event::Rejected(_)]);
         self.require(!(lacks_role && is_executed), || {
             format!("session {session} executed template {template} without the role")

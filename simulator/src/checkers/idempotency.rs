@@ -11,6 +11,7 @@ use sequencer::replica::generation::FIRST_GENERATION;
 use sequencer::replica::{Applied, Replica};
 use sequencer::session::gateway_numbers::GatewayNumbers;
 use sequencer::session::outcome::Outcome;
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The first command under a key.
@@ -70,7 +71,7 @@ impl IdempotencyChecker {
         let (key, seq) = ((frame.command.session, origin.key()), frame.seq);
         let (is_first_use, is_valid) =
             match self.originals.get(&key).filter(|original| original.until_ns > frame.time_ns) {
-                Some(original) if original.body == body => {
+                Some(original) if original.body == *body => {
                     let (number, outcome) =
                         (frame.command.number, Outcome { crc: frame.command.crc, ..original.outcome });
                     (false, events.is_empty() && applied == Applied::Repeated { number, outcome })
@@ -99,7 +100,7 @@ impl IdempotencyChecker {
         let [Event::Administered(administered)] = events else { return };
         if administered.template == set_numbers_codec::SBE_TEMPLATE_ID {
             let fields = set_numbers_codec::SetNumbersDecoder::default();
-            let fields = fields.wrap(ReadBuf::new(body), MESSAGE_HEADER_BYTES, 0, 0);
+            let fields = fields.wrap(ReadBuf::new(&body), MESSAGE_HEADER_BYTES, 0, 0);
             numbers.next_in = fields.next_in().unwrap_or(numbers.next_in);
             if fields.restarts() == Boolean::True {
                 numbers.counts_from = last_event;
@@ -118,16 +119,22 @@ impl IdempotencyChecker {
     }
 }
 
-/// Splits a body into the command and its origin, which simulated clients put last. An origin after garbage does not
-/// count.
-fn split(body: &[u8]) -> (&[u8], Option<origin_codec::OriginDecoder<'_>>) {
-    let Some((command, last)) = body.len().checked_sub(ORIGIN_BYTES).map(|at| body.split_at(at)) else {
-        return (body, None);
-    };
-    let is_complete = |header: MessageHeader| command.len() == MESSAGE_HEADER_BYTES + usize::from(header.block_length);
-    let is_origin = |header: MessageHeader| header.template == origin_codec::SBE_TEMPLATE_ID;
-    if !MessageHeader::read(command).is_some_and(is_complete) || !MessageHeader::read(last).is_some_and(is_origin) {
-        return (body, None);
+/// Splits a body into the command and the origin after its root block. The command keeps the bytes after the origin:
+/// gateway fields, or a message's topic and payload.
+fn split(body: &[u8]) -> (Cow<'_, [u8]>, Option<origin_codec::OriginDecoder<'_>>) {
+    if let Some((_, root, rest)) = split_message(body)
+        && let Some((origin_codec::SBE_TEMPLATE_ID, origin, trailer)) = split_message(rest)
+        && origin.len() >= ORIGIN_BYTES
+    {
+        let origin = origin_codec::OriginDecoder::default().wrap(ReadBuf::new(origin), MESSAGE_HEADER_BYTES, 0, 0);
+        return ([root, trailer].concat().into(), Some(origin));
     }
-    (command, Some(origin_codec::OriginDecoder::default().wrap(ReadBuf::new(last), MESSAGE_HEADER_BYTES, 0, 0)))
+    (body.into(), None)
+}
+
+/// Returns the first message's template id, its header and root block, and the remaining bytes.
+fn split_message(bytes: &[u8]) -> Option<(u16, &[u8], &[u8])> {
+    let header = MessageHeader::read(bytes)?;
+    let (message, rest) = bytes.split_at_checked(MESSAGE_HEADER_BYTES + usize::from(header.block_length))?;
+    Some((header.template, message, rest))
 }

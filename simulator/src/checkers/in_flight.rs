@@ -1,7 +1,7 @@
 //! Checks that no sender makes the others wait for the disk: while there are several connections, the unpersisted bytes
 //! of each user, and of each operator connection, are bounded.
 
-use crate::environment::network::POLL_BYTES_MAX;
+use crate::environment::network::poll_bytes_max;
 use sequencer::ingress::intake::ConnectionId;
 use sequencer::session::users::{OPERATOR, UserName};
 use std::collections::BTreeMap;
@@ -16,6 +16,7 @@ pub struct InFlightChecker {
     /// separately.
     filling: BTreeMap<(UserName, ConnectionId), usize>,
     writing: BTreeMap<(UserName, ConnectionId), usize>,
+    longest_frame_bytes: usize,
 }
 
 impl InFlightChecker {
@@ -29,10 +30,11 @@ impl InFlightChecker {
         is_only_connection: bool,
     ) -> Result<(), String> {
         let sender = (user, if user == OPERATOR { connection } else { 0 });
+        self.longest_frame_bytes = self.longest_frame_bytes.max(bytes);
         let filling = self.filling.entry(sender).or_default();
         *filling += bytes;
         let unpersisted_bytes = *filling + self.writing.get(&sender).copied().unwrap_or(0);
-        match is_only_connection || unpersisted_bytes < IN_FLIGHT_BYTES_MAX + POLL_BYTES_MAX {
+        match is_only_connection || unpersisted_bytes < IN_FLIGHT_BYTES_MAX + poll_bytes_max(self.longest_frame_bytes) {
             true => Ok(()),
             false => Err(format!("connection {connection} has {unpersisted_bytes} unpersisted bytes, above its limit")),
         }

@@ -10,8 +10,12 @@ pub type ChannelId = u32;
 
 /// Messages that a node reads from one connection per duty cycle.
 const MESSAGES_PER_POLL: usize = 8;
-/// Upper bound of the bytes in those messages; none is longer than twice [`MESSAGE_BYTES`].
-pub const POLL_BYTES_MAX: usize = MESSAGES_PER_POLL * 2 * MESSAGE_BYTES;
+
+/// Returns an upper bound of the bytes that a node reads from one connection per duty cycle. A message exceeds
+/// [`MESSAGE_BYTES`] by at most one frame.
+pub fn poll_bytes_max(longest_frame_bytes: usize) -> usize {
+    MESSAGES_PER_POLL * (MESSAGE_BYTES + longest_frame_bytes.max(MESSAGE_BYTES))
+}
 
 /// Messages in transit in one direction.
 #[derive(Debug, Default)]
