@@ -15,7 +15,7 @@ from seriatim.recorder.event_log.position import LogPosition
 from seriatim.recorder.event_log.record import Events
 from seriatim.schemas import RefusalReason
 from seriatim.services._machine import ServiceMachine
-from seriatim.services._sender import Sender
+from seriatim.services._sender import ProbeAck, Sender
 
 log = Log("seriatim.service")
 
@@ -25,6 +25,9 @@ POLL_NS = 1_000_000
 """Interval of the turns while a response or send capacity is awaited."""
 TURNS_PER_TAKEOVER = 4
 """A takeover needs this many turns, so that a copy that was suspended reads the log first."""
+BACKOFF_MAX = 16
+"""Limit of the factor on the takeover timeout. It doubles with each claim that is displaced before it can send.
+Otherwise, on a slow venue, the copies could displace each other forever."""
 FINAL_REFUSALS = (
     RefusalReason.LOGON_DENIED,
     RefusalReason.USER_DISABLED,
@@ -64,16 +67,25 @@ class Runner:
         self._turned_ns = self._retry_ns = clock_ns()
         self._overdue_ns: int | None = None
         """How long a standby has waited for the active copy; None if it waits for nothing."""
-        self._offset_ns = 0
+        self._backoff = 1
+        self._offset_ns = -math.inf
         """Log time minus `clock_ns`. The host's wall clock may be far from the log's."""
+
+    @property
+    def is_idle(self) -> bool:
+        """True if it waits only for an input, or for a timer that is not due."""
+        is_ready = self.phase in (Phase.STANDBY, Phase.ACTIVE)
+        return is_ready and not self.machine.outputs and self._until_timer_ns(self._clock_ns()) > 0
 
     def apply(self, batch: Events, position: LogPosition) -> None:
         """Execute the next batch. Raises ServiceFailed."""
         machine = self.machine
-        self._offset_ns = (position.time_ns or 0) - self._clock_ns()
+        self._offset_ns = max(self._offset_ns, (position.time_ns or 0) - self._clock_ns())  # the batch may be old
         logged, had_outputs = machine.outputs.logged, len(machine.outputs) > 0
         machine.apply(batch, position)
-        if machine.outputs.logged > logged or not had_outputs:
+        if machine.outputs.logged > logged:
+            self._overdue_ns, self._backoff = None, 1
+        elif not had_outputs:
             self._overdue_ns = None
 
     def turn(self) -> float:
@@ -102,18 +114,20 @@ class Runner:
             else:
                 if self.phase is not Phase.SYNCING:
                     log.warning("service has lost its session", service=self.machine.name, reason=str(error))
+                if self.phase is Phase.CLAIMING:
+                    self._backoff = min(2 * self._backoff, BACKOFF_MAX)
                 self._retry_ns = now_ns + (self._takeover_ns if self.phase is Phase.SYNCING else 0)
                 self.phase = Phase.SYNCING
         return 0
 
     def _stand_by(self, now_ns: int, elapsed_ns: int) -> float:
         if not self.machine.outputs and (wait_ns := self._until_timer_ns(now_ns)) > 0:
-            self._overdue_ns = None
+            self._overdue_ns, self._backoff = None, 1
             return wait_ns
         interval_ns = self._takeover_ns // TURNS_PER_TAKEOVER
         self._overdue_ns = 0 if self._overdue_ns is None else self._overdue_ns + min(elapsed_ns, interval_ns)
-        if self._overdue_ns < self._takeover_ns:
-            return min(interval_ns, self._takeover_ns - self._overdue_ns)
+        if (remaining_ns := self._backoff * self._takeover_ns - self._overdue_ns) > 0:
+            return min(interval_ns, remaining_ns)
         self._claim(yields=False)  # a hung copy's background thread keeps its logon alive
         return 0
 
@@ -123,18 +137,16 @@ class Runner:
         self._sender = Sender(self._new_client(self.machine.session_name, yields))
 
     def _use_session(self, sender: Sender, now_ns: int) -> float:
-        if (ack := sender.poll()) is not None:
-            self._offset_ns = ack.time_ns - now_ns
+        if (ack := sender.poll(now_ns)) is not None:  # stamped at some time since it was sent
+            self._offset_ns = min(max(self._offset_ns, ack.time_ns - now_ns), ack.time_ns - sender.probed_ns)
         machine = self.machine
-        has_read_probe = sender.ack is not None and machine.seq >= sender.ack.seq
+        has_read_probe = self._has_read(sender.ack)
         if has_read_probe and self.phase is Phase.SYNCING:
             self._claim(yields=True)
             return 0
         if has_read_probe and self.phase is Phase.CLAIMING:
-            self.phase = Phase.ACTIVE
-            if sender.next_output > machine.outputs.logged:  # otherwise another copy has taken over since
-                machine.outputs.check_number(sender.next_output, machine.seq)
-            log.info("service is active", service=machine.name, seq=machine.seq, next_output=sender.next_output)
+            self._activate(sender)
+            return 0
         if self.phase is Phase.ACTIVE and not self._send_outputs(sender):
             return POLL_NS
         if not has_read_probe:
@@ -143,6 +155,24 @@ class Runner:
             sender.probe()  # an idle log has no time of its own
             return 0
         return min(wait_ns, self._takeover_ns // TURNS_PER_TAKEOVER if machine.outputs else math.inf)
+
+    def _has_read(self, ack: ProbeAck | None) -> bool:
+        """The seq alone could be that of a history which a restore has replaced."""
+        if ack is None or self.machine.seq < ack.seq:
+            return False
+        return (position := self.machine.position) is None or (position.time_ns or 0) >= ack.time_ns
+
+    def _activate(self, sender: Sender) -> None:
+        machine = self.machine
+        if sender.next_output <= machine.outputs.logged:
+            raise Disconnected("another copy has taken over")
+        if sender.next_output > machine.outputs.logged + 1 and sender.probes == 1:
+            # A crash of a `relaxed` node may have lost the logon and the outputs that it reported. If so, this fails.
+            sender.probe()
+            return
+        machine.outputs.check_number(sender.next_output, machine.seq)
+        self.phase = Phase.ACTIVE
+        log.info("service is active", service=machine.name, seq=machine.seq, next_output=sender.next_output)
 
     def _send_outputs(self, sender: Sender) -> bool:
         """Send the outputs that are new. Return False if some must wait."""

@@ -38,13 +38,17 @@ class Sender:
         """The number of the next output to send; 0 until the logon has reported it."""
         self.ack: ProbeAck | None = None
         """The ack of the last probe; None until it arrives."""
+        self.probes = 0
+        """The number of probes sent."""
+        self.probed_ns = 0
+        """The time of the poll that sent the last probe."""
         self._probe_number = 0
 
     def probe(self) -> None:
         """Send another probe with the next poll."""
         self.ack, self._probe_number = None, 0
 
-    def poll(self) -> ProbeAck | None:
+    def poll(self, now_ns: int) -> ProbeAck | None:
         """Read the responses, and return the probe's ack if it is among them. Raises CommandRejected for a probe."""
         if not self.next_output:
             if not self._logon.step():
@@ -55,7 +59,8 @@ class Sender:
             acked = self._read(rows[rows["number"] != 0]) or acked
         if not self._probe_number and self._is_logged_on():
             number, count = self._client._session.send_encoded([PROBE])
-            self._probe_number = number if count else 0
+            if count:
+                self._probe_number, self.probes, self.probed_ns = number, self.probes + 1, now_ns
         return acked
 
     def _read(self, rows: np.ndarray) -> ProbeAck | None:
