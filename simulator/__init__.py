@@ -13,6 +13,7 @@ from seriatim._aliases import add_aliases
 from seriatim.simulator.client import SimulatedClient
 from seriatim.simulator.failover import FailoverVenue
 from seriatim.simulator.receiver import SimulatedReceiver
+from seriatim.simulator.services._service import SimulatedService
 from seriatim.simulator.simulation import (
     CLUSTER_COUNTS,
     CLUSTER_FAULTS,
@@ -37,6 +38,7 @@ __all__ = [
     "RunResult",
     "SimulatedClient",
     "SimulatedReceiver",
+    "SimulatedService",
     "SimulatedVenue",
     "Simulation",
     "run",

@@ -1,5 +1,6 @@
 """`seriatim.Client` on a simulated venue. A blocking call advances virtual time instead of waiting."""
 
+import weakref
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any, cast, overload
 
@@ -53,7 +54,12 @@ class SimulatedClient(Client):
         return self.venue.native.random()
 
     def _link_for(self, config: ClientConfig | None) -> NativeLink:  # noqa: ARG002
-        return cast("NativeLink", SimulatedLink(core.Link(self.venue.native, self._index)))
+        venue = weakref.proxy(self.venue)  # the garbage collector cannot see a cycle through the native link
+        link = core.Link(venue.native, self._index, lambda: venue._services.on_alarm())  # noqa: PLW0108
+        return cast("NativeLink", SimulatedLink(link))
+
+    def _release_at_exit(self) -> bool:
+        return True
 
     def connect(self) -> None:
         """Like `Client.connect`, but retries while the node restarts, and does nothing if already connected."""

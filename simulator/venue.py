@@ -1,6 +1,7 @@
 """A simulated venue for testing gateways and strategies. The test drives its clients and advances time."""
 
 from collections.abc import Callable, Iterable
+from numbers import Real
 from typing import Self, SupportsIndex
 
 from seriatim._core import simulator as core
@@ -8,11 +9,15 @@ from seriatim._transport.session_claim import NO_TAG
 from seriatim.errors import ConfigError, NoAnswer, SeriatimError
 from seriatim.marketdata import Books
 from seriatim.sequencer.replica import State, read_state
-from seriatim.simulator._timeline import timeline_lines
+from seriatim.simulator._log import SimulatedLog
+from seriatim.simulator._timeline import Timeline
 from seriatim.simulator.client import STEPS_PER_POLL, TIMEOUT_S, SimulatedClient
 from seriatim.simulator.failover import FailoverVenue, MemberFault
 from seriatim.simulator.receiver import SimulatedReceiver
+from seriatim.simulator.services._scheduler import SERVICE_FAULTS, ServiceScheduler
+from seriatim.simulator.services._service import S, SimulatedService
 from seriatim.simulator.simulation import (
+    CLUSTER_FAULTS,
     CLUSTER_SIZES,
     FAULTS,
     STEPS_MAX,
@@ -20,6 +25,7 @@ from seriatim.simulator.simulation import (
     ClusterSimulation,
     RunResult,
     Simulation,
+    check_faults,
     read_outcome,
 )
 
@@ -31,6 +37,9 @@ DEFAULT_CLUSTER_FAULTS = (
     *("torn-write", "clock-skew"),
 )
 """A cluster's default faults. They stop no member permanently, so a majority remains when the test kills one."""
+SKIP_NS_MIN = 500_000_000
+"""Shorter idle periods are simulated step by step. It also exceeds every seeded fault and takeover."""
+ADVANCE_S_MAX = 366 * 86_400
 
 
 class InvariantViolation(SeriatimError):
@@ -44,7 +53,8 @@ class SimulatedVenue(FailoverVenue):
     `durability` is by default `fsync` for one node, and always `quorum` for a cluster.
 
     Only the test's clients trade, unless `clients` adds background clients, which send orders in instruments 1 and 2.
-    Time passes only in `run` and while a client waits. Raises InvariantViolation as soon as an invariant is violated.
+    Time passes only in `run` and `advance`, and while a client or a subscription waits. Raises InvariantViolation as
+    soon as an invariant is violated.
 
     The seed's faults are numbered from 1. `only_faults` names those to inject; the others are left out.
     """
@@ -69,7 +79,8 @@ class SimulatedVenue(FailoverVenue):
                 raise ConfigError(f"only_faults is {only_faults!r}; the number of a fault is a whole number from 1")
         self.native = core.Venue(self.simulation.native(), only_faults)
         """The native venue, for its clients."""
-        self._start_ns = self.now_ns
+        self._timeline, self._log = Timeline(self.native), SimulatedLog(self.native)
+        self._services = ServiceScheduler(self, [name for name in SERVICE_FAULTS if faults is None or name in faults])
         self._has_ended = False
         self._clients: list[SimulatedClient] = []
         """Keeps the clients connected, so that a run does not depend on the garbage collector."""
@@ -97,7 +108,7 @@ class SimulatedVenue(FailoverVenue):
     @property
     def injected_faults(self) -> dict[int, str]:
         """The names of the faults that the seed has injected so far, by their numbers."""
-        return dict(self.native.injected())
+        return dict(sorted([*self.native.injected(), *self._services.injected.items()]))
 
     @property
     def has_ended(self) -> bool:
@@ -142,13 +153,34 @@ class SimulatedVenue(FailoverVenue):
         """Return a receiver of the venue's market data. `books` is as in `seriatim.marketdata.Receiver`."""
         return SimulatedReceiver(self, books)
 
+    def service(self, factory: Callable[[], S], *, replicas: int = 2, name: str | None = None) -> SimulatedService[S]:
+        """Start copies of a service as the operator. `factory` is its class, or a function that creates an instance.
+        `name` is by default that of the class.
+
+        The copies run whenever time passes. If one fails, the service stops, and that call raises ServiceFailed.
+        """
+        service = SimulatedService(self, factory, replicas, name)
+        self._services.add(service)
+        return service
+
     def run(self, steps: int = 1, *, faults: bool = True) -> None:
         """Advance the simulation. Each step takes up to 60 µs, runs one actor and may inject a fault."""
         if not isinstance(steps, SupportsIndex) or steps.__index__() < 0:
             raise ConfigError(f"steps must be a non-negative integer, not {steps!r}")
         for done in range(0, steps, STEPS_PER_CALL):
-            self.native.step(min(STEPS_PER_CALL, steps - done), bool(faults))
+            remaining = min(STEPS_PER_CALL, steps - done)
+            while remaining := self.native.step(remaining, bool(faults)):
+                self._services.on_alarm()
             self._raise_on_violation()
+
+    def advance(self, seconds: float) -> None:
+        """Let at least this much virtual time pass, and skip the idle periods between the services' timers.
+
+        A skip is like a suspension of all machines: a cluster may elect another leader, and orders expire at its end.
+        """
+        if not isinstance(seconds, Real) or not 0 <= seconds <= ADVANCE_S_MAX:
+            raise ConfigError(f"seconds is {seconds!r}; it must be a number from 0 to {ADVANCE_S_MAX}")
+        self._advance(seconds, lambda: False)
 
     def run_until(self, condition: Callable[[], object], what: str = "the condition was not met") -> None:
         """Advance the simulation until `condition()` is true. Raises NoAnswer with the text `what` on a timeout."""
@@ -186,17 +218,24 @@ class SimulatedVenue(FailoverVenue):
     def check(self) -> State:
         """Clear all faults, wait until every command has its response, and compare the live node with a replay of its
         journal. Return the state of the log.
+
+        It also waits for the services' outputs, but not for timers that are not due. It raises ServiceDiverged if a
+        service differs from a replay, reads the wall clock, or has an incomplete snapshot.
         """
         self.heal()
         self.native.resume_clients()
         self._settle(lambda: self.native.unsettled() is None)
+        if any(self._services):
+            self._services.settle()
+            self._settle(lambda: self.native.unsettled() is None)
         self.native.check_end()
         self._raise_on_violation()
+        self._services.check()
         return self.order
 
     def timeline(self) -> list[str]:
-        """Return the last 1,000 entries as text: faults, elections, and the clients' logons, commands and events."""
-        return list(timeline_lines(self.native.timeline(), self._start_ns))
+        """Return the last 1,000 entries as text: faults, elections, takeovers, logons, commands and events."""
+        return self._timeline.lines()
 
     def __enter__(self) -> Self:
         _ = self.now_ns  # raises if the venue has ended
@@ -205,6 +244,7 @@ class SimulatedVenue(FailoverVenue):
     def __exit__(self, *_: object) -> None:
         self._has_ended = True
         self.native.close()
+        self._log.close()
         self._clients.clear()
 
     def _current_leader(self) -> int | None:
@@ -219,6 +259,7 @@ class SimulatedVenue(FailoverVenue):
 
     def _heal(self) -> None:
         self.native.clear_faults()
+        self._services.heal()
         self.run(STEPS_PER_POLL, faults=False)
         self._settle(self.native.has_converged)
 
@@ -227,12 +268,31 @@ class SimulatedVenue(FailoverVenue):
             self.leader()
 
     def _settle(self, condition: Callable[[], object]) -> None:
-        if not self._run_until(condition, faults=False):
-            raise InvariantViolation(f"seed {self.seed}: the venue did not settle: {self.native.unsettled()}")
+        with self._services.suspended():
+            if not self._run_until(condition, faults=False):
+                raise self._violation(f"the venue did not settle: {self.native.unsettled()}")
 
-    def _run_until(self, condition: Callable[[], object], *, faults: bool) -> bool:
+    def _advance(self, seconds: float, is_done: Callable[[], object]) -> None:
+        """Like `advance`, but return as soon as `is_done()`."""
+        end_ns = self.now_ns + round(min(seconds, ADVANCE_S_MAX) * 1e9)
+        length, grown_ns = len(self._log), self.now_ns
+        while not is_done() and self.now_ns < end_ns:
+            is_idle = self._services.is_idle
+            if len(self._log) > length:
+                length, grown_ns = len(self._log), self.now_ns
+            # If the test's faults keep the venue or a service from settling, more steps would change nothing.
+            is_stuck = self.now_ns - grown_ns > SKIP_NS_MIN
+            gap_ns = int(min(end_ns, self._services.wake_ns) if is_idle else end_ns) - self.now_ns
+            may_skip = gap_ns > SKIP_NS_MIN and (is_idle or self.now_ns - grown_ns > SKIP_NS_MIN // 2)
+            if may_skip and (is_stuck or (is_idle and self.native.unsettled() is None)):
+                self._timeline.note("the clock", f"skips {gap_ns / 1e9:.3f} s")
+                self.native.skip(gap_ns)
+                grown_ns = self.now_ns
+            self.run(STEPS_PER_POLL, faults=not may_skip)
+
+    def _run_until(self, condition: Callable[[], object], *, faults: bool, timeout_s: float = TIMEOUT_S) -> bool:
         """Advance the simulation until `condition()` is true. Return False on a timeout."""
-        until_ns = self.now_ns + TIMEOUT_S * 1e9
+        until_ns = self.now_ns + timeout_s * 1e9
         while not condition():
             if self.now_ns > until_ns:
                 return False
@@ -241,7 +301,10 @@ class SimulatedVenue(FailoverVenue):
 
     def _raise_on_violation(self) -> None:
         if (violation := self.native.violation()) is not None:
-            raise InvariantViolation(f"seed {self.seed}: {violation}")
+            raise self._violation(violation)
+
+    def _violation(self, text: str) -> InvariantViolation:
+        return InvariantViolation(f"seed {self.seed}: {text}")
 
 
 def _simulation(
@@ -251,6 +314,8 @@ def _simulation(
         raise ConfigError(f"nodes of a simulated venue must be 1, 3 or 5, not {nodes!r}")
     if faults is None:
         faults = DEFAULT_FAULTS if nodes == 1 else DEFAULT_CLUSTER_FAULTS
+    check_faults(faults, (*(FAULTS if nodes == 1 else CLUSTER_FAULTS), *SERVICE_FAULTS))
+    faults = tuple(name for name in faults if name not in SERVICE_FAULTS)
     if nodes == 1:
         return Simulation(seed, 0, clients, faults, "fsync" if durability is None else durability)
     simulation = ClusterSimulation(seed, 0, clients, faults, "quorum" if durability is None else durability, nodes)

@@ -16,6 +16,8 @@ pub const NODE_WEIGHT: u64 = 2;
 pub struct Context {
     /// Virtual time, in nanoseconds since the Unix epoch.
     pub now_ns: i64,
+    /// The part of virtual time that was skipped. Clients' clocks omit it, so that no connection times out.
+    pub skipped_ns: i64,
     /// Source of randomness.
     pub random: Random,
     /// The clients' connections.

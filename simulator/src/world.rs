@@ -132,7 +132,7 @@ impl World {
         let mut random = Random::new(config.seed);
         let (clients, links) = new_clients(&config, &servers, &mut random);
         let (network, checker, report) = (Network::default(), Checker::new(config.durability), RunReport::default());
-        let context = Context { now_ns: START_NS, random, network, checker, report };
+        let context = Context { now_ns: START_NS, skipped_ns: 0, random, network, checker, report };
         Self { config, context, servers, clients, links, takeover_clients: Vec::new(), step_divisor: 1 }
     }
 

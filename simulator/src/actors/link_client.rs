@@ -95,7 +95,7 @@ impl LinkClient {
 
     /// Runs one step: the link's periodic work if that is due, and one call of each application.
     pub fn step(&mut self, context: &mut Context, generates_commands: bool) {
-        let now_ns = clock_ns(context.now_ns);
+        let now_ns = clock_ns(context.now_ns - context.skipped_ns);
         self.carry(context);
         if now_ns >= self.due_ns {
             self.due_ns = now_ns + self.link.do_work(now_ns);

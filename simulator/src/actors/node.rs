@@ -55,7 +55,7 @@ impl SimulatedNode {
 
     /// Runs one duty cycle when the node's clock shows `clock_ns`.
     pub fn step(&mut self, clock_ns: i64, disk: &mut Disk, context: &mut Context) {
-        let Context { now_ns, network, checker, random, report } = context;
+        let Context { now_ns, network, checker, random, report, .. } = context;
         if let Some(block) = disk.poll_commit(*now_ns) {
             checker.committed(block, report);
             self.checker.in_flight.committed();

@@ -27,6 +27,9 @@ pub struct SingleHost {
     faults: Faults,
     /// Lag of the node's clock behind virtual time.
     clock_lag_ns: i64,
+    /// True if the clock is never behind the log, as in production. Otherwise the log's time stands still after
+    /// [`Fault::ClockBack`], which tests the sequencer's own guard but stops all timers.
+    pub continues_log_time: bool,
     disk: Disk,
     process: Process,
     /// Faults pending for the next start: a flipped bit, and a clock that is set back.
@@ -43,6 +46,7 @@ impl SingleHost {
             config,
             faults,
             clock_lag_ns: 0,
+            continues_log_time: false,
             disk: Disk::default(),
             process: Process::Down { until_ns: START_NS },
             bit_rot_pending: false,
@@ -63,6 +67,9 @@ impl SingleHost {
 
     /// Runs one duty cycle of the node, or starts it when it is due.
     pub fn step(&mut self, context: &mut Context) {
+        if self.continues_log_time {
+            self.clock_lag_ns = self.clock_lag_ns.min(context.now_ns - context.checker.follower().position().time_ns);
+        }
         match &mut self.process {
             Process::Up(node) => node.step(context.now_ns - self.clock_lag_ns, &mut self.disk, context),
             Process::Down { until_ns } if context.now_ns >= *until_ns => self.start(context),

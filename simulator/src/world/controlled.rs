@@ -9,14 +9,16 @@ use crate::actors::recorder::Outage;
 use crate::actors::session_log::SessionLog;
 use crate::context::{NODE_WEIGHT, STEP_NS};
 use crate::environment::random::Random;
-use crate::environment::transport::SimulatedLink;
+use crate::environment::transport::{SimulatedLink, clock_ns};
 use crate::faults::Fault;
 use crate::servers::Servers;
 use crate::servers::cluster::hold::HeldFault;
 use crate::servers::profile::Profile;
 use crate::servers::single::FAULT_ONE_IN;
 use crate::timeline::{Entry, Timeline};
-use client::config::Config;
+use client::config::{Claim, Config};
+use client::link::Slot;
+use sequencer::client::missed::LastEvent;
 use std::collections::BTreeSet;
 
 /// A node's default: sessions are kept for seven days.
@@ -25,6 +27,17 @@ const SESSION_EXPIRY_NS: i64 = 7 * 24 * 3_600 * 1_000_000_000;
 const PLANNED_CLIENTS: usize = 3;
 /// Average interval between a cluster's faults, in election timeouts. Most of the time there is a leader.
 const FAULT_INTERVAL_TIMEOUTS: i64 = 2;
+/// A fault of a service is injected once in this many steps, on average. Most takeovers complete in between.
+const SERVICE_FAULT_ONE_IN: u64 = 800;
+
+/// The condition under which the caller's services need their next turn.
+#[derive(Clone, Copy, Debug)]
+pub struct Alarm {
+    /// It is due at this time.
+    pub at_ns: i64,
+    /// It is also due once the log has more blocks than this.
+    pub blocks: usize,
+}
 
 /// A single node or a cluster, and the caller's clients.
 pub struct ControlledWorld {
@@ -34,12 +47,16 @@ pub struct ControlledWorld {
     pub timeline: Timeline,
     /// The number and the kind of each fault that was injected.
     pub injected: Vec<(u64, Fault)>,
+    /// `None` unless the caller is running services.
+    alarm: Option<Alarm>,
+    /// A fault that the caller has yet to inject into a service: its number, and the seed of its details.
+    pub service_fault: Option<(u64, u64)>,
     /// The numbers of the faults to inject; `None` for all.
     selection: Option<BTreeSet<u64>>,
     schedule: Random,
     scheduled: u64,
-    /// For each client: the number of its events already in the timeline, and the session epoch of its logon.
-    observed: Vec<(u64, Option<u32>)>,
+    /// For each client: its newest session, the number of its events already in the timeline, and its logon's epoch.
+    observed: Vec<(Slot, u64, Option<u32>)>,
     /// End times of the caller's own faults, which also apply to new clients.
     udp_blocked_until_ns: i64,
     recorder_absent_until_ns: i64,
@@ -58,6 +75,8 @@ impl ControlledWorld {
             world: if config.nodes == 1 { World::new(config) } else { World::with_profile(config, profile()) },
             timeline: Timeline::default(),
             injected: Vec::new(),
+            alarm: None,
+            service_fault: None,
             selection,
             schedule: Random::new(!config.seed),
             scheduled: 0,
@@ -87,13 +106,46 @@ impl ControlledWorld {
         let mut client = LinkClient::new(Random::new(self.random()), config);
         client.wire.detects_corruption = true;
         self.world.links.push(client);
-        self.observed.push((0, None));
+        self.observed.push((0, 0, None));
         self.apply_outages();
         if nodes > 1 {
             let others = NODE_WEIGHT as usize * nodes + clients;
             self.world.step_divisor = (others + self.clients()).div_ceil(others + PLANNED_CLIENTS) as i64;
         }
         self.observed.len() - 1
+    }
+
+    /// Adds a session to a client's link. It replaces the previous one in the timeline.
+    pub fn add_session(&mut self, client: usize, claim: Claim, last_event: Option<LastEvent>) -> Slot {
+        let slot = self.link_mut(client).add_session(claim, last_event);
+        self.observed[client] = (slot, 0, None);
+        slot
+    }
+
+    /// Returns the time on the clients' clocks.
+    pub fn client_clock_ns(&self) -> i64 {
+        clock_ns(self.world.now_ns() - self.world.context.skipped_ns)
+    }
+
+    /// Advances time without a step, as if all machines were suspended.
+    pub fn skip(&mut self, duration_ns: i64) {
+        self.world.context.now_ns += duration_ns;
+        self.world.context.skipped_ns += duration_ns;
+    }
+
+    /// Sets the alarm of the caller's services, or suspends them.
+    pub fn set_alarm(&mut self, alarm: Option<Alarm>) {
+        self.alarm = alarm;
+        if let Servers::Single(host) = &mut self.world.servers {
+            host.continues_log_time |= alarm.is_some();
+        }
+    }
+
+    /// Returns true if the caller's services need a turn before the next step.
+    pub fn is_alarm_due(&self) -> bool {
+        self.alarm.is_some_and(|alarm| {
+            self.world.now_ns() >= alarm.at_ns || self.blocks().len() > alarm.blocks || self.service_fault.is_some()
+        })
     }
 
     /// Returns a random number determined by the seed.
@@ -121,6 +173,10 @@ impl ControlledWorld {
         if has_faults && self.schedule.one_in(self.fault_one_in()) {
             self.inject_next();
         }
+        if has_faults && self.alarm.is_some() && self.schedule.one_in(SERVICE_FAULT_ONE_IN) {
+            let seed = self.schedule.next_u64();
+            self.service_fault = self.number_fault().then_some((self.scheduled, seed));
+        }
         self.renew_held();
         self.world.step_actor(has_faults);
         if let Some((index, term)) = self.leader().filter(|(_, term)| *term > self.observed_term) {
@@ -140,12 +196,17 @@ impl ControlledWorld {
         let Some(fault) = self.schedule.pick(&self.world.config.faults.injectable()) else { return };
         let (shortest_ns, longest_ns) = self.world.fault_duration_ns();
         let (duration_ns, target) = (self.schedule.between(shortest_ns, longest_ns), self.choose_member(fault));
-        self.scheduled += 1;
-        if self.selection.as_ref().is_none_or(|selection| selection.contains(&self.scheduled)) {
+        if self.number_fault() {
             self.injected.push((self.scheduled, fault));
             self.timeline.push(self.world.now_ns(), Entry::Fault(self.scheduled, fault, target));
             self.world.inject_for((fault, target), duration_ns);
         }
+    }
+
+    /// Counts a scheduled fault, and returns true if it is to be injected.
+    fn number_fault(&mut self) -> bool {
+        self.scheduled += 1;
+        self.selection.as_ref().is_none_or(|selection| selection.contains(&self.scheduled))
     }
 
     /// Chooses the member that a fault hits: the leader at least half of the time.
@@ -187,11 +248,11 @@ impl ControlledWorld {
 
     /// Adds a client's new commands, logons and events to the timeline.
     pub fn observe(&mut self, client: usize) {
-        let (now_ns, (received, epoch)) = (self.world.now_ns(), &mut self.observed[client]);
+        let (now_ns, (newest, received, epoch)) = (self.world.now_ns(), &mut self.observed[client]);
         let LinkClient { link, sent, .. } = &mut self.world.links[client];
         let mut push = |entry| self.timeline.push(now_ns, entry);
         sent.drain(..).for_each(|(number, body)| push(Entry::Command(client, number, body)));
-        let Some(session) = link.slots().next().map(|slot| link.session(slot)) else { return };
+        let Some(session) = link.slots().find(|slot| slot == newest).map(|slot| link.session(slot)) else { return };
         let logon = session.logon().ok().filter(|_| session.is_logged_on());
         if std::mem::replace(epoch, logon.map(|logon| logon.epoch)) != *epoch {
             push(logon.map_or(Entry::LoggedOff(client), |logon| Entry::LoggedOn(client, logon.session)));

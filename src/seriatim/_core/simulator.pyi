@@ -1,4 +1,4 @@
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Self, TypeAlias, final
 
 from seriatim._core.client import Session
@@ -26,8 +26,14 @@ class Venue:
 
     def __new__(cls, simulation: object, selection: Sequence[int] | None) -> Self: ...
     def close(self) -> None: ...
-    def step(self, steps: int, has_faults: bool) -> None:
-        """Run steps, but none after a violation."""
+    def step(self, steps: int, has_faults: bool) -> int:
+        """Run steps, but none after a violation. Returns the number that remain because the alarm is due."""
+    def set_alarm(self, alarm: tuple[int, int] | None) -> None:
+        """Interrupt `step` and the clients' waits at this time, beyond this block count, and for a service's fault."""
+    def take_service_fault(self) -> tuple[int, int] | None:
+        """The number and the seed of a fault that is due for a service."""
+    def skip(self, duration_ns: int) -> None:
+        """Advance time without a step."""
     def crash(self) -> None: ...
     def restart(self) -> None: ...
     def kill(self, member: int) -> None:
@@ -65,7 +71,7 @@ class Venue:
 class Link:
     """The link of one client of a venue, with the methods of `client.Link` that a `Client` uses."""
 
-    def __new__(cls, venue: Venue, client: int) -> Self: ...
+    def __new__(cls, venue: Venue, client: int, on_alarm: Callable[[], None]) -> Self: ...
     @property
     def is_forked(self) -> bool: ...
     @property

@@ -21,10 +21,10 @@ use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use sequencer::client::missed::LastEvent;
 use session::Session;
-use simulator::environment::transport::{CLOCK_RATE, SimulatedConnection as Connection, SimulatedLink, clock_ns};
+use simulator::environment::transport::{CLOCK_RATE, SimulatedConnection as Connection, SimulatedLink};
 use simulator::world::controlled::ControlledWorld;
 use std::ops::{Deref, DerefMut};
-use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 use std::sync::{Arc, MutexGuard};
 
 /// A wait returns after this many steps, so that Python's signal handlers can run.
@@ -38,6 +38,8 @@ pub(super) fn nanoseconds(seconds: f64) -> i64 {
 struct Handle {
     link: WorldLink,
     timeout_ns: i64,
+    /// Runs the venue's services.
+    on_alarm: Py<PyAny>,
 }
 
 /// One client of a world.
@@ -46,6 +48,8 @@ struct WorldLink {
     client: usize,
     /// The client's clock as of the last lock.
     locked_ns: AtomicI64,
+    /// True if a wait has stopped for the world's alarm. The request's next step, which can raise, calls `on_alarm`.
+    has_alarm: AtomicBool,
 }
 
 /// Exclusive access to a client's link, in a world that has not ended.
@@ -53,6 +57,9 @@ struct Guard<'a>(MutexGuard<'a, Owned<Option<ControlledWorld>>>, usize);
 
 impl Handle {
     fn with<T>(&self, work: impl FnOnce(&mut Guard, i64) -> Result<T, Error>) -> PyResult<T> {
+        if self.link.has_alarm.swap(false, Ordering::Relaxed) {
+            Python::attach(|py| self.on_alarm.call0(py).map(drop))?;
+        }
         self.link.with(work).map_err(raise)
     }
 
@@ -69,7 +76,7 @@ impl Handle {
 impl WorldLink {
     fn lock(&self) -> Result<Guard<'_>, Error> {
         let world = lock(&self.world);
-        self.locked_ns.store(clock_ns(world.0.as_ref().ok_or_else(ended)?.world.now_ns()), Ordering::Relaxed);
+        self.locked_ns.store(world.0.as_ref().ok_or_else(ended)?.client_clock_ns(), Ordering::Relaxed);
         Ok(Guard(world, self.client))
     }
 
@@ -85,7 +92,7 @@ impl WorldLink {
         result.map_err(|panic| Error::System(panic.message))?
     }
 
-    /// Steps the world until the wait is over, and returns true. Returns false after `STEPS_PER_SLICE` steps.
+    /// Steps the world until the wait is over, and returns true. Returns false after a slice, or for an alarm.
     fn wait(&self, wait: &mut Wait, _slice_ns: i64) -> Result<bool, Error> {
         self.with(|link, _| {
             for _ in 0..STEPS_PER_SLICE {
@@ -93,8 +100,12 @@ impl WorldLink {
                 if let Some(violation) = venue.world.violation() {
                     return Err(Error::System(format!("{VIOLATED}{violation}")));
                 }
+                if venue.is_alarm_due() {
+                    self.has_alarm.store(true, Ordering::Relaxed);
+                    break;
+                }
                 venue.step(true);
-                let now_ns = clock_ns(venue.world.now_ns());
+                let now_ns = venue.client_clock_ns();
                 if wait.check(link, now_ns)? {
                     return Ok(true);
                 }
@@ -147,12 +158,17 @@ pub struct Link(Arc<Handle>);
 #[pymethods]
 impl Link {
     #[new]
-    fn new(venue: &Venue, client: usize) -> PyResult<Self> {
+    fn new(venue: &Venue, client: usize, on_alarm: Py<PyAny>) -> PyResult<Self> {
         let timeout_ns =
             venue.with(|venue| (client < venue.clients()).then(|| venue.link(client).config().timeout_ns))?;
         let timeout_ns = timeout_ns.ok_or_else(|| PyValueError::new_err("no such client; use venue.client()"))?;
-        let link = WorldLink { world: Arc::clone(&venue.world), client, locked_ns: AtomicI64::new(0) };
-        Ok(Self(Arc::new(Handle { link, timeout_ns })))
+        let link = WorldLink {
+            world: Arc::clone(&venue.world),
+            client,
+            locked_ns: AtomicI64::new(0),
+            has_alarm: false.into(),
+        };
+        Ok(Self(Arc::new(Handle { link, timeout_ns, on_alarm })))
     }
 
     fn open(&self) -> PyResult<bool> {
@@ -168,7 +184,8 @@ impl Link {
 
     fn session(&self, claim: ClaimFields, last_event: Option<(u64, u32)>) -> PyResult<Session> {
         let (claim, last_event) = (claim.try_into()?, last_event.map(|(number, epoch)| LastEvent { number, epoch }));
-        Ok(Session::new(&self.0, self.0.with(|link, _| Ok(link.add_session(claim, last_event)))?))
+        let slot = self.0.with(|link, _| Ok(link.venue().add_session(self.0.link.client, claim, last_event)))?;
+        Ok(Session::new(&self.0, slot))
     }
 
     #[getter]

@@ -13,7 +13,7 @@ use pyo3::types::PyByteArray;
 use simulator::servers::cluster::hold::HeldFault;
 use simulator::timeline::Entry;
 use simulator::world::WorldConfig;
-use simulator::world::controlled::ControlledWorld;
+use simulator::world::controlled::{Alarm, ControlledWorld};
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
 
@@ -64,16 +64,32 @@ impl Venue {
         lock(&self.world).0 = None;
     }
 
-    fn step(&self, py: Python, steps: u64, has_faults: bool) -> PyResult<()> {
+    fn step(&self, py: Python, steps: u64, has_faults: bool) -> PyResult<u64> {
         py.detach(|| {
             self.with(|venue| {
-                for _ in 0..steps {
+                for done in 0..steps {
+                    if venue.is_alarm_due() {
+                        return steps - done;
+                    }
                     if venue.world.violation().is_none() {
                         venue.step(has_faults);
                     }
                 }
+                0
             })
         })
+    }
+
+    fn set_alarm(&self, alarm: Option<(i64, usize)>) -> PyResult<()> {
+        self.with(|venue| venue.set_alarm(alarm.map(|(at_ns, blocks)| Alarm { at_ns, blocks })))
+    }
+
+    fn take_service_fault(&self) -> PyResult<Option<(u64, u64)>> {
+        self.with(|venue| venue.service_fault.take())
+    }
+
+    fn skip(&self, duration_ns: i64) -> PyResult<()> {
+        self.with(|venue| venue.skip(duration_ns))
     }
 
     fn crash(&self) -> PyResult<()> {

@@ -1,0 +1,1 @@
+"""Runs users' services on a simulated venue, injects their faults and checks their outputs."""
