@@ -11,7 +11,8 @@ use engine::message;
 use messages::boolean::Boolean;
 use messages::cancel_on::CancelOn;
 use messages::{
-    ReadBuf, SBE_SCHEMA_VERSION, configure_session_codec, message_header_codec::ENCODED_LENGTH, set_numbers_codec,
+    ReadBuf, SBE_SCHEMA_VERSION, configure_session_codec, message_header_codec::ENCODED_LENGTH, publish_codec,
+    set_numbers_codec,
 };
 
 /// Initial value of a buffer that fits the longest SBE command.
@@ -104,5 +105,8 @@ pub fn predates_schema_6(command: &[u8]) -> bool {
 /// Returns the FIX fields appended to a command; empty if another program wrote it.
 pub fn fix_fields(command: &[u8]) -> &[u8] {
     let fix_fields = engine::trailer(command);
-    if fix_fields.first().is_some_and(u8::is_ascii_digit) { fix_fields } else { &[] }
+    // The length of a message's topic can be the code of a digit.
+    let is_fix =
+        fix_fields.first().is_some_and(u8::is_ascii_digit) && template(command) != publish_codec::SBE_TEMPLATE_ID;
+    if is_fix { fix_fields } else { &[] }
 }
