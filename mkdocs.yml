@@ -92,6 +92,7 @@ nav:
       - reference/protocol.md
       - reference/rows.md
       - reference/tables.md
+      - reference/codecs.md
       - reference/journal.md
       - reference/cluster.md
       - reference/certificates.md

@@ -1,22 +1,23 @@
 """Generates a Python module of flyweights for a schema, such as `seriatim/schemas/messages.py`.
 
-The output depends only on the IR, and is already formatted as `ruff format` would.
+The output depends only on the model, and is already formatted as `ruff format` would.
 """
 
 import math
 from collections.abc import Iterable
 from textwrap import wrap
 
+from seriatim.schemas import runtime
 from seriatim.schemas.model import BlockSpec, ChoicesSpec, CompositeSpec, FieldSpec, Model, SimpleSpec, VarDataSpec
 from seriatim.schemas.names import pascal
-from seriatim.schemas.wire import DECIMAL_FIELDS, PRIMITIVES
+from seriatim.schemas.wire import DECIMAL_FIELDS
 
 _WIDTH = 120
 _INDENT = "    "
 
 
-def render(model: Model, source: str) -> str:
-    """Return the module's source. `source` is the IR's file name, for the docstring."""
+def render(model: Model, source: str, generator: str = "python -m seriatim.schemas.generate") -> str:
+    """Return the module's source. Its docstring names the file `source` and the command `generator`."""
     body: list[str] = []
     for type_spec in model.types.values():
         body += ["", "", *(_choices(type_spec) if isinstance(type_spec, ChoicesSpec) else _composite(type_spec, model))]
@@ -28,8 +29,9 @@ def render(model: Model, source: str) -> str:
     body += ["", "", *_footer(model)]
     names = ["SCHEMA", "TEMPLATES", *model.types, *(message.name for message in model.messages), "decode"]
     head = [
-        f'"""Generated from {source} by `python -m seriatim.schemas.generate`; do not edit. Schema {model.id}, version '
-        f'{model.version}."""',
+        *_doc(
+            f"Generated from {source} by `{generator}`; do not edit. Schema {model.id}, version {model.version}", "", 0
+        ),
         "",
         *_imports("\n".join(body)),
         "",
@@ -45,30 +47,17 @@ def _export_order(name: str) -> tuple[int, str]:
     return (0 if name.isupper() else 1 if name[0].isupper() else 2, name)
 
 
-def _natural_order(name: str) -> tuple[str, int]:
-    """Sort key that matches ruff's order for imports: `INT8` before `INT16`."""
-    word = name.rstrip("0123456789")
-    return word, int(name[len(word) :] or 0)
-
-
 def _imports(body: str) -> list[str]:
     """Return the import statements that `body` needs."""
     candidates = {
         "collections.abc": ["Iterable", "Mapping"],
         "enum": ["IntEnum", "IntFlag"],
-        "seriatim.schemas.fields": ["Constant", "Field"],
-        "seriatim.schemas.flyweight": ["Buffer", "Composite", "GroupEntry"],
-        "seriatim.schemas.parts": ["GroupField", "VarBytes", "VarText"],
-        "seriatim.schemas.schema": ["Message", "Schema"],
-        "seriatim.schemas.wire": [
-            *sorted((primitive.upper() for primitive in PRIMITIVES), key=_natural_order),
-            *("Array", "Bytes", "Enumeration", "Flags", "Nested", "Optional", "Text"),
-        ],
+        runtime.__name__: runtime.__all__,
     }
     lines = ["import decimal"] if "decimal.Decimal" in body else []
     for module, names in candidates.items():
         used = [name for name in names if any(f"{mark}{name}{end}" in body for mark in "(= [" for end in "(,[)")]
-        if module == "seriatim.schemas.fields" and lines:
+        if module == runtime.__name__ and lines:
             lines.append("")
         if used:
             lines += _wrap_call(f"from {module} import ", used, "", 0, parentheses=True)
@@ -104,7 +93,7 @@ def _choices(type_spec: ChoicesSpec) -> list[str]:
 
 
 def _enum_literal(value: int, type_spec: ChoicesSpec) -> str:
-    return f'ord("{chr(value)}")' if type_spec.primitive == "char" else str(value)
+    return f"ord({_quoted(chr(value))})" if type_spec.primitive == "char" else str(value)
 
 
 def _composite(type_spec: CompositeSpec, model: Model) -> list[str]:
@@ -122,20 +111,30 @@ def _block(block: BlockSpec, name: str, bases: str, model: Model, depth: int) ->
     for group in block.groups:
         order = f', byte_order="{model.byte_order}"' if model.byte_order != "<" else ""
         entry_bases = f"GroupEntry, block_length={group.block_length}{order}"
-        lines += ["", *_block(group, pascal(group.name), entry_bases, model, depth + 1)]
+        lines += ["", *_block(group, _entry_name(group, model), entry_bases, model, depth + 1)]
     members = [line for spec in block.fields for line in _field(spec, depth + 1)]
-    members += [line for group in block.groups for line in _group(group, depth + 1)]
+    members += [line for group in block.groups for line in _group(group, model, depth + 1)]
     members += [line for data in block.data for line in _var_data(data, depth + 1)]
     if members:
         lines += ["", *members]
-    return [*lines, "", *_constructor(block, depth + 1)]
+    return [*lines, "", *_constructor(block, model, depth + 1)]
 
 
-def _constructor(block: BlockSpec, depth: int) -> list[str]:
+def _entry_name(group: BlockSpec, model: Model) -> str:
+    """Return the name of a group's nested class, which must not hide a type from the fields beside it."""
+    name = pascal(group.name)
+    while name in model.types:
+        name += "_"
+    return name
+
+
+def _constructor(block: BlockSpec, model: Model, depth: int) -> list[str]:
     encoded_fields = [spec for spec in block.fields if spec.constant is None]
     entries = [f"{spec.name}: {_annotation(spec)}" for spec in encoded_fields]
-    entries += [f"{group.name}: Iterable[{pascal(group.name)}] = ()" for group in block.groups]
-    entries += [f"{data.name}: {'str' if data.encoding else 'bytes'}" for data in block.data]
+    entries += [f"{group.name}: Iterable[{_entry_name(group, model)}] = ()" for group in block.groups]
+    for data in block.data:
+        kind, empty = ("str", '""') if data.encoding else ("bytes", 'b""')
+        entries.append(f"{data.name}: {kind} = {empty}" if data.since else f"{data.name}: {kind}")
     names = [member.name for member in (*encoded_fields, *block.groups, *block.data)]
     head = ["self", "*", *entries] if entries else ["self"]
     return [
@@ -146,7 +145,9 @@ def _constructor(block: BlockSpec, depth: int) -> list[str]:
 
 def _annotation(spec: FieldSpec) -> str:
     match spec.type:
-        case CompositeSpec(name=name, members=members) if [member.name for member in members] == DECIMAL_FIELDS:
+        case CompositeSpec(name=name, members=members) if [
+            it.name for it in members if it.constant is None
+        ] == DECIMAL_FIELDS:
             text = f"{name} | decimal.Decimal"
         case ChoicesSpec(name=name) | CompositeSpec(name=name):
             text = name
@@ -173,7 +174,7 @@ def _default(type_spec: SimpleSpec | ChoicesSpec | CompositeSpec) -> str:
             return '""'
         case SimpleSpec(primitive="uint8", length=length) if length > 1:
             return f"bytes({length})"
-        case SimpleSpec(primitive=primitive, length=1) if "int" in primitive:
+        case SimpleSpec(primitive=primitive, length=1) if primitive != "char":
             return "0"
     return ""
 
@@ -231,12 +232,12 @@ def _literal(value: object) -> str:
 
 
 def _quoted(text: str) -> str:
-    return '"' + text.replace("\\", "\\\\").replace('"', '\\"') + '"'
+    return '"' + text.encode("unicode_escape").decode().replace('"', '\\"') + '"'
 
 
-def _group(group: BlockSpec, depth: int) -> list[str]:
+def _group(group: BlockSpec, model: Model, depth: int) -> list[str]:
     assert group.dimensions is not None
-    items = [pascal(group.name), group.dimensions.name, f"id={group.id}", *_since(group.since)]
+    items = [_entry_name(group, model), group.dimensions.name, f"id={group.id}", *_since(group.since)]
     return _with_description(_wrap_call(f"{group.name} = GroupField(", items, ")", depth), group.description, depth)
 
 

@@ -12,7 +12,7 @@ from typing import Any, ClassVar, Self
 from seriatim.schemas.arrays import ClassDtype, body_dtype
 from seriatim.schemas.errors import CodecError, EncodeError
 from seriatim.schemas.fields import Constant, Field, Member
-from seriatim.schemas.parts import Group, Part
+from seriatim.schemas.parts import Group, GroupField, Part
 from seriatim.schemas.plain import plain, repr_member
 
 Buffer = Any  # any buffer: bytes, bytearray, memoryview, mmap, numpy or cffi
@@ -53,6 +53,7 @@ class Block:
         cls._parts = tuple(member for member in members if isinstance(member, Part))
         for index, part in enumerate(cls._parts):
             part.index = index
+        cls._version_written = max([cls._version_written, *map(_newest_version, members)])
         cls._min_block_lengths = tuple(
             (since, max(field.end for field in cls._fields if field.since <= since))
             for since in sorted({field.since for field in cls._fields}, reverse=True)
@@ -198,6 +199,15 @@ class GroupEntry(Block):
         reencoded = type(self).__new__(type(self))
         reencoded._build(*values)
         return bytes(reencoded)
+
+
+def _newest_version(member: Member[Any]) -> int:
+    """Return the schema version that added the member or the last of its own members."""
+    if isinstance(member, GroupField):
+        return max(member.since, member.entry._version_written)
+    if isinstance(member, Field) and member.type.composite is not None:
+        return max(member.since, member.type.composite._version_written)
+    return member.since
 
 
 def _to_tree(value: Any) -> Any:

@@ -4,11 +4,7 @@ import decimal
 from collections.abc import Mapping
 from enum import IntEnum, IntFlag
 
-from seriatim.schemas.fields import Field
-from seriatim.schemas.flyweight import Buffer, Composite
-from seriatim.schemas.parts import VarBytes, VarText
-from seriatim.schemas.schema import Message, Schema
-from seriatim.schemas.wire import (
+from seriatim.schemas.runtime import (
     INT8,
     INT32,
     INT64,
@@ -16,12 +12,19 @@ from seriatim.schemas.wire import (
     UINT16,
     UINT32,
     UINT64,
+    Buffer,
     Bytes,
+    Composite,
     Enumeration,
+    Field,
     Flags,
+    Message,
     Nested,
     Optional,
+    Schema,
     Text,
+    VarBytes,
+    VarText,
 )
 
 __all__ = [

@@ -11,7 +11,7 @@ from seriatim.schemas.ir import Ir, Presence, Signal, Token, read_ir
 from seriatim.schemas.names import pascal, snake, upper
 from seriatim.schemas.wire import PRIMITIVES
 
-_BLOCK_LENGTH_MAX = 65_535
+BLOCK_LENGTH_MAX = 65_535
 _NULLS = {"char": 0, "float": float("nan"), "double": float("nan")}
 
 
@@ -111,7 +111,7 @@ class _Builder:
         self.types: dict[str, ChoicesSpec | CompositeSpec] = {}
         header = self._composite(ir.header)
         orders = {token.byte_order for tokens in ir.messages for token in tokens}
-        self.model = Model(ir.id, ir.schema_version, ir.package, min(orders, default="<"), header, self.types)
+        self.model = Model(ir.id, ir.schema_version, ir.package, max(orders, default="<"), header, self.types)
         self.model.messages = [self._block(tokens) for tokens in ir.messages]
         _require_unique("the schema", [*self.types, *(message.name for message in self.model.messages)])
 
@@ -193,7 +193,7 @@ class _Builder:
             number = int(_number(token.const_value, "uint8" if token.primitive == "char" else token.primitive))
             values.append((upper(token.name), 1 << number if is_set else number, token.description))
         primitive = "uint8" if first.primitive == "char" else first.primitive
-        null = int(_number(first.null_value, primitive)) if first.null_value else int(_default_null(first.primitive))
+        null = int(_number(first.null_value, primitive)) if first.null_value else int(default_null(first.primitive))
         name = pascal(first.referenced_name or first.name)
         _require_unique(name, [value[0] for value in values])
         return self._register(ChoicesSpec(name, first.primitive, is_set, tuple(values), null, first.description))
@@ -218,7 +218,7 @@ def _var_data(tokens: list[Token]) -> VarDataSpec:
 def _simple(token: Token) -> SimpleSpec:
     if token.presence is Presence.CONSTANT:
         return SimpleSpec(token.primitive, 1, token.character_encoding)
-    if not 0 <= token.size <= _BLOCK_LENGTH_MAX:
+    if not 0 <= token.size <= BLOCK_LENGTH_MAX:
         raise CodecError(f"the IR has a field of {token.size} bytes", message="Token", field=token.name)
     encoding = codecs.lookup(token.character_encoding or "ascii").name if token.primitive == "char" else ""
     return SimpleSpec(token.primitive, token.size // PRIMITIVES[token.primitive].size, encoding)
@@ -234,16 +234,20 @@ def _constant(token: Token) -> Any:
 
 
 def _null(token: Token, type_spec: SimpleSpec) -> Any:
+    number = _number(token.null_value, token.primitive) if token.null_value else default_null(token.primitive)
+    return encoded_null(number, type_spec, token.byte_order)
+
+
+def encoded_null(number: float, type_spec: SimpleSpec, byte_order: str) -> Any:
     """Return the null value of an optional type: a number, or the bytes of a character or an array."""
-    primitive = PRIMITIVES[token.primitive]
-    number = _number(token.null_value, token.primitive) if token.null_value else _default_null(token.primitive)
     if type_spec.length == 1 and type_spec.primitive != "char":
         return number
-    code = "B" if type_spec.primitive == "char" else primitive.code
-    return struct.pack(token.byte_order + code, number) * type_spec.length
+    code = "B" if type_spec.primitive == "char" else PRIMITIVES[type_spec.primitive].code
+    return struct.pack(byte_order + code, number) * type_spec.length
 
 
-def _default_null(primitive: str) -> Any:
+def default_null(primitive: str) -> Any:
+    """Return SBE's null value for a primitive type."""
     if primitive in _NULLS:
         return _NULLS[primitive]
     bits = 8 * PRIMITIVES[primitive].size

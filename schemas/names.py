@@ -3,15 +3,13 @@
 import keyword
 import re
 
-from seriatim.schemas.wire import PRIMITIVES
+from seriatim.schemas import runtime
 
 # Attribute names that flyweights use. A field with such a name, or a Python keyword, gets a trailing underscore.
 RESERVED = {"as_dict", "as_json", "acting_version", "encode", "encode_into", "encoded_length", "frames", "header"}
-RESERVED |= {"view", "wrap", "self", "bytes", "float", "int", "str", "tuple"}
-# Names that a generated module imports. A type or message with such a name gets a trailing underscore.
-RESERVED_TYPES = {"Array", "Buffer", "Bytes", "Composite", "Constant", "Enumeration", "Field", "Flags", "GroupEntry"}
-RESERVED_TYPES |= {"GroupField", "IntEnum", "IntFlag", "Iterable", "Mapping", "Message", "Nested", "Optional"}
-RESERVED_TYPES |= {"Schema", "Text", "VarBytes", "VarText"} | {name.upper() for name in PRIMITIVES}
+RESERVED |= {"view", "wrap", "self", "bytes", "decimal", "float", "int", "str", "tuple"}
+# Names that a generated module imports or defines. A type or message with such a name gets a trailing underscore.
+RESERVED_TYPES = {*runtime.__all__, "IntEnum", "IntFlag", "Iterable", "Mapping", "SCHEMA", "TEMPLATES"}
 
 
 def snake(name: str) -> str:

@@ -26,6 +26,7 @@ COMMANDS = {
     "top": "Show live rates, latencies and process lag.",
     "sink": "Export orders and trades to PostgreSQL, Redis or Parquet.",
     "service": "Run your own logic on the log, with failover.",
+    "codecs": "Generate Python codecs for your own SBE schema.",
     "fix": "Send a message to a FIX venue and print the responses.",
     "demo": "Run a node with simulated traders, then verify the replay.",
     "flow": "Send recorded or synthetic order flow through a new node.",

@@ -35,4 +35,4 @@ def test_the_wheel_holds_only_files_needed_at_run_time():
     assert {path for path in shipped if not path.endswith(".py") and not path.startswith((PAGE, STUBS))} == set(
         NEEDED_AT_RUN_TIME
     )
-    assert not {path for path in shipped if "/tests/" in path or path.endswith(("codegen.py", "generate.py"))}
+    assert not {path for path in shipped if "/tests/" in path or path.endswith(("reason_codegen.py", "generate.py"))}
