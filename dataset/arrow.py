@@ -27,6 +27,7 @@ def schema_of(columns: Iterable[tuple[str, str]], decimals: int) -> pa.Schema:
         "time": pa.timestamp("ns", "UTC"),
         "decimal": pa.decimal128(DIGITS, decimals),
         "text": pa.string(),
+        "bytes": pa.binary(),
     }
     return pa.schema([(name, types[kind]) for name, kind in columns])
 

@@ -80,6 +80,11 @@ class Journal:
         """The table of the instruments as of the last command."""
         return Table(self.source, "instruments", decimals=self._decimals)
 
+    @property
+    def messages(self) -> Table:
+        """The table of published messages and replies."""
+        return Table(self.source, "messages", decimals=self._decimals)
+
     def between(self, since: MomentLike | None = None, until: MomentLike | None = None) -> "Journal":
         """The commands from `since` to `until`, both inclusive."""
         return self._with(self.source.between(since, until))

@@ -18,6 +18,8 @@ from seriatim.errors import QueryFailed
 T = TypeVar("T")
 
 BATCH_ROWS = 8_192
+MESSAGE_BATCH_ROWS = 256
+"""Rows in a batch of a query that names the table `messages`: 4 MB with the largest payloads."""
 SETTINGS = {"autoinstall_known_extensions": False, "python_enable_replacements": False, "threads": 1}
 """DuckDB's settings. More threads would each hold a batch, although a replay feeds only one at a time."""
 INTERRUPT_INTERVAL_S = 0.05
@@ -88,7 +90,7 @@ class _Execution:
             return None
         if len(set(map(str.lower, result.columns))) < len(result.columns):
             result = result.select("*")  # numbers the repeated names, as JSON and Parquet need
-        return result.to_arrow_reader(BATCH_ROWS)
+        return result.to_arrow_reader(MESSAGE_BATCH_ROWS if "messages" in query.lower() else BATCH_ROWS)
 
     def _register(self) -> None:
         for table in self._tables:

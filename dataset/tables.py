@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 __all__ = ["TABLE_NAMES", "Table"]
 
-TABLE_NAMES = "commands", "order_events", "trades", "quotes", "sessions", "instruments"
+TABLE_NAMES = "commands", "order_events", "trades", "quotes", "sessions", "instruments", "messages"
 """The tables, each of which is a property of a `Journal`."""
 DECIMALS = 9
 """The default number of decimal places. A price times a quantity then still has room for 20 integer digits."""

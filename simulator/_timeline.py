@@ -10,6 +10,7 @@ from seriatim._core import simulator as core
 from seriatim.engine import EVENT, EventArray
 from seriatim.errors import SeriatimError
 from seriatim.schemas import decode
+from seriatim.schemas._origin import split_origin
 
 ENTRIES_MAX = 1_000
 
@@ -70,6 +71,6 @@ def _describe(
 
 def _command(body: bytes) -> str:
     try:
-        return repr(decode(body))
+        return repr(decode(split_origin(body)[0]))
     except SeriatimError:
         return f"{len(body)} bytes that are not a valid message"

@@ -21,6 +21,8 @@ pub enum Type {
     Decimal,
     /// `string`.
     Text,
+    /// `binary`.
+    Bytes,
 }
 
 /// The values of one column.
@@ -41,13 +43,13 @@ pub struct Column {
 impl Column {
     fn new(name: &'static str, kind: Type) -> Self {
         let (validity, values) = Default::default();
-        let offsets = if kind == Type::Text { vec![0; size_of::<i32>()] } else { Vec::new() };
+        let offsets = if matches!(kind, Type::Text | Type::Bytes) { vec![0; size_of::<i32>()] } else { Vec::new() };
         Self { name, kind, null_count: 0, is_selected: true, length: 0, validity, offsets, values }
     }
 
     /// Returns the buffers in Arrow's order.
     pub fn buffers(&self) -> impl Iterator<Item = &[u8]> {
-        let offsets = (self.kind == Type::Text).then_some(&self.offsets[..]);
+        let offsets = (!self.offsets.is_empty()).then_some(&self.offsets[..]);
         [Some(&self.validity[..]), offsets, Some(&self.values[..])].into_iter().flatten()
     }
 
@@ -86,7 +88,7 @@ impl Column {
         }
     }
 
-    /// Appends a text for each row. `append` writes valid UTF-8, or returns `None` for a null.
+    /// Appends a text, which must be valid UTF-8, or bytes for each row. `append` returns `None` for a null.
     #[inline]
     pub fn extend_texts<R>(&mut self, rows: &[R], append: impl Fn(&R, &mut Vec<u8>) -> Option<()>) {
         let first = self.grow(rows.len());

@@ -7,11 +7,12 @@ use crate::totals::RunningTotals;
 use engine::order_state::trade_id;
 use engine::rows::EventRow;
 use messages::{
-    ReadBuf, administered_codec, bust_trade_codec, cancel_order_extended_codec, open_session_codec, rejected_codec,
-    replace_order_extended_codec, trade_busted_codec,
+    ReadBuf, administered_codec, bust_trade_codec, cancel_order_extended_codec, open_session_codec, publish_codec,
+    rejected_codec, replace_order_extended_codec, trade_busted_codec,
 };
 use sequencer::log::block::{BlockError, SealedBlock, split};
 use sequencer::log::frame::{CommandFrame, MESSAGE_HEADER_BYTES, MessageHeader, SequencedFrame};
+use sequencer::log::publish::Publish;
 use std::collections::hash_map::Entry;
 use std::collections::{HashMap, VecDeque};
 use std::hash::{BuildHasher, RandomState};
@@ -21,7 +22,7 @@ use std::hash::{BuildHasher, RandomState};
 pub enum Relation {
     /// Copies of one log: until they differ, every command and event is identical, stamps and ids included.
     Copies,
-    /// Separate logs: seqs, times, ids, gateway fields, and the node's commands without events do not count.
+    /// Separate logs: seqs, times, ids, gateway fields, probes, and the node's commands without events do not count.
     Separate,
 }
 
@@ -136,7 +137,9 @@ impl Comparison {
                 let (own, later) = events.split_at(events.iter().take_while(|row| row.seq == frame.seq).count());
                 events = later;
                 self.logs[side].newest_session = self.logs[side].newest_session.max(opened_session(&frame.command));
-                let is_compared = self.relation == Relation::Copies || frame.command.sender() != 0 || !own.is_empty();
+                let is_idle = frame.command.sender() == 0 && own.is_empty()
+                    || Publish::read(frame.command.body).is_some_and(|message| message.is_probe());
+                let is_compared = self.relation == Relation::Copies || !is_idle;
                 if frame.seq >= first_seq && is_compared {
                     self.add_command(side, &frame);
                     own.iter().for_each(|row| self.add_event(side, row));
@@ -355,6 +358,8 @@ fn terms<'a>(command: &CommandFrame<'a>) -> &'a [u8] {
     let Some(header) = MessageHeader::read(command.body) else { return command.body };
     let id_bytes = match header.template {
         _ if command.session == 0 => return &[],
+        // The topic and the payload. The fixed fields are a seq and a session id.
+        publish_codec::SBE_TEMPLATE_ID => return engine::trailer(command.body),
         cancel_order_extended_codec::SBE_TEMPLATE_ID
         | replace_order_extended_codec::SBE_TEMPLATE_ID
         | bust_trade_codec::SBE_TEMPLATE_ID => size_of::<u64>(),

@@ -158,7 +158,7 @@ impl Dump {
             layout_of(trailer)?.write(trailer, json.raw(", \"origin\": {"))?;
             json.raw("}");
         }
-        if !trailer.is_empty() {
+        if !trailer.is_empty() && !layout.has_var_data() {
             if let Some(id) = client_order_id(body) {
                 json.raw(", \"client_order_id\": ").value(&*id);
             }

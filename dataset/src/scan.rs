@@ -8,6 +8,7 @@ use crate::listings::Listings;
 use crate::tables::Table;
 use crate::tables::commands::Commands;
 use crate::tables::instruments::Instruments;
+use crate::tables::messages::Messages;
 use crate::tables::order_events::OrderEvents;
 use crate::tables::quotes::Quotes;
 use crate::tables::sessions::Sessions;
@@ -89,6 +90,7 @@ impl Scan {
             "quotes" => boxed(Quotes::new(replica)),
             "sessions" => boxed(Sessions::new(replica, first_seq)),
             "instruments" => boxed(Instruments),
+            "messages" => boxed(Messages),
             _ => return None,
         };
         let (identities, mut listings) = (Identities::of(replica), Listings::new(decimals));

@@ -2,6 +2,7 @@
 
 pub mod commands;
 pub mod instruments;
+pub mod messages;
 pub mod order_events;
 pub mod quotes;
 pub mod sessions;

@@ -105,6 +105,15 @@ impl<'a, R> Writer<'a, R> {
         self.texts(name, |row, _, _, out| value(row).map(|text| out.extend_from_slice(text.as_bytes())));
     }
 
+    pub fn bytes(&mut self, name: &'static str, value: impl Fn(&R) -> &[u8]) {
+        self.column(name, Type::Bytes, |column, rows, _, _| {
+            column.extend_texts(rows, |row, out| {
+                out.extend_from_slice(value(row));
+                Some(())
+            });
+        });
+    }
+
     pub fn computed_text(&mut self, name: &'static str, value: impl Fn(&R) -> Option<Cow<'_, str>>) {
         self.texts(name, |row, _, _, out| value(row).map(|text| out.extend_from_slice(text.as_bytes())));
     }

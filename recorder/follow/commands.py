@@ -8,6 +8,7 @@ import numpy as np
 from seriatim._core.blocks import locate_commands
 from seriatim.journal import JournalDamaged
 from seriatim.schemas import CodecError, decode
+from seriatim.schemas._origin import split_origin
 
 COMMAND_ROW = np.dtype(
     [
@@ -55,7 +56,7 @@ class Commands:
         return f"commands of seq {seqs[0]} to {seqs[-1]}" if len(self) else "no commands"
 
     def body(self, place: int) -> bytes:
-        """The SBE message of the row at index `place`."""
+        """The SBE message of the row at index `place`, as it is logged: an `Origin` may follow its fixed fields."""
         row = self.rows[place]
         return self.data[int(row["offset"]) : int(row["offset"]) + int(row["length"])]
 
@@ -85,6 +86,6 @@ class Commands:
 
 def _message(body: bytes) -> Any:
     try:
-        return decode(body)
+        return decode(split_origin(body)[0])
     except CodecError:
         return body

@@ -67,9 +67,11 @@ class WrittenVenue:
             yield
             self.end_block()
 
-    def log_on(self, session: int, user: str = "", name: str = "") -> None:
+    def log_on(
+        self, session: int, user: str = "", name: str = "", roles: Roles = Roles.TRADE | Roles.ADMINISTER
+    ) -> None:
         self._logons[session] += 1
-        fields = {"session_epoch": self._logons[session], "instance": 1, "roles": Roles.TRADE | Roles.ADMINISTER}
+        fields = {"session_epoch": self._logons[session], "instance": 1, "roles": roles}
         self.send_bytes(0, schemas.OpenSession(session=session, user=user, name=name, **fields).encode())
 
     def close(self, session: int, end: SessionEnd = SessionEnd.DISCONNECTED) -> None:

@@ -16,12 +16,13 @@ SYMBOLS = "OAK", "007", "..", "=1+1", "a/b%2F*", '"]}'
 
 @pytest.fixture(scope="session")
 def log(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The event log of some trading in `SYMBOLS`."""
+    """The event log of some trading in `SYMBOLS`, and a message that resembles FIX fields."""
     folder = tmp_path_factory.mktemp("recorded")
     with NodeProcess(folder) as node, node.client() as client:
         for number, symbol in enumerate(SYMBOLS, 1):
             administer(client, instrument(number, symbol))
         send_all(client, flow(seed=1, count=2_000, instruments=len(SYMBOLS)))
+        client.publish("t" * ord("1"), b"=\x0111=not an order\x01", key="once")
         send_all(client, flow(seed=2, count=2_000, first_id=2_001, instruments=len(SYMBOLS)))
     run_command("recorder", node.journal, folder / "log", "--once", "--aeron-dir", folder / "no-driver")
     return folder / "log"

@@ -6,11 +6,12 @@ from pathlib import Path
 from typing import Any
 
 from seriatim.journal import Meta
-from seriatim.schemas import CodecError, Origin
+from seriatim.schemas import CodecError
+from seriatim.schemas._origin import split_origin
 from seriatim.schemas.dynamic import load
 from seriatim.schemas.schema import Message
 
-SBE_TEMPLATE, SBE_VERSION = slice(2, 4), slice(6, 8)
+SBE_VERSION = slice(6, 8)
 _load = lru_cache(maxsize=8)(load)
 """A cached `load`, because loading a schema takes longer than a short dump."""
 
@@ -35,14 +36,14 @@ class CommandDecoder:
             if (name := type(header).__qualname__) != "Command":
                 raise CodecError("not a command frame", message=name)
             decoded, rest = header.as_json(), frame[header.encoded_length :]
-            body = self.message(rest)
+            command, origin = split_origin(rest)
+            body = self.message(command)
             decoded |= {"message": type(body).__qualname__, "fields": body.as_json()}
         except CodecError as error:
             return decoded | {"error": str(error), "bytes": rest.hex()}
-        trailer = rest[body.encoded_length :]
-        if int.from_bytes(trailer[SBE_TEMPLATE], "little") == Origin.TEMPLATE_ID:
+        if origin:
             with suppress(CodecError):
-                decoded["origin"] = self.message(trailer).as_json()
+                decoded["origin"] = self.message(origin).as_json()
         return decoded
 
     def message(self, data: bytes) -> Message:

@@ -21,6 +21,8 @@ MESSAGE_KEYS = (*BARE_KEYS, "origin", "client_order_id", "orig_client_order_id",
 """Keys of a decoded command that describe the message. The others describe the frame and are printed last."""
 LAYOUTS_MAX = 1024
 """Limit on native layouts, one per distinct SBE header. Beyond it, messages with new headers are decoded in Python."""
+EMPTY_VAR_DATA = bytes(16)
+"""Enough lengths of 0 to complete any command after its block."""
 UNLIMITED = 2**64 - 1
 
 
@@ -69,8 +71,8 @@ class JsonLines:
             return
         for header in self._native.new_headers(run.data)[: LAYOUTS_MAX - self._layouts]:
             with suppress(CodecError):
-                block_bytes = header & 0xFFFF
-                if layout := layout_of(self._decoder.message(header.to_bytes(8, "little") + bytes(block_bytes))):
+                blank = header.to_bytes(8, "little") + bytes(header & 0xFFFF) + EMPTY_VAR_DATA
+                if layout := layout_of(self._decoder.message(blank)):
                     self._native.add_layout(header, *layout)
                     self._layouts += 1
 
@@ -95,7 +97,17 @@ def _message(message: dict[str, Any]) -> str:
     if isinstance(body, dict):
         frame |= {name: value for name, value in body.items() if name not in MESSAGE_KEYS}
         body = {name: value for name, value in body.items() if name in MESSAGE_KEYS}
+        if body.get("message") == "Publish" and body["fields"]["payload"] is not None:
+            body["fields"]["payload"] = _payload(body["fields"]["payload"])
     return f"{message['seq']:>10}  {utc(message['time_ns'])}  {_text(body)}  [{_text(frame)}]"
+
+
+def _payload(digits: str) -> str:
+    """A payload in quotes if it is printable text, or else its hexadecimal digits."""
+    with suppress(UnicodeDecodeError):
+        if (text := bytes.fromhex(digits).decode()).rstrip("\r\n").isprintable():
+            return repr(text)
+    return digits
 
 
 def _event(event: dict[str, Any]) -> str:

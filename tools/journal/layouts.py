@@ -7,9 +7,10 @@ from typing import Any, NamedTuple
 
 from seriatim.schemas.fields import Constant, Field
 from seriatim.schemas.flyweight import Block
+from seriatim.schemas.parts import VarData
 from seriatim.schemas.plain import plain
 from seriatim.schemas.schema import Message
-from seriatim.schemas.wire import Bytes, Optional, Primitive, Text
+from seriatim.schemas.wire import UINT16, Bytes, Optional, Primitive, Text
 
 
 class FieldLayout(NamedTuple):
@@ -34,7 +35,7 @@ class Layout(NamedTuple):
 def layout_of(message: Message) -> Layout | None:
     """The layout shared by all messages with the same SBE header as `message`.
 
-    Returns None for groups, var-data, floats or arrays of numbers, which no command has.
+    Returns None for groups, floats or arrays of numbers, which no command has.
     """
     fields, text = [], ""
     for piece in _pieces(type(message), message.acting_version, 0):
@@ -54,10 +55,13 @@ def _pieces(block: type[Block], version: int, offset: int) -> Iterator[str | Fie
         yield f'{", " if position else ""}"{member.name}": '
         if isinstance(member, Constant):
             yield json.dumps(plain(member.value) if member.since <= version else None)
-        elif not isinstance(member, Field) or block._order != "<":
+        elif not isinstance(member, Field | VarData) or block._order != "<":
             yield None
         elif member.since > version:
             yield "null"
+        elif isinstance(member, VarData):
+            encoding = {None: "var-bytes", "utf-8": "var-text"}.get(member.encoding)
+            yield FieldLayout("", 0, 0, encoding) if encoding and member.length is UINT16 else None
         elif member.type.composite is not None:
             yield from ("{", *_pieces(member.type.composite, version, offset + member.offset), "}")
         else:

@@ -25,6 +25,8 @@ ROW_GROUP_BYTES = 24 << 20
 """The size of a Parquet row group in memory. The writer keeps about 2 KB for each column of each group written."""
 ENCODING_SAMPLE_ROWS = 32_768
 """Number of CSV rows that are buffered to decide whether the output needs a byte order mark."""
+ENCODING_SAMPLE_BYTES = 16 << 20
+"""Limit on the size of those rows."""
 SPREADSHEET_DIGITS = 15
 """A spreadsheet keeps this many digits of a number, and replaces the others with zeros."""
 SAFE_DIGITS = rf"^(0|[1-9][0-9]{{0,{SPREADSHEET_DIGITS - 1}}})?$"
@@ -82,10 +84,12 @@ def print_csv(reader: pa.RecordBatchReader, *, verbatim: bool) -> None:
     names = [_text_array(name) for name in reader.schema.names]
     header = _csv_lines(names if verbatim else list(map(_spreadsheet_cells, names)))
     cells = as_text if verbatim else _spreadsheet_cells
-    start, rows = [header], 0
-    while rows < ENCODING_SAMPLE_ROWS and (batch := next(reader, None)) is not None:
+    start, rows, size_bytes = [header], 0, 0
+    while (
+        rows < ENCODING_SAMPLE_ROWS and size_bytes < ENCODING_SAMPLE_BYTES and (batch := next(reader, None)) is not None
+    ):
         start.append(_csv_lines(list(map(cells, batch.columns))))
-        rows += len(batch)
+        rows, size_bytes = rows + len(batch), size_bytes + len(start[-1])
     needs_mark = not verbatim and not all(map(bytes.isascii, start))  # or else Excel assumes the locale's code page
     _print_utf8(codecs.BOM_UTF8 * needs_mark + b"".join(start))
     start.clear()
@@ -194,7 +198,7 @@ def _spreadsheet_cells(column: pa.Array) -> pa.Array:
     kind, text = column.type, as_text(column)
     if pa.types.is_integer(kind) or (pa.types.is_decimal(kind) and not kind.scale):
         is_unsafe = pc.match_substring_regex(text, f"[0-9]{{{SPREADSHEET_DIGITS + 1}}}")
-    elif _is_text(kind) or pa.types.is_dictionary(kind) or pa.types.is_union(kind):
+    elif _is_text(kind) or pa.types.is_binary(kind) or pa.types.is_dictionary(kind) or pa.types.is_union(kind):
         is_digits, is_converted = (pc.match_substring_regex(text, each) for each in (SAFE_DIGITS, CONVERTED_WORDS))
         is_safe = pc.or_(is_digits, pc.utf8_is_alpha(pc.utf8_slice_codeunits(text, 0, 1)))
         is_unsafe = pc.or_(pc.invert(is_safe), is_converted)

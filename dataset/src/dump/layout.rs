@@ -2,6 +2,7 @@
 //! not depend on the codecs of this release.
 
 use super::json::Json;
+use super::{after_message, is_origin};
 use sequencer::log::frame::MESSAGE_HEADER_BYTES;
 
 /// The encoding of a field.
@@ -22,6 +23,11 @@ pub enum Encoding {
     },
     /// Bytes, which are written in hexadecimal.
     Bytes,
+    /// A 16-bit length and that many bytes, after the block and any `Origin`. Its offset and size are 0.
+    VarData {
+        /// True for UTF-8, false for bytes.
+        is_text: bool,
+    },
 }
 
 /// A field, and the constant JSON in front of its value.
@@ -47,16 +53,22 @@ pub struct Layout {
 }
 
 impl Layout {
-    /// Appends the members, without the braces around them, and returns the bytes after the message. Returns `None`
+    /// Appends the members, without the braces around them, and returns the bytes after the block. Returns `None`
     /// if the message is truncated or has an invalid value; some members may have been appended by then.
     pub fn write<'a>(&self, message: &'a [u8], json: &mut Json) -> Option<&'a [u8]> {
         let (block, rest) = split_message(message)?;
+        let mut var_data = if is_origin(rest) { after_message(rest) } else { rest };
         for field in &self.fields {
             json.raw(&field.prefix);
-            field.encoding.write(block.get(field.offset..)?.get(..field.size)?, json)?;
+            field.encoding.write(block.get(field.offset..)?.get(..field.size)?, &mut var_data, json)?;
         }
         json.raw(&self.suffix);
         Some(rest)
+    }
+
+    /// Returns true if the message continues after its block, where other commands have a gateway's fields.
+    pub fn has_var_data(&self) -> bool {
+        self.fields.last().is_some_and(|field| matches!(field.encoding, Encoding::VarData { .. }))
     }
 }
 
@@ -68,7 +80,7 @@ pub fn split_message(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
 
 impl Encoding {
     #[inline]
-    fn write(&self, bytes: &[u8], json: &mut Json) -> Option<()> {
+    fn write(&self, bytes: &[u8], var_data: &mut &[u8], json: &mut Json) -> Option<()> {
         match *self {
             Self::Integer { is_signed, null } => {
                 let value = match *bytes {
@@ -90,6 +102,12 @@ impl Encoding {
                 json.value((!is_ascii || text.is_ascii()).then_some(text)?)
             }
             Self::Bytes => json.hex(bytes),
+            Self::VarData { is_text } => {
+                let (length, rest) = var_data.split_first_chunk()?;
+                let (data, rest) = rest.split_at_checked(u16::from_le_bytes(*length).into())?;
+                *var_data = rest;
+                if is_text { json.value(str::from_utf8(data).ok()?) } else { json.hex(data) }
+            }
         };
         Some(())
     }

@@ -22,6 +22,7 @@ fn field((prefix, offset, size, encoding, null, choices): FieldLayout) -> PyResu
         "ascii" | "utf-8" => Encoding::Text { is_ascii: encoding == "ascii" },
         "choice" => Encoding::Choice(choices),
         "bytes" => Encoding::Bytes,
+        "var-text" | "var-bytes" => Encoding::VarData { is_text: encoding == "var-text" },
         _ => return Err(PyValueError::new_err(format!("unknown encoding {encoding:?}"))),
     };
     Ok(Field { prefix, offset, size, encoding })

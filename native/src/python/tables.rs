@@ -115,6 +115,7 @@ pub mod tables {
             Type::Time => "time",
             Type::Decimal => "decimal",
             Type::Text => "text",
+            Type::Bytes => "bytes",
         };
         detached(py, || {
             let mut scan = new_scan(name, &Replica::default(), None, 1, 0)?;

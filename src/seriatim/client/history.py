@@ -17,8 +17,8 @@ class SessionHistory:
     """A replay of a session's events `first` to `last`. Each is delivered once and in order, even across reconnects.
 
     `on_events(first_event, rows, commands)` receives EVENT rows numbered from `first_event`, and the commands that
-    caused them if those carry gateway fields; docs/reference/protocol.md has the format. Several replays can share the
-    connection pool `lines`.
+    caused them if those carry gateway fields, or are messages or a service's outputs; docs/reference/protocol.md has
+    the format. Several replays can share the connection pool `lines`.
     """
 
     def __init__(
