@@ -23,18 +23,22 @@ from seriatim.recorder.follow.arguments import (
     check_start,
 )
 from seriatim.recorder.follow.async_follower import AsyncFollower
+from seriatim.recorder.follow.async_subscription import AsyncSubscription
 from seriatim.recorder.follow.commands import COMMAND_ROW, Commands, SequencedCommand
 from seriatim.recorder.follow.follower import Follower
 from seriatim.recorder.follow.remote import RemoteSource
 from seriatim.recorder.follow.sources import FollowedSource, JournalSource, LogSource, ReplicaSource
+from seriatim.recorder.follow.subscription import Subscription
 
 __all__ = [
     "COMMAND_ROW",
     "AsyncFollower",
+    "AsyncSubscription",
     "Commands",
     "Follower",
     "LogPosition",
     "SequencedCommand",
+    "Subscription",
     "follow",
     "follow_async",
 ]

@@ -154,7 +154,7 @@ def test_a_closed_remote_follower_needs_no_garbage_collection(tmp_path: Path, ae
 def test_connecting_ends_as_soon_as_its_driver_has_stopped():
     with embedded_driver() as driver:
         connection = RecorderConnection(driver.dir, IPC, None, Mock(), None)
-        steps = connection.connecting(b"", Mock())
+        steps = connection.sending(Mock())
         assert all("no recorder serves" in next(steps) for _ in range(3))
     with closing(connection), pytest.raises(Disconnected, match="has stopped"):
         next(steps)

@@ -12,7 +12,7 @@ from threading import Event
 import numpy as np
 import pytest
 
-from seriatim import Client, ClientConfig, EventLog, Recorder, RecorderConfig, follow
+from seriatim import Client, ClientConfig, EventLog, Recorder, RecorderConfig, follow, subscribe
 from seriatim._core import tls
 from seriatim.engine import NewOrder, Side
 from seriatim.journal import JournalReader
@@ -29,9 +29,11 @@ from seriatim.recorder.follow import Follower
 from seriatim.recorder.venue_state import venue_state
 from seriatim.sequencer.node import Node
 from seriatim.tools.drill.orders import noise
+from seriatim.venue.supervisor.helpers import free_port
 from tests.bus.bus_help import NO_IDLE_TICKS_NS, flow, instrument, send_all, small_config
 from tests.command_line import run_main
 from tests.recorder.recorder_help import caught_up, logged, make_journal, replayed_events, take_until
+from tests.recorder.subscriber_help import payloads
 from tests.waiting import TIMEOUT_S, wait_for
 
 SMALL_SEGMENT_BYTES = 256 << 10
@@ -276,3 +278,24 @@ def test_options_that_the_publisher_cannot_honour_are_rejected(tmp_path: Path, o
     assert completed.returncode == 2
     assert "--marketdata" in completed.stderr
     assert problem in completed.stderr
+
+
+def test_an_encrypted_subscriber_is_served_without_python(tmp_path: Path, aeron_dir: str):
+    authority, authority_key = tls.generate_authority()
+    files = {name: tmp_path / name for name in ("tls_certificate", "tls_key")}
+    for path, text in zip(files.values(), tls.issue(authority_key), strict=True):
+        path.touch(0o600)
+        path.write_text(text)
+    channel, key = f"aeron:udp?endpoint=127.0.0.1:{free_port()}", b"k" * 32
+    config = ClientConfig(aeron_dir=aeron_dir, recorder=channel, key=key, tls_ca=authority.encode())
+    with (
+        live_venue(tmp_path, aeron_dir, serve=(channel,), key=key, require_tls=True, **files) as venue,
+        subscribe("news", config=config) as news,
+    ):
+        venue.client.publish("news", b"stored")
+        assert payloads(news, 1) == [b"stored"]
+        wait_for(lambda: any(each.is_live for each in venue.recorder._link.service._replay._followers.values()))
+        with venue.python_held():
+            venue.client.publish("other", b"skipped")
+            venue.client.publish("news", bytes(16_000))
+            assert payloads(news, 1) == [bytes(16_000)]

@@ -3,15 +3,13 @@
 import asyncio
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
 from unittest.mock import patch
 
 import pytest
 
-from seriatim import AsyncClient, Client, ClientConfig, subscribe
-from seriatim._core.bus import encode
+from seriatim import AsyncClient, Client, ClientConfig
 from seriatim.auth.users import User
 from seriatim.errors import Disconnected, FollowRefused, NoAnswer
 from seriatim.recorder.follow import subscription
@@ -20,22 +18,11 @@ from seriatim.recorder.follow.bus_request import BusRequest
 from seriatim.schemas import Roles
 from tests.bus.bus_help import external_driver
 from tests.recorder.recorder_help import recorder_counters, running
+from tests.recorder.subscriber_help import echoing
 from tests.waiting import TIMEOUT_S, wait_for
 
 KEY = b"k" * 32
 ALICE = User("alice", b"a" * 32, Roles.PUBLISH)
-
-
-@contextmanager
-def echoing(config: ClientConfig) -> Iterator[None]:
-    """Reply to each message on the topic `echo` with its payload."""
-    with Client(config) as client, subscribe("echo", config=config) as requests, ThreadPoolExecutor(1) as pool:
-        done = pool.submit(lambda: [client.submit(encode("echo", it.payload, it.seq, it.session)) for it in requests])
-        try:
-            yield
-        finally:
-            requests.stop()
-            done.result()
 
 
 @pytest.fixture(scope="module")

@@ -21,9 +21,10 @@ from seriatim.journal.storage.bounds import journal_start
 from seriatim.recorder.follow import LogPosition
 from seriatim.recorder.follow.bus import VenueBus
 from seriatim.recorder.follow.bus_request import BusRequest
-from seriatim.recorder.follow.subscription import Subscription, follow_bus
+from seriatim.recorder.follow.subscription import follow_bus
 from tests.bus.bus_help import external_driver, instrument
 from tests.recorder.recorder_help import record_once, recording, remove_segments, running
+from tests.recorder.subscriber_help import payloads, take
 from tests.waiting import TIMEOUT_S, wait_for
 
 
@@ -56,18 +57,6 @@ def source(request: pytest.FixtureRequest, venue: Venue) -> dict[str, Any]:
 @pytest.fixture
 def topic(request: pytest.FixtureRequest) -> str:
     return request.node.name[-60:]
-
-
-def take(subscription: Subscription, count: int) -> list:
-    items = []
-    while len(items) < count:
-        items.append(subscription.receive(TIMEOUT_S))
-        assert items[-1] is not None
-    return items
-
-
-def payloads(subscription: Subscription, count: int) -> list[bytes]:
-    return [message.payload for message in take(subscription, count)]
 
 
 def test_each_kind_of_start_selects_its_first_message(venue: Venue, source: dict, topic: str):

@@ -47,8 +47,8 @@ def signed_request(key: bytes, request: MakeRequest, correlation_id: int, nonce:
 
 
 class RecorderConnection:
-    """A connection to one recorder. `connecting` sends a request, and `poll` passes each message of the response to
-    `on_message`, which may raise. After a complete response, `connecting` can send another request over the same
+    """A connection to one recorder. `sending` sends a request, and `poll` passes each message of the response to
+    `on_message`, which may raise. After a complete response, `sending` can send another request over the same
     streams. Responses return on the same flow, or on `response_channel`. `tls_ca` encrypts UDP.
     `waiter` is woken when a response arrives.
     """
@@ -92,14 +92,11 @@ class RecorderConnection:
             config.aeron_dir, channel, None if channel.startswith(IPC) else config.egress, on_message, config.tls_ca
         )
 
-    def connecting(self, key: bytes, request: MakeRequest, trailer: bytes = b"") -> Iterator[str]:
-        """Connect if necessary, and send the signed request. Whenever it must wait, it yields the message to report if
-        that wait times out. Raises Disconnected, and any error of `on_message`.
-        """
-        return self.sending(lambda correlation_id, nonce: signed_request(key, request, correlation_id, nonce) + trailer)
-
     def sending(self, encode: Callable[[int, bytes], bytes]) -> Iterator[str]:
-        """Like `connecting`, for the message that `encode` makes of the correlation id and the challenge's nonce."""
+        """Connect if necessary, and send the request that `encode` makes of the correlation id and the challenge's
+        nonce. Whenever it must wait, it yields the message to report if that wait times out. Raises Disconnected, and
+        any error of `on_message`.
+        """
         no_recorder = f"no recorder serves followers on {self.channel}"
         self._began_at = time.monotonic()
         try:
@@ -150,7 +147,7 @@ class RecorderConnection:
 
     @property
     def step_s(self) -> float:
-        """The time until the next step of `connecting`. Nothing wakes a client when its request stream connects."""
+        """The time until the next step of `sending`. Nothing wakes a client when its request stream connects."""
         return min(max(STEP_SHARE * (time.monotonic() - self._began_at), STEP_MIN_S), STEP_MAX_S)
 
     @property
