@@ -23,6 +23,10 @@ pub const OUTCOMES_KEPT_MAX: usize = 1 << 17;
 pub const EVENTS_PER_POLL: usize = 16_384;
 /// Capacity, in events, that an empty queue retains. A poll for at most this many does not allocate.
 pub const SHARED_QUEUE_CAPACITY: usize = 16;
+/// Unacknowledged bytes of a session at which a batch of messages waits. A window of the largest would take 1 GB.
+pub const BATCH_PENDING_BYTES_MAX: usize = 8 << 20;
+/// Interval at which a batch flushes its messages and reads their acks.
+pub const BATCH_FLUSH_INTERVAL_NS: i64 = 100_000;
 
 /// The settings of a link.
 #[derive(Clone, Debug, Default)]

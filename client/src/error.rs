@@ -2,6 +2,7 @@
 
 use crate::config::SECOND_NS;
 use messages::refusal_reason::RefusalReason;
+use messages::reject_reason::RejectReason;
 use std::fmt;
 
 /// The end of the message of an error whose caller can safely repeat its command.
@@ -167,6 +168,53 @@ fn refusal_text(reason: RefusalReason) -> String {
         CredentialRevoked => "the cluster has revoked this API key or FIX client; ask the operator for a new one",
         UserNotListed => "the user is not in the node's list, and the node runs with --listed-users-only",
         IntakeStopped => "the node's journal is full or was moved; see its log",
+        other => return snake_case(other),
+    })
+}
+
+/// The failure to publish a message.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum PublishError {
+    /// The venue has rejected the message, so no subscriber receives it.
+    Rejected(RejectReason),
+    /// An error that any command can have. A payload above the limit is an [`Error::InvalidArgument`].
+    Client(Error),
+}
+
+impl From<Error> for PublishError {
+    fn from(error: Error) -> Self {
+        Self::Client(error)
+    }
+}
+
+impl fmt::Display for PublishError {
+    fn fmt(&self, f: &mut fmt::Formatter) -> fmt::Result {
+        match self {
+            Self::Rejected(reason) => write!(f, "the message was rejected: {}", message_reject_text(*reason)),
+            Self::Client(error) => error.fmt(f),
+        }
+    }
+}
+
+impl std::error::Error for PublishError {}
+
+/// Explains why a message was rejected.
+fn message_reject_text(reason: RejectReason) -> String {
+    String::from(match reason {
+        RejectReason::NotAllowed => {
+            "the user lacks the role `publish`; ask the operator for it, then log on again and use a new key, if any"
+        }
+        RejectReason::UnknownCommand => {
+            "messages need logic version 8; upgrade the venue, and raise its logic version as \
+             docs/operations/upgrading.md describes"
+        }
+        RejectReason::KeyReused => {
+            "its key was used for another topic, payload or command; repeat that one unchanged, or use a new key"
+        }
+        RejectReason::TooManyKeys => {
+            "the quota of idempotency keys is used up, and each message takes one; wait until some expire, and give \
+             keys a shorter life"
+        }
         other => return snake_case(other),
     })
 }

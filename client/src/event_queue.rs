@@ -3,13 +3,16 @@
 //! While missed events await a recorder that is away, new events are held behind that gap. A call takes its own from
 //! there. A poll never passes the gap, but gets each other command's result ahead of it, as a row of kind `Outcome`.
 
+mod batches;
 mod outcomes;
 mod reservations;
 mod run;
 
+pub(crate) use batches::BatchId;
 pub use reservations::Reservation;
 
 use crate::config::{EVENTS_KEPT_MAX, EVENTS_PER_POLL, SHARED_QUEUE_CAPACITY};
+use batches::Batches;
 use engine::rows::EventRow;
 use messages::missed_reason::MissedReason;
 use messages::{events_missed_codec, outcome_codec, session_closed_codec};
@@ -57,6 +60,7 @@ pub struct EventQueue {
     is_holding: bool,
     reservations: Reservations,
     outcomes: Option<Box<Outcomes>>,
+    batches: Option<Box<Batches>>,
 }
 
 impl EventQueue {
@@ -217,9 +221,21 @@ impl EventQueue {
         self.reservations.remove(reservation);
     }
 
-    /// Ends the reservations that still await their response, because the next logon may reuse their numbers.
+    /// Ends the reservations and batches that await a response, because the next logon may reuse their numbers.
     pub(crate) fn release_unanswered(&mut self, acked_through: u64) {
         self.reservations.remove_unanswered(acked_through);
+        self.batches.as_deref_mut().map(Batches::stop_all);
+    }
+
+    #[inline]
+    pub(crate) fn batches(&mut self) -> &mut Batches {
+        self.batches.get_or_insert_default()
+    }
+
+    pub(crate) fn on_query(&mut self, number: u64) {
+        if let Some(batches) = &mut self.batches {
+            batches.on_query(number);
+        }
     }
 
     pub(crate) fn is_released(&self, reservation: Reservation) -> bool {
@@ -313,11 +329,11 @@ impl RowSink for Sink<'_> {
     #[inline]
     fn commit(&mut self) {
         self.has_uncommitted = false;
-        let EventQueue { front, reservations, outcomes, .. } = &mut *self.queue;
+        let EventQueue { front, reservations, outcomes, batches, .. } = &mut *self.queue;
         let (row, _) = front.entries.back().expect("a row is written before it is committed");
         let is_own = row.session == self.session;
         let is_numbered = is_own && self.has_event_numbers && !matches!(row.kind, OUTCOME | SESSION_CLOSED);
-        if self.is_behind_gap || outcomes.is_some() || !reservations.is_empty() {
+        if self.is_behind_gap || outcomes.is_some() || batches.is_some() || !reservations.is_empty() {
             self.route(is_numbered);
         } else {
             front.advance(row.seq, is_numbered);
@@ -326,15 +342,19 @@ impl RowSink for Sink<'_> {
 }
 
 impl Sink<'_> {
-    /// Commits a row that a call may wait for, whose outcome may be kept, or that may belong behind a gap.
+    /// Commits a row that a call or a batch may wait for, whose outcome may be kept, or that may belong behind a gap.
     fn route(&mut self, is_numbered: bool) {
-        let EventQueue { front, held, reservations, outcomes, .. } = &mut *self.queue;
+        let EventQueue { front, held, reservations, outcomes, batches, .. } = &mut *self.queue;
         let (row, _) = front.entries.back_mut().expect("a row is written before it is committed");
         let (seq, is_response) = (row.seq, row.session == self.session && row.number != 0);
         let outcome = outcomes.as_mut().filter(|_| is_response).and_then(|outcomes| outcomes.on_row(row));
         let held = held.last_mut().filter(|_| self.is_behind_gap && row.kind != OUTCOME);
         let ordinal = held.as_ref().map_or(front.end.ordinal, |held| held.run.end.ordinal);
         let is_reserved = !reservations.is_empty() && is_response && reservations.on_row(row, ordinal);
+        if is_response && batches.as_mut().is_some_and(|batches| batches.on_row(row)) && !is_reserved {
+            front.entries.pop_back();
+            return held.map_or(front, |held| &mut held.run).advance(seq, is_numbered);
+        }
         let Some(Held { run, .. }) = held else { return front.advance(seq, is_numbered) };
         run.entries.push_back((*row, run.end));
         run.advance(seq, is_numbered);

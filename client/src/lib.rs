@@ -15,6 +15,7 @@ pub mod event_queue;
 mod fallback;
 mod handshake;
 pub mod link;
+pub mod publish;
 mod requests;
 pub mod session;
 pub mod transport;

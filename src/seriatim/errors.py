@@ -149,6 +149,18 @@ class CommandRejected(SeriatimError):
         self.reason = reason
 
 
+class PublishIncomplete(SeriatimError):
+    """`publish_many` has stopped because of the error in `__cause__`.
+
+    The first `published` messages are in the log, and none after the first `sent` is. Of those between, `rejected` were
+    rejected, and the others may be in the log.
+    """
+
+    def __init__(self, message: str, published: int, sent: int, rejected: int) -> None:
+        super().__init__(message)
+        self.published, self.sent, self.rejected = published, sent, rejected
+
+
 class NoAnswer(SeriatimError, TimeoutError):
     """No response arrived within the timeout."""
 

@@ -1,7 +1,7 @@
 //! Turns errors and panics into a status, and keeps their details for the calling thread.
 
 use seriatim_client::messages::refusal_reason::RefusalReason;
-use seriatim_client::{Commands, Error};
+use seriatim_client::{Commands, Error, PublishError};
 use std::cell::Cell;
 use std::ffi::c_char;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -12,7 +12,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 pub enum SeriatimStatus {
     /// The call has succeeded.
     Ok = 0,
-    /// An argument or a setting is invalid. Nothing was sent.
+    /// An argument or a setting is invalid. Nothing was sent, except the earlier messages of a batch.
     InvalidArgument = 1,
     /// The client is closed.
     Closed = 2,
@@ -38,6 +38,8 @@ pub enum SeriatimStatus {
     Forked = 12,
     /// The operating system has refused a resource, or the library has a fault.
     System = 13,
+    /// The venue has rejected a published message.
+    MessageRejected = 14,
 }
 
 /// The details of a failure. Fields that do not apply are 0.
@@ -46,7 +48,7 @@ pub enum SeriatimStatus {
 pub struct SeriatimError {
     /// The status that the call returned.
     pub status: SeriatimStatus,
-    /// The `SeriatimRefusalReason` of a refused logon or command.
+    /// The `SeriatimRefusalReason` of a refused logon or command, or the `SeriatimRejectReason` of a message.
     pub reason: u8,
     /// The number of the first command that was refused or lost, or whose outcome is unknown. For a logon that is
     /// refused after a restore: the session's last event that the backup has.
@@ -84,13 +86,28 @@ pub(crate) fn guarded(body: impl FnOnce() -> Result<(), Error>) -> SeriatimStatu
     }
 }
 
+/// Like [`guarded`], for a function that publishes.
+pub(crate) fn guarded_publish(body: impl FnOnce() -> Result<(), PublishError>) -> SeriatimStatus {
+    let mut rejected = None;
+    let status = guarded(|| match body() {
+        Ok(()) => Ok(()),
+        Err(PublishError::Client(error)) => Err(error),
+        Err(error @ PublishError::Rejected(reason)) => {
+            let details = SeriatimError { status: SeriatimStatus::MessageRejected, reason: reason.into(), ..NO_ERROR };
+            rejected = Some(store(details, error.to_string()));
+            Ok(())
+        }
+    });
+    rejected.unwrap_or(status)
+}
+
 #[cold]
 fn record(error: &Error) -> SeriatimStatus {
     use SeriatimStatus as Status;
     let plain = |status| SeriatimError { status, ..NO_ERROR };
     let about = |status, first, last| SeriatimError { first, last, ..plain(status) };
     let refused = |reason: RefusalReason, details| SeriatimError { reason: reason.into(), ..details };
-    let mut details = match *error {
+    let details = match *error {
         Error::InvalidArgument(_) => plain(Status::InvalidArgument),
         Error::NotConnected => plain(Status::Closed),
         Error::Disconnected(_) => plain(Status::Disconnected),
@@ -111,7 +128,10 @@ fn record(error: &Error) -> SeriatimStatus {
         Error::Forked => plain(Status::Forked),
         Error::System(_) => plain(Status::System),
     };
-    let mut text = error.to_string();
+    store(details, error.to_string())
+}
+
+fn store(mut details: SeriatimError, mut text: String) -> SeriatimStatus {
     while text.len() >= details.message.len() {
         text.pop();
     }

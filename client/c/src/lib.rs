@@ -6,6 +6,7 @@
 mod config;
 mod error;
 mod pointers;
+mod publish;
 
 use config::SeriatimConfig;
 use error::{SeriatimStatus, guarded};

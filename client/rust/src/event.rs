@@ -47,7 +47,7 @@ pub enum EventKind {
     PhaseChanged = 53,
     /// An auction has ended.
     Uncrossed = 54,
-    /// A setting was changed.
+    /// A setting was changed, or a message was published.
     Administered = 55,
     /// A trade was voided.
     TradeBusted = 56,

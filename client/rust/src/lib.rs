@@ -7,7 +7,9 @@ mod event;
 mod key_file;
 
 pub use blocking::Client;
-pub use client::error::{Commands, Error};
+pub use blocking::publish::{Key, PublishIncomplete};
+pub use client::error::{Commands, Error, PublishError};
+pub use client::publish::Progress;
 pub use command::Command;
 pub use config::Config;
 pub use engine::command::{

@@ -99,6 +99,7 @@ impl<T: Transport> Link<T> {
     pub fn query(&mut self, slot: Slot, number: u64, now_ns: i64) -> Result<bool, Error> {
         let is_unused = self.session(slot).next_number().is_ok_and(|next| !(1..next).contains(&number));
         let subject = if is_unused { Subject::Session } else { Subject::Command(number) };
+        self.sessions.get(slot).queue.on_query(number);
         let is_used = match self.check_logon(subject, slot, now_ns)? {
             true => self.sender(slot).map(|(protocol, connection)| protocol.query(number, connection)),
             false => {

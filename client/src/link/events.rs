@@ -113,6 +113,13 @@ impl<T: Transport> Link<T> {
         self.after_take(slot);
     }
 
+    /// Bounds the events that a batch has read beside its acks, and marks their session as ready.
+    pub(crate) fn keep_for_poll(&mut self, slot: Slot) {
+        let session = self.sessions.get(slot);
+        session.queue.drop_oldest(session.claim.session);
+        self.after_take(slot);
+    }
+
     #[inline]
     fn after_take(&mut self, slot: Slot) {
         let session = self.sessions.get(slot);

@@ -21,6 +21,12 @@ impl PendingCommands {
         self.bodies.len() - self.first
     }
 
+    /// Returns the bytes that the pending bodies occupy.
+    #[inline]
+    pub fn len_bytes(&self) -> usize {
+        self.bodies.get(self.first).map_or(0, |body| self.end - body.start)
+    }
+
     /// Iterates over the pending bodies, skipping the first `count`.
     #[inline]
     pub fn iter_from(&self, count: usize) -> impl Iterator<Item = &[u8]> {

@@ -146,6 +146,12 @@ impl ClientSession {
         self.window.saturating_sub(self.next_number - 1 - self.acked_through)
     }
 
+    /// Returns the bytes of the commands that await a response.
+    #[inline]
+    pub fn pending_bytes(&self) -> usize {
+        self.pending.len_bytes()
+    }
+
     /// Returns true if an error is pending.
     #[inline]
     pub fn has_error(&self) -> bool {

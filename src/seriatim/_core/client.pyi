@@ -3,7 +3,17 @@ from typing import Any, Self, TypedDict, final, type_check_only
 
 from numpy.typing import NDArray
 
-__all__ = ["Link", "PacedLoad", "Request", "Session", "encode_order", "load_link", "load_session"]
+__all__ = [
+    "Batch",
+    "Link",
+    "PacedLoad",
+    "Request",
+    "Session",
+    "encode_order",
+    "load_link",
+    "load_session",
+    "message_rejected",
+]
 
 @type_check_only
 class Logon(TypedDict):
@@ -30,6 +40,20 @@ class Request:
         """Block until the request is complete, and return its events as EVENT rows, if there are any."""
     def cancel(self) -> None:
         """Abandon the request, and return its events to the session, even after `finish`."""
+
+@final
+class Batch:
+    """Messages of one topic, whose acks are counted instead of queued. No method blocks."""
+
+    def push(self, payload: object, /) -> Request | None:
+        """Send a message, or return a request to finish before trying again. Raises the reject of an earlier one."""
+    def all_responses(self) -> Request: ...
+    def last_seq(self) -> int:
+        """The result after `all_responses`. Raises CommandRejected."""
+    def progress(self) -> tuple[str, int, int, int]:
+        """A description, and the numbers of messages published, sent and rejected."""
+    def end(self) -> None:
+        """Leave the outstanding responses to the next poll."""
 
 @final
 class Session:
@@ -63,6 +87,8 @@ class Session:
     def command(
         self, message: object, key: str | bytes | None, key_life_s: float, next_in: int | None, awaits_response: bool, /
     ) -> Request: ...
+    def batch(self, topic: str, key: tuple[bytes, int] | None) -> Batch:
+        """`key` is 16 bytes and their lifetime in nanoseconds. Raises ValueError for an invalid topic."""
     def events(self, limit: int, timeout_s: float, spans_outage: bool) -> Request:
         """Wait for events. With `spans_outage`, time without a logon does not count towards the timeout."""
     def all_responses(self) -> Request: ...
@@ -117,6 +143,9 @@ class Link:
         """Reset the readiness of `fileno()`."""
     def arm(self, requests: list[Request]) -> bool:
         """Make the descriptor readable when something arrives or a request times out. Check them once more."""
+
+def message_rejected(reason: int) -> Exception:
+    """The CommandRejected of a message, with the remedy."""
 
 def encode_order(order: object, key: object, key_life_s: object, next_in: object) -> bytes | None:
     """Encode a `NewOrder` as `Session.command` does. Returns None if the order needs the Python encoder."""

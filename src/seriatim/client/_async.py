@@ -2,7 +2,7 @@
 
 import asyncio
 import math
-from collections.abc import AsyncIterator, Callable, Iterable
+from collections.abc import AsyncIterable, AsyncIterator, Callable, Iterable
 from functools import cached_property
 from typing import Self
 
@@ -13,7 +13,7 @@ from seriatim.client._commands import AnyCommand, check_rows
 from seriatim.client._messages import Payload, SequencedMessage
 from seriatim.client._origin import KEY_LIFE_S
 from seriatim.client._outcome import Outcome
-from seriatim.client._publishing import acknowledged_seq, encode_message
+from seriatim.client._publishing import acknowledged_seq, check_payloads, encode_message, open_batch, publish_all_async
 from seriatim.client._session import (
     EVENTS_MAX,
     NO_EVENTS,
@@ -155,15 +155,23 @@ class AsyncClient(BaseClient):
     async def publish(
         self, topic: str, payload: Payload, *, key: str | bytes | None = None, key_life_s: float = KEY_LIFE_S
     ) -> int:
-        """Publish a message, wait for its ack, and return its seq."""
+        """See `Client.publish`."""
         return acknowledged_seq(await self.call(encode_message(topic, payload), key=key, key_life_s=key_life_s))
 
-    async def publish_many(self, topic: str, payloads: Iterable[Payload]) -> int:
-        """Publish messages in order, wait for their acks, and return the last seq."""
-        seq = 0
-        for payload in payloads:
-            seq = await self.publish(topic, payload)
-        return seq
+    async def publish_many(
+        self,
+        topic: str,
+        payloads: Iterable[Payload] | AsyncIterable[Payload],
+        *,
+        key: str | bytes | None = None,
+        key_life_s: float = KEY_LIFE_S,
+    ) -> int:
+        """See `Client.publish_many`. Other tasks' commands may come between the messages."""
+        check_payloads(payloads, Iterable | AsyncIterable)
+        self._waiters.bind_loop()
+        with open_batch(self._session, topic, key, key_life_s) as batch:
+            await self._waiters.wait(self._session.logged_on(), SEND)
+            return await publish_all_async(batch, payloads, self._waiters)
 
     async def request(
         self, topic: str, payload: Payload, *, timeout_s: float | None = None, key: str | bytes | None = None

@@ -10,7 +10,7 @@ from seriatim.client._commands import AnyCommand, check_rows
 from seriatim.client._messages import Payload, SequencedMessage
 from seriatim.client._origin import KEY_LIFE_S
 from seriatim.client._outcome import Outcome
-from seriatim.client._publishing import acknowledged_seq, encode_message
+from seriatim.client._publishing import acknowledged_seq, check_payloads, encode_message, open_batch, publish_all
 from seriatim.client._session import (
     EVENTS_MAX,
     NO_EVENTS,
@@ -142,15 +142,31 @@ class Client(BaseClient):
     def publish(
         self, topic: str, payload: Payload, *, key: str | bytes | None = None, key_life_s: float = KEY_LIFE_S
     ) -> int:
-        """Publish a message, wait for its ack, and return its seq."""
+        """Publish a message, wait for its ack, and return its seq. It needs the role `publish`.
+
+        A message that this session has already published under `key` is not published again, and returns its first
+        seq. To repeat one after a restart of the program, give the client a `name`.
+
+        Raises ValueError for a topic above 64 bytes or a payload above 16,000, CommandRejected, and the errors of
+        `call`.
+        """
         return acknowledged_seq(self.call(encode_message(topic, payload), key=key, key_life_s=key_life_s))
 
-    def publish_many(self, topic: str, payloads: Iterable[Payload]) -> int:
-        """Publish messages in order, wait for their acks, and return the last seq."""
-        seq = 0
-        for payload in payloads:
-            seq = self.publish(topic, payload)
-        return seq
+    def publish_many(
+        self, topic: str, payloads: Iterable[Payload], *, key: str | bytes | None = None, key_life_s: float = KEY_LIFE_S
+    ) -> int:
+        """Publish messages in order without waiting for each ack, then wait for all. Return the last seq, or 0 if
+        there are no payloads. Other events are kept for `poll`.
+
+        Each payload is sent when the iterable yields it, with at most 8 MiB unacknowledged. A batch is not atomic: an
+        error on the way becomes a PublishIncomplete with the counts, and a KeyboardInterrupt gets them as a note.
+
+        Repeated with the same `key` and payloads, a batch publishes only the messages that the log lacks. Each message
+        then takes one key of the user's quota for `key_life_s`. A failover needs no key.
+        """
+        check_payloads(payloads, Iterable)
+        with open_batch(self._session, topic, key, key_life_s) as batch:
+            return publish_all(batch, payloads)
 
     def request(
         self, topic: str, payload: Payload, *, timeout_s: float | None = None, key: str | bytes | None = None

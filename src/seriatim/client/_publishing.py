@@ -1,11 +1,25 @@
-"""Encodes a message for `publish`, and reads its ack."""
+"""Encodes a message and reads its ack, and drives a native batch for the blocking and the asyncio client."""
+
+import asyncio
+import time
+from collections.abc import AsyncIterable, Generator, Iterable
+from contextlib import contextmanager, suppress
+from types import UnionType
 
 from seriatim._core import bus
+from seriatim._core import client as core
 from seriatim.client._messages import Payload, payload_bytes
+from seriatim.client._origin import command_key, life_ns
+from seriatim.client._waiters import Lane, Waiters
 from seriatim.engine import EventArray, EventKind
-from seriatim.engine.reasons import reject_text
-from seriatim.errors import CommandRejected
+from seriatim.errors import Disconnected, NoAnswer, PublishIncomplete, SeriatimError
 from seriatim.schemas import OutcomeKind
+
+INTERRUPT_GRACE_S = 1.0
+"""Time for which an interrupted batch still reads acks, so that its counts are exact unless the node is away."""
+MESSAGES_PER_TURN = 1_024
+"""Number of messages after which a batch yields to the event loop."""
+ALL_RESPONSES, BATCH_CAPACITY = Lane("all responses"), Lane("batch capacity")
 
 
 def encode_message(topic: str, payload: Payload) -> bytes:
@@ -16,6 +30,81 @@ def encode_message(topic: str, payload: Payload) -> bytes:
 def acknowledged_seq(response: EventArray) -> int:
     """Return the seq of a message, given the events of its `call`. Raises CommandRejected."""
     row = response[0]
-    if row["kind"] == EventKind.REJECTED or row["outcome"] == OutcomeKind.REJECTED:
-        raise CommandRejected(f"the message was rejected: {reject_text(int(row['reason']))}", int(row["reason"]))
-    return int(row["seq"])
+    if (kind := int(row["kind"])) == EventKind.ADMINISTERED or row["outcome"] == OutcomeKind.ACCEPTED:
+        return int(row["seq"])
+    if kind == EventKind.REJECTED or row["outcome"] == OutcomeKind.REJECTED:
+        raise core.message_rejected(int(row["reason"]))
+    raise NoAnswer("a query of its outcome has cancelled the message; publish it again")
+
+
+def check_payloads(payloads: object, iterable_type: type | UnionType) -> None:
+    """Raise TypeError unless `payloads` is an iterable, and not itself one payload."""
+    if isinstance(payloads, str | bytes | bytearray | memoryview) or not isinstance(payloads, iterable_type):
+        raise TypeError(f"publish_many takes an iterable of payloads, such as a list, not {type(payloads).__name__}")
+
+
+@contextmanager
+def open_batch(session: core.Session, topic: str, key: str | bytes | None, key_life_s: float) -> Generator[core.Batch]:
+    """Begin and end a batch. An exception in between gets the batch's counts."""
+    batch = session.batch(topic, None if key is None else (command_key(key), life_ns(key_life_s)))
+    try:
+        yield batch
+    except Exception as error:
+        description, *counts = batch.progress()
+        raise PublishIncomplete(f"{str(error) or type(error).__name__}. {description}", *counts) from error
+    except BaseException as interruption:
+        interruption.add_note(batch.progress()[0])
+        raise
+    finally:
+        batch.end()
+
+
+def publish_all(batch: core.Batch, payloads: Iterable[Payload]) -> int:
+    """Add messages to a batch, wait for their acks, and return the last seq."""
+    push = batch.push
+    try:
+        for payload in payloads:
+            while request := push(payload):
+                request.finish()
+        batch.all_responses().finish()
+    except (NoAnswer, Disconnected):
+        raise
+    except Exception:
+        with suppress(SeriatimError):
+            batch.all_responses().finish()
+        raise
+    except BaseException:
+        request, deadline = batch.all_responses(), time.monotonic() + INTERRUPT_GRACE_S
+        with suppress(SeriatimError):
+            while not request.step() and time.monotonic() < deadline:
+                time.sleep(0.0001)
+        raise
+    return batch.last_seq()
+
+
+async def publish_all_async(
+    batch: core.Batch, payloads: Iterable[Payload] | AsyncIterable[Payload], waiters: Waiters
+) -> int:
+    """Like `publish_all`. A cancellation does not wait for acks."""
+    push, count = batch.push, 0
+    try:
+        async for payload in payloads if isinstance(payloads, AsyncIterable) else _as_async(payloads):
+            while request := push(payload):
+                await waiters.wait(request, BATCH_CAPACITY)
+            count += 1
+            if count % MESSAGES_PER_TURN == 0:
+                waiters.wake_finished()  # the batch may have read other tasks' responses
+                await asyncio.sleep(0)
+        await waiters.wait(batch.all_responses(), ALL_RESPONSES)
+    except (NoAnswer, Disconnected):
+        raise
+    except Exception:
+        with suppress(SeriatimError):
+            await waiters.wait(batch.all_responses(), ALL_RESPONSES)
+        raise
+    return batch.last_seq()
+
+
+async def _as_async(payloads: Iterable[Payload]) -> AsyncIterable[Payload]:
+    for payload in payloads:
+        yield payload

@@ -19,7 +19,9 @@ class Lane(NamedTuple):
     the first that is not complete, however many wait.
     """
 
-    goal: Literal["logon", "send", "response", "all responses", "outcome", "events", "readable", "delivery"]
+    goal: Literal[
+        "logon", "send", "batch capacity", "response", "all responses", "outcome", "events", "readable", "delivery"
+    ]
     timeout_s: float | None = None
 
 

@@ -1,5 +1,6 @@
 //! `seriatim._core.client`: the client's state machine. Python adds only types, argument checks and asyncio.
 
+mod batch;
 pub mod link;
 mod load;
 pub(super) mod order;
@@ -8,7 +9,7 @@ mod session;
 
 use super::callback::call_in_module;
 use crate::python::error::exception;
-use ::client::error::{Commands, Error};
+use ::client::error::{Commands, Error, PublishError};
 use ::client::link::Notice;
 use client_io::connection::AeronConnection as Connection;
 use client_io::shared::{Guard, SharedLink};
@@ -19,9 +20,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 #[pymodule(submodule)]
 pub mod client {
     #[pymodule_export]
+    use super::batch::Batch;
+    #[pymodule_export]
     use super::link::Link;
     #[pymodule_export]
     use super::load::{PacedLoad, load_link, load_session};
+    #[pymodule_export]
+    use super::message_rejected;
     #[pymodule_export]
     use super::order::encode_order;
     #[pymodule_export]
@@ -103,6 +108,11 @@ pub fn raise(error: Error) -> PyErr {
         Error::System(_) => "SeriatimError",
     };
     exception(name, (text,))
+}
+
+#[pyfunction]
+pub(super) fn message_rejected(reason: u8) -> PyErr {
+    exception("CommandRejected", (PublishError::Rejected(reason.into()).to_string(), reason))
 }
 
 fn refused(text: String, reason: RefusalReason) -> PyErr {

@@ -3,6 +3,7 @@
 //! which has better error messages.
 
 use crate::python::callback::call_python;
+use client::publish::{binary_key, text_key};
 use engine::message;
 use engine::rows::{CommandRow, NO_PRICE, encode_command};
 use messages::exec_inst::ExecInst;
@@ -14,7 +15,6 @@ use pyo3::intern;
 use pyo3::prelude::*;
 use pyo3::sync::PyOnceLock;
 use pyo3::types::{PyBool, PyBytes, PyInt, PyString, PyType};
-use sha2::{Digest, Sha256};
 use std::ops::Deref;
 
 /// Space for an extended order and its `Origin`.
@@ -140,10 +140,10 @@ fn write_origin(OriginArguments { key, key_life_s, next_in }: OriginArguments, b
 
 /// Returns a `bytes` key of `KEY_BYTES` unchanged, and hashes any other. `None` if it is empty or all zeros.
 fn command_key(key: &Bound<PyAny>) -> Option<[u8; KEY_BYTES]> {
-    let raw = key.cast::<PyBytes>().ok().map(|bytes| bytes.as_bytes());
-    let bytes = raw.or_else(|| Some(key.cast::<PyString>().ok()?.to_str().ok()?.as_bytes()))?;
-    let hashed = || Sha256::digest(bytes).first_chunk().copied();
-    bytes.iter().any(|byte| *byte != 0).then(|| raw.and_then(|raw| raw.try_into().ok()).or_else(hashed))?
+    match key.cast::<PyBytes>() {
+        Ok(bytes) => binary_key(bytes.as_bytes()),
+        Err(_) => text_key(key.cast::<PyString>().ok()?.to_str().ok()?.as_bytes()),
+    }
 }
 
 /// Converts seconds to nanoseconds. The upper bound of 9e9 s keeps the result within an `i64`.

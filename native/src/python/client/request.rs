@@ -3,7 +3,7 @@
 //! Events stay in the session's queue until [`Request::finish`], which keeps a reference to them. If an exception such
 //! as `KeyboardInterrupt` is raised before the caller has the result, [`Request::cancel`] puts them back.
 //!
-//! The simulator compiles this file and `session.rs` too, with its own `Handle` and `Guard`.
+//! The simulator compiles this file, `batch.rs` and `session.rs` too, with its own `Handle` and `Guard`.
 
 use super::order::Body;
 use super::session::OwnedSlot;

@@ -1,11 +1,13 @@
 //! A session: getters for its state, and methods that start a [`Request`] for each API call.
 
+use super::batch::Batch;
 use super::order::{Body, OriginArguments};
 use super::request::{NextStep, Request};
 use super::{Connection, Handle, disconnected_error, nanoseconds};
 use crate::python::buffer::Buffer;
 use client::error::Error;
 use client::link::Slot;
+use client::publish::TimedKey;
 use client::wait::Goal;
 use engine::rows::CommandRow;
 use pyo3::prelude::*;
@@ -141,6 +143,10 @@ impl Session {
     ) -> PyResult<Request> {
         let body = Body::of(message, OriginArguments { key, key_life_s, next_in })?;
         Ok(self.request(Goal::Capacity(self.0.slot), None, NextStep::Send { body, awaits_response }))
+    }
+
+    fn batch(&self, topic: &str, key: Option<TimedKey>) -> PyResult<Batch> {
+        Batch::begin(&self.0, topic, key)
     }
 
     fn events(&self, limit: usize, timeout_s: f64, spans_outage: bool) -> Request {

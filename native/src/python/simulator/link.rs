@@ -3,6 +3,8 @@
 
 #![allow(clippy::duplicate_mod, reason = "a Python class cannot be generic over the transport")]
 
+#[path = "../client/batch.rs"]
+mod batch;
 #[path = "../client/request.rs"]
 mod request;
 #[path = "../client/session.rs"]

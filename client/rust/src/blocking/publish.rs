@@ -1,0 +1,115 @@
+//! Publishes users' messages, singly and in batches.
+
+use super::Client;
+use crate::config::nanoseconds;
+use crate::event::Event;
+use client::error::{Error, PublishError};
+use client::publish::{Batch, Progress, Response, TimedKey, binary_key, encode, text_key};
+use sequencer::log::origin::CommandKey;
+use std::fmt;
+use std::time::Duration;
+
+const KEY_LIFE: Duration = Duration::from_secs(86_400);
+
+/// An idempotency key. The venue remembers it within the session, by default for a day.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Key {
+    key: Option<CommandKey>,
+    life: Duration,
+}
+
+impl Key {
+    /// Creates the key that Python's client derives from this `str`.
+    pub fn new(text: &str) -> Self {
+        Self { key: text_key(text.as_bytes()), life: KEY_LIFE }
+    }
+
+    /// Creates the key that Python's client derives from these `bytes`.
+    pub fn from_bytes(bytes: &[u8]) -> Self {
+        Self { key: binary_key(bytes), life: KEY_LIFE }
+    }
+
+    /// Sets the time for which the venue remembers the key.
+    pub fn with_life(self, life: Duration) -> Self {
+        Self { life, ..self }
+    }
+
+    fn checked(self) -> Result<TimedKey, Error> {
+        let key = self.key.filter(|_| !self.life.is_zero()).map(|key| (key, nanoseconds(self.life)));
+        key.ok_or_else(|| Error::InvalidArgument("a key must not be empty or all zeros, nor its life zero".into()))
+    }
+}
+
+/// The failure of [`Client::publish_many`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PublishIncomplete {
+    /// The error that has stopped the batch.
+    pub cause: PublishError,
+    /// The counts of its messages.
+    pub progress: Progress,
+}
+
+impl fmt::Display for PublishIncomplete {
+    fn fmt(&self, f: &mut fmt::Formatter) -> fmt::Result {
+        write!(f, "{}. {}", self.cause, self.progress)
+    }
+}
+
+impl std::error::Error for PublishIncomplete {}
+
+impl Client {
+    /// Publishes a message, waits for its ack, and returns its seq. A message that the session has already published
+    /// under `key` is not published again, and returns its first seq.
+    pub fn publish(&self, topic: &str, payload: &[u8], key: Option<Key>) -> Result<u64, PublishError> {
+        // After a reconnect, both the ack and an outcome may arrive.
+        let (mut body, mut events) = (Vec::new(), [Event::default(); 2]);
+        encode(topic, payload, key.map(Key::checked).transpose()?, &mut body)?;
+        match self.call(&body[..], &mut events)?.iter().find_map(|event| Response::of(event)) {
+            Some(Response::Published(seq)) => Ok(seq),
+            Some(Response::Rejected(reason)) => Err(PublishError::Rejected(reason)),
+            None => {
+                Err(Error::NoResponse("a query of its outcome has cancelled the message; publish it again".into())
+                    .into())
+            }
+        }
+    }
+
+    /// Publishes messages in order without waiting for each ack, then waits for all. Returns the last seq, or 0 if
+    /// there are no payloads. Other events are kept for [`Client::poll`].
+    ///
+    /// A batch is not atomic. Repeated with the same `key` and payloads, it publishes only the messages that the log
+    /// lacks. Each message then takes one key of the user's quota.
+    pub fn publish_many(
+        &self,
+        topic: &str,
+        payloads: impl IntoIterator<Item = impl AsRef<[u8]>>,
+        key: Option<Key>,
+    ) -> Result<u64, PublishIncomplete> {
+        let begin = || Ok(Batch::begin(&mut *self.link.lock()?, self.slot, topic, key.map(Key::checked).transpose()?)?);
+        let mut batch = begin().map_err(|cause| PublishIncomplete { cause, progress: Progress::default() })?;
+        let sent = payloads.into_iter().try_for_each(|payload| self.push_message(&mut batch, payload.as_ref()));
+        let result = match sent {
+            Ok(()) | Err(PublishError::Client(Error::InvalidArgument(_)) | PublishError::Rejected(_)) => {
+                let link = self.wait_for(batch.all_responses(), self.timeout_ns).map_err(PublishError::Client);
+                sent.and(link.and_then(|mut link| batch.last_seq(&mut link)))
+            }
+            Err(error) => Err(error),
+        };
+        let progress = self.link.lock().map(|mut link| {
+            let progress = batch.progress(&mut link);
+            batch.end(&mut link);
+            progress
+        });
+        result.map_err(|cause| PublishIncomplete { cause, progress: progress.unwrap_or_default() })
+    }
+
+    #[inline]
+    fn push_message(&self, batch: &mut Batch, payload: &[u8]) -> Result<(), PublishError> {
+        let mut link = self.link.lock()?;
+        while let Some(goal) = batch.push(&mut link, payload, self.link.now_ns())? {
+            drop(link);
+            link = self.wait_for(goal, self.timeout_ns)?;
+        }
+        Ok(())
+    }
+}
