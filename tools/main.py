@@ -19,6 +19,7 @@ COMMANDS = {
     "recorder": "Write a journal's event log and serve it to followers.",
     "gateway": "Run a FIX, HTTP or gRPC gateway.",
     "admin": "Manage instruments, phases, risk limits and halts.",
+    "publish": "Publish messages under a topic.",
     "book": "Show the order books, live.",
     "trades": "Print trades as they happen.",
     "marketdata": "Publish market data and serve retransmissions.",

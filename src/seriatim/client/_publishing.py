@@ -93,7 +93,6 @@ async def publish_all_async(
                 await waiters.wait(request, BATCH_CAPACITY)
             count += 1
             if count % MESSAGES_PER_TURN == 0:
-                waiters.wake_finished()  # the batch may have read other tasks' responses
                 await asyncio.sleep(0)
         await waiters.wait(batch.all_responses(), ALL_RESPONSES)
     except (NoAnswer, Disconnected):
