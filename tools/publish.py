@@ -18,9 +18,9 @@ from seriatim.client._publishing import encode_message, open_batch, publish_all
 from seriatim.config import ClientConfig
 from seriatim.errors import LogonRefused, NoAnswer, OutcomeUnknown, PublishIncomplete
 from seriatim.schemas import RefusalReason
-from seriatim.tools.admin.execution import connection_config, connection_options
+from seriatim.tools.options.connection import connection_config, connection_options
 from seriatim.tools.options.param_types import Number
-from seriatim.tools.options.shared import is_given, option
+from seriatim.tools.options.shared import is_given, json_option, option
 from seriatim.venue.operator_session import operator_client
 from seriatim.venue.runtime.signals import Terminated
 
@@ -43,6 +43,7 @@ TOO_LONG = f"exceeds the limit of {PAYLOAD_BYTES_MAX} bytes: split it, or publis
     help="Time for which the venue remembers --key. Each message takes one key of the user's quota.",
 )
 @connection_options
+@json_option
 def command(
     *,
     topic: str,
@@ -73,7 +74,7 @@ def command(
         raise click.UsageError(str(error)) from None
     bursts = _lines(cast("BufferedIOBase", click.get_binary_stream("stdin"))) if message is None else [[message]]
     with (
-        connection_config(**connection) as config,
+        connection_config(reconnect_s=connection["timeout_s"], **connection) as config,
         operator_client(config) if key is None else _keyed_client(config, topic) as client,
     ):
         count, seq = _publish(client, topic, bursts, wire_key, key_life_s)

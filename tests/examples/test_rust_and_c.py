@@ -17,11 +17,12 @@ import pytest
 from seriatim import Client
 from seriatim.auth.keys import write_key
 from seriatim.engine import COMMAND, CommandKind, EventKind, OrdType, Side, TimeInForce
-from seriatim.schemas import OutcomeKind, RefusalReason
+from seriatim.schemas import OutcomeKind, RefusalReason, RejectReason
 from seriatim.tools.keygen import write_tls_files
 from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import instrument, order, small_node, suspended
+from tests.bus.messages import logged, numbered
 from tests.examples.c_library import INCLUDE, ROOT, CClient, Failure, Library, build
 from tests.recorder.recorder_help import WatchedRecorder
 from tests.waiting import TIMEOUT_S
@@ -243,3 +244,45 @@ def test_a_forked_child_gets_an_error_and_leaves_the_logon_alone(connect: Connec
             os._exit(statuses != (lib.SERIATIM_STATUS_FORKED, lib.SERIATIM_STATUS_OK))
         assert os.waitpid(child, 0)[1] == 0
         assert client.events("call", command)[["number", "kind"]].tolist() == [(1, EventKind.ACCEPTED)]
+
+
+def test_a_message_has_the_same_key_as_in_python(connect: Connect, library: Library, node: SupervisedNode):
+    ffi = library.ffi
+    text = ffi.new("char[]", b"sixteen letters.")
+    key = ffi.new("SeriatimKey *", [text, 0])
+    with Client(node.client_config(), name="feed") as python:
+        first = python.publish("single", b"a", key="sixteen letters.")
+    with connect(name="feed") as client:
+        publish = partial(client.get, "publish", "uint64_t")
+        assert publish(b"single", b"a", 1, key) == first
+        second = publish(b"single", ffi.NULL, 0, ffi.NULL)
+        for failure, arguments in {
+            "MESSAGE_REJECTED: .*use a new key": (b"single", b"b", 1, key),
+            "INVALID_ARGUMENT: .*limit is 16000": (b"single", bytes(16_001), 16_001, ffi.NULL),
+            "INVALID_ARGUMENT: .*`topic` is NULL": (ffi.NULL, b"", 0, ffi.NULL),
+            "INVALID_ARGUMENT: .*`key->text` is NULL": (b"single", b"", 0, ffi.new("SeriatimKey *")),
+        }.items():
+            with pytest.raises(Failure, match=failure):
+                publish(*arguments)
+    assert logged(node, "single") == {first: b"a", second: b""}
+
+
+def test_a_batch_reports_its_progress_and_can_be_repeated(connect: Connect, library: Library, node: SupervisedNode):
+    ffi, payloads = library.ffi, numbered(700, 16_000)
+    buffers, text = list(map(ffi.from_buffer, [*payloads, bytes(16_001)])), ffi.new("char[]", b"batch")
+    array = ffi.new("SeriatimPayload[]", [(buffer, len(buffer)) for buffer in buffers])
+    key, progress = ffi.new("SeriatimKey *", [text, 600 * SECOND_NS]), ffi.new("SeriatimProgress *")
+    with connect(user="alice", key_file=node.journal.with_name("alice.key")) as client:
+        with pytest.raises(Failure, match=r"MESSAGE_REJECTED: .*role `publish`") as rejected:
+            client.run("publish_many", b"batch", array, 3, ffi.NULL, progress)
+        assert (rejected.value.reason, progress.published) == (RejectReason.NOT_ALLOWED, 0)
+        assert progress.rejected == progress.sent > 0
+    with connect() as client:
+        client.send(orders(1))
+        client.run("publish_many", b"batch", array, 10, key, progress)
+        assert (progress.published, progress.last_seq) == (10, max(logged(node, "batch")))
+        with pytest.raises(Failure, match=r"INVALID_ARGUMENT: .*limit is 16000"):
+            client.run("publish_many", b"batch", array, len(array), key, progress)
+        assert (progress.published, progress.sent) == (700, 700)
+        assert client.events("poll")["kind"].tolist() == [EventKind.ACCEPTED]
+    assert list(logged(node, "batch").values()) == payloads

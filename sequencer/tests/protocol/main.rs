@@ -21,6 +21,7 @@ mod ownership;
 mod packing;
 mod persistent_sessions;
 mod plain_frames;
+mod publish;
 mod queries;
 mod random;
 mod recipients;

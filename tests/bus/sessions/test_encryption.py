@@ -48,6 +48,7 @@ from tests.bus.bus_help import (
     stamped,
 )
 from tests.bus.datagram_relay import Alteration, DatagramRelay, udp
+from tests.bus.messages import logged, numbered
 from tests.gateways import deployment
 from tests.gateways.http_venue import HttpClient, write_http_config
 from tests.waiting import TIMEOUT_S, wait_for
@@ -412,3 +413,13 @@ def test_a_venue_file_is_refused_if_its_cluster_would_refuse_its_own_gateways_an
     with pytest.raises(ConfigError, match=r"tls-ca-file.*\[fix.venue], \[http.venue], \[sink.parquet]"):
         read("")
     read('tls-ca-file = "tls/ca.pem"')
+
+
+@pytest.mark.system
+@pytest.mark.parametrize("settings", [{}, {"tls_ca_file": None}], ids=["encrypted", "plain"])
+def test_the_largest_messages_are_published_over_udp(lenient: Venue, settings: dict[str, Any]):
+    payloads = numbered(1_200, 16_000)
+    with Client(lenient.config(**settings)) as client:
+        client.publish_many(topic := f"large {client.session}", payloads, key="k")
+        assert client.epoch == 1
+    assert list(logged(lenient.node, topic).values()) == payloads

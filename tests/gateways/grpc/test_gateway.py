@@ -23,6 +23,7 @@ from seriatim.venue.supervisor.helpers import free_port
 from seriatim.venue.supervisor.node import SupervisedNode
 from seriatim.venue.supervisor.services import GatewayProcess, RecorderProcess
 from tests.bus.bus_help import SMALL_SEGMENTS, instrument, order
+from tests.bus.messages import logged, numbered
 from tests.gateways.deployment import self_signed
 from tests.tools.known_users import with_known_users
 from tests.waiting import TIMEOUT_S, wait_for
@@ -249,3 +250,12 @@ def test_fields_of_later_releases_are_skipped():
     # As protobuf 7.37 writes fields 2 to 5: a number, a fixed64, text and a fixed32.
     unknown_fields = bytes.fromhex("10ac02 190100000000000000 22026869 2d01000000")
     assert unpack(unknown_fields + pack([b"one"]) + unknown_fields + pack([b"two"])) == [b"one", b"two"]
+
+
+@pytest.mark.system
+def test_the_largest_messages_pass_the_gateway(venue: SupervisedNode, gateway: GatewayProcess):
+    payloads = numbered(1_200, 16_000)
+    with Client(grpc_only_config(venue, f"127.0.0.1:{gateway.port}")) as client:
+        client.publish_many("large", payloads, key="k")
+        assert (client.commands_by_path, client.epoch) == ({"grpc": len(payloads)}, 1)
+    assert list(logged(venue, "large").values()) == payloads
