@@ -32,6 +32,8 @@ IDLE_S = 1.0
 IDLE_ADVANCE_NS = 3_600 * 10**9
 """Interval at which an idle copy's position, and so its snapshot, follows the ticks. Retention would overtake it."""
 RETRY_S = 0.5
+RECONNECT_S = 5.0
+"""A client reconnects silently for this long. Then the runner logs the outage, and starts over."""
 RECORDER_TIMEOUT_S = 2.0
 """Time for a connection to one recorder. It is short because a stop must wait for it."""
 DRAIN_S, DRAIN_POLL_S = 1.0, 0.005
@@ -170,7 +172,7 @@ class ServiceCopy:
         return follow_bus(machine.service.from_seq, after=machine.position, log=self.settings.event_log, config=config)
 
     def _new_client(self, name: str, yields: bool) -> Client:
-        return Client(self.settings.config, name=name, yields=yields)
+        return Client(replace(self.settings.config, reconnect_s=RECONNECT_S), name=name, yields=yields)
 
 
 def _is_permanent(error: Exception) -> bool:

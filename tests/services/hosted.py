@@ -17,7 +17,7 @@ class Tally(Service):
     def __init__(self) -> None:
         self.count = self.crc = 0
 
-    def on_message(self, message: SequencedMessage) -> None:
+    def on_message(self, message: SequencedMessage) -> None:  # noqa: ARG002
         hang_on_request()
         self.count += 1
         self.publish("out", b"%d" % self.count)
