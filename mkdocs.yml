@@ -100,6 +100,7 @@ nav:
       - reference/separate-processes.md
       - reference/separate-recovery.md
       - reference/venue-file.md
+      - reference/services.md
       - reference/performance.md
       - reference/network.md
       - reference/metrics.md
@@ -111,6 +112,7 @@ nav:
       - internals/cluster-settings.md
       - internals/journal-format.md
       - internals/snapshot-format.md
+      - internals/service-snapshots.md
       - internals/seal-format.md
       - internals/event-log-format.md
       - internals/checkpoint-format.md

@@ -27,7 +27,7 @@ from tests.waiting import TIMEOUT_S, wait_for
 pytestmark = [pytest.mark.system, pytest.mark.serial, pytest.mark.timeout(900)]
 
 FAULTS = {"kill leader": 6, "pause leader": 6, "kill copy": 12, "pause copy": 11, "hang copy": 11, "kill both": 4}
-BATCH, BATCH_INTERVAL_S = 20, 0.02
+BATCH, BATCH_INTERVAL_S = 50, 0.02
 PAYLOAD = re.compile(rb"<(in|ask|reply|done) (\d+) (\d+)>$")
 PHASE = re.compile(r"service (starts|is active|stands by|has lost)")
 OUTPUT_FOR = {b"in": ("Front", b"ask"), b"ask": ("Back", b"reply"), b"reply": ("Front", b"done")}
