@@ -12,7 +12,7 @@ import pytest
 from seriatim.auth.keys import write_key
 from seriatim.errors import ConfigError
 from seriatim.gateways.http.keys import hash_of
-from seriatim.gateways.http.settings import read_http_config
+from seriatim.gateways.http.settings import read_config
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.messages import logged
 from tests.cluster.cluster_help import new_cluster
@@ -72,7 +72,7 @@ def test_invalid_arguments_are_usage_errors(node: SupervisedNode, tmp_path: Path
 def test_publish_is_not_a_scope_of_an_api_key(tmp_path: Path):
     (file := tmp_path / "http.toml").write_text(f'[key.feed]\nhash = "{hash_of("secret")}"\nscopes = ["publish"]\n')
     with pytest.raises(ConfigError, match=r"scopes.*publish"):
-        read_http_config(file, str(tmp_path))
+        read_config(file, str(tmp_path))
 
 
 @pytest.mark.system

@@ -23,7 +23,7 @@ enum SeriatimStatus
  {
     // The call has succeeded.
     SERIATIM_STATUS_OK = 0,
-    // An argument or a setting is invalid. Nothing was sent.
+    // An argument or a setting is invalid. Nothing was sent, except the earlier messages of a batch.
     SERIATIM_STATUS_INVALID_ARGUMENT = 1,
     // The client is closed.
     SERIATIM_STATUS_CLOSED = 2,
@@ -49,6 +49,8 @@ enum SeriatimStatus
     SERIATIM_STATUS_FORKED = 12,
     // The operating system has refused a resource, or the library has a fault.
     SERIATIM_STATUS_SYSTEM = 13,
+    // The venue has rejected a published message.
+    SERIATIM_STATUS_MESSAGE_REJECTED = 14,
 };
 #ifndef __cplusplus
 #if __STDC_VERSION__ >= 202311L
@@ -121,7 +123,7 @@ enum SeriatimEventKind
     SERIATIM_EVENT_KIND_PHASE_CHANGED = 53,
     // An auction has ended.
     SERIATIM_EVENT_KIND_UNCROSSED = 54,
-    // A setting was changed.
+    // A setting was changed, or a message was published.
     SERIATIM_EVENT_KIND_ADMINISTERED = 55,
     // A trade was voided.
     SERIATIM_EVENT_KIND_TRADE_BUSTED = 56,
@@ -530,7 +532,7 @@ typedef struct SeriatimEvent {
 typedef struct SeriatimError {
     // The status that the call returned.
     SeriatimStatus status;
-    // The `SeriatimRefusalReason` of a refused logon or command.
+    // The `SeriatimRefusalReason` of a refused logon or command, or the `SeriatimRejectReason` of a message.
     uint8_t reason;
     // The number of the first command that was refused or lost, or whose outcome is unknown. For a logon that is
     // refused after a restore: the session's last event that the backup has.
@@ -540,6 +542,34 @@ typedef struct SeriatimError {
     // The cause and the remedy, as NUL-terminated UTF-8.
     char message[1024];
 } SeriatimError;
+
+// An idempotency key, which the venue remembers within the session.
+typedef struct SeriatimKey {
+    // Any UTF-8 text but the empty one.
+    const char *text;
+    // The time for which it is remembered; 0 for a day.
+    uint64_t life_ns;
+} SeriatimKey;
+
+// The payload of one message.
+typedef struct SeriatimPayload {
+    // The bytes; may be NULL if `length` is 0.
+    const void *data;
+    // At most 16,000.
+    size_t length;
+} SeriatimPayload;
+
+// The counts of a batch's messages.
+typedef struct SeriatimProgress {
+    // The first this many messages are published.
+    uint64_t published;
+    // The seq of the last of those; 0 if there is none.
+    uint64_t last_seq;
+    // The first this many messages were sent. No later one is published.
+    uint64_t sent;
+    // The number of rejected messages. The first of them follows the `published` ones.
+    uint64_t rejected;
+} SeriatimProgress;
 
 #ifdef __cplusplus
 extern "C" {
@@ -625,6 +655,27 @@ struct SeriatimConfig seriatim_default_config(void);
 
 // Returns the details of this thread's last failure. A successful call does not change them.
 struct SeriatimError seriatim_last_error(void);
+
+// Publishes a message, waits for its ack, and sets `*seq`. `key` may be NULL. A message that the session has already
+// published under `key` is not published again, and gets its first seq.
+SeriatimStatus seriatim_publish(const struct SeriatimClient *client,
+                                const char *topic,
+                                const void *payload,
+                                size_t length,
+                                const struct SeriatimKey *key,
+                                uint64_t *seq);
+
+// Publishes messages in order without waiting for each ack, then waits for all. It sets `*progress` even if it fails.
+// Other events are kept for `seriatim_poll`.
+//
+// A batch is not atomic. Repeated with the same `key` and payloads, it publishes only the messages that the log lacks.
+// Each message then takes one key of the user's quota. `key` may be NULL.
+SeriatimStatus seriatim_publish_many(const struct SeriatimClient *client,
+                                     const char *topic,
+                                     const struct SeriatimPayload *payloads,
+                                     size_t count,
+                                     const struct SeriatimKey *key,
+                                     struct SeriatimProgress *progress);
 
 #ifdef __cplusplus
 }  // extern "C"

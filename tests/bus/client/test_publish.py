@@ -18,7 +18,7 @@ from seriatim.venue.supervisor.node import SupervisedNode
 from tests.bus.bus_help import order, small_node, suspended
 from tests.bus.either_client import client, client_class, venue  # noqa: F401
 from tests.bus.messages import logged, numbered
-from tests.waiting import wait_for
+from tests.waiting import TIMEOUT_S, wait_for
 
 # ruff: noqa: F811
 blocking_only = pytest.mark.parametrize("client_class", [Client], indirect=True, ids=["blocking"])
@@ -81,7 +81,7 @@ def test_a_batch_to_a_silent_node_holds_at_most_8_mib_and_reports_it(venue: Supe
         with suspended(venue), pytest.raises(PublishIncomplete, match="perhaps published: 524") as stopped:
             client.publish_many("silent", repeat(bytes(16_000), 2_000))
         assert (stopped.value.published, type(stopped.value.__cause__)) == (0, OutcomeUnknown)
-        assert wait_for(lambda: client.poll()["number"].tolist())[0] == 1
+        assert next(client.events(timeout_s=TIMEOUT_S))["number"][0] == 1
 
 
 @blocking_only
