@@ -3,6 +3,7 @@
 import hashlib
 import json
 import os
+import sys
 import time
 from collections.abc import Generator, Iterable, Iterator
 from contextlib import ExitStack, contextmanager
@@ -72,7 +73,7 @@ def command(
         wire_key = None if key is None else command_key(key)
     except ValueError as error:
         raise click.UsageError(str(error)) from None
-    bursts = _lines(cast("BufferedIOBase", click.get_binary_stream("stdin"))) if message is None else [[message]]
+    bursts = _lines(cast("BufferedIOBase", sys.stdin.buffer)) if message is None else [[message]]
     with (
         connection_config(reconnect_s=connection["timeout_s"], **connection) as config,
         operator_client(config) if key is None else _keyed_client(config, topic) as client,

@@ -3,6 +3,7 @@
 import random
 
 import seriatim
+from seriatim.auth.keys import read_key
 from seriatim.venue.supervisor.node import SupervisedNode
 from tests.waiting import TIMEOUT_S
 
@@ -15,7 +16,7 @@ def numbered(count: int, size_bytes: int = 8) -> list[bytes]:
 
 def logged(node: SupervisedNode, topic: str) -> dict[int, bytes]:
     """Return the payloads of a topic so far, by seq."""
-    config, payloads = node.client_config(), {}
+    config, payloads = node.client_config(key=read_key(node.key_file)), {}
     with seriatim.Client(config) as client:
         end = client.publish(topic + " end", b"")
     with seriatim.subscribe(topic, topic + " end", journal=node.journal, config=config) as subscription:

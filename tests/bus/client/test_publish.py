@@ -5,19 +5,23 @@ import signal
 import threading
 from collections.abc import AsyncIterator, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from itertools import repeat
 from pathlib import Path
 
 import pytest
 
+from seriatim import subscribe
 from seriatim.client import AsyncClient, Client, Link
+from seriatim.cluster.clients import venue_config
 from seriatim.engine import EventKind, Side
 from seriatim.errors import CommandRejected, Disconnected, OutcomeUnknown, PublishIncomplete
 from seriatim.schemas import RejectReason
 from seriatim.venue.supervisor.node import SupervisedNode
-from tests.bus.bus_help import order, small_node, suspended
+from tests.bus.bus_help import order, popen, small_node, suspended
 from tests.bus.either_client import client, client_class, venue  # noqa: F401
 from tests.bus.messages import logged, numbered
+from tests.cluster.cluster_help import new_cluster
 from tests.waiting import TIMEOUT_S, wait_for
 
 # ruff: noqa: F811
@@ -156,3 +160,26 @@ def test_a_venue_at_logic_version_7_asks_for_an_upgrade(journal: Path):
         with pytest.raises(PublishIncomplete, match="logic version 8") as stopped:
             client.publish_many("t", repeat(b"", 1_000_000))
         assert 0 < stopped.value.sent == stopped.value.rejected < client.window
+
+
+@pytest.mark.system
+@pytest.mark.parametrize(("count", "size_bytes"), [(200_000, 32), (2_000, 16_000)])
+def test_a_batch_continues_when_the_leader_is_killed(tmp_path: Path, aeron_dir: str, count: int, size_bytes: int):
+    payloads = numbered(count, size_bytes)
+
+    def with_a_kill() -> Iterator[bytes]:
+        yield from payloads[: count // 2]
+        popen(leader).kill()
+        yield from payloads[count // 2 :]
+
+    with new_cluster(tmp_path) as cluster:
+        leader = cluster.leader()
+        config = replace(venue_config(**cluster.connection(aeron_dir)), timeout_s=TIMEOUT_S, reconnect_s=TIMEOUT_S)
+        with Client(config) as client:
+            last = client.publish_many("t", with_a_kill())
+            assert client.epoch > 1
+            assert not {EventKind.ADMINISTERED, EventKind.OUTCOME} & set(client.poll()["kind"].tolist())
+        survivor = next(member for member in cluster.members if member is not leader)
+        with subscribe("t", journal=survivor.journal, config=config) as subscription:
+            messages = [subscription.receive(TIMEOUT_S) for _ in payloads]
+    assert ([message.payload for message in messages], messages[-1].seq) == (payloads, last)
