@@ -8,11 +8,12 @@ import numpy as np
 
 from seriatim._core import simulator as core
 from seriatim.client._blocking import Client
+from seriatim.client._messages import Payload, SequencedMessage
 from seriatim.client._native_link import NativeLink
 from seriatim.client._session import LastEvent, SessionOrders
-from seriatim.config import ClientConfig
+from seriatim.config import ClientConfig, check_time
 from seriatim.engine import LIVE_ORDER, EventArray
-from seriatim.errors import Disconnected, LogonRefused, NoRecorder
+from seriatim.errors import Disconnected, LogonRefused, NoAnswer, NoRecorder
 from seriatim.schemas import RefusalReason
 
 if TYPE_CHECKING:
@@ -100,6 +101,20 @@ class SimulatedClient(Client):
         """Like `Client.wait_all`. The result includes the events that had arrived before."""
         events = super().wait_all()
         return events if len(events) else self.poll()
+
+    def request(
+        self, topic: str, payload: Payload, *, timeout_s: float | None = None, key: str | bytes | None = None
+    ) -> SequencedMessage:
+        """Like `Client.request`. It skips idle time like the venue's `advance`."""
+        check_time("timeout_s", timeout_s := self._timeout(timeout_s))
+        seq = self.publish(topic, payload, key=key)
+        if not self.venue.native.has_recorder():
+            raise NoRecorder("replies come through the simulated recorder, which is stopped; call start_recorder()")
+        if (reply := self.venue._await_reply(self.session, seq, timeout_s)) is None:
+            raise NoAnswer(
+                f"no service replied to the request on {topic!r} at seq {seq} in {timeout_s} virtual seconds"
+            )
+        return reply
 
     def orders(self) -> SessionOrders:
         """Like `Client.orders`, from the committed log."""

@@ -3,11 +3,14 @@
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable
 from itertools import product
-from typing import Literal, SupportsIndex
+from typing import Literal, SupportsIndex, overload
 
 from seriatim.client import Client
+from seriatim.client._messages import SequencedMessage
 from seriatim.errors import ConfigError, NoAnswer
 from seriatim.marketdata import Books, Receiver
+from seriatim.recorder.follow.messages import Item
+from seriatim.recorder.follow.subscription import Start, Subscription
 from seriatim.sequencer.replica import State
 
 MemberFault = Literal["kill", "pause", "fill_disk"]
@@ -83,6 +86,18 @@ class FailoverVenue(ABC):
         self._cuts.clear()
         self._heal()
 
+    @overload
+    def subscribe(
+        self, *topics: str, start: Start = "beginning", events: Literal[False] = False
+    ) -> Subscription[SequencedMessage]: ...
+    @overload
+    def subscribe(self, *topics: str, start: Start = "beginning", events: bool) -> Subscription[Item]: ...
+    def subscribe(
+        self, *topics: str, start: Start = "beginning", events: bool = False
+    ) -> Subscription[SequencedMessage] | Subscription[Item]:
+        """Like `seriatim.subscribe`. The subscription ends with the venue."""
+        return self._subscribe(topics, start, events)
+
     @abstractmethod
     def client(self, *, session: int = 0, last_event: int | tuple[int, int] | None = None, name: str = "") -> Client:
         """Return a logged-on client that acts as the operator."""
@@ -106,6 +121,9 @@ class FailoverVenue(ABC):
     @abstractmethod
     def _current_leader(self) -> int | None:
         """The member that serves clients in the newest term."""
+
+    @abstractmethod
+    def _subscribe(self, topics: tuple[str, ...], start: Start, events: bool) -> Subscription[Item]: ...
 
     @abstractmethod
     def _inject(self, fault: MemberFault, member: int) -> None: ...

@@ -6,10 +6,14 @@ from typing import Self, SupportsIndex
 
 from seriatim._core import simulator as core
 from seriatim._transport.session_claim import NO_TAG
+from seriatim.client._messages import SequencedMessage
 from seriatim.errors import ConfigError, NoAnswer, SeriatimError
 from seriatim.marketdata import Books
+from seriatim.recorder.follow.messages import Item
+from seriatim.recorder.follow.subscription import Start, Subscription
 from seriatim.sequencer.replica import State, read_state
 from seriatim.simulator._log import SimulatedLog
+from seriatim.simulator._subscription import SimulatedSubscription
 from seriatim.simulator._timeline import Timeline
 from seriatim.simulator.client import STEPS_PER_POLL, TIMEOUT_S, SimulatedClient
 from seriatim.simulator.failover import FailoverVenue, MemberFault
@@ -39,7 +43,8 @@ DEFAULT_CLUSTER_FAULTS = (
 """A cluster's default faults. They stop no member permanently, so a majority remains when the test kills one."""
 SKIP_NS_MIN = 500_000_000
 """Shorter idle periods are simulated step by step. It also exceeds every seeded fault and takeover."""
-ADVANCE_S_MAX = 366 * 86_400
+ADVANCE_S_MAX = 31 * 86_400
+"""A single node logs two ticks per skipped minute, and the log is in memory."""
 
 
 class InvariantViolation(SeriatimError):
@@ -176,7 +181,7 @@ class SimulatedVenue(FailoverVenue):
     def advance(self, seconds: float) -> None:
         """Let at least this much virtual time pass, and skip the idle periods between the services' timers.
 
-        A skip is like a suspension of all machines: a cluster may elect another leader, and orders expire at its end.
+        A skip is like a suspension of all machines: a cluster may elect another leader, and orders may expire late.
         """
         if not isinstance(seconds, Real) or not 0 <= seconds <= ADVANCE_S_MAX:
             raise ConfigError(f"seconds is {seconds!r}; it must be a number from 0 to {ADVANCE_S_MAX}")
@@ -246,6 +251,16 @@ class SimulatedVenue(FailoverVenue):
         self.native.close()
         self._log.close()
         self._clients.clear()
+
+    def _subscribe(self, topics: tuple[str, ...], start: Start, events: bool) -> Subscription[Item]:
+        return SimulatedSubscription(self, topics, start, events=events)
+
+    def _await_reply(self, session: int, seq: int, timeout_s: float) -> SequencedMessage | None:
+        end_ns = self.now_ns + timeout_s * 1e9
+        replies = SimulatedSubscription[SequencedMessage](self, (), seq, recipient=session)
+        while (reply := replies.receive(max(end_ns - self.now_ns, 0) / 1e9)) and reply.reply_to != seq:
+            pass
+        return reply
 
     def _current_leader(self) -> int | None:
         return self.native.leader()

@@ -25,12 +25,19 @@ class Replay:
         self.computed, self.logged = Outputs([], []), Outputs([], [])
         self.numbers: list[int] = []
         """The numbers of the logged outputs."""
+        self._failure: ServiceFailed | None = None
 
     def catch_up(self) -> Self:
         """Execute the rest of the log as one batch. Raises ServiceFailed."""
+        if self._failure is not None:
+            raise self._failure
         if (start := self.log.index_after(self.machine.seq)) < len(self.log):
             batch, position = self.log.read(start, len(self.log))
-            _extend(self.computed, self.machine.execute(batch, position))
+            try:
+                _extend(self.computed, self.machine.execute(batch, position))
+            except ServiceFailed as error:
+                self._failure = error
+                raise
             logged, numbers = self.machine.logged_in(batch)
             _extend(self.logged, logged)
             self.numbers += numbers
@@ -63,7 +70,7 @@ def check_service(new_machine: Callable[[], ServiceMachine], log: SimulatedLog) 
 
 
 def _replay_with_restores(new_machine: Callable[[], ServiceMachine], log: SimulatedLog) -> Outputs:
-    """Execute each command in a new instance, which is restored from a snapshot of the previous one."""
+    """After each command that runs a callback, continue with a new instance that is restored from a snapshot."""
     machine, outputs = new_machine(), Outputs([], [])
     for index in range(log.index_after(machine.seq), len(log)):
         try:
@@ -71,7 +78,8 @@ def _replay_with_restores(new_machine: Callable[[], ServiceMachine], log: Simula
         except ServiceFailed as error:
             text = f"the snapshot of service {machine.name} is incomplete. Only after a restore, {error}"
             raise ServiceDiverged(text, error.seq) from error
-        if (snapshot := machine.snapshot()) is not None:
+        has_run_callback = hasattr(machine._context, "cause")
+        if has_run_callback and (snapshot := machine.snapshot()) is not None:
             machine = new_machine()
             machine.restore(snapshot)
     return outputs

@@ -24,7 +24,7 @@ SERVICE_FAULTS: dict[str, Callable[[Copy, int], None]] = {
 }
 FAULT_DURATION_NS = 1_000_000, 60_000_000
 """Some faults end before a takeover, some during it, and some after it."""
-SETTLE_S = 1.0
+SETTLE_S = 0.5
 """Time after which services that keep producing outputs count as settled, once those so far are in the log."""
 
 

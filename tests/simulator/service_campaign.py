@@ -22,7 +22,7 @@ from seriatim.errors import Disconnected, LogLost, LogonRefused, SeriatimError
 from seriatim.simulator import SimulatedVenue
 
 MS = 1_000_000
-REQUESTS = 8
+REQUESTS = 5
 VENUES = {"nodes": 1}, {"nodes": 3}, {"nodes": 1, "durability": "relaxed"}, {"nodes": 3}
 
 
@@ -87,12 +87,17 @@ class Dealer(Pickled):
 
 def run_seed(seed: int) -> Counter[str]:
     with SimulatedVenue(seed, **VENUES[seed % len(VENUES)]) as venue:
-        return exercise(venue)
+        try:
+            return exercise(venue)
+        except Exception as error:
+            error.add_note(f"repeat it with: python -m tests.simulator.service_campaign {seed} {seed + 1}")
+            raise
 
 
 def exercise(venue: SimulatedVenue) -> Counter[str]:
     random = Random(venue.seed)
-    broker, dealer = (venue.service(service, replicas=random.choice((1, 2, 2, 3))) for service in (Broker, Dealer))
+    broker = venue.service(Broker, replicas=random.choice((2, 2, 3)))
+    dealer = venue.service(Dealer, replicas=random.choice((1, 2)))
     losses = (LogLost, LogonRefused, Disconnected) if venue.simulation.durability == "relaxed" else ()
     client = None
     for _ in range(REQUESTS):
@@ -100,12 +105,15 @@ def exercise(venue: SimulatedVenue) -> Counter[str]:
             sender, client = client or venue.client(), None
             sender.submit(encode("request", b"", 0, 0))
             client = sender
-        venue.run(random.randrange(1_600))
+        venue.run(random.randrange(1_800))
     venue.heal()
+    random.choice((broker.kill, broker.pause))()
+    with suppress(*losses):
+        (client or venue.client()).publish("request", b"")
     close_requests(venue, broker)
     venue.check()
     assert dealer.state.quotes == broker.state.closed + len(broker.state.requests)
-    assert losses or dealer.state.quotes == REQUESTS
+    assert losses or dealer.state.quotes == REQUESTS + 1
     exercised = venue.outcome.exercised
     counts = Counter(seeds=1, faults=len(venue.injected_faults), fills=dealer.state.sold)
     counts.update(failovers=exercised.get("promotions", 1) - 1, node_crashes=exercised["crashes"])
@@ -113,12 +121,12 @@ def exercise(venue: SimulatedVenue) -> Counter[str]:
 
 
 def close_requests(venue: SimulatedVenue, broker) -> None:
-    """The last timers must fire although the log is idle."""
-    for _ in range(300):
+    """A standby must take over, and fire the last timers although the log is idle."""
+    for _ in range(200):
         if not broker.state.requests:
             return
         venue.run(300, faults=False)
-    raise AssertionError("a timer did not fire")
+    raise AssertionError("a request got no reply")
 
 
 def main(first: int, end: int) -> int:

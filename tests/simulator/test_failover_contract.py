@@ -137,3 +137,11 @@ def test_invalid_members_are_refused(venue: FailoverVenue):
         with pytest.raises(ConfigError, match="two sides"):
             venue.partition(*sides)
     assert len(venue.followers()) == 2
+
+
+def test_a_subscription_continues_through_a_failover(venue: FailoverVenue):
+    client, subscription = venue.client(), venue.subscribe("news")
+    before = client.publish("news", b"before")
+    venue.kill_leader()
+    after = client.publish("news", b"after")
+    assert [subscription.receive(30).seq for _ in range(2)] == [before, after]

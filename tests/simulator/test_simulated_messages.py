@@ -1,11 +1,14 @@
 """Messages, and other commands with bytes after their `Origin`, on a simulated venue."""
 
 import struct
+from datetime import UTC, datetime
+from decimal import Decimal
 
 import pytest
 
 from seriatim._core.bus import PAYLOAD_BYTES_MAX
-from seriatim.engine import EventKind, RejectReason
+from seriatim.engine import EventKind, Instrument, NewOrder, RejectReason, Side
+from seriatim.errors import NoAnswer
 from seriatim.simulator import SimulatedVenue
 
 CANCEL = struct.pack("<4HQ", 8, 11, 5301, 6, 1)
@@ -28,3 +31,34 @@ def test_the_largest_messages_are_published_once_despite_faults(nodes):
         assert client.publish("a", b"x", key="once") == client.publish("a", b"x", key="once")
         client.publish_many("a", [bytes(PAYLOAD_BYTES_MAX)] * 20)
         venue.check()
+        assert len(venue.subscribe("a").receive_many()) == 21
+
+
+def test_a_subscription_starts_anywhere(simulated_venue):
+    venue, client = simulated_venue, simulated_venue.client()
+    client.publish("a", b"old")
+    venue.advance(60)
+    moment, from_now = datetime.fromtimestamp(venue.now_ns / 1e9 - 30, UTC), venue.subscribe("a", start="now")
+    client.publish("b", b"other")
+    seq = client.publish("a", b"new")
+    first = venue.subscribe("a")
+    assert next(first).payload == b"old"
+    for subscription in (from_now, *(venue.subscribe("a", start=start) for start in (seq, moment, first.position))):
+        assert [message.payload for message in subscription.receive_many()] == [b"new"]
+    assert from_now.receive(3_600) is None
+    with pytest.raises(NoAnswer, match="no message arrived"):
+        next(from_now)
+
+
+def test_a_subscription_continues_between_the_events_of_a_command(simulated_venue):
+    client = simulated_venue.client()
+    client.call(Instrument(1, "OAK", Decimal(1), Decimal(1)))
+    client.call(NewOrder(1, 1, Side.BUY, 1, 100))
+    client.call(NewOrder(2, 1, Side.SELL, 1, 100))
+    client.publish("a", b"")
+    items, position = simulated_venue.subscribe(events=True).receive_many(), None
+    assert len({item.seq for item in items}) < len(items)
+    for item in items:
+        subscription = simulated_venue.subscribe(events=True, start=position)
+        assert next(subscription) == item
+        position = subscription.position

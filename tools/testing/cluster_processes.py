@@ -20,6 +20,8 @@ from seriatim.errors import ConfigError, NoAnswer, NodeFailed, SeriatimError
 from seriatim.journal import JournalReader
 from seriatim.journal.member import MEMBER_WAL_BYTES_MIN
 from seriatim.marketdata import Books, Receiver
+from seriatim.recorder.follow.messages import Item
+from seriatim.recorder.follow.subscription import Start, Subscription, subscribe
 from seriatim.sequencer.recovery.replay import remaining_blocks, replay
 from seriatim.sequencer.replica import Replica, State
 from seriatim.simulator import FailoverVenue, InvariantViolation
@@ -224,6 +226,9 @@ class ClusterProcesses(FailoverVenue):
         gateway = self._venue.add_gateway(protocol, "--config", str(self.folder / settings_file), *any_ports, host=None)
         gateway.start()
         return gateway.ready_fields
+
+    def _subscribe(self, topics: tuple[str, ...], start: Start, events: bool) -> Subscription[Item]:
+        return self._stack.enter_context(subscribe(*topics, start=start, events=events, config=self.client_config()))
 
     def _current_leader(self) -> int | None:
         leader = self._cluster.current_leader()

@@ -19,6 +19,7 @@ use crate::timeline::{Entry, Timeline};
 use client::config::{Claim, Config};
 use client::link::Slot;
 use sequencer::client::missed::LastEvent;
+use sequencer::limits::TIME_JUMP_NS_MAX;
 use std::collections::BTreeSet;
 
 /// A node's default: sessions are kept for seven days.
@@ -129,8 +130,17 @@ impl ControlledWorld {
 
     /// Advances time without a step, as if all machines were suspended.
     pub fn skip(&mut self, duration_ns: i64) {
-        self.world.context.now_ns += duration_ns;
-        self.world.context.skipped_ns += duration_ns;
+        let context = &mut self.world.context;
+        let end_ns = context.now_ns + duration_ns;
+        // A single node would stop at a long jump of its clock. A leader steps down instead.
+        while let Servers::Single(host) = &mut self.world.servers
+            && context.now_ns < end_ns
+        {
+            context.now_ns = end_ns.min(context.now_ns + TIME_JUMP_NS_MAX / 2);
+            host.step(context);
+        }
+        context.now_ns = end_ns;
+        context.skipped_ns += duration_ns;
     }
 
     /// Sets the alarm of the caller's services, or suspends them.
