@@ -290,19 +290,19 @@ class SimulatedVenue(FailoverVenue):
     def _advance(self, seconds: float, is_done: Callable[[], object]) -> None:
         """Like `advance`, but return as soon as `is_done()`."""
         end_ns = self.now_ns + round(min(seconds, ADVANCE_S_MAX) * 1e9)
-        length, grown_ns = len(self._log), self.now_ns
+        progress, changed_ns = None, self.now_ns
         while not is_done() and self.now_ns < end_ns:
             is_idle = self._services.is_idle
-            if len(self._log) > length:
-                length, grown_ns = len(self._log), self.now_ns
+            if progress != (len(self._log), is_idle):
+                progress, changed_ns = (len(self._log), is_idle), self.now_ns
             # If the test's faults keep the venue or a service from settling, more steps would change nothing.
-            is_stuck = self.now_ns - grown_ns > SKIP_NS_MIN
+            is_stuck = self.now_ns - changed_ns > SKIP_NS_MIN
             gap_ns = int(min(end_ns, self._services.wake_ns) if is_idle else end_ns) - self.now_ns
-            may_skip = gap_ns > SKIP_NS_MIN and (is_idle or self.now_ns - grown_ns > SKIP_NS_MIN // 2)
+            may_skip = gap_ns > SKIP_NS_MIN and (is_idle or self.now_ns - changed_ns > SKIP_NS_MIN // 2)
             if may_skip and (is_stuck or (is_idle and self.native.unsettled() is None)):
                 self._timeline.note("the clock", f"skips {gap_ns / 1e9:.3f} s")
                 self.native.skip(gap_ns)
-                grown_ns = self.now_ns
+                changed_ns = self.now_ns
             self.run(STEPS_PER_POLL, faults=not may_skip)
 
     def _run_until(self, condition: Callable[[], object], *, faults: bool, timeout_s: float = TIMEOUT_S) -> bool:

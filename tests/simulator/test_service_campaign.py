@@ -26,8 +26,6 @@ BUGS = {
     "fires timers only after a batch": (ServiceMachine, "_dispatch", "self._fire_timers(item.time_ns)", "pass"),
 }
 """By name: a class, its method, a text in that method, and the replacement."""
-RARE = "takes over without reading the log", "yields to a hung copy"
-"""These need many seeds."""
 
 
 @pytest.mark.parametrize("seeds", [range(12), *SOAK], ids=lambda seeds: f"{seeds.start}-{seeds.stop}")
@@ -46,7 +44,7 @@ def test_the_same_seed_gives_the_same_run(nodes):
     assert history() == history()
 
 
-@pytest.mark.parametrize("bug", [pytest.param(bug, marks=[pytest.mark.system] * (bug in RARE)) for bug in BUGS])
+@pytest.mark.parametrize("bug", BUGS)
 def test_a_planted_bug_is_found(bug, monkeypatch):
     owner, name, old, new = BUGS[bug]
     method, scope = getattr(owner, name), {}
