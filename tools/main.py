@@ -26,6 +26,7 @@ COMMANDS = {
     "metrics": "Serve Prometheus metrics.",
     "top": "Show live rates, latencies and process lag.",
     "sink": "Export orders and trades to PostgreSQL, Redis or Parquet.",
+    "subscribe": "Print the messages of some topics.",
     "service": "Run your own logic on the log, with failover.",
     "codecs": "Generate Python codecs for your own SBE schema.",
     "fix": "Send a message to a FIX venue and print the responses.",

@@ -41,6 +41,8 @@ class Span(NamedTuple):
     """The timestamp of the last command."""
     has_time: Callable[[int, int], bool]
     """`has_time(seq, time_ns)` is False if the command `seq` is known to have another time."""
+    first_time_ns: int
+    """The earliest timestamp that is known."""
 
 
 class History(Protocol):
@@ -94,7 +96,8 @@ def span_of(record: Record) -> Span:
         is_between = (times_ns[seqs <= seq] <= time_ns).all() and (times_ns[seqs >= seq] >= time_ns).all()
         return bool(is_between) and time_ns <= record.time_ns
 
-    return Span(record.first_seq, record.epoch, record.time_ns, has_time)
+    first_time_ns = int(times_ns[0]) if len(times_ns) else record.time_ns
+    return Span(record.first_seq, record.epoch, record.time_ns, has_time, first_time_ns)
 
 
 def check_position(log: EventLog, position: LogPosition) -> bool:
@@ -171,7 +174,7 @@ def seq_near(history: History, time_ns: int) -> int:
 
     seqs = history.seqs()
     seq = seqs.start + bisect.bisect_left(seqs[:-1], True, key=is_reached)
-    if seq == seqs.start > 1 and is_reached(seq):
+    if seq == seqs.start > 1 and (first := history.span(seq)) is not None and first.first_time_ns >= time_ns:
         raise PositionGone(f"the start time was truncated; the log begins with seq {seq}: start there", seq)
     return seq
 

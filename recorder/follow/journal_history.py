@@ -23,8 +23,10 @@ class JournalHistory:
         if block is None or not block.first_seq <= seq < block.next_seq:
             return None
         stamps = {frame.seq: frame.time_ns for frame in block.frames()}
-        epoch = next(block.frames()).epoch
-        return Span(block.first_seq, epoch, block.time_ns, lambda seq, time_ns: stamps[seq] == time_ns)
+        first = next(block.frames())
+        return Span(
+            block.first_seq, first.epoch, block.time_ns, lambda seq, time_ns: stamps[seq] == time_ns, first.time_ns
+        )
 
     def first_after_epoch(self, epoch: int) -> int | None:
         return first_after_epoch(self._reader.folder, epoch)

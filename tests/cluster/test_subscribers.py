@@ -1,15 +1,25 @@
 """Subscribers and requesters continue through failovers and restarts of recorders."""
 
+from collections.abc import Iterator
 from contextlib import ExitStack
+from pathlib import Path
 
 import pytest
 
 from seriatim import Client, ClientConfig, subscribe
 from seriatim.venue.supervisor.cluster import SupervisedCluster
+from tests.cluster.cluster_help import new_cluster
+from tests.command_line import run_process
 from tests.recorder.subscriber_help import echoing, payloads
 from tests.waiting import TIMEOUT_S
 
 pytestmark = pytest.mark.system
+
+
+@pytest.fixture
+def cluster(tmp_path: Path) -> Iterator[SupervisedCluster]:
+    with new_cluster(tmp_path, with_recorders=True) as running:
+        yield running
 
 
 def test_no_message_or_reply_is_lost_or_repeated(cluster: SupervisedCluster, aeron_dir: str):
@@ -39,3 +49,5 @@ def test_no_message_or_reply_is_lost_or_repeated(cluster: SupervisedCluster, aer
             assert payloads(remote, 3_000) == sent[1_000:]
             cluster.start()
             assert payloads(local, 4_000) == sent
+        printed = run_process("subscribe", "echo", "--cluster", cluster.file, "--aeron-dir", aeron_dir, "--count", 2)
+        assert printed.stdout == "before\nafter\n", printed.stderr

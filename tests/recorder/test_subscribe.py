@@ -196,6 +196,16 @@ def test_only_the_beginning_skips_truncated_history(venue_folder: Path):
             subscribe(start=start, journal=journal)
 
 
+def test_a_time_just_after_the_start_of_a_truncated_event_log_is_found(venue_folder: Path):
+    remove_segments(venue_folder / "journal", 2)
+    record_once(venue_folder / "journal", log := venue_folder / "later")
+    with subscribe(events=True, log=log) as subscription:
+        first = take(subscription, 1)[0]
+    time = datetime.fromtimestamp(0, UTC) + timedelta(microseconds=first.time_ns // 1_000 + 1)
+    with subscribe(start=time, events=True, log=log) as subscription:
+        assert take(subscription, 1)[0].seq > first.seq > 1
+
+
 def test_an_older_or_missing_recorder_is_reported(venue: Venue, monkeypatch: pytest.MonkeyPatch):
     with pytest.raises(NoRecorder, match="none is configured"):
         subscribe(config=replace(venue.client.config, recorder=""))
