@@ -1,4 +1,5 @@
 """Generated from types.xml by `python -m seriatim.schemas.generate`; do not edit."""
+# ruff: noqa: E501
 
 from seriatim.schemas.messages import RejectReason
 

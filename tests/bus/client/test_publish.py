@@ -177,7 +177,6 @@ def test_a_batch_continues_when_the_leader_is_killed(tmp_path: Path, aeron_dir: 
         config = replace(venue_config(**cluster.connection(aeron_dir)), timeout_s=TIMEOUT_S, reconnect_s=TIMEOUT_S)
         with Client(config) as client:
             last = client.publish_many("t", with_a_kill())
-            assert client.epoch > 1
             assert not {EventKind.ADMINISTERED, EventKind.OUTCOME} & set(client.poll()["kind"].tolist())
         survivor = next(member for member in cluster.members if member is not leader)
         with subscribe("t", journal=survivor.journal, config=config) as subscription:

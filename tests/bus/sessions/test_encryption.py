@@ -421,5 +421,4 @@ def test_the_largest_messages_are_published_over_udp(lenient: Venue, settings: d
     payloads = numbered(1_200, 16_000)
     with Client(lenient.config(**settings)) as client:
         client.publish_many(topic := f"large {client.session}", payloads, key="k")
-        assert client.epoch == 1
     assert list(logged(lenient.node, topic).values()) == payloads

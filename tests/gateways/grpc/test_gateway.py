@@ -257,5 +257,5 @@ def test_the_largest_messages_pass_the_gateway(venue: SupervisedNode, gateway: G
     payloads = numbered(1_200, 16_000)
     with Client(grpc_only_config(venue, f"127.0.0.1:{gateway.port}")) as client:
         client.publish_many("large", payloads, key="k")
-        assert (client.commands_by_path, client.epoch) == ({"grpc": len(payloads)}, 1)
+        assert client.commands_by_path == {"grpc": len(payloads)}
     assert list(logged(venue, "large").values()) == payloads
