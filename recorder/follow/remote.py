@@ -127,8 +127,13 @@ class RemoteSource:
                 self._connect()
                 return
             except (NoAnswer, Disconnected):
-                if attempt >= len(self._channels) * (2 if self._refused_by else 1):  # a repeated refusal is raised
+                if attempt >= len(self._channels) * self._opening_rounds:
                     raise
+
+    @property
+    def _opening_rounds(self) -> int:
+        """How often each recorder is tried for the first connection."""
+        return 2 if self._refused_by else 1  # a repeated refusal is raised
 
     @property
     def _channels(self) -> list[str]:

@@ -1,13 +1,16 @@
 """A subscriber's remote source: the events of a recorder, with their messages."""
 
+import time
 from collections import deque
 from collections.abc import Iterator
 
 import numpy as np
 
+from seriatim._common.limits import RECORDER_LAG_S
+from seriatim._transport.recorder_choice import CONNECT_TIMEOUT_S
 from seriatim._transport.recorder_connection import signed_request
 from seriatim.config import IPC, ClientConfig
-from seriatim.errors import Disconnected, FollowRefused
+from seriatim.errors import Disconnected, FollowRefused, NoAnswer
 from seriatim.recorder.event_log.attribution import COMMANDS_MARK, join_marked
 from seriatim.recorder.event_log.position import LogPosition
 from seriatim.recorder.event_log.record import Events, Record, RecordHeader, check_record, encode_record
@@ -31,6 +34,7 @@ class RemoteBusSource(RemoteSource):
         self._pieces: list[Record] = []
         self._command_messages: list[bytes] = []  # of the next record
         self._commands: list[bytes] = []  # of the next batch
+        self._attempts, self._attempted_at = 0, 0.0  # since the last stream
         recorders = ClientRecorders(config)
         try:
             super().__init__(
@@ -55,7 +59,21 @@ class RemoteBusSource(RemoteSource):
 
     def _connecting(self) -> Iterator[str]:
         self._pieces, self._command_messages, self._commands = [], [], []
-        return super()._connecting()
+        self._attempts, self._attempted_at = self._attempts + 1, time.monotonic()
+        yield from super()._connecting()
+        self._attempts = 0
+
+    @property
+    def _opening_rounds(self) -> int:
+        return 2 if self._can_fail_over else 1
+
+    def _check_deadline(self, timeout_message: str, deadline: float) -> None:
+        """The first round among several recorders is quick, so that a dead one delays no request or service."""
+        super()._check_deadline(timeout_message, deadline)
+        if self._connection is not None and self._can_fail_over and self._attempts <= len(self._channels):
+            limit_s = RECORDER_LAG_S if self._connection.is_reached else CONNECT_TIMEOUT_S
+            if time.monotonic() > self._attempted_at + limit_s:
+                raise NoAnswer(timeout_message)
 
     def _encode_request(self, correlation_id: int, nonce: bytes) -> bytes:
         if self._connection is not None and self._connection.schema_version < SCHEMA_VERSION_MIN:
