@@ -32,7 +32,11 @@ impl Json {
     }
 
     fn digits(&mut self, bytes: &[u8]) {
-        self.0.extend(bytes.iter().flat_map(|byte| [byte >> 4, byte & 15].map(|digit| HEX_DIGITS[usize::from(digit)])));
+        let start = self.0.len();
+        self.0.resize(start + 2 * bytes.len(), 0);
+        for (pair, &byte) in self.0[start..].as_chunks_mut().0.iter_mut().zip(bytes) {
+            *pair = [HEX_DIGITS[usize::from(byte >> 4)], HEX_DIGITS[usize::from(byte & 15)]];
+        }
     }
 }
 
