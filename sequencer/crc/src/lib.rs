@@ -2,11 +2,15 @@
 //! it spends on an order, nine compute the checksum. This is a separate crate because the sequencer forbids unsafe
 //! code.
 
+/// From this length on the `crc32c` crate is faster, because it computes three parts at once.
+#[cfg(target_arch = "x86_64")]
+const LONG_BYTES: usize = 768;
+
 /// Returns the CRC-32C of a command's body. Correct for any length, and fastest for short inputs.
 #[inline(always)]
 pub fn of_body(body: &[u8]) -> u32 {
     #[cfg(target_arch = "x86_64")]
-    if std::arch::is_x86_feature_detected!("sse4.2") {
+    if body.len() < LONG_BYTES && std::arch::is_x86_feature_detected!("sse4.2") {
         // SAFETY: SSE 4.2 support was detected on the line above.
         return unsafe { word_by_word(body) };
     }

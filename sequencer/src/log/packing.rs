@@ -5,7 +5,8 @@
 
 pub mod format2;
 
-use crate::log::frame::{NEW_ORDER_BODY_BYTES, aligned, sequenced_length};
+use crate::log::frame::{MessageHeader, NEW_ORDER_BODY_BYTES, aligned, sequenced_length};
+use messages::publish_codec;
 use prefetch::{lines_ahead, prefetch};
 
 type Word = [u8; WORD_BYTES];
@@ -27,9 +28,15 @@ const PIECE_WORDS: usize = u8::BITS as usize;
 const MODELS: usize = 64;
 /// Length of a new order's frame, in words.
 const NEW_ORDER_WORDS: usize = CRC + 1 + NEW_ORDER_BODY_BYTES.div_ceil(WORD_BYTES);
+/// Frame bytes after which packing must have saved a quarter, or it is abandoned at the next message. Random payloads
+/// grow when packed, and every reader would have to unpack them. The sample holds two of the longest messages.
+const SAMPLE_BYTES: usize = 32 * 1024;
+/// Bits in the first eight bytes of a varint. Nearly every word of a random payload has more, and is *wide*.
+const NARROW_BITS: u32 = 56;
+const CONTINUATION_BITS: u64 = 0x8080_8080_8080_8080;
 
 /// Packs a block's frames into the start of `packed` and returns the packed length. Returns `None` if they are not
-/// command frames or do not fit.
+/// command frames, do not fit, or hold messages that hardly shrink.
 pub fn pack(frames: &[u8], packed: &mut [u8]) -> Option<usize> {
     Packer::default().pack_more(frames, usize::MAX, packed)
 }
@@ -70,15 +77,37 @@ impl Packer {
             // With a constant length the loops are unrolled.
             match length {
                 NEW_ORDER_WORDS => {
-                    out.frame(rest.get(..NEW_ORDER_WORDS)?, self.history.predict(before, NEW_ORDER_WORDS)?)?
+                    out.frame::<false>(rest.get(..NEW_ORDER_WORDS)?, self.history.predict(before, NEW_ORDER_WORDS)?)?
                 }
-                _ => out.frame(rest.get(..length)?, self.history.predict(before, length)?)?,
+                _ if is_message(rest) => {
+                    let consumed_bytes = start * WORD_BYTES;
+                    if consumed_bytes >= SAMPLE_BYTES && out.used > consumed_bytes / 4 * 3 {
+                        return None;
+                    }
+                    out.used =
+                        pack_message(out.bytes, out.used, rest.get(..length)?, self.history.predict(before, length)?)?;
+                }
+                _ => out.frame::<false>(rest.get(..length)?, self.history.predict(before, length)?)?,
             }
             start += length;
         }
         (self.consumed_words, self.packed_bytes) = (start, out.used);
         Some(out.used)
     }
+}
+
+/// Returns true if the first frame holds a `Publish`.
+#[inline(always)]
+fn is_message(frames: &[Word]) -> bool {
+    let header = frames.get(CRC + 1).and_then(|word| MessageHeader::read(word));
+    header.is_some_and(|header| header.template == publish_codec::SBE_TEMPLATE_ID)
+}
+
+/// Packs a message after `used` bytes, and returns the new length. Not inlined, to keep the loop for orders small.
+#[inline(never)]
+fn pack_message(bytes: &mut [u8], used: usize, frame: &[Word], prediction: Prediction) -> Option<usize> {
+    let mut out = Writer { bytes, used };
+    out.frame::<true>(frame, prediction).map(|()| out.used)
 }
 
 /// Fills `frames` from the start of `packed`, which may be in either format or corrupt. Returns the number of bytes
@@ -91,9 +120,10 @@ pub fn unpack(packed: &[u8], frames: &mut [u8]) -> Option<usize> {
         let length = usize::try_from(reader.varint()?).ok()?;
         match length {
             NEW_ORDER_WORDS => {
-                reader.frame(rest.get_mut(..NEW_ORDER_WORDS)?, history.predict(before, NEW_ORDER_WORDS)?)?
+                reader.frame::<false>(rest.get_mut(..NEW_ORDER_WORDS)?, history.predict(before, NEW_ORDER_WORDS)?)?
             }
-            _ => reader.frame(rest.get_mut(..length)?, history.predict(before, length)?)?,
+            ..NEW_ORDER_WORDS => reader.frame::<false>(rest.get_mut(..length)?, history.predict(before, length)?)?,
+            _ => reader.frame::<true>(rest.get_mut(..length)?, history.predict(before, length)?)?,
         }
         start += length;
     }
@@ -187,7 +217,23 @@ fn unzigzag(number: u64) -> u64 {
     number >> 1 ^ (number & 1).wrapping_neg()
 }
 
-/// Output buffer for packed frames.
+/// Spreads the low [`NARROW_BITS`] of a number over eight bytes, seven in each.
+#[inline(always)]
+fn spread(number: u64) -> u64 {
+    let halves = number & 0x0fff_ffff | (number & 0x00ff_ffff_f000_0000) << 4;
+    let quarters = halves & 0x0000_3fff_0000_3fff | (halves & 0x0fff_c000_0fff_c000) << 2;
+    quarters & 0x007f_007f_007f_007f | (quarters & 0x3f80_3f80_3f80_3f80) << 1
+}
+
+/// The inverse of [`spread`]. It ignores each byte's high bit.
+#[inline(always)]
+fn gather(bytes: u64) -> u64 {
+    let quarters = bytes & 0x007f_007f_007f_007f | bytes >> 1 & 0x3f80_3f80_3f80_3f80;
+    let halves = quarters & 0x0000_3fff_0000_3fff | quarters >> 2 & 0x0fff_c000_0fff_c000;
+    halves & 0x0fff_ffff | halves >> 4 & 0x00ff_ffff_f000_0000
+}
+
+/// Output buffer for packed frames. `WIDE` selects code that is faster for wide numbers; the bytes are the same.
 struct Writer<'a> {
     bytes: &'a mut [u8],
     used: usize,
@@ -195,28 +241,41 @@ struct Writer<'a> {
 
 impl Writer<'_> {
     #[inline(always)]
-    fn frame(&mut self, frame: &[Word], prediction: Prediction) -> Option<()> {
+    fn frame<const WIDE: bool>(&mut self, frame: &[Word], prediction: Prediction) -> Option<()> {
         self.varint(frame.len() as u64)?;
         // Every frame has at least two pieces. Outside the loop, the compiler knows which words they hold.
-        self.piece(differences(frame, &prediction, 0))?;
-        self.piece(differences(frame, &prediction, 1))?;
+        self.piece::<false>(differences(frame, &prediction, 0))?;
+        self.piece::<WIDE>(differences(frame, &prediction, 1))?;
         for piece in 2..frame.len().div_ceil(PIECE_WORDS) {
-            self.piece(differences(frame, &prediction, piece))?;
+            self.piece::<WIDE>(differences(frame, &prediction, piece))?;
         }
         Some(())
     }
 
     #[inline(always)]
-    fn piece(&mut self, differences: [u64; PIECE_WORDS]) -> Option<()> {
+    fn piece<const WIDE: bool>(&mut self, differences: [u64; PIECE_WORDS]) -> Option<()> {
         let (mask_offset, mut mask) = (self.used, 0);
         self.byte(0)?;
         for (bit, &difference) in differences.iter().enumerate() {
             if difference != 0 {
                 mask |= 1 << bit;
-                self.varint(zigzag(difference))?;
+                let number = zigzag(difference);
+                if WIDE { self.wide_varint(number)? } else { self.varint(number)? }
             }
         }
         self.bytes[mask_offset] = mask;
+        Some(())
+    }
+
+    /// Like `varint`, without a branch between nine and ten bytes, which is unpredictable.
+    #[inline(always)]
+    fn wide_varint(&mut self, number: u64) -> Option<()> {
+        let top = (number >> NARROW_BITS) as u8;
+        let (1.., Some([low @ .., ninth, tenth])) = (top, self.bytes[self.used..].first_chunk_mut::<10>()) else {
+            return self.varint(number);
+        };
+        (*low, *ninth, *tenth) = ((spread(number) | CONTINUATION_BITS).to_le_bytes(), top, 1);
+        self.used += 9 + usize::from(top >> 7);
         Some(())
     }
 
@@ -242,7 +301,7 @@ struct Reader<'a>(&'a [u8]);
 
 impl Reader<'_> {
     #[inline(always)]
-    fn frame(&mut self, frame: &mut [Word], prediction: Prediction) -> Option<()> {
+    fn frame<const WIDE: bool>(&mut self, frame: &mut [Word], prediction: Prediction) -> Option<()> {
         let (head, body) = frame.split_first_chunk_mut::<{ CRC + 1 }>()?;
         for (index, word) in head.iter_mut().enumerate() {
             *word = prediction.word(index).to_le_bytes();
@@ -250,12 +309,24 @@ impl Reader<'_> {
         body.copy_from_slice(&prediction.model[CRC + 1..]);
         for piece in frame.chunks_mut(PIECE_WORDS) {
             for index in format2::set_bits(self.byte()?.into()) {
-                let (word, number) = (piece.get_mut(index)?, self.varint()?);
+                let (word, number) = (piece.get_mut(index)?, if WIDE { self.wide_varint()? } else { self.varint()? });
                 *word = u64::from_le_bytes(*word).wrapping_add(unzigzag(number)).to_le_bytes();
             }
         }
         frame[CRC] = crc_word_xor_checksum(frame).to_le_bytes();
         Some(())
+    }
+
+    /// Like `varint`, without a branch between nine and ten bytes.
+    #[inline(always)]
+    fn wide_varint(&mut self) -> Option<u64> {
+        let Some(&[low @ .., ninth, tenth]) = self.0.first_chunk::<10>() else { return self.varint() };
+        let (low, tenth_bytes) = (u64::from_le_bytes(low), ninth >> 7);
+        if low & CONTINUATION_BITS != CONTINUATION_BITS || tenth * tenth_bytes != tenth_bytes {
+            return self.varint();
+        }
+        self.0 = &self.0[9 + usize::from(tenth_bytes)..];
+        Some(gather(low) | u64::from(ninth) << NARROW_BITS)
     }
 
     #[inline(always)]
@@ -274,5 +345,28 @@ impl Reader<'_> {
     #[inline(always)]
     fn byte(&mut self) -> Option<u8> {
         self.0.split_off_first().copied()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+
+    proptest! {
+        #[test]
+        fn wide_varints_are_written_like_others(number: u64, shift in 0..12, capacity in 8..12_usize) {
+            let mut plain = Writer { bytes: &mut vec![0; capacity], used: 0 };
+            let mut wide = Writer { bytes: &mut vec![0; capacity], used: 0 };
+            prop_assert_eq!(wide.wide_varint(number >> shift), plain.varint(number >> shift));
+            prop_assert_eq!(&wide.bytes[..wide.used], &plain.bytes[..plain.used]);
+        }
+
+        #[test]
+        fn wide_varints_are_read_like_others(low: u64, ninth: u8, tenth in prop_oneof![0..3_u8, any::<u8>()]) {
+            let bytes = [&(low | CONTINUATION_BITS).to_le_bytes()[..], &[ninth, tenth]].concat();
+            let (mut plain, mut wide) = (Reader(&bytes), Reader(&bytes));
+            prop_assert_eq!((wide.wide_varint(), wide.0), (plain.varint(), plain.0));
+        }
     }
 }
