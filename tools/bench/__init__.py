@@ -7,6 +7,7 @@ import click
 from seriatim._build import PROFILE
 from seriatim.tools.bench import (
     aeron,
+    bus,
     campaign,
     catch_up,
     engine,
@@ -57,6 +58,7 @@ def command(
       seriatim bench --peers
       seriatim bench venue --nodes 3
       seriatim bench path --durability relaxed
+      seriatim bench bus --peer
       seriatim bench engine --json
       seriatim bench journal commit .
     """
@@ -77,6 +79,7 @@ def warn_of_profile(_result: object, **_options: object) -> None:
 
 for benchmark in (
     aeron,
+    bus,
     campaign,
     catch_up,
     engine,

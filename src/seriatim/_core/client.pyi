@@ -162,6 +162,17 @@ def load_session(
 ) -> tuple[int, int, int]:
     """Send the rows repeatedly, and time each response. Returns commands, fills and nanoseconds."""
 
+def load_messages(
+    session: Session,
+    bodies: NDArray[Any],
+    body_bytes: int,
+    window: int,
+    seconds: float,
+    count_max: int,
+    latencies_ns: NDArray[Any],
+) -> tuple[int, int, int]:
+    """Like `load_session`, for encoded messages of one length. Each use increments a message's last eight bytes."""
+
 def load_link(
     sessions: Sequence[Session],
     rows: NDArray[Any],

@@ -14,6 +14,7 @@ import numpy as np
 from seriatim.client import Client, administer
 from seriatim.cluster.admin.init import init_cluster
 from seriatim.cluster.clients import venue_config
+from seriatim.config import IPC, ClientConfig
 from seriatim.engine import NewOrder, Side
 from seriatim.errors import NoAnswer
 from seriatim.sequencer.node.affinity import avoiding_core
@@ -136,7 +137,14 @@ class OwnVenue:
 
 @contextmanager
 def udp_venue(settings: PathSettings, folder: Path) -> Iterator[OwnVenue]:
-    """Run a new venue with the default timeouts, and a client with its own media driver, as on separate machines.
+    """Run a new venue with a connected client."""
+    with running_nodes(settings, folder) as (venue, config), Client(config) as client:
+        yield OwnVenue(client, settings, venue.cluster)
+
+
+@contextmanager
+def running_nodes(settings: PathSettings, folder: Path) -> Iterator[tuple[SupervisedVenue, ClientConfig]]:
+    """Run new nodes with the default timeouts. Over UDP the client gets its own media driver, as on another machine.
 
     In a comparison, all drivers get the peer's socket buffers.
     """
@@ -150,21 +158,22 @@ def udp_venue(settings: PathSettings, folder: Path) -> Iterator[OwnVenue]:
             tls = write_tls_files(scratch / "tls")
             options, client["tls_ca_file"] = (*options, *tls.server_options, "--require-tls"), tls.ca
         venue = stack.enter_context(SupervisedVenue(scratch))
-        aeron_dir = venue.add("client's driver", SupervisedDriver(environment=environment)).aeron_dir
+        if is_remote := settings.transport != "ipc":
+            client["aeron_dir"] = venue.add("client's driver", SupervisedDriver(environment=environment)).aeron_dir
         if settings.nodes == 1:
-            ingress = UDP_INGRESS.format(port=free_port())
+            ingress = UDP_INGRESS.format(port=free_port()) if is_remote else IPC
             node = venue.add_node(*options, durability=durability, ingress=ingress, environment=environment)
-            cluster, nodes, config = None, [node], node.client_config(aeron_dir=aeron_dir, **client)
+            cluster, nodes, config = None, [node], node.client_config(**client)
         else:
             file = init_cluster(scratch / "cluster", settings.nodes)
             cluster = venue.add_cluster(SupervisedCluster(file, options, environment))
-            nodes, config = cluster.members, venue_config(**cluster.connection(aeron_dir), **client)
+            nodes, config = cluster.members, venue_config(**cluster.connection(client["aeron_dir"]) | client)
         venue.start()
         if cluster:
             cluster.leader()
         for each in nodes:
             wait_prepared(each.journal)
-        yield OwnVenue(stack.enter_context(Client(config)), settings, cluster)
+        yield venue, config
 
 
 def measure_closed_loop(

@@ -7,6 +7,7 @@ throughput of three members.
 
 import json
 import subprocess
+import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
@@ -14,6 +15,7 @@ from typing import Any
 
 import numpy as np
 
+from seriatim.journal.format.layout import sync_folder
 from seriatim.tools.bench.load import LoadResult
 from seriatim.tools.bench.peers import PeerUnavailableError
 from seriatim.tools.bench.peers.cluster import JAVA, SYNC_LEVELS, driver_folder, member_list
@@ -21,6 +23,11 @@ from seriatim.venue.runtime.scratch import scratch_folder
 
 IDLE_STRATEGIES = "backoff", "yield", "sleep"
 """The idle strategies to try; the best one depends on the number of cores."""
+SWITCHED = "switched"
+"""An idle strategy that follows the first letter of a file, so that one warm cluster can use each strategy, or rest."""
+REST_S = 0.05
+"""The sleep of a resting thread."""
+ARCHIVE_SEGMENTS_KEPT = 2
 INTERVALS_PER_TIMEOUT = 10
 BUFFER_PROPERTIES = "aeron.socket.so_rcvbuf", "aeron.socket.so_sndbuf", "aeron.rcv.initial.window.length"
 BUFFER_BYTES_MAX = 2 << 20
@@ -33,15 +40,41 @@ class EchoCluster:
     """A running cluster with a connected client. Its methods raise PeerUnavailableError."""
 
     def __init__(
-        self, members: Sequence[subprocess.Popen[str]], client: subprocess.Popen[str], errors: Path, idle: str
+        self, members: Sequence[subprocess.Popen[str]], client: subprocess.Popen[str], folder: Path, idle: str
     ) -> None:
-        self._members, self._client, self._errors, self._idle = members, client, errors, idle
+        self._members, self._client, self._folder, self._idle = members, client, folder, idle
+        self.log_bytes = 0
+        """The length of a member's recorded log after the last `publish`."""
         self._response()
 
     def load(self, window: int, seconds: float, rate: int | None = None) -> LoadResult:
         """Send for `seconds`. Returns the most recent latencies or, with a `rate`, a uniform sample of all."""
-        result = self._request("load", window, seconds, rate or 0)
-        return LoadResult(result["echoes"], 0, result["elapsed_ns"] / 1e9, np.array(result["rtt_ns"], np.int64))
+        return _load_result(self._request("load", window, seconds, rate or 0))
+
+    def publish(self, idle: str, size_bytes: int, count_max: int, window: int, seconds: float) -> LoadResult:
+        """Send distinct random payloads to a `SWITCHED` cluster, which rests afterwards."""
+        self._switch(idle)
+        time.sleep(REST_S)
+        result = self._request("publish", window, seconds, size_bytes, count_max)
+        self._switch("rest")
+        self.log_bytes = result["log_bytes"]
+        self._delete_old_segments()
+        return _load_result(result)
+
+    def _switch(self, idle: str) -> None:
+        with (self._folder / "idle").open("r+") as file:  # it is mapped, and must not be truncated
+            file.write(idle[0])
+
+    def _delete_old_segments(self) -> None:
+        """Delete the parts of the log that all members have long passed. Only a restart would read them."""
+        archives = [
+            {int(path.stem.partition("-")[2]): path for path in archive.glob("*.rec")}
+            for archive in self._folder.glob("*/archive")
+        ]
+        for position in sorted(set(archives[0]).intersection(*archives))[:-ARCHIVE_SEGMENTS_KEPT]:
+            for segments in archives:
+                segments[position].unlink()
+        sync_folder(self._folder)
 
     def senders(self) -> Mapping[str, Callable[[int, float, int | None], LoadResult]]:
         """The only sender: all threads keep the idle strategy with which they started."""
@@ -60,8 +93,13 @@ class EchoCluster:
         for line in self._client.stdout or ():
             if line.startswith("{"):
                 return json.loads(line)
-        lines = [line for line in self._errors.read_text().splitlines() if line[:1].isalpha()]  # skip stack frames
+        errors = (self._folder / "errors").read_text()
+        lines = [line for line in errors.splitlines() if line[:1].isalpha()]  # skip stack frames
         raise PeerUnavailableError(lines[-1] if lines else f"its client exited with {self._client.wait()}")
+
+
+def _load_result(report: dict[str, Any]) -> LoadResult:
+    return LoadResult(report["echoes"], 0, report["elapsed_ns"] / 1e9, np.array(report["rtt_ns"], np.int64))
 
 
 def buffer_properties() -> dict[str, int]:
@@ -93,13 +131,19 @@ def echo_cluster(
     durability: str = "fsync",
     is_ipc: bool = False,
 ) -> Iterator[EchoCluster]:
-    """Run `program` from `cluster.build`. Without `timeout_ns`, Aeron's default timeouts apply."""
+    """Run `program` from `cluster.build`. Without `timeout_ns`, Aeron's default timeouts apply.
+
+    The service of a `SWITCHED` cluster sends a short ack instead of the echo.
+    """
     assert nodes == 1 or not is_ipc, "an IPC client must share the leader's media driver"
     properties = {"idle": idle, **buffer_properties(), **(timeout_properties(timeout_ns) if timeout_ns else {})}
-    java = [*JAVA, *(f"-D{name}={value}" for name, value in properties.items()), *program]
     with ExitStack() as stack:
         scratch, members = stack.enter_context(scratch_folder("members-", folder)), member_list(nodes)
         errors = stack.enter_context((scratch / "errors").open("a"))
+        if idle == SWITCHED:
+            (scratch / "idle").write_text(IDLE_STRATEGIES[0])
+            properties |= {"idle.file": scratch / "idle", "acks": "true", "aeron.cluster.session.timeout": "3600s"}
+        java = [*JAVA, *(f"-D{name}={value}" for name, value in properties.items()), *program]
 
         def start(role: str, *arguments: object) -> subprocess.Popen[str]:
             process = subprocess.Popen(
@@ -126,4 +170,4 @@ def echo_cluster(
             start("driver", client_dir)
             ingress = ",".join("=".join(member.split(",")[:2]) for member in members.split("|"))
             client = start("client", client_dir, ingress)
-        yield EchoCluster(processes, client, Path(errors.name), idle)
+        yield EchoCluster(processes, client, scratch, idle)

@@ -3,6 +3,7 @@
 
 pub mod fix_client;
 pub mod link;
+pub mod messages;
 pub mod paced;
 pub mod session;
 pub mod websocket;

@@ -5,7 +5,7 @@ use aeron_io::idle::IdleStrategy;
 use aeron_io::parking::{Parker, announce_park, wait_for_sender};
 use client::error::Error;
 use client::link::Slot;
-use client_io::shared::{Guard, SharedLink};
+use client_io::shared::{AeronLink, Guard, SharedLink};
 use engine::rows::{CommandRow, EventRow};
 use messages::filled_codec;
 use std::num::NonZeroU32;
@@ -22,6 +22,25 @@ pub struct Load<'a> {
     pub window: u64,
     /// Time for which commands are sent.
     pub duration: Duration,
+}
+
+/// A source of commands.
+pub trait Commands {
+    /// Prepares the next batch, before its latency starts to count. Returns its length.
+    fn prepare(&mut self, count_max: usize) -> usize;
+    /// Sends that batch of `count` commands, and returns how many were accepted.
+    fn send(&mut self, link: &mut AeronLink, slot: Slot, count: usize) -> Result<usize, Error>;
+}
+
+/// The limits of a run.
+#[derive(Clone, Copy, Debug)]
+pub struct Limits {
+    /// Maximum number of unacknowledged commands.
+    pub window: u64,
+    /// Time for which commands are sent.
+    pub duration: Duration,
+    /// Number of commands after which the run ends early.
+    pub count_max: u64,
 }
 
 /// The send rate and idle strategy of a load.
@@ -64,17 +83,33 @@ pub fn run(
     pacing: Pacing,
     latencies_ns: &mut [u32],
 ) -> Result<LoadResult, Error> {
-    let mut generator = Generator::new(link, slot, load)?;
+    let rows = CyclicRows { load, index: 0, shift: 0, batch: Vec::with_capacity(BATCH) };
+    let limits = Limits { window: load.window, duration: load.duration, count_max: u64::MAX };
+    run_commands(link, slot, rows, limits, pacing, latencies_ns)
+}
+
+/// Like [`run`], for any commands.
+pub fn run_commands(
+    link: &SharedLink,
+    slot: Slot,
+    commands: impl Commands,
+    limits: Limits,
+    pacing: Pacing,
+    latencies_ns: &mut [u32],
+) -> Result<LoadResult, Error> {
+    let Limits { window, duration, count_max } = limits;
+    let mut generator = Generator::new(link, slot, commands, window)?;
     let interval_ns = pacing.rate.map(|rate| 1e9 / f64::from(rate.get()));
-    let total =
-        interval_ns.map_or(u64::MAX, |interval_ns| (load.duration.as_nanos() as f64 / interval_ns).round() as u64);
-    let deadline = generator.start + load.duration * if pacing.rate.is_some() { 2 } else { 1 };
+    let scheduled =
+        interval_ns.map_or(u64::MAX, |interval_ns| (duration.as_nanos() as f64 / interval_ns).round() as u64);
+    let total = scheduled.min(count_max);
+    let deadline = generator.start + duration * if pacing.rate.is_some() { 2 } else { 1 };
     let mut idle = IdleStrategy::new(pacing.is_hot, PARK_MAX, Parker::new(ptr::null()));
     let mut now = generator.start;
     while now < deadline && generator.acked < total {
         let elapsed_ns = now.duration_since(generator.start).as_nanos() as f64;
         let due = interval_ns.map_or(total, |interval_ns| total.min((elapsed_ns / interval_ns) as u64 + 1));
-        let work = generator.send(due, interval_ns) + generator.receive(now, latencies_ns)?;
+        let work = generator.send(due, interval_ns)? + generator.receive(now, latencies_ns)?;
         match interval_ns.filter(|_| !pacing.is_hot) {
             None => idle.after(work),
             Some(interval_ns) if work == 0 => {
@@ -87,45 +122,24 @@ pub fn run(
     }
     let drain_deadline = now + Duration::from_secs(10);
     while generator.acked < generator.sent && now < drain_deadline {
-        generator.receive(now, latencies_ns)?;
+        generator.link.flush();
+        idle.after(generator.receive(now, latencies_ns)?);
         now = Instant::now();
     }
     Ok(generator.result())
 }
 
-struct Generator<'a, 'b> {
-    link: Guard<'a>,
-    slot: Slot,
-    /// The link's time at `start`.
-    start_ns: i64,
-    load: &'a Load<'b>,
-    start: Instant,
+/// The rows of a [`Load`], repeated.
+struct CyclicRows<'a> {
+    load: &'a Load<'a>,
     index: usize,
     shift: u64,
-    sent: u64,
-    acked: u64,
-    sent_ns: Vec<u64>,
     batch: Vec<CommandRow>,
-    result: LoadResult,
 }
 
-impl<'a, 'b> Generator<'a, 'b> {
-    fn new(link: &'a SharedLink, slot: Slot, load: &'a Load<'b>) -> Result<Self, Error> {
-        let (start_ns, start, link) = (link.now_ns(), Instant::now(), link.lock()?);
-        let sent_ns = vec![0; load.window.next_power_of_two() as usize];
-        let (index, shift, sent, acked) = (0, 0, 0, 0);
-        let (batch, result) = (Vec::with_capacity(BATCH), LoadResult::default());
-        Ok(Self { link, slot, start_ns, load, start, index, shift, sent, acked, sent_ns, batch, result })
-    }
-
-    /// Sends the next batch, up to `due` commands in total. With `interval_ns`, latency counts from the due times.
+impl Commands for CyclicRows<'_> {
     #[inline]
-    fn send(&mut self, due: u64, interval_ns: Option<f64>) -> usize {
-        let capacity = (self.load.window - (self.sent - self.acked)).min(due - self.sent);
-        let count = (capacity as usize).min(BATCH).min(self.link.send_capacity(self.slot));
-        if count == 0 || !self.link.flush() {
-            return 0;
-        }
+    fn prepare(&mut self, count: usize) -> usize {
         self.batch.clear();
         while self.batch.len() < count {
             let rows = self.load.rows[self.index..].iter().take(count - self.batch.len());
@@ -136,15 +150,55 @@ impl<'a, 'b> Generator<'a, 'b> {
                 self.shift += self.load.id_stride;
             }
         }
-        let now_ns = self.start.elapsed().as_nanos() as u64;
-        let accepted = self.link.send_rows(self.slot, &self.batch);
+        count
+    }
+
+    #[inline]
+    fn send(&mut self, link: &mut AeronLink, slot: Slot, count: usize) -> Result<usize, Error> {
+        let accepted = link.send_rows(slot, &self.batch);
         debug_assert_eq!(accepted, count);
+        Ok(accepted)
+    }
+}
+
+struct Generator<'a, C> {
+    link: Guard<'a>,
+    slot: Slot,
+    /// The link's time at `start`.
+    start_ns: i64,
+    commands: C,
+    window: u64,
+    start: Instant,
+    sent: u64,
+    acked: u64,
+    sent_ns: Vec<u64>,
+    result: LoadResult,
+}
+
+impl<'a, C: Commands> Generator<'a, C> {
+    fn new(link: &'a SharedLink, slot: Slot, commands: C, window: u64) -> Result<Self, Error> {
+        let (start_ns, start, link) = (link.now_ns(), Instant::now(), link.lock()?);
+        let (sent_ns, result) = (vec![0; window.next_power_of_two() as usize], LoadResult::default());
+        Ok(Self { link, slot, start_ns, commands, window, start, sent: 0, acked: 0, sent_ns, result })
+    }
+
+    /// Sends the next batch, up to `due` commands in total. With `interval_ns`, latency counts from the due times.
+    #[inline]
+    fn send(&mut self, due: u64, interval_ns: Option<f64>) -> Result<usize, Error> {
+        let capacity = (self.window - (self.sent - self.acked)).min(due - self.sent);
+        let count = (capacity as usize).min(BATCH).min(self.link.send_capacity(self.slot));
+        if count == 0 || !self.link.flush() {
+            return Ok(0);
+        }
+        let count = self.commands.prepare(count);
+        let now_ns = self.start.elapsed().as_nanos() as u64;
+        let accepted = self.commands.send(&mut self.link, self.slot, count)?;
         let mask = self.sent_ns.len() as u64 - 1;
         for number in self.sent..self.sent + accepted as u64 {
             self.sent_ns[(number & mask) as usize] = interval_ns.map_or(now_ns, |each| (number as f64 * each) as u64);
         }
         self.sent += accepted as u64;
-        accepted
+        Ok(accepted)
     }
 
     #[inline]

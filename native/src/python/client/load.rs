@@ -6,8 +6,9 @@ use crate::python::buffer::{Buffer, BufferMut};
 use ::client::link::Slot;
 use client_io::shared::SharedLink;
 use engine::rows::CommandRow;
+use load::messages::MessagePool;
 use load::paced::{Progress, Samples, Schedule};
-use load::session::{Load, LoadResult, Pacing};
+use load::session::{Limits, Load, LoadResult, Pacing};
 use pyo3::exceptions::PyValueError;
 use pyo3::prelude::*;
 use std::num::NonZeroU32;
@@ -46,6 +47,28 @@ pub(super) fn load_session(
     let (load, latencies_ns, session) =
         (checked_load(&rows, id_stride, window, seconds)?, &mut *latencies_ns, &session.0);
     py.detach(|| load::session::run(&session.handle.link, session.slot, &load, pacing, latencies_ns))
+        .map(totals)
+        .map_err(raise)
+}
+
+#[pyfunction]
+#[expect(clippy::too_many_arguments, reason = "mirrors the Python signature")]
+pub(super) fn load_messages(
+    py: Python,
+    session: &Session,
+    mut bodies: BufferMut<u8>,
+    body_bytes: usize,
+    window: NonZeroU32,
+    seconds: f64,
+    count_max: u64,
+    mut latencies_ns: BufferMut<u32>,
+) -> PyResult<Totals> {
+    let pool = MessagePool::new(&mut bodies, body_bytes).filter(|_| !latencies_ns.is_empty());
+    let pool = pool.ok_or_else(|| PyValueError::new_err("a load needs whole messages, and space for a latency"))?;
+    let duration = Duration::from_nanos(nanoseconds(seconds) as u64);
+    let limits = Limits { window: window.get().into(), duration, count_max };
+    let (pacing, latencies_ns, session) = (Pacing { rate: None, is_hot: false }, &mut *latencies_ns, &session.0);
+    py.detach(|| load::session::run_commands(&session.handle.link, session.slot, pool, limits, pacing, latencies_ns))
         .map(totals)
         .map_err(raise)
 }

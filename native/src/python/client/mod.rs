@@ -24,7 +24,7 @@ pub mod client {
     #[pymodule_export]
     use super::link::Link;
     #[pymodule_export]
-    use super::load::{PacedLoad, load_link, load_session};
+    use super::load::{PacedLoad, load_link, load_messages, load_session};
     #[pymodule_export]
     use super::message_rejected;
     #[pymodule_export]
