@@ -19,6 +19,9 @@ const DETAILS_INTERVAL_NS: i64 = 100_000_000;
 const REJECTION_INTERVAL_NS: i64 = 10_000_000_000;
 /// Time for which members' settings may differ without a warning, as they do while a change spreads.
 const DIFFERENCE_GRACE_NS: i64 = 3_000_000_000;
+/// Use of the write-ahead log at which the supervisor is woken for a checkpoint. Large messages can fill the log
+/// between two of its periodic checks.
+const CHECKPOINT_WAKE_PERCENT: u64 = 12;
 
 /// A member's statistics, and its state as last logged.
 pub struct Reporter {
@@ -37,6 +40,8 @@ pub struct Reporter {
     differing: BTreeMap<MemberId, i64>,
     /// The engine's status revision at which the removed users were reported.
     status_revision: Option<u64>,
+    /// While the log is filling, the checkpoint after which the supervisor was woken for another.
+    woken_after: Option<u64>,
 }
 
 impl Reporter {
@@ -55,6 +60,7 @@ impl Reporter {
             problem: None,
             differing,
             status_revision: None,
+            woken_after: None,
         }
     }
 
@@ -71,6 +77,10 @@ impl Reporter {
         progress.is_membership_committed = consensus.is_membership_committed();
         progress.logic_version = member.replica().map_or(0, Replica::logic_version);
         progress.wal_used_percent = consensus.wal_used_percent();
+        let is_filling = progress.wal_used_percent >= CHECKPOINT_WAKE_PERCENT;
+        if has_changed(&mut self.woken_after, is_filling.then(|| consensus.checkpointed())) && is_filling {
+            control.wake_supervisor();
+        }
         progress.peers.clear();
         progress.peers.extend(consensus.reports().iter().map(|report| PeerProgress {
             id: report.id,
