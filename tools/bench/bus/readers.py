@@ -107,7 +107,8 @@ def _service_rates(service: type, payloads: Payloads, settings: BusSettings) -> 
         node, rates, sent = venue.add_node(), [], 0
         venue.add_recorders()
         arguments = "service", f"{service.__module__}:{service.__name__}", "--aeron-dir", venue.aeron_dir
-        venue.add("service", SupervisedProcess((*arguments, "--log", str(venue.log))))
+        folders = "--log", str(venue.log), "--snapshots", str(venue.folder / "snapshots")
+        venue.add("service", SupervisedProcess((*arguments, *folders)))
         venue.start()
         wait_prepared(venue.journal)
         with Client(node.client_config(timeout_s=TIMEOUT_S)) as client:
