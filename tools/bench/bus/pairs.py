@@ -6,7 +6,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from seriatim.journal.format.layout import scan, segment_path, sync_folder
+from seriatim._common.atomic_files import sync_folder
+from seriatim.journal.format.layout import scan, segment_path
 from seriatim.journal.storage.meta_pages import used_bytes
 from seriatim.tools.bench.percentiles import NAMES
 from seriatim.tools.bench.venue.systems import check_space

@@ -15,7 +15,7 @@ from typing import Any
 
 import numpy as np
 
-from seriatim.journal.format.layout import sync_folder
+from seriatim._common.atomic_files import sync_folder
 from seriatim.tools.bench.load import LoadResult
 from seriatim.tools.bench.peers import PeerUnavailableError
 from seriatim.tools.bench.peers.cluster import JAVA, SYNC_LEVELS, driver_folder, member_list
