@@ -1,7 +1,7 @@
 """Drives a `Runner` with a real follower, real clients and snapshot files."""
 
 import time
-from contextlib import closing
+from contextlib import closing, suppress
 from dataclasses import dataclass, replace
 from pathlib import Path
 from threading import Event
@@ -10,8 +10,9 @@ from seriatim._common.log import Log
 from seriatim.aeron import AeronError, DriverDeniedError
 from seriatim.client import Client
 from seriatim.config import ClientConfig
-from seriatim.errors import Disconnected, FollowRefused, LogRewound, NoAnswer, PositionGone
-from seriatim.journal.errors import EventLogDamaged, EventLogMismatch
+from seriatim.errors import ConfigError, Disconnected, FollowRefused, LogRewound, NoAnswer, PositionGone
+from seriatim.journal.errors import EventLogDamaged, EventLogMismatch, HistoryTruncated
+from seriatim.recorder.event_log import EventLog
 from seriatim.recorder.event_log.position import LogPosition
 from seriatim.recorder.event_log.record import NO_EVENTS, Events
 from seriatim.recorder.follow.bus import BusFollower
@@ -21,6 +22,7 @@ from seriatim.schemas import FollowEnd
 from seriatim.services._loading import new_machine
 from seriatim.services._machine import ServiceMachine
 from seriatim.services._runner import Phase, Runner
+from seriatim.services._sender import ProbeAck
 from seriatim.services._service import Service
 from seriatim.services._snapshot_store import SnapshotStore
 from seriatim.services._snapshotter import Snapshotter
@@ -70,6 +72,7 @@ class ServiceCopy:
         self.outage = ""
         """The reason why the log cannot be followed."""
         self._follower: BusFollower | None = None
+        self._unchecked_log = settings.event_log
         self._stopped = Event()
 
     def run(self) -> None:
@@ -135,6 +138,9 @@ class ServiceCopy:
     def _serve(self, runner: Runner, follower: BusFollower, snapshotter: Snapshotter) -> None:
         while not self._stopped.is_set():
             wait_s = min(runner.turn() / 1e9, IDLE_S)
+            if self._unchecked_log is not None and runner.sync_probe is not None:
+                _check_same_venue(self._unchecked_log, runner.sync_probe)
+                self._unchecked_log = None
             self.has_synced = self.has_synced or runner.phase in (Phase.ACTIVE, Phase.STANDBY)
             if self.has_synced:
                 snapshotter.poll()
@@ -173,6 +179,13 @@ class ServiceCopy:
 
     def _new_client(self, name: str, yields: bool) -> Client:
         return Client(replace(self.settings.config, reconnect_s=RECONNECT_S), name=name, yields=yields)
+
+
+def _check_same_venue(folder: Path, probe: ProbeAck) -> None:
+    """Raise ConfigError if an event log contradicts the node, before that gets outputs for another venue's inputs."""
+    with EventLog(folder) as event_log, suppress(HistoryTruncated):
+        if (record := event_log.at(probe.seq)) is not None and probe.time_ns not in record.events.rows["time_ns"]:
+            raise ConfigError(f"the event log in {folder} is not that of the venue in --aeron-dir or --cluster")
 
 
 def _is_permanent(error: Exception) -> bool:

@@ -67,6 +67,8 @@ class Runner:
         self._turned_ns = self._retry_ns = clock_ns()
         self._overdue_ns: int | None = None
         """How long a standby has waited for the active copy; None if it waits for nothing."""
+        self.sync_probe: ProbeAck | None = None
+        """The probe up to which it read when it last finished syncing."""
         self._backoff = 1
         self._offset_ns = -math.inf
         """Log time minus `clock_ns`. The host's wall clock may be far from the log's."""
@@ -142,6 +144,7 @@ class Runner:
         machine = self.machine
         has_read_probe = self._has_read(sender.ack)
         if has_read_probe and self.phase is Phase.SYNCING:
+            self.sync_probe = sender.ack
             self._claim(yields=True)
             return 0
         if has_read_probe and self.phase is Phase.CLAIMING:

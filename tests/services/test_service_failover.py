@@ -148,8 +148,10 @@ def test_no_output_is_lost_or_repeated_through_fifty_kills_and_hangs(tmp_path: P
         venue.stop()
     spans, takeovers_s = check_journal(drill.cluster.members[0].journal, drill.sent), defaultdict(list)
     for fault, began_ns in zip(faults, starts_ns, strict=True):
-        done_ns = next(end_ns for start_ns, end_ns in spans if start_ns > began_ns + BATCH_INTERVAL_S * 1e9)
+        input_ns, done_ns = next(span for span in spans if span[0] > began_ns + BATCH_INTERVAL_S * 1e9)
         takeovers_s[fault].append((done_ns - began_ns) / 1e9)
+        if fault.endswith("leader"):
+            takeovers_s[f"{fault}, until the next input"].append((input_ns - began_ns) / 1e9)
     print(f"\n{drill.sent:,} inputs and {3 * drill.sent:,} outputs, each once")
     for fault, times_s in sorted(takeovers_s.items()):
         print(f"{fault}: {len(times_s)} times, median {statistics.median(times_s):.2f} s, max {max(times_s):.2f} s")

@@ -14,6 +14,7 @@ from seriatim.errors import NodeFailed
 from seriatim.journal.storage.bounds import journal_start
 from seriatim.metrics.counters import counts
 from seriatim.recorder.event_log.layout import segments
+from seriatim.venue.supervisor.node import SupervisedNode
 from seriatim.venue.supervisor.services import SMALL_LOG
 from seriatim.venue.supervisor.venue import Stage, SupervisedVenue
 from tests.command_line import output_of, run_process
@@ -171,6 +172,14 @@ def test_the_snapshot_of_another_venue_is_skipped(venue: SupervisedVenue):
     venue.start()
     assert "it is from another venue" in copy.text
     assert tally(venue) == 1
+
+
+def test_the_event_log_of_another_venue_is_refused(venue: SupervisedVenue):
+    publish(venue, payload=b"x", count=1_000)
+    with SupervisedNode() as other:
+        (copy := Copy(venue, "Tally", f"--log={venue.log}", f"--aeron-dir={other.aeron_dir}")).spawn()
+        with pytest.raises(NodeFailed, match="is not that of the venue"):
+            wait_for(lambda: publish(venue, payload=b"x") and copy.wait_ready(0.2))
 
 
 def test_a_claim_holds_history_and_a_copied_snapshot_replaces_it(venue: SupervisedVenue):
