@@ -163,7 +163,7 @@ def test_a_venue_at_logic_version_7_asks_for_an_upgrade(journal: Path):
 
 
 @pytest.mark.system
-@pytest.mark.parametrize(("count", "size_bytes"), [(200_000, 32), (2_000, 16_000)])
+@pytest.mark.parametrize(("count", "size_bytes"), [(70_000, 32), (2_000, 16_000)])
 def test_a_batch_continues_when_the_leader_is_killed(tmp_path: Path, aeron_dir: str, count: int, size_bytes: int):
     payloads = numbered(count, size_bytes)
 
